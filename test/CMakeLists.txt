@@ -11,6 +11,7 @@ target_compile_definitions(tutti_test_main PRIVATE
 # The cores without actors, for tests of several programs.
 add_library(tutti_engine_world OBJECT support/engine_world.cpp)
 target_link_libraries(tutti_engine_world PUBLIC tutti_flags doctest::doctest tutti_engine)
+target_compile_options(tutti_engine_world PRIVATE -include test/support/printing.hpp)
 
 # A node that speaks the protocol before the newest one, as an earlier release does.
 add_executable(tuttid-earlier ${PROJECT_SOURCE_DIR}/tools/node/main.cpp)
@@ -95,5 +96,9 @@ if(Python3_FOUND)
            COMMAND ${Python3_EXECUTABLE} tools/dev/check_layers.py
            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(layers PROPERTIES LABELS style)
+  add_test(NAME lint
+           COMMAND ${Python3_EXECUTABLE} tools/dev/lint.py ${CMAKE_BINARY_DIR}
+           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(lint PROPERTIES LABELS style TIMEOUT 1800 SKIP_RETURN_CODE 77)
   tutti_label(style)
 endif()

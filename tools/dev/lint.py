@@ -1,0 +1,94 @@
+#!/usr/bin/env python3
+"""The usual linters on each source file that came after the first release: clang-tidy, ruff, mypy.
+
+tools/dev/lint.py [BUILD_FOLDER]    needs clang-tidy-14 and what tools/dev/lint.txt lists
+
+Files of the first release are left as they are, until they are written anew."""
+
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+from collections import defaultdict
+from concurrent.futures import ThreadPoolExecutor
+
+FIRST_RELEASE = "0456fe1"
+BUILD = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else "build/debug")
+TOOLS = pathlib.Path("build/lint/bin")
+
+
+def git(*words: str) -> str | None:
+    done = subprocess.run(["git", *words], capture_output=True, text=True, check=False)
+    return done.stdout if done.returncode == 0 else None
+
+
+def new_files() -> list[str] | None:
+    """Those that no file of the first release was renamed to; nothing where the history is missing."""
+    since = git("diff", "--name-only", "--diff-filter=A", "--find-renames=40%", "-l0", FIRST_RELEASE)
+    return None if since is None else [x for x in since.splitlines() if os.path.exists(x)]
+
+
+def defines() -> list[str]:
+    """What the build defines, of all targets together."""
+    commands = json.loads((BUILD / "compile_commands.json").read_text())
+    found = {word for x in commands for word in re.findall(r" (-D\w+(?:=\w+)?)(?= )", x["command"])}
+    return sorted(found)
+
+
+def tidy(folder: str, files: list[str], flags: list[str]) -> str:
+    """Files of a folder are read as one, as the build does: most of the time goes into what they include."""
+    unit = BUILD / "lint" / f"{folder.replace('/', '_')}.cpp"
+    unit.parent.mkdir(parents=True, exist_ok=True)
+    sources = [x for x in files if x.endswith(".cpp")] + [x for x in files if x.endswith(".hpp")]
+    unit.write_text("".join(f'#include "{x}" // NOLINT\n' for x in sources))
+    only = json.dumps([{"name": x} for x in files])
+    done = subprocess.run(
+        ["clang-tidy-14", "--quiet", f"--line-filter={only}", "--config-file=.clang-tidy", str(unit), "--",
+         "-std=c++20", "-I.", "-Wno-everything", *flags],
+        capture_output=True, text=True, check=False)
+    return done.stdout if done.returncode != 0 or "warning:" in done.stdout else ""
+
+
+def lint_cpp(files: list[str]) -> list[str]:
+    folders: dict[str, list[str]] = defaultdict(list)
+    for name in files:
+        folders[os.path.dirname(name)].append(name)
+    flags = defines() if folders else []
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        return list(pool.map(lambda x: tidy(x[0], x[1], flags), folders.items()))
+
+
+def lint_python(files: list[str]) -> list[str]:
+    sources = [x for x in files if not x.startswith("test/")]
+    calls = [["ruff", "check", "--quiet", "--no-cache", *files]] if files else []
+    calls += [["mypy", "--strict", "--no-error-summary", "--ignore-missing-imports", "--follow-imports=silent",
+               "--scripts-are-modules", "--cache-dir=/dev/null", x] for x in sources]
+    done = [subprocess.run([str(TOOLS / x[0]), *x[1:]], capture_output=True, text=True, check=False) for x in calls]
+    return [x.stdout + x.stderr for x in done if x.returncode != 0]
+
+
+def is_python(name: str) -> bool:
+    if name.endswith(".py"):
+        return True
+    if "." in os.path.basename(name):
+        return False
+    with open(name, "rb") as file:
+        return bool(re.match(rb"#!.*\bpython3?\b", file.readline(200)))
+
+
+def main() -> int:
+    files = new_files()
+    if files is None:
+        print(f"skipped: the history does not have {FIRST_RELEASE}, so nothing tells which files are new")
+        return 77
+    cpp = [x for x in files if x.endswith((".cpp", ".hpp"))]
+    python = [x for x in files if is_python(x)]
+    found = "".join(lint_cpp(cpp) + lint_python(python))
+    print(found or f"nothing found in {len(cpp)} files of C++ and {len(python)} of Python")
+    return 1 if found else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
