@@ -133,8 +133,8 @@ status node::open(const store_tuner& tune) {
   // The executor is spawned later; news before that cannot come, since nothing was launched.
   auto runner = worker::process_runner::open(
     std::move(runs), [this](const std::string& uuid, const worker::job_event& event) {
-      if (auto news = to_update(uuid, event, wall_ms()); news && executor_)
-        caf::anon_send(executor_, wire::job_news{std::move(*news)});
+      if (executor_)
+        caf::anon_send(executor_, wire::job_news{to_update(uuid, event, wall_ms())});
     });
   if (!runner)
     return runner.error();

@@ -1,5 +1,6 @@
 #include "actors/run/job_words.hpp"
 
+#include <algorithm>
 #include <csignal>
 
 namespace tutti::actors {
@@ -54,16 +55,17 @@ worker::job_spec spec_of(const engine::launch_job& job, const worker::job_limits
   spec.working_dir = job.working_dir;
   spec.grace_ms = grace_ms;
   spec.limits = limits;
+  // Two segments of a log always stay, so they must be small beside its bound.
+  spec.limits.segment_bytes = std::min(limits.segment_bytes,
+                                       std::max<std::int64_t>(1, limits.log_max_bytes / 4));
   return spec;
 }
 
-std::optional<engine::job_update> to_update(const std::string& step_uuid,
-                                            const worker::job_event& event, engine::time_ms now) {
+engine::job_update to_update(const std::string& step_uuid, const worker::job_event& event,
+                             engine::time_ms now) {
   engine::job_update news;
   news.step_uuid = step_uuid;
   news.time = now;
-  if (std::holds_alternative<worker::job_logged>(event))
-    return std::nullopt;
   auto* ended = std::get_if<worker::job_ended>(&event);
   if (!ended) {
     news.phase = engine::job_update::phase_type::started;

@@ -5,7 +5,6 @@
 #include "runtime/engine/outcome.hpp"
 
 #include <cstdint>
-#include <optional>
 #include <string>
 
 /// Between the words of steps and those of the process runner.
@@ -22,8 +21,8 @@ engine::job_update unstarted_job(const std::string& uuid, engine::time_ms now);
 worker::job_spec spec_of(const engine::launch_job& job, const worker::job_limits& limits,
                          std::int64_t grace_ms);
 
-/// What the runner's events mean to a step; nothing for progress of logs.
-std::optional<engine::job_update> to_update(const std::string& step_uuid,
-                                            const worker::job_event& event, engine::time_ms now);
+/// What the runner's events mean to a step.
+engine::job_update to_update(const std::string& step_uuid, const worker::job_event& event,
+                             engine::time_ms now);
 
 } // namespace tutti::actors

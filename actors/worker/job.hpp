@@ -97,18 +97,12 @@ struct job_started {
   std::int64_t pid = 0;
 };
 
-/// The logs grew; totals since the start.
-struct job_logged {
-  std::int64_t stdout_bytes = 0;
-  std::int64_t stderr_bytes = 0;
-};
-
 /// Nothing of the job runs any more.
 struct job_ended {
   job_result result;
 };
 
-using job_event = std::variant<job_started, job_logged, job_ended>;
+using job_event = std::variant<job_started, job_ended>;
 
 /// A piece of a log.
 struct log_chunk {

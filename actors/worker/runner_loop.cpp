@@ -265,8 +265,6 @@ void runner_loop::take_line(job& one, std::string_view line) {
   if (kind->get_string() == "started") {
     one.started_pid = int_of(event, "pid");
     on_event_(one.step_uuid, job_started{*one.started_pid});
-  } else if (kind->get_string() == "log") {
-    on_event_(one.step_uuid, job_logged{int_of(event, "stdout"), int_of(event, "stderr")});
   } else if (kind->get_string() == "ended") {
     const auto* inline_result = event.if_contains("result");
     take_end(one, inline_result ? boost::json::serialize(*inline_result) : "");

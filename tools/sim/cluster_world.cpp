@@ -231,8 +231,8 @@ void cluster_world::on_job_event(node_no node, const std::string& uuid,
                                  const worker::job_event& what) {
   auto& n = *nodes_.at(node);
   later(node, n.life_no, 1 + static_cast<time_ms>(dice(20)), [&n, uuid, what] {
-    if (auto news = actors::to_update(uuid, what, n.around.now); news && n.now)
-      n.now->tell_executor(std::move(*news));
+    if (n.now)
+      n.now->tell_executor(actors::to_update(uuid, what, n.around.now));
   });
 }
 

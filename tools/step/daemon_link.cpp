@@ -94,8 +94,8 @@ daemon_words daemon_link::receive() {
   return said;
 }
 
-void daemon_link::send(std::string_view line, loss may_be) {
-  if (!connected() || (may_be == loss::allowed && !unsent_.empty()))
+void daemon_link::send(std::string_view line) {
+  if (!connected())
     return;
   unsent_ += line;
   unsent_ += '\n';

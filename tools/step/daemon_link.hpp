@@ -40,12 +40,8 @@ public:
   /// Takes in what the daemon sent; drops the connection if it ended or talks nonsense.
   daemon_words receive();
 
-  /// Sends a line. One that does not fit at once is kept for `flush`, unless it may be lost.
-  enum class loss : bool {
-    allowed,
-    forbidden
-  };
-  void send(std::string_view line, loss may_be);
+  /// Sends a line. One that does not fit at once is kept for `flush`.
+  void send(std::string_view line);
 
   /// Sends what is kept, waiting for at most `timeout_ms`.
   void flush(int timeout_ms);

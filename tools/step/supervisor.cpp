@@ -26,7 +26,6 @@ using worker::job_result;
 
 namespace {
 
-constexpr auto log_report_interval = 250ms;
 /// A killed process that is still there after this waits for a broken disk or worse.
 constexpr auto kill_patience = 30s;
 constexpr auto kill_interval = 20ms;
@@ -156,8 +155,6 @@ int supervisor::wait_ms() const {
     until = clock::now() + kill_interval;
   else if (kill_at_)
     until = *kill_at_;
-  if (link_.connected() && out_log_.size() + err_log_.size() != logs_reported_bytes_)
-    until = std::min(until, logs_reported_at_ + log_report_interval);
   if (!link_.connected() && !result_.terminated)
     until = std::min(until, alone_since_.value_or(clock::now())
                               + std::chrono::milliseconds{order_.limits.orphan_grace_ms});
@@ -235,7 +232,6 @@ void supervisor::watch_deadlines() {
                     + std::to_string(order_.limits.lease_ms) + " ms");
     out_of_touch_ = result_.terminated;
   }
-  report_logs();
   if (kill_at_ && now >= *kill_at_ && !nothing_left_)
     kill_all();
 }
@@ -276,23 +272,7 @@ void supervisor::report_start() {
   boost::json::object event;
   event["event"] = "started";
   event["pid"] = job_.pid;
-  link_.send(boost::json::serialize(event), daemon_link::loss::forbidden);
-  logs_reported_bytes_ = 0;
-}
-
-void supervisor::report_logs() {
-  const auto now = clock::now();
-  const auto bytes = out_log_.size() + err_log_.size();
-  if (!link_.connected() || bytes == logs_reported_bytes_
-      || now - logs_reported_at_ < log_report_interval)
-    return;
-  boost::json::object event;
-  event["event"] = "log";
-  event["stdout"] = out_log_.size();
-  event["stderr"] = err_log_.size();
-  link_.send(boost::json::serialize(event), daemon_link::loss::allowed);
-  logs_reported_at_ = now;
-  logs_reported_bytes_ = bytes;
+  link_.send(boost::json::serialize(event));
 }
 
 // -- at the end -----------------------------------------------------------------------------------
@@ -331,7 +311,7 @@ bool supervisor::deliver() {
     safe = written.has_value();
     if (!safe && link_.connected()) {
       // A full disk must not lose what a listening daemon can record.
-      link_.send(R"({"event":"ended","result":)" + report + "}", daemon_link::loss::forbidden);
+      link_.send(R"({"event":"ended","result":)" + report + "}");
       link_.flush(5000);
       return link_.connected();
     }
@@ -341,7 +321,7 @@ bool supervisor::deliver() {
     }
   }
   link_.close_listener();
-  link_.send(R"({"event":"ended"})", daemon_link::loss::forbidden);
+  link_.send(R"({"event":"ended"})");
   link_.flush(5000);
   return safe;
 }

@@ -45,7 +45,6 @@ private:
   void terminate(std::int64_t grace_ms, const std::string& why);
   void kill_all();
   void report_start();
-  void report_logs();
 
   // -- at the end -----------------------------------------------------------------------
   void complete_result();
@@ -71,8 +70,6 @@ private:
   std::optional<time_point> alone_since_{};
   bool out_of_touch_ = false;
   time_point kept_alive_ = clock::now(); ///< by the daemon
-  time_point logs_reported_at_{};
-  std::int64_t logs_reported_bytes_ = 0;
 };
 
 } // namespace tutti::step

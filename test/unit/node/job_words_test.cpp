@@ -8,12 +8,17 @@ TEST_CASE("outputs that cannot be used fail a job that ended well, also for olde
   worker::job_result result;
   result.outputs_error = "not JSON";
   auto told = actors::to_update("a", worker::job_ended{result}, 5);
-  REQUIRE(told);
-  CHECK(told->outputs_error == "not JSON");
-  CHECK(told->exit_code == 1);
+  CHECK(told.outputs_error == "not JSON");
+  CHECK(told.exit_code == 1);
   result.exit_code = 3;
   told = actors::to_update("a", worker::job_ended{result}, 5);
-  REQUIRE(told);
-  CHECK(told->outputs_error.empty());
-  CHECK(told->exit_code == 3);
+  CHECK(told.outputs_error.empty());
+  CHECK(told.exit_code == 3);
+}
+
+TEST_CASE("a small bound of logs gets segments that fit into it") {
+  worker::job_limits limits;
+  CHECK(actors::spec_of({}, limits, 0).limits.segment_bytes == limits.segment_bytes);
+  limits.log_max_bytes = 65'536;
+  CHECK(actors::spec_of({}, limits, 0).limits.segment_bytes == 16'384);
 }

@@ -159,6 +159,11 @@ struct runner_fixture {
     return chunk->data;
   }
 
+  void wait_for_output(const std::string& uuid) {
+    REQUIRE(events.wait<job_started>(uuid).has_value());
+    REQUIRE(eventually([&] { return !log(uuid, "stdout").empty(); }));
+  }
+
   /// Waits until the job has written a whole line with a process id into the file.
   pid_t pid_in(const std::string& name) {
     REQUIRE(eventually([&] { return content(file(name)).ends_with('\n'); }));
@@ -298,11 +303,9 @@ TEST_CASE_FIXTURE(runner_fixture, "to read the log of an unknown job tells no pa
   CHECK(got.error().message.find('/') == std::string::npos);
 }
 
-TEST_CASE_FIXTURE(runner_fixture, "the growth of the logs is reported while the job runs") {
+TEST_CASE_FIXTURE(runner_fixture, "the logs can be read while the job runs") {
   launch(script("u", "echo hello; exec sleep 60"));
-  const auto grown = events.wait<job_logged>("u");
-  REQUIRE(grown.has_value());
-  CHECK(grown->stdout_bytes == 6);
+  wait_for_output("u");
   CHECK(log("u", "stdout") == "hello\n");
   REQUIRE(runner->terminate("u", 0).has_value());
   ended("u");
@@ -360,7 +363,7 @@ TEST_CASE_FIXTURE(runner_fixture, "an output file that is a link to elsewhere is
 TEST_CASE_FIXTURE(runner_fixture, "a job that heeds SIGTERM ends within its grace") {
   launch(script("u", "trap 'echo cleaned; exit 3' TERM; echo ready; "
                      "while :; do sleep 0.05; done"));
-  REQUIRE(events.wait<job_logged>("u").has_value());
+  wait_for_output("u");
   REQUIRE(runner->terminate("u", -1).has_value());
   const auto got = ended("u");
   CHECK(got.terminated);
@@ -371,7 +374,7 @@ TEST_CASE_FIXTURE(runner_fixture, "a job that heeds SIGTERM ends within its grac
 
 TEST_CASE_FIXTURE(runner_fixture, "a job that ignores SIGTERM is killed after the grace") {
   launch(script("u", "trap '' TERM; echo ready; while :; do sleep 0.05; done"));
-  REQUIRE(events.wait<job_logged>("u").has_value());
+  wait_for_output("u");
   REQUIRE(runner->terminate("u", 100).has_value());
   const auto got = ended("u");
   CHECK(got.terminated);
@@ -389,7 +392,7 @@ TEST_CASE_FIXTURE(runner_fixture, "a stopped job can be terminated") {
 TEST_CASE_FIXTURE(runner_fixture, "the grace holds for all processes, not only the first") {
   launch(script("u", "sh -c 'trap \"sleep 0.2; echo child cleaned; exit\" TERM; echo ready; "
                      "while :; do sleep 0.05; done' & wait"));
-  REQUIRE(events.wait<job_logged>("u").has_value());
+  wait_for_output("u");
   REQUIRE(runner->terminate("u", -1).has_value());
   CHECK(ended("u").signal == SIGTERM);
   CHECK(log("u", "stdout") == "ready\nchild cleaned\n");
@@ -398,7 +401,7 @@ TEST_CASE_FIXTURE(runner_fixture, "the grace holds for all processes, not only t
 TEST_CASE_FIXTURE(runner_fixture, "a daemonised child hears SIGTERM too") {
   launch(script("u", "setsid sh -c 'trap \"echo child cleaned; exit\" TERM; echo ready; "
                      "while :; do sleep 0.05; done' & exec sleep 1000"));
-  REQUIRE(events.wait<job_logged>("u").has_value());
+  wait_for_output("u");
   REQUIRE(runner->terminate("u", -1).has_value());
   CHECK(ended("u").signal == SIGTERM);
   CHECK(log("u", "stdout") == "ready\nchild cleaned\n");
@@ -409,7 +412,7 @@ TEST_CASE_FIXTURE(runner_fixture, "a daemon's daemon hears SIGTERM, though its p
                      "while :; do sleep 0.05; done'\nexport inner\n"
                      "setsid sh -c 'setsid sh -c \"$inner\" & exec sleep 1000' & "
                      "exec sleep 1000"));
-  REQUIRE(events.wait<job_logged>("u").has_value());
+  wait_for_output("u");
   REQUIRE(runner->terminate("u", -1).has_value());
   CHECK(ended("u").signal == SIGTERM);
   CHECK(log("u", "stdout") == "ready\ninner cleaned\n");
