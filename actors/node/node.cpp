@@ -182,6 +182,8 @@ status node::spawn() {
   work.room.labels = ::tutti::config::labels_of(options_);
   work.limits.log_max_bytes = options_.step_log_max_bytes;
   work.limits.orphan_grace_ms = options_.orphan_grace_ms;
+  work.limits.umask = options_.job_umask;
+  work.limits.open_file_soft_max = options_.job_open_files;
   if (cluster_)
     cluster_->wire_up(work);
   give_pods(work);

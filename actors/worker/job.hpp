@@ -30,6 +30,9 @@ struct job_limits {
   std::int64_t file_max_bytes = 0;
   /// Open descriptors of each process; 0 is no bound.
   std::int64_t open_file_max = 0;
+  /// Soft limit of open descriptors, unless `open_file_max` is set; 0 is that of the daemon.
+  std::int64_t open_file_soft_max = 0;
+  std::int64_t umask = 077;
 };
 
 /// One attempt of a step, as a local process.

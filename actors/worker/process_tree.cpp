@@ -112,8 +112,10 @@ mark_of look_for_mark(pid_t pid, const std::string& mark) {
 bool signal_if(pid_t pid, int number, const std::function<bool()>& still_meant) {
   // By number, since the C library's declarations of 2.36 do not link from C++.
   const unique_fd pinned{static_cast<int>(::syscall(SYS_pidfd_open, pid, 0))};
-  return pinned && still_meant()
-         && ::syscall(SYS_pidfd_send_signal, pinned.get(), number, nullptr, 0) == 0;
+  // Before Linux 5.3, or without a free descriptor, the number has to do.
+  if (!pinned)
+    return errno != ESRCH && still_meant() && ::kill(pid, number) == 0;
+  return still_meant() && ::syscall(SYS_pidfd_send_signal, pinned.get(), number, nullptr, 0) == 0;
 }
 
 } // namespace

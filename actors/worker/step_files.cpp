@@ -29,6 +29,8 @@ constexpr limit_field limit_fields[] = {
   {"cpu_max_seconds", &job_limits::cpu_max_seconds},
   {"file_max_bytes", &job_limits::file_max_bytes},
   {"open_file_max", &job_limits::open_file_max},
+  {"open_file_soft_max", &job_limits::open_file_soft_max},
+  {"umask", &job_limits::umask},
 };
 
 struct result_field {

@@ -54,6 +54,10 @@ struct node_options {
   std::int64_t step_log_max_bytes = 16LL << 20;
   std::int64_t step_log_retention_ms = 30LL * 24 * 3600 * 1000;
   std::int64_t orphan_grace_ms = 600'000;
+  /// No options: the umask and the soft limit of descriptors (0: not known) that the server was
+  /// started with. It changes its own, and jobs get these.
+  std::int64_t job_umask = 077;
+  std::int64_t job_open_files = 0;
   std::string papermill = "papermill";
 
   /// URL; empty: that of the pod's own cluster, if there is one; `none`: none.

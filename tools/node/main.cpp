@@ -4,6 +4,8 @@
 #include "config/load/loader.hpp"
 #include "runtime/base/log.hpp"
 
+#include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <csignal>
@@ -62,7 +64,19 @@ int serve(const config::node_options& options, const sigset_t& signals) {
   return 0;
 }
 
+/// Raises the soft limit of descriptors to the hard one. Returns the old one, or 0 if unchanged.
+std::int64_t raise_open_file_limit() {
+  rlimit before{};
+  if (::getrlimit(RLIMIT_NOFILE, &before) != 0)
+    return 0;
+  const rlimit raised{before.rlim_max, before.rlim_max};
+  return ::setrlimit(RLIMIT_NOFILE, &raised) == 0 ? static_cast<std::int64_t>(before.rlim_cur) : 0;
+}
+
 int run(int argc, char** argv) {
+  // What the server writes holds params and keys.
+  const auto inherited_umask = ::umask(077);
+  const auto inherited_open_files = raise_open_file_limit();
   auto loaded = config::load_node_options(argc, argv);
   if (!loaded)
     return fail(bad_options, loaded.error());
@@ -80,6 +94,8 @@ int run(int argc, char** argv) {
       break;
   }
   auto& options = loaded->options;
+  options.job_umask = inherited_umask;
+  options.job_open_files = inherited_open_files;
 #ifdef TUTTI_PROTOCOL_MAX
   options.protocol_max = TUTTI_PROTOCOL_MAX;
 #endif

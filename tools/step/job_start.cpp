@@ -8,7 +8,9 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <charconv>
 #include <csignal>
 #include <cstring>
 
@@ -63,6 +65,30 @@ void limit(__rlimit_resource which, std::int64_t bound) {
     fail("cannot limit the job's resources");
 }
 
+/// Programs that use `select` break under a limit as high as that of the daemon.
+void limit_open_files_softly(std::int64_t bound) {
+  rlimit files{};
+  if (bound <= 0 || ::getrlimit(RLIMIT_NOFILE, &files) != 0)
+    return;
+  files.rlim_cur = std::min(files.rlim_max, static_cast<rlim_t>(bound));
+  if (::setrlimit(RLIMIT_NOFILE, &files) != 0)
+    fail("cannot limit the job's descriptors");
+}
+
+/// Out of memory, the kernel should kill a job rather than the daemon or a supervisor. Where the
+/// score cannot be set, the job runs all the same.
+void raise_oom_score() {
+  const unique_fd file{::open("/proc/self/oom_score_adj", O_RDWR | O_CLOEXEC)};
+  char text[16]{};
+  const auto size = file ? ::pread(file.get(), text, sizeof text, 0) : -1;
+  if (size <= 0)
+    return;
+  int inherited = 0;
+  std::from_chars(text, text + size, inherited);
+  const auto score = std::to_string(std::clamp(inherited + 500, 500, 1000));
+  [[maybe_unused]] const auto n = ::write(file.get(), score.data(), score.size());
+}
+
 void reset_signals() {
   for (int number = 1; number < NSIG; ++number)
     ::signal(number, SIG_DFL);
@@ -82,8 +108,8 @@ void arrange_descriptors(int out, int err, int failure) {
     if (::dup2(moved[target], target) < 0)
       ::_exit(127);
   ::fcntl(failure_fd, F_SETFD, FD_CLOEXEC);
-  if (::close_range(failure_fd + 1, ~0U, 0) != 0)
-    fail("cannot close descriptors");
+  // Unlike close_range, it also works before Linux 5.9.
+  ::closefrom(failure_fd + 1);
 }
 
 [[noreturn]] void become_job(const worker::step_order& order, char* const* argv, char** env,
@@ -94,13 +120,15 @@ void arrange_descriptors(int out, int err, int failure) {
   // The supervisor may have died before it could be bound.
   if (::getppid() != parent)
     ::_exit(127);
-  ::umask(077);
+  ::umask(static_cast<mode_t>(order.limits.umask));
+  raise_oom_score();
   if (::chdir(order.working_dir.c_str()) != 0)
     fail("cannot enter the working directory");
   const rlimit no_core{0, 0};
   ::setrlimit(RLIMIT_CORE, &no_core);
   limit(RLIMIT_CPU, order.limits.cpu_max_seconds);
   limit(RLIMIT_FSIZE, order.limits.file_max_bytes);
+  limit_open_files_softly(order.limits.open_file_soft_max);
   limit(RLIMIT_NOFILE, order.limits.open_file_max);
   limit(RLIMIT_AS, order.limits.memory_max_bytes);
   reset_signals();

@@ -289,6 +289,21 @@ TEST_CASE_FIXTURE(runner_fixture, "limits on resources hold for the job") {
   CHECK(log("u", "stdout") == "33\n44\n0\n");
 }
 
+TEST_CASE_FIXTURE(runner_fixture, "a job gets its umask, and a soft limit that it may raise") {
+  auto spec = script("u",
+                     "umask; ulimit -Sn; ulimit -Sn 200; ulimit -Sn; stat -c %a .. $TUTTI_PARAMS");
+  spec.limits.umask = 022;
+  spec.limits.open_file_soft_max = 100;
+  run(spec);
+  CHECK(log("u", "stdout") == "0022\n100\n200\n700\n600\n");
+}
+
+TEST_CASE_FIXTURE(runner_fixture, "out of memory, the kernel prefers a job to its supervisor") {
+  run(script("u", "cat /proc/self/oom_score_adj; cat /proc/$PPID/oom_score_adj >&2"));
+  CHECK(std::stoi(log("u", "stdout")) >= 500);
+  CHECK(log("u", "stderr") == content("/proc/self/oom_score_adj"));
+}
+
 TEST_CASE_FIXTURE(runner_fixture, "a job that failed tells its last line on stderr") {
   CHECK(run(script("u", "echo out; echo one >&2; echo 'disk full' >&2; exit 3")).message
         == "disk full");
