@@ -12,11 +12,11 @@ namespace fs = std::filesystem;
 namespace {
 
 error failed(const std::string& doing, const std::string& path, const std::error_code& why) {
-  return {ec::io, "cannot " + doing + " " + path + ": " + why.message(), {}};
+  return io_error("cannot " + doing + " " + path, why.value());
 }
 
 /// The days that have a folder, newest first.
-std::vector<std::int64_t> days_in(const std::string& folder) {
+result<std::vector<std::int64_t>> days_in(const std::string& folder) {
   std::vector<std::int64_t> days;
   std::error_code why;
   for (fs::directory_iterator i{folder, why}, end; !why && i != end; i.increment(why)) {
@@ -26,37 +26,58 @@ std::vector<std::int64_t> days_in(const std::string& folder) {
     if (bad == std::errc{} && stop == name.data() + name.size())
       days.push_back(day);
   }
+  if (why && why != std::errc::no_such_file_or_directory && why != std::errc::not_a_directory)
+    return failed("list", folder, why);
   std::sort(days.rbegin(), days.rend());
   return days;
 }
 
 } // namespace
 
-status ended_runs::take(const std::string& run_folder, const std::string& step_uuid,
+status ended_runs::take(const std::string& from, const std::string& step_uuid,
                         std::int64_t day) const {
   auto to = folder_ + "/" + std::to_string(day);
   std::error_code why;
   fs::create_directories(to, why);
   if (why)
     return failed("make folder", to, why);
-  fs::rename(run_folder, to + "/" + step_uuid, why);
+  fs::rename(from, to + "/" + step_uuid, why);
   if (why && why != std::errc::no_such_file_or_directory)
-    return failed("move run folder", run_folder, why);
+    return failed("move run folder", from, why);
   return unit{};
 }
 
-std::optional<std::string> ended_runs::find(const std::string& step_uuid) const {
-  for (auto day : days_in(folder_)) {
+result<std::string> ended_runs::find(const std::string& step_uuid) const {
+  const auto days = days_in(folder_);
+  if (!days)
+    return days.error();
+  for (auto day : *days) {
     auto path = folder_ + "/" + std::to_string(day) + "/" + step_uuid;
     std::error_code why;
-    if (fs::is_directory(path, why))
+    if (fs::exists(path, why))
       return path;
+    if (why)
+      return failed("look for", path, why);
   }
-  return std::nullopt;
+  return error{ec::not_found, "step " + step_uuid + " has no run folder", {}};
+}
+
+result<run_folder> ended_runs::open(const std::string& runs_dir,
+                                    const std::string& step_uuid) const {
+  auto folder = run_folder::open(runs_dir + "/" + step_uuid);
+  if (folder || folder.error().code != ec::not_found)
+    return folder;
+  const auto path = find(step_uuid);
+  if (!path)
+    return path.error();
+  return run_folder::open(*path);
 }
 
 result<bool> ended_runs::remove_before(std::int64_t oldest, std::size_t most) const {
-  for (auto day : days_in(folder_)) {
+  const auto days = days_in(folder_);
+  if (!days)
+    return days.error();
+  for (auto day : *days) {
     if (day >= oldest)
       continue;
     auto path = folder_ + "/" + std::to_string(day);

@@ -1,9 +1,9 @@
 #pragma once
 
+#include "actors/worker/run_folder.hpp"
 #include "runtime/base/error.hpp"
 
 #include <cstdint>
-#include <optional>
 #include <string>
 
 namespace tutti::worker {
@@ -16,10 +16,14 @@ public:
   explicit ended_runs(std::string folder) : folder_(std::move(folder)) {}
 
   /// Moves a run folder here. One that is gone already is no error.
-  status take(const std::string& run_folder, const std::string& step_uuid, std::int64_t day) const;
+  status take(const std::string& from, const std::string& step_uuid, std::int64_t day) const;
 
-  /// The folder of an attempt; looks from the newest day back, once per kept day.
-  std::optional<std::string> find(const std::string& step_uuid) const;
+  /// The folder of an attempt; looks from the newest day back, once per kept day. Fails with
+  /// not_found only if there certainly is none.
+  result<std::string> find(const std::string& step_uuid) const;
+
+  /// Opens the folder of an attempt in `runs_dir`, else here. One that is moved meanwhile is found.
+  result<run_folder> open(const std::string& runs_dir, const std::string& step_uuid) const;
 
   /// Removes at most `most` attempts of days before `oldest`; true if more are left.
   result<bool> remove_before(std::int64_t oldest, std::size_t most) const;

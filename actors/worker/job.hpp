@@ -53,6 +53,8 @@ struct job_spec {
   /// Between SIGTERM and SIGKILL.
   std::int64_t grace_ms = 10'000;
   job_limits limits{};
+  /// It was ordered before, so it may be among the attempts that were put away.
+  bool repeated = false;
 };
 
 struct job_result {

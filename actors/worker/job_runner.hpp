@@ -30,6 +30,10 @@ public:
   /// Whether a job was ever launched here and is not put away. Looks at the disk.
   virtual bool knows(const std::string& step_uuid) const = 0;
 
+  /// As `knows`, but what was put away counts too, which takes longer. Fails if the disk does not
+  /// say: that is no "no".
+  virtual result<bool> has_record(const std::string& step_uuid) const { return knows(step_uuid); }
+
   /// SIGTERM, and SIGKILL after the grace (negative: that of the spec), to all of the job.
   /// May be repeated; the shortest grace counts. Fails with not_found if the job is neither
   /// launched nor attached here, for example because it ended.

@@ -45,9 +45,11 @@ result<std::vector<std::int64_t>> segment_indices(int folder, const std::string&
 }
 
 /// Appends up to `limit` bytes; a segment that went away meanwhile is empty.
-void read_segment(int folder, const std::string& name, std::int64_t from, std::int64_t limit,
-                  std::string& into) {
+status read_segment(int folder, const std::string& name, std::int64_t from, std::int64_t limit,
+                    std::string& into) {
   const unique_fd file{::openat(folder, name.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW)};
+  if (!file && errno != ENOENT)
+    return io_error("cannot open log " + name, errno);
   const auto before = into.size();
   into.resize(before + static_cast<std::size_t>(limit));
   std::size_t got = 0;
@@ -57,11 +59,14 @@ void read_segment(int folder, const std::string& name, std::int64_t from, std::i
                            from + static_cast<std::int64_t>(got));
     if (n < 0 && errno == EINTR)
       continue;
-    if (n <= 0)
+    if (n < 0)
+      return io_error("cannot read log " + name, errno);
+    if (n == 0)
       break;
     got += static_cast<std::size_t>(n);
   }
   into.resize(before + got);
+  return unit{};
 }
 
 std::int64_t file_size(int folder, const std::string& name) {
@@ -147,8 +152,10 @@ result<log_chunk> read_segments(int folder, const std::string& stream, std::int6
                                segment_bytes - std::max<std::int64_t>(0, behind));
     if (want == 0)
       break;
-    read_segment(folder, segment_name(stream, index), std::max<std::int64_t>(0, behind), want,
-                 chunk.data);
+    auto read = read_segment(folder, segment_name(stream, index), std::max<std::int64_t>(0, behind),
+                             want, chunk.data);
+    if (!read)
+      return read.error();
     chunk.next_offset = chunk.offset + static_cast<std::int64_t>(chunk.data.size());
   }
   if (!indices->empty()) {

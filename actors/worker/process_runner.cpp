@@ -52,22 +52,22 @@ result<run_folder> ended_folder(const runner_options& options, const std::string
   return folder;
 }
 
-/// The folder of an attempt, ended or not.
-std::string path_of(const runner_options& options, const std::string& step_uuid) {
-  auto path = options.runs_dir + "/" + step_uuid;
-  std::error_code failure;
-  if (!fs::exists(path, failure))
-    if (auto ended = ended_runs{options.ended_dir}.find(step_uuid))
-      return *ended;
-  return path;
-}
-
 status remove_tree(const std::string& path) {
   std::error_code failure;
   fs::remove_all(path, failure);
   if (failure)
     return error{ec::io, "cannot remove " + path + ": " + failure.message(), {}};
   return unit{};
+}
+
+/// Removes what only a job that runs has a use for, as far as that is possible.
+status remove_working_files(const std::string& folder) {
+  status out = unit{};
+  for (const auto* name :
+       {file_name::spec, file_name::params, file_name::script, file_name::ctl, file_name::work})
+    if (auto removed = remove_tree(folder + "/" + name); !removed)
+      out = removed;
+  return out;
 }
 
 } // namespace
@@ -115,15 +115,19 @@ status process_runner::launch(job_spec spec) {
   auto& active = queue_->active;
   const auto step_uuid = spec.step_uuid;
   std::error_code failure;
+  const auto path = options_.runs_dir + "/" + step_uuid + "/";
+  // Decided here and not by the thread: before that gets to it, the job may end and its folder go.
+  const auto begun = active.contains(step_uuid) || fs::exists(path + file_name::started, failure)
+                     || fs::exists(path + file_name::result, failure);
   // What has begun already needs no other place.
-  if (!active.contains(step_uuid) && active.size() >= options_.running_max
-      && !fs::exists(options_.runs_dir + "/" + step_uuid, failure))
+  if (!begun && active.size() >= options_.running_max && !fs::exists(path, failure))
     return error{ec::overloaded,
                  "step " + step_uuid + ": " + std::to_string(active.size())
                    + " local jobs run, at most " + std::to_string(options_.running_max)
                    + " are allowed",
                  {}};
-  auto pushed = push(*queue_, step_uuid, launch_job{std::move(spec)});
+  auto pushed = begun ? push(*queue_, step_uuid, attach_job{step_uuid})
+                      : push(*queue_, step_uuid, launch_job{std::move(spec)});
   if (pushed)
     active.insert(step_uuid);
   return pushed;
@@ -151,6 +155,17 @@ bool process_runner::knows(const std::string& step_uuid) const {
   return fs::exists(options_.runs_dir + "/" + step_uuid, failure);
 }
 
+result<bool> process_runner::has_record(const std::string& step_uuid) const {
+  if (!check_uuid(step_uuid))
+    return false;
+  if (knows(step_uuid))
+    return true;
+  const auto folder = ended_runs{options_.ended_dir}.open(options_.runs_dir, step_uuid);
+  if (!folder && folder.error().code != ec::not_found)
+    return folder.error();
+  return folder.has_value();
+}
+
 status process_runner::terminate(const std::string& step_uuid, std::int64_t grace_ms) {
   const std::scoped_lock guard{queue_->mutex};
   if (!queue_->active.contains(step_uuid))
@@ -169,11 +184,9 @@ status process_runner::forget(const std::string& step_uuid) const {
   auto folder = ended_folder(options_, step_uuid);
   if (!folder)
     return folder.error();
-  for (const auto* name : {file_name::spec, file_name::params, file_name::script, file_name::ctl,
-                           file_name::work, file_name::out})
-    if (auto removed = remove_tree(folder->path() + "/" + name); !removed)
-      return removed;
-  return unit{};
+  auto files = remove_working_files(folder->path());
+  auto outputs = remove_tree(folder->path() + "/" + file_name::out);
+  return files ? outputs : files;
 }
 
 status process_runner::put_away(const std::string& step_uuid, std::int64_t day) const {
@@ -195,7 +208,9 @@ void process_runner::put_away_left(std::int64_t day) const {
     const auto changed = fs::last_write_time(i->path() / file_name::result, gone);
     if (gone || changed >= still)
       continue;
-    if (auto ok = put_away(i->path().filename().string(), day); !ok)
+    // What stays is tried again when the folder is too old.
+    (void)remove_working_files(i->path());
+    if (auto ok = ended_runs{options_.ended_dir}.take(i->path(), i->path().filename(), day); !ok)
       log::debug("run-not-put-away", {{"folder", i->path().string()}, {"why", ok.error().message}});
   }
 }
@@ -227,7 +242,7 @@ result<log_chunk> process_runner::read_log(const std::string& step_uuid, const s
                  "log '" + stream + "' of step " + step_uuid
                    + " does not exist, there are stdout and stderr",
                  {}};
-  auto folder = run_folder::open(path_of(options_, step_uuid));
+  auto folder = ended_runs{options_.ended_dir}.open(options_.runs_dir, step_uuid);
   // These words go to users far away, whom no folder of this machine concerns.
   if (!folder && folder.error().code == ec::not_found)
     return error{ec::not_found, "step " + step_uuid + " has no process and no logs here", {}};

@@ -50,6 +50,7 @@ public:
   status launch(job_spec spec) override;
   status attach(std::string step_uuid) override;
   bool knows(const std::string& step_uuid) const override;
+  result<bool> has_record(const std::string& step_uuid) const override;
   status terminate(const std::string& step_uuid, std::int64_t grace_ms) override;
   void keep_alive() override;
 
@@ -62,7 +63,8 @@ public:
   status put_away(const std::string& step_uuid, std::int64_t day) const;
 
   /// Puts away what an earlier daemon had no time for: folders with a result that lie still for
-  /// a day. Looks at each folder that is not put away.
+  /// a day. Their outputs stay, since their steps may not have heard of the end. Looks at each
+  /// folder that is not put away.
   void put_away_left(std::int64_t day) const;
 
   /// Removes at most `most` attempts that were put away before `day`; true if more are left.

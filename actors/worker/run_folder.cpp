@@ -23,6 +23,12 @@ bool write_all(int fd, std::string_view bytes) {
   return true;
 }
 
+bool may_pass(int number) {
+  return number == EMFILE || number == ENFILE || number == ENOMEM || number == ENOBUFS
+         || number == EAGAIN || number == EINTR || number == EIO || number == ESTALE
+         || number == ETIMEDOUT;
+}
+
 } // namespace
 
 error io_error(std::string what, int number) {
@@ -30,7 +36,7 @@ error io_error(std::string what, int number) {
   const auto* text = ::strerrordesc_np(number);
   what += ": ";
   what += text ? text : "unknown error";
-  return {ec::io, std::move(what), {}};
+  return {may_pass(number) ? ec::unavailable : ec::io, std::move(what), {}};
 }
 
 result<run_folder> run_folder::open(const std::string& path) {
@@ -52,6 +58,10 @@ bool run_folder::has(const char* name) const {
   struct stat info {};
 
   return ::fstatat(fd(), name, &info, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+bool run_folder::lacks(const char* name) const {
+  return !has(name) && errno == ENOENT;
 }
 
 result<std::string> run_folder::read(const char* name, std::size_t max_bytes) const {

@@ -31,7 +31,8 @@ inline constexpr char out[] = "out";
 inline constexpr char output[] = "out/output.json";
 } // namespace file_name
 
-/// "what: strerror", as an error of the disk.
+/// "what: strerror", as an error of the disk: unavailable if it may pass by itself (no descriptor,
+/// no memory, a failed transfer), else io.
 error io_error(std::string what, int number);
 
 /// The folder of one attempt, held open. Files are reached through it, never by path.
@@ -46,7 +47,9 @@ public:
 
   const std::string& path() const { return path_; }
 
+  /// Both are false if the disk does not say.
   bool has(const char* name) const;
+  bool lacks(const char* name) const;
 
   /// A regular file of at most `max_bytes`; links are not followed. Fails with not_found.
   result<std::string> read(const char* name, std::size_t max_bytes) const;

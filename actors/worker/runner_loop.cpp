@@ -1,9 +1,11 @@
 #include "actors/worker/runner_loop.hpp"
 
+#include "actors/worker/ended_runs.hpp"
 #include "actors/worker/job_order.hpp"
 #include "actors/worker/outputs.hpp"
 #include "actors/worker/process_tree.hpp"
 #include "actors/worker/supervisor_process.hpp"
+#include "runtime/base/log.hpp"
 
 #include <boost/json/object.hpp>
 #include <boost/json/parse.hpp>
@@ -30,6 +32,13 @@ constexpr auto reap_pause = 10ms;
 /// Longer than any line a supervisor sends; such a one is broken.
 constexpr std::size_t line_max_bytes = report_max_bytes + 1024;
 constexpr int stray_rounds = 50;
+/// Short beside a lease: a job must not begin when other nodes may have given it up.
+constexpr auto begin_patience = 10s;
+/// A job whose folder cannot be read for so long is lost; sooner if it was told to end.
+constexpr auto read_patience = 3600s;
+constexpr auto ending_read_patience = 30s;
+constexpr std::size_t unstored_max = 10'000;
+constexpr std::size_t unstored_max_bytes = 2 * report_max_bytes;
 
 std::int64_t now_ms() {
   using namespace std::chrono;
@@ -47,6 +56,17 @@ job_report lost_report(std::string why) {
   report.result.message = std::move(why);
   report.result.end_time = now_ms();
   return report;
+}
+
+job_report refused_report(std::string why) {
+  auto report = lost_report(std::move(why));
+  report.result.how = job_result::outcome::refused_to_start;
+  return report;
+}
+
+/// Says nothing about what the file holds, or whether it exists.
+bool is_read_failure(const error& why) {
+  return why.code == ec::io || why.code == ec::unavailable;
 }
 
 /// The last words of a supervisor that could not do its work.
@@ -111,6 +131,14 @@ std::string runner_loop::path_of(const std::string& step_uuid) const {
   return options_.runs_dir + "/" + step_uuid;
 }
 
+/// The folder is made if there is none, so that a verdict can be written down in it.
+result<run_folder> runner_loop::find_or_create(const std::string& step_uuid) const {
+  auto folder = ended_runs{options_.ended_dir}.open(options_.runs_dir, step_uuid);
+  if (folder || folder.error().code != ec::not_found)
+    return folder;
+  return run_folder::create(path_of(step_uuid));
+}
+
 // -- commands -------------------------------------------------------------------------------------
 
 bool runner_loop::take_commands() {
@@ -137,13 +165,9 @@ void runner_loop::on(launch_job& command) {
   }
   auto& one = remember(step_uuid);
   one.launched = true;
-  if (auto begun = begin(one, command.spec); !begun) {
-    job_result refused;
-    refused.how = job_result::outcome::refused_to_start;
-    refused.message = "step " + step_uuid + ": " + begun.error().message;
-    refused.end_time = now_ms();
-    end(one, std::move(refused));
-  }
+  one.unstarted = std::move(command.spec);
+  one.begin_by = clock::now() + begin_patience;
+  look(one);
 }
 
 void runner_loop::on(attach_job& command) {
@@ -161,6 +185,7 @@ void runner_loop::on(terminate_job& command) {
     return;
   auto& one = jobs_.at(known->second);
   one.terminate_grace = command.grace_ms;
+  one.told_to_end = true;
   tell_termination(one);
 }
 
@@ -182,8 +207,31 @@ runner_loop::job& runner_loop::remember(const std::string& step_uuid) {
   return one;
 }
 
+/// False if its folder has to say what became of the job. Else it runs, waits for the next try, or
+/// has ended.
+bool runner_loop::try_to_begin(job& one) {
+  if (!one.told_to_end && clock::now() < one.begin_by) {
+    const auto begun = begin(one, *one.unstarted);
+    one.refusal = begun ? "" : "step " + one.step_uuid + ": " + begun.error().message;
+    if (!begun && begun.error().code == ec::unavailable)
+      return true;
+  }
+  const auto repeated = one.unstarted->repeated;
+  one.unstarted.reset();
+  if (one.refusal.empty())
+    return static_cast<bool>(one.link);
+  // An earlier order may have started it.
+  if (repeated)
+    return false;
+  // Written down if possible, so that no later order starts what was told as refused.
+  if (!inspect(one))
+    end(one, refused_report(one.refusal).result);
+  return true;
+}
+
 status runner_loop::begin(job& one, const job_spec& spec) {
-  auto folder = run_folder::create(path_of(one.step_uuid));
+  auto folder = spec.repeated ? find_or_create(one.step_uuid)
+                              : run_folder::create(path_of(one.step_uuid));
   if (!folder)
     return folder.error();
   // Somebody started it before; what became of it is found out by looking.
@@ -266,23 +314,27 @@ void runner_loop::take_line(job& one, std::string_view line) {
     one.started_pid = int_of(event, "pid");
     on_event_(one.step_uuid, job_started{*one.started_pid});
   } else if (kind->get_string() == "ended") {
-    const auto* inline_result = event.if_contains("result");
-    take_end(one, inline_result ? boost::json::serialize(*inline_result) : "");
+    // A result comes with the message only if it could not be stored.
+    if (const auto* unstored = event.if_contains("result"))
+      keep_unstored(one.step_uuid, boost::json::serialize(*unstored));
+    take_end(one);
   }
 }
 
-/// A result comes with the message only if it could not be stored.
-void runner_loop::take_end(job& one, const std::string& unstored) {
-  auto folder = run_folder::open(path_of(one.step_uuid));
-  if (!folder)
-    return;
-  auto report = stored_report(*folder);
-  if (!report && !unstored.empty())
-    if (auto decoded = decode_report(unstored))
-      report = std::move(*decoded);
-  // Without a report, the end of the link leads to a closer look.
-  if (report)
-    deliver(one, *folder, *report);
+void runner_loop::keep_unstored(const std::string& step_uuid, std::string text) {
+  unstored_bytes_ += text.size();
+  unstored_.push_back({step_uuid, std::move(text)});
+  while (unstored_.size() > unstored_max || unstored_bytes_ > unstored_max_bytes) {
+    unstored_bytes_ -= unstored_.front().text.size();
+    unstored_.pop_front();
+  }
+}
+
+/// Where anything fails, the end of the link leads to a closer look.
+void runner_loop::take_end(job& one) {
+  if (const auto folder = run_folder::open(path_of(one.step_uuid)))
+    if (const auto report = stored_report(one, *folder))
+      (void)deliver(one, *folder, *report);
 }
 
 void runner_loop::lose_link(job& one) {
@@ -312,40 +364,65 @@ void runner_loop::look_for_jobs() {
 }
 
 void runner_loop::look(job& one) {
-  // The folder is made if it is missing, so that the verdict can be written down in it.
-  auto folder = run_folder::create(path_of(one.step_uuid));
-  if (!folder)
-    return end(one, lost_report("step " + one.step_uuid + ": " + folder.error().message).result);
-  if (const auto report = stored_report(*folder))
-    return deliver(one, *folder, *report);
-  if (auto link = connect_supervisor(*folder))
-    return adopt_link(one, std::move(*link));
   one.look_at = clock::now() + one.pause;
   one.pause = std::min<std::chrono::milliseconds>(one.pause * 2, longest_pause);
-  judge(one, *folder);
+  if (one.unstarted && try_to_begin(one))
+    return;
+  if (const auto seen = inspect(one); !seen)
+    on_unreadable(one, seen.error());
+}
+
+/// Ends the job, links it, or finds that it lives. After an error it is as it was.
+status runner_loop::inspect(job& one) {
+  const auto folder = find_or_create(one.step_uuid);
+  if (!folder)
+    return folder.error();
+  if (const auto report = stored_report(one, *folder))
+    return deliver(one, *folder, *report);
+  auto link = connect_supervisor(*folder);
+  if (!link)
+    return judge(one, *folder);
+  one.unreadable_since.reset();
+  adopt_link(one, std::move(*link));
+  return unit{};
+}
+
+void runner_loop::on_unreadable(job& one, const error& why) {
+  if (!one.unreadable_since) {
+    one.unreadable_since = clock::now();
+    log::warning("run-not-readable", {{"step_uuid", one.step_uuid}, {"why", why.message}});
+  }
+  if (clock::now() - *one.unreadable_since
+      >= (one.told_to_end ? ending_read_patience : read_patience))
+    end(one, lost_report("step " + one.step_uuid + ": " + why.message).result);
 }
 
 /// Whoever has the lock decides; as long as a supervisor has it, the job is alive.
-void runner_loop::judge(job& one, const run_folder& folder) {
+status runner_loop::judge(job& one, const run_folder& folder) {
   const auto lock = folder.lock();
   if (!lock)
-    return;
-  if (const auto report = stored_report(folder))
-    return deliver(one, folder, *report);
-  auto report = deduce(one, folder);
-  // If the disk refuses, it also refuses the mark that a supervisor needs to start the job.
-  (void)folder.write(file_name::result, encode(report), run_folder::durable::yes);
-  deliver(one, folder, report);
+    return lock.error().code == ec::conflict ? status{unit{}} : status{lock.error()};
+  auto report = stored_report(one, folder);
+  if (!report && report.error().code == ec::not_found) {
+    report = deduce(one, folder);
+    // If the disk refuses, it also refuses the mark that a supervisor needs to start the job.
+    if (report)
+      (void)folder.write(file_name::result, encode(*report), run_folder::durable::yes);
+  }
+  if (!report)
+    return report.error();
+  return deliver(one, folder, *report);
 }
 
-job_report runner_loop::deduce(const job& one, const run_folder& folder) const {
+result<job_report> runner_loop::deduce(const job& one, const run_folder& folder) const {
   const auto text = folder.read(file_name::started, report_max_bytes);
+  if (!text && is_read_failure(text.error()))
+    return text.error();
   if (!text && text.error().code == ec::not_found) {
-    auto report = lost_report("step " + one.step_uuid + " was never started: "
-                              + (one.launched ? complaint_of(folder) : "no trace of a start"));
-    if (one.launched)
-      report.result.how = job_result::outcome::refused_to_start;
-    return report;
+    const auto never = "step " + one.step_uuid + " was never started: ";
+    if (!one.launched)
+      return lost_report(never + "no trace of a start");
+    return refused_report(one.refusal.empty() ? never + complaint_of(folder) : one.refusal);
   }
   auto report = lost_report("step " + one.step_uuid
                             + " was started, but its supervisor is gone and left no result");
@@ -360,24 +437,33 @@ job_report runner_loop::deduce(const job& one, const run_folder& folder) const {
 
 // -- the end --------------------------------------------------------------------------------------
 
-std::optional<job_report> runner_loop::stored_report(const run_folder& folder) {
-  auto text = folder.read(file_name::result, report_max_bytes);
-  if (!text && text.error().code == ec::not_found)
-    return std::nullopt;
+/// Fails with not_found if there is none. Only one that was read and makes no sense is a lost job.
+result<job_report> runner_loop::stored_report(const job& one, const run_folder& folder) const {
+  const auto kept = std::find_if(unstored_.begin(), unstored_.end(),
+                                 [&](auto& x) { return x.step_uuid == one.step_uuid; });
+  const auto text = kept != unstored_.end() ? result<std::string>{kept->text}
+                                            : folder.read(file_name::result, report_max_bytes);
+  if (!text && (text.error().code == ec::not_found || is_read_failure(text.error())))
+    return text.error();
   auto report = text ? decode_report(*text) : result<job_report>{text.error()};
   if (!report)
     return lost_report(folder.path() + ": " + report.error().message);
-  return std::move(*report);
+  return report;
 }
 
-void runner_loop::deliver(job& one, const run_folder& folder, const job_report& report) {
+status runner_loop::deliver(job& one, const run_folder& folder, const job_report& report) {
   auto outcome = report.result;
   // Four bytes a character at most, and some blanks around.
   const auto max_bytes = static_cast<std::size_t>(report.output_max_chars) * 4 + 4096;
-  auto outputs = merge_outputs(folder.read(file_name::output, max_bytes), report);
+  const auto file = folder.read(file_name::output, max_bytes);
+  // Other errors are the job's own doing: a link, or a file that the daemon may not read.
+  if (!file && file.error().code == ec::unavailable)
+    return file.error();
+  auto outputs = merge_outputs(file, report);
   outcome.outputs_json = std::move(outputs.json);
   outcome.outputs_error = std::move(outputs.error);
   end(one, std::move(outcome));
+  return unit{};
 }
 
 void runner_loop::end(job& one, job_result outcome) {

@@ -10,6 +10,7 @@
 #include <sys/types.h>
 
 #include <chrono>
+#include <deque>
 #include <optional>
 #include <string>
 #include <unordered_map>
@@ -18,7 +19,7 @@
 namespace tutti::worker {
 
 /// What the runner's thread does: starts supervisors, talks to them, and judges what became
-/// of jobs without one. Remembers only jobs that have not ended.
+/// of jobs without one. An error of the disk is no verdict: the job is looked for again.
 class runner_loop {
 public:
   /// @pre the references outlive the loop
@@ -45,8 +46,22 @@ private:
     pid_t supervisor = -1;
     /// This runner was asked to start it, so a job that never was is refused, not lost.
     bool launched = false;
+    /// Until a supervisor is started for it, or `begin_by` has passed.
+    std::optional<job_spec> unstarted{};
+    time_point begin_by{};
+    /// Why this runner could not start it.
+    std::string refusal{};
+    bool told_to_end = false;
+    /// Since when each look has failed.
+    std::optional<time_point> unreadable_since{};
     time_point look_at{};
     std::chrono::milliseconds pause{};
+  };
+
+  /// A result that a supervisor handed over because the disk refused it.
+  struct unstored_result {
+    std::string step_uuid;
+    std::string text;
   };
 
   // -- commands -------------------------------------------------------------------------
@@ -56,6 +71,7 @@ private:
   void on(terminate_job& command);
   void on(keep_jobs& command);
   job& remember(const std::string& step_uuid);
+  bool try_to_begin(job& one);
   status begin(job& one, const job_spec& spec);
   void adopt_link(job& one, unique_fd link);
   void tell_termination(job& one);
@@ -64,19 +80,23 @@ private:
   // -- supervisors ----------------------------------------------------------------------
   void hear(job& one);
   void take_line(job& one, std::string_view line);
-  void take_end(job& one, const std::string& unstored);
+  void keep_unstored(const std::string& step_uuid, std::string text);
+  void take_end(job& one);
   void lose_link(job& one);
   void reap_supervisors();
 
   // -- jobs without a supervisor to talk to -----------------------------------------------
   void look_for_jobs();
   void look(job& one);
-  void judge(job& one, const run_folder& folder);
-  job_report deduce(const job& one, const run_folder& folder) const;
+  status inspect(job& one);
+  void on_unreadable(job& one, const error& why);
+  status judge(job& one, const run_folder& folder);
+  result<job_report> deduce(const job& one, const run_folder& folder) const;
 
   // -- the end ----------------------------------------------------------------------------
-  static std::optional<job_report> stored_report(const run_folder& folder);
-  void deliver(job& one, const run_folder& folder, const job_report& report);
+  result<job_report> stored_report(const job& one, const run_folder& folder) const;
+  status deliver(job& one, const run_folder& folder, const job_report& report);
+  result<run_folder> find_or_create(const std::string& step_uuid) const;
   void end(job& one, job_result outcome);
   int wait_ms() const;
   std::string path_of(const std::string& step_uuid) const;
@@ -93,6 +113,9 @@ private:
   std::vector<std::uint64_t> unlinked_;
   /// Supervisors about to exit.
   std::vector<pid_t> leaving_;
+  /// The newest ones. The journal is on the same disk, so their steps are likely to ask again.
+  std::deque<unstored_result> unstored_;
+  std::size_t unstored_bytes_ = 0;
 };
 
 } // namespace tutti::worker

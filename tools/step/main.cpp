@@ -29,6 +29,8 @@ int parse_descriptor(const char* text) {
 result<step_order> take_order(const run_folder& folder) {
   if (folder.has(file_name::result) || folder.has(file_name::started))
     return error{ec::conflict, folder.path() + " was run already", {}};
+  if (!folder.lacks(file_name::result) || !folder.lacks(file_name::started))
+    return error{ec::io, "cannot find out whether " + folder.path() + " was run already", {}};
   auto text = folder.read(file_name::spec, spec_max_bytes);
   if (!text)
     return text.error();

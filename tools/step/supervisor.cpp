@@ -29,7 +29,7 @@ namespace {
 /// A killed process that is still there after this waits for a broken disk or worse.
 constexpr auto kill_patience = 30s;
 constexpr auto kill_interval = 20ms;
-constexpr int result_write_max = 60;
+constexpr std::int64_t result_writes_min = 60;
 constexpr std::size_t read_bytes = 64 << 10;
 
 std::int64_t now_ms() {
@@ -305,7 +305,9 @@ bool supervisor::deliver() {
   const auto report = encode(worker::job_report{result_, scanner_.text(), scanner_.too_large(),
                                                 order_.limits.output_max_chars});
   bool safe = false;
-  for (int attempt = 0; attempt < result_write_max && !safe; ++attempt) {
+  // One a second: a result waits for a daemon as long as the job would have.
+  const auto writes = std::max(result_writes_min, order_.limits.orphan_grace_ms / 1000);
+  for (std::int64_t attempt = 0; attempt < writes && !safe; ++attempt) {
     const auto written = folder_.write(worker::file_name::result, report,
                                        worker::run_folder::durable::yes);
     safe = written.has_value();
@@ -313,7 +315,8 @@ bool supervisor::deliver() {
       // A full disk must not lose what a listening daemon can record.
       link_.send(R"({"event":"ended","result":)" + report + "}");
       link_.flush(5000);
-      return link_.connected();
+      if (link_.connected())
+        return true;
     }
     if (!safe) {
       std::this_thread::sleep_for(1s);

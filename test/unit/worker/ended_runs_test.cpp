@@ -63,8 +63,8 @@ TEST_CASE("an ended run is found whatever its day") {
   worker::ended_runs ended{(at.path / "ended").string()};
   REQUIRE(ended.take(at.make("a").string(), "a", 100));
   REQUIRE(ended.take(at.make("b").string(), "b", 103));
-  CHECK(ended.find("a") == (at.path / "ended/100/a").string());
-  CHECK(ended.find("b") == (at.path / "ended/103/b").string());
+  CHECK(*ended.find("a") == (at.path / "ended/100/a").string());
+  CHECK(*ended.find("b") == (at.path / "ended/103/b").string());
   CHECK_FALSE(ended.find("c"));
   CHECK_FALSE(fs::exists(at.path / "a"));
 }
@@ -75,7 +75,7 @@ TEST_CASE("taking a run again changes nothing") {
   auto run = at.make("a").string();
   REQUIRE(ended.take(run, "a", 100));
   REQUIRE(ended.take(run, "a", 101));
-  CHECK(ended.find("a") == (at.path / "ended/100/a").string());
+  CHECK(*ended.find("a") == (at.path / "ended/100/a").string());
 }
 
 TEST_CASE("old days are removed in bounded portions, and younger ones stay") {

@@ -7,12 +7,14 @@
 #include <doctest/doctest.h>
 
 #include <fcntl.h>
+#include <sys/resource.h>
 
 #include <chrono>
 #include <condition_variable>
 #include <csignal>
 #include <filesystem>
 #include <fstream>
+#include <future>
 #include <map>
 #include <mutex>
 #include <sstream>
@@ -92,6 +94,8 @@ struct runner_fixture {
   event_log events;
   std::unique_ptr<process_runner> runner;
   std::size_t running_max = 64;
+  /// Called on the thread of the runner after each event.
+  std::function<void(const std::string& uuid)> after_event = [](const std::string&) {};
 
   runner_fixture() { start_runner(); }
 
@@ -118,6 +122,7 @@ struct runner_fixture {
     options.running_max = running_max;
     auto opened = process_runner::open(options, [this](const std::string& uuid, job_event event) {
       events.add(uuid, std::move(event));
+      after_event(uuid);
     });
     REQUIRE_MESSAGE(opened.has_value(), opened.error().message);
     runner = std::move(*opened);
@@ -176,6 +181,21 @@ struct runner_fixture {
     const auto stat = content("/proc/" + std::to_string(started->pid) + "/stat");
     return static_cast<pid_t>(std::stol(stat.substr(stat.rfind(") ") + 4)));
   }
+};
+
+/// While it lives, this process can open nothing.
+class descriptor_shortage {
+public:
+  descriptor_shortage() {
+    ::getrlimit(RLIMIT_NOFILE, &before_);
+    const rlimit none{0, before_.rlim_max};
+    ::setrlimit(RLIMIT_NOFILE, &none);
+  }
+
+  ~descriptor_shortage() { ::setrlimit(RLIMIT_NOFILE, &before_); }
+
+private:
+  rlimit before_{};
 };
 
 using outcome = job_result::outcome;
@@ -568,6 +588,47 @@ TEST_CASE_FIXTURE(runner_fixture, "a second supervisor of a run folder leaves at
   CHECK(content(file("count")) == "x\n");
 }
 
+TEST_CASE_FIXTURE(runner_fixture, "a launch that waits while the folder goes starts nothing") {
+  std::promise<void> go;
+  after_event = [held = go.get_future().share()](const std::string& uuid) {
+    if (uuid == "hold")
+      held.wait();
+  };
+  const auto spec = script("u", "echo x >> " + file("count"));
+  run(spec);
+  REQUIRE(runner->attach("hold"));
+  ended("hold");
+  launch(spec);
+  SUBCASE("to the ended ones") {
+    REQUIRE(runner->put_away("u", 1));
+    go.set_value();
+    CHECK(ended("u", 2).how == outcome::exited);
+    CHECK_FALSE(std::filesystem::exists(runs() + "/u"));
+  }
+  SUBCASE("for good") {
+    REQUIRE(runner->erase("u"));
+    go.set_value();
+    ended("u", 2);
+  }
+  CHECK(content(file("count")) == "x\n");
+}
+
+TEST_CASE_FIXTURE(runner_fixture, "a job that ended days before its daemon returned is found") {
+  auto spec = script("u", "echo x >> " + file("count") + "; echo '{\"a\":1}' > $TUTTI_OUTPUT");
+  run(spec);
+  std::filesystem::last_write_time(in_run("u", "result.json"),
+                                   std::filesystem::file_time_type::clock::now() - 72h);
+  restart_runner();
+  runner->put_away_left(1);
+  CHECK_FALSE(runner->knows("u"));
+  CHECK(*runner->has_record("u"));
+  CHECK_FALSE(*runner->has_record("other"));
+  spec.repeated = true;
+  launch(spec);
+  CHECK(ended("u", 2).outputs_json == "{\"a\":1}");
+  CHECK(content(file("count")) == "x\n");
+}
+
 TEST_CASE_FIXTURE(runner_fixture, "a job nobody knows is lost") {
   REQUIRE(runner->attach("u").has_value());
   CHECK(ended("u").how == outcome::lost);
@@ -655,6 +716,43 @@ TEST_CASE_FIXTURE(runner_fixture, "a job that is kept alive outlives its lease")
   CHECK(ended("u").how == outcome::exited);
 }
 
+TEST_CASE_FIXTURE(runner_fixture, "a shortage of descriptors delays jobs and fails none") {
+  run(script("over", "echo '{\"a\":1}' > $TUTTI_OUTPUT"));
+  const auto running = script("runs", "while [ ! -e " + file("go") + " ]; do sleep 0.02; done");
+  launch(running);
+  REQUIRE(events.wait<job_started>("runs").has_value());
+  restart_runner();
+  launch(script("witness", "exec sleep 1000"));
+  REQUIRE(events.wait<job_started>("witness").has_value());
+  {
+    const descriptor_shortage shortage;
+    CHECK_FALSE(runner->has_record("other").has_value());
+    REQUIRE(runner->attach("over"));
+    launch(running);
+    launch(script("new", "exit 0"));
+    // After two more turns the thread has looked for all of them.
+    for (const auto turn : {2U, 3U}) {
+      REQUIRE(runner->attach("witness"));
+      REQUIRE(events.wait<job_started>("witness", turn).has_value());
+    }
+  }
+  std::ofstream{file("go")} << "now";
+  CHECK(ended("over", 2).outputs_json == "{\"a\":1}");
+  CHECK(ended("runs").how == outcome::exited);
+  CHECK(ended("new").how == outcome::exited);
+}
+
+TEST_CASE_FIXTURE(runner_fixture, "a result that cannot be opened for a while is waited for") {
+  run(script("u", "exit 4"));
+  // Links are not followed.
+  std::filesystem::rename(in_run("u", "result.json"), file("result"));
+  std::filesystem::create_symlink(file("result"), in_run("u", "result.json"));
+  REQUIRE(runner->attach("u"));
+  run(script("later", "exit 0"));
+  std::filesystem::rename(file("result"), in_run("u", "result.json"));
+  CHECK(ended("u", 2).exit_code == 4);
+}
+
 TEST_CASE_FIXTURE(runner_fixture, "a damaged result is a lost job, not a crash") {
   run(script("u", "exit 0"));
   std::ofstream{in_run("u", "result.json")} << "{\"outc";
@@ -670,6 +768,8 @@ TEST_CASE_FIXTURE(runner_fixture, "a result the disk refuses is handed to the da
                                    "$MAESTRO_OUTPUT_END; exit 8"));
   CHECK(got.how == outcome::exited);
   CHECK(got.exit_code == 8);
+  REQUIRE(runner->attach("u"));
+  CHECK(ended("u", 2) == got);
   CHECK(got.outputs_json == "{\"a\":1}");
 }
 
