@@ -78,7 +78,7 @@ public:
 
   engine::shard_no shards() const { return shards_; }
 
-  worker::process_runner& runner() { return *runner_; }
+  worker::process_runner& runner() const { return *runner_; }
 
   /// For requests whose expressions take long. Drops all work when the node ends.
   std::shared_ptr<const params::slow_lane> slow_lane() const { return slow_.lane(); }

@@ -63,6 +63,8 @@ boost::json::object node_status(const node& of, const std::string& data, const s
     {"free_disk_bytes", store.free_disk_bytes},
     {"counters", std::move(counters)},
   };
+  if (const auto count = of.runner().unremovable(); count > 0)
+    out["unremovable_run_folders"] = count;
   if (auto why = of.trouble())
     out["trouble"] = why->message;
   return out;

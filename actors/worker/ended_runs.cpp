@@ -1,5 +1,8 @@
 #include "actors/worker/ended_runs.hpp"
 
+#include "actors/worker/tree_removal.hpp"
+#include "runtime/base/log.hpp"
+
 #include <algorithm>
 #include <charconv>
 #include <filesystem>
@@ -10,6 +13,9 @@ namespace tutti::worker {
 namespace fs = std::filesystem;
 
 namespace {
+
+constexpr char unremovable_folder[] = "unremovable";
+constexpr std::size_t unremovable_count_max = 1'000;
 
 error failed(const std::string& doing, const std::string& path, const std::error_code& why) {
   return io_error("cannot " + doing + " " + path, why.value());
@@ -77,30 +83,48 @@ result<bool> ended_runs::remove_before(std::int64_t oldest, std::size_t most) co
   const auto days = days_in(folder_);
   if (!days)
     return days.error();
+  result<bool> out = false;
   for (auto day : *days) {
     if (day >= oldest)
       continue;
     auto path = folder_ + "/" + std::to_string(day);
     std::error_code why;
-    std::vector<fs::path> some;
-    for (fs::directory_iterator i{path, why}, end; !why && i != end && some.size() <= most;
-         i.increment(why))
-      some.push_back(i->path());
-    auto more = some.size() > most;
-    some.resize(std::min(some.size(), most));
-    for (auto& run : some) {
-      fs::remove_all(run, why);
-      if (why)
-        return failed("remove run folder", run.string(), why);
+    for (fs::directory_iterator i{path, why}, end; !why && i != end; i.increment(why)) {
+      if (most == 0)
+        return true;
+      if (auto removed = remove(i->path()); removed)
+        --most;
+      else
+        out = removed.error();
     }
-    if (more)
-      return true;
-    most -= some.size();
     fs::remove(path, why);
-    if (why)
-      return failed("remove folder", path, why);
+    if (why && out)
+      out = failed("remove folder", path, why);
   }
-  return false;
+  return out;
+}
+
+status ended_runs::remove(const std::string& path) const {
+  auto removed = remove_tree(path);
+  if (removed || removed.error().code == ec::unavailable)
+    return removed;
+  const auto to = fs::path{folder_} / unremovable_folder / fs::path{path}.filename();
+  std::error_code why;
+  fs::create_directories(to.parent_path(), why);
+  fs::rename(path, to, why);
+  if (why)
+    return removed;
+  log::warning("run-unremovable", {{"folder", to.string()}, {"why", removed.error().message}});
+  return unit{};
+}
+
+std::size_t ended_runs::count_unremovable() const {
+  std::size_t count = 0;
+  std::error_code why;
+  for (fs::directory_iterator i{fs::path{folder_} / unremovable_folder, why}, end;
+       !why && i != end && count < unremovable_count_max; i.increment(why))
+    ++count;
+  return count;
 }
 
 } // namespace tutti::worker

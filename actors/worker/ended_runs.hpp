@@ -25,8 +25,16 @@ public:
   /// Opens the folder of an attempt in `runs_dir`, else here. One that is moved meanwhile is found.
   result<run_folder> open(const std::string& runs_dir, const std::string& step_uuid) const;
 
-  /// Removes at most `most` attempts of days before `oldest`; true if more are left.
+  /// Removes at most `most` attempts of days before `oldest`; true if more are left. One that fails
+  /// holds up no other.
   result<bool> remove_before(std::int64_t oldest, std::size_t most) const;
+
+  /// Removes a run folder. If it holds files of other users, what remains of it is moved to
+  /// `unremovable/`, where no sweep meets it again.
+  status remove(const std::string& path) const;
+
+  /// Folders in `unremovable/`, counted up to 1,000.
+  std::size_t count_unremovable() const;
 
 private:
   std::string folder_;

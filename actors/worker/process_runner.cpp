@@ -6,6 +6,7 @@
 #include "actors/worker/run_folder.hpp"
 #include "actors/worker/runner_loop.hpp"
 #include "actors/worker/runner_queue.hpp"
+#include "actors/worker/tree_removal.hpp"
 #include "runtime/base/log.hpp"
 
 #include <sys/eventfd.h>
@@ -50,14 +51,6 @@ result<run_folder> ended_folder(const runner_options& options, const std::string
   if (auto lock = folder->lock(); !lock)
     return lock.error();
   return folder;
-}
-
-status remove_tree(const std::string& path) {
-  std::error_code failure;
-  fs::remove_all(path, failure);
-  if (failure)
-    return error{ec::io, "cannot remove " + path + ": " + failure.message(), {}};
-  return unit{};
 }
 
 /// Removes what only a job that runs has a use for, as far as that is possible.
@@ -194,8 +187,11 @@ status process_runner::put_away(const std::string& step_uuid, std::int64_t day) 
   auto path = options_.runs_dir + "/" + step_uuid;
   if (check_uuid(step_uuid) && !fs::exists(path, failure))
     return unit{};
+  if (auto folder = ended_folder(options_, step_uuid); !folder)
+    return folder.error();
+  // What stays is tried again when the folder is too old.
   if (auto ok = forget(step_uuid); !ok)
-    return ok;
+    log::warning("run-files-not-removed", {{"step_uuid", step_uuid}, {"why", ok.error().message}});
   return ended_runs{options_.ended_dir}.take(path, step_uuid, day);
 }
 
@@ -225,12 +221,18 @@ status process_runner::erase(const std::string& step_uuid) const {
   std::error_code failure;
   if (!fs::exists(options_.runs_dir + "/" + step_uuid, failure)) {
     auto ended = ended_runs{options_.ended_dir}.find(step_uuid);
-    return ended ? remove_tree(*ended) : status{unit{}};
+    if (!ended)
+      return ended.error().code == ec::not_found ? status{unit{}} : status{ended.error()};
+    return ended_runs{options_.ended_dir}.remove(*ended);
   }
   auto folder = ended_folder(options_, step_uuid);
   if (!folder)
     return folder.error();
-  return remove_tree(folder->path());
+  return ended_runs{options_.ended_dir}.remove(folder->path());
+}
+
+std::size_t process_runner::unremovable() const {
+  return ended_runs{options_.ended_dir}.count_unremovable();
 }
 
 result<log_chunk> process_runner::read_log(const std::string& step_uuid, const std::string& stream,

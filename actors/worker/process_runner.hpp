@@ -74,6 +74,9 @@ public:
   /// must never be launched again.
   status erase(const std::string& step_uuid) const;
 
+  /// Run folders that wait for an administrator to remove them; see `ended_runs`.
+  std::size_t unremovable() const;
+
   /// `stream` is "stdout" or "stderr". Works during and after the run; at most 4 MiB a call.
   result<log_chunk> read_log(const std::string& step_uuid, const std::string& stream,
                              std::int64_t offset, std::int64_t limit) const;

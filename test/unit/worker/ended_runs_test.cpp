@@ -1,9 +1,13 @@
 #include "actors/worker/ended_runs.hpp"
 #include "actors/worker/process_runner.hpp"
 #include "actors/worker/run_cleaner.hpp"
+#include "actors/worker/tree_removal.hpp"
 #include "test/support/places.hpp"
 
 #include <doctest/doctest.h>
+
+#include <sys/fsuid.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <chrono>
@@ -55,6 +59,17 @@ bool eventually(const std::function<bool()>& so) {
     std::this_thread::sleep_for(5ms);
   return so();
 }
+
+/// Rights on files do not hold for root. While this lives, they hold for the calling thread.
+struct ordinary_user {
+  explicit ordinary_user(const folder& at) {
+    constexpr uid_t nobody = 65'534;
+    fs::permissions(at.path, fs::perms::all);
+    ::setfsuid(nobody);
+  }
+
+  ~ordinary_user() { ::setfsuid(::geteuid()); }
+};
 
 } // namespace
 
@@ -125,4 +140,48 @@ TEST_CASE("a run that was put away keeps its logs until it is too old") {
   worker::run_cleaner cleaner{runner, {2 * day, [&] { return now.load(); }}};
   CHECK(eventually([&] { return !fs::exists(at.path / "ended/1000"); }));
   CHECK_FALSE(runner->read_log("u", "stdout", 0, 100));
+}
+
+TEST_CASE("a part of a day of retention counts as a whole one") {
+  folder at;
+  std::promise<void> ended;
+  at.make("ended/1000/kept");
+  at.make("ended/999/older");
+  constexpr std::int64_t day = 24LL * 3600 * 1000;
+  worker::run_cleaner cleaner{runner_in(at, ended), {day + day / 2, [] { return 1002 * day; }}};
+  CHECK(eventually([&] { return !fs::exists(at.path / "ended/999"); }));
+  CHECK(fs::exists(at.path / "ended/1000/kept"));
+}
+
+TEST_CASE("what a job left read-only is removed, but nothing behind its links") {
+  folder at;
+  const ordinary_user user{at};
+  at.make("work/cache/closed");
+  fs::create_directory_symlink(at.make("elsewhere"), at.path / "work/cache/link");
+  fs::permissions(at.path / "work/cache/closed", fs::perms::none);
+  fs::permissions(at.path / "work/cache", fs::perms::owner_read | fs::perms::owner_exec);
+  CHECK(worker::remove_tree(at.path / "work"));
+  CHECK_FALSE(fs::exists(at.path / "work"));
+  CHECK(fs::exists(at.path / "elsewhere/stdout.0"));
+}
+
+TEST_CASE("files of another user are set aside and hold up nothing"
+          * doctest::skip(::geteuid() != 0)) {
+  folder at;
+  std::promise<void> ended;
+  {
+    const ordinary_user user{at};
+    at.make("runs/u/work");
+    at.make("ended/8/older");
+  }
+  fs::permissions(at.make("runs/u/work/foreign"), fs::perms::owner_all);
+  auto runner = runner_in(at, ended);
+  const ordinary_user user{at};
+  CHECK(runner->put_away("u", 9));
+  CHECK(fs::exists(at.path / "ended/9/u"));
+  CHECK_FALSE(fs::exists(at.path / "ended/9/u/work/stdout.0"));
+  CHECK(runner->remove_ended_before(10, 100));
+  CHECK_FALSE(fs::exists(at.path / "ended/9"));
+  CHECK_FALSE(fs::exists(at.path / "ended/8"));
+  CHECK(runner->unremovable() == 1);
 }
