@@ -56,7 +56,7 @@ void executor::on_work(const wire::work& x) {
                },
                [&](const engine::erase_job& job) {
                  order(order_kind::erase, job.step_uuid);
-                 deps_.erase(job.step_uuid);
+                 erase(job.step_uuid);
                },
                [&](const engine::call_http& call) { deps_.call(x.step, call); },
                [&](const engine::run_pod&) { deps_.pod(x); },
@@ -72,10 +72,36 @@ void executor::on_work(const wire::work& x) {
 
 void executor::on_launch(launch_order what) {
   const auto& uuid = what.job.step_uuid;
-  if (is_in_doubt(what) && !deps_.runner->knows(uuid))
+  if (has_rivals())
+    fence_.raise(what.step, what.term);
+  if (fence_.is_too_late(what))
+    return;
+  if (deps_.peers && deps_.peers->skip_fence)
+    what.job.find_only = false;
+  const auto here = what.job.again ? deps_.runner->has_record(uuid)
+                                   : result<bool>{deps_.runner->knows(uuid)};
+  if (here && *here)
+    resume_here(what);
+  else if (has_rivals() && (what.job.again || may_be_given_up()))
     seek(std::move(what));
+  else if (!here && what.job.find_only && !queue_.contains(uuid))
+    adopt(uuid, what.step); // The runner looks until the disk says something.
   else if (!searches_.contains(uuid))
     start_job(std::move(what));
+}
+
+void executor::resume_here(const launch_order& what) {
+  const auto& uuid = what.job.step_uuid;
+  note("job-launched", uuid, what.term);
+  searches_.erase(uuid);
+  queue_.remove(uuid);
+  // A daemon may have died between making the folder and starting the job.
+  const auto may_begin = !what.job.find_only && !may_be_given_up() && deps_.runner->knows(uuid);
+  if (may_begin && launch_here(what))
+    return;
+  places_.take(uuid, what.job.needs);
+  adopt(uuid, what.step);
+  room_later();
 }
 
 void executor::on_terminate(const std::string& uuid) {
@@ -98,7 +124,15 @@ void executor::forget(const std::string& uuid) {
   untold_.remove(uuid);
   queue_.remove(uuid);
   drop_offer(uuid);
-  deps_.forget(uuid);
+  fence_.finish(uuid);
+  // One that was given up must not run beside the next attempt; its end brings it here again.
+  if (!deps_.runner->terminate(uuid, deps_.grace_ms))
+    deps_.forget(uuid);
+}
+
+void executor::erase(const std::string& uuid) {
+  fence_.finish(uuid);
+  deps_.erase(uuid);
 }
 
 // -- places ---------------------------------------------------------------------------------------
@@ -149,15 +183,12 @@ void executor::on_tell_room() {
 
 void executor::start_job(launch_order what) {
   note("job-launched", what.job.step_uuid, what.term);
-  if (queue_.contains(what.job.step_uuid))
-    return;
-  // One that has begun here needs no place: it has one, or its end is to be told.
-  if (deps_.runner->knows(what.job.step_uuid)) {
-    if (auto ok = launch_here(what); !ok)
-      tell(what.step, unfit_job(what.job.step_uuid, ok.error(), deps_.now()));
-    return;
+  if (what.job.find_only) {
+    queue_.remove(what.job.step_uuid);
+    tell(what.step, vanished_job(what.job.step_uuid, deps_.now()));
+  } else if (!queue_.contains(what.job.step_uuid)) {
+    place(std::move(what));
   }
-  place(std::move(what));
 }
 
 void executor::place(launch_order what) {
@@ -170,6 +201,7 @@ void executor::place(launch_order what) {
     queue_.push(std::move(what));
   else
     tell(what.step, refused_job(what.job.step_uuid, deps_.now()));
+  look_later();
 }
 
 bool executor::place_now(const launch_order& what) {
@@ -193,6 +225,9 @@ status executor::launch_here(const launch_order& what) {
   auto ok = deps_.runner->launch(spec_of(what.job, limits, deps_.grace_ms));
   if (!ok) {
     steps_.erase(what.job.step_uuid);
+    // That this node stops is no failure of the job.
+    if (ok.error().code == ec::unavailable)
+      return error{ec::overloaded, ok.error().message};
     return ok;
   }
   places_.take(what.job.step_uuid, what.job.needs);
@@ -207,7 +242,7 @@ bool executor::offer(jobs::node_no node, const launch_order& what) {
   if (to == members.end())
     return false;
   note("job-offered", what.job.step_uuid, what.term);
-  const auto number = ++last_number_;
+  const auto number = numbers_.next();
   if (!deps_.peers->offer(node, {0, number, std::make_shared<const launch_order>(what)}))
     return false;
   places_.expect(node, what.job.needs);
@@ -217,8 +252,10 @@ bool executor::offer(jobs::node_no node, const launch_order& what) {
 }
 
 void executor::start_waiting() {
+  if (!queue_.empty() && may_be_given_up())
+    doubt_queue();
   while (auto next = queue_.take([this](auto& x) { return place_for(x) != 0; }))
-    if (!place_now(*next)) {
+    if (!is_superseded(*next) && !place_now(*next)) {
       queue_.put_back(std::move(*next));
       return;
     }
@@ -227,12 +264,8 @@ void executor::start_waiting() {
 // -- jobs -----------------------------------------------------------------------------------------
 
 void executor::end_job(const std::string& uuid) {
-  if (auto offer = offers_.find(uuid); offer != offers_.end()) {
-    const auto from = offer->second.from;
-    const auto number = offer->second.number;
-    drop_offer(uuid);
-    return refuse(from, uuid, number);
-  }
+  if (decline_offer(uuid))
+    return;
   if (auto waited = queue_.remove(uuid)) {
     tell(waited->step, unstarted_job(uuid, deps_.now()));
     return;
@@ -255,8 +288,8 @@ void executor::on_news(const engine::job_update& x) {
     untold_.add(x);
     look_later();
   }
-  if (deps_.peers && !queue_.empty() && !in_touch())
-    doubt_queue();
+  if (fence_.is_finished(x.step_uuid))
+    deps_.forget(x.step_uuid);
   start_waiting();
 }
 

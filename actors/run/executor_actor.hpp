@@ -1,8 +1,9 @@
 #pragma once
 
 #include "actors/run/executor.hpp"
-#include "runtime/jobs/denials.hpp"
+#include "runtime/jobs/fence.hpp"
 #include "runtime/jobs/places.hpp"
+#include "runtime/jobs/question_numbers.hpp"
 #include "runtime/jobs/queue.hpp"
 #include "runtime/jobs/untold_ends.hpp"
 
@@ -25,8 +26,8 @@ using jobs::launch_order;
 using jobs::search;
 using order_kind = wire::job_order::kind_type;
 
-/// Jobs that a node has denied to have; the oldest are forgotten.
-constexpr std::size_t denied_max = 10'000;
+/// Attempts whose recorded end is kept in memory; older ones are known by their folders.
+constexpr std::size_t finished_max = 10'000;
 
 /// By another node, and not confirmed yet.
 struct job_offer {
@@ -54,9 +55,13 @@ public:
 private:
   void on_work(const wire::work& x);
   void on_launch(launch_order what);
+
+  /// An order for a job that has a folder here. It needs no place: it has one, or has ended.
+  void resume_here(const launch_order& what);
   void on_terminate(const std::string& uuid);
   static void note(std::string_view what, const std::string& uuid, std::uint64_t term);
   void forget(const std::string& uuid);
+  void erase(const std::string& uuid);
 
   // -- other nodes --------------------------------------------------------------------------------
 
@@ -65,11 +70,14 @@ private:
   bool in_touch() const;
   std::vector<jobs::peer> members_in_full() const;
 
-  /// Another node may have it, or may start it.
-  bool is_in_doubt(const launch_order& what) const;
+  /// Other nodes may have or start what this one is told to start.
+  bool has_rivals() const { return deps_.peers && !deps_.peers->skip_fence; }
 
-  /// An order of an older term for it, that is still on its way to this node, comes too late.
-  void deny(const std::string& uuid, std::uint64_t term);
+  /// Out of touch, or just woken from a standstill: others may have given up its jobs.
+  bool may_be_given_up() const;
+
+  /// Its step has another leader, or this one in another term, who searches for the job himself.
+  bool is_superseded(const launch_order& what) const;
 
   /// An order about a job that is not here: to whoever has it, or to all.
   void order(order_kind kind, const std::string& uuid);
@@ -83,6 +91,9 @@ private:
   void settle(const std::string& uuid);
   void on_confirmed(const wire::search_confirmed& x);
   void on_asked(const wire::job_asked& x);
+
+  /// Whoever was offered a job asks whether the offer stands.
+  void on_asked_back(const wire::job_asked& x);
 
   /// A job that has begun here: from now on its step is told what becomes of it.
   void adopt(const std::string& uuid, const engine::entity_id& step);
@@ -112,6 +123,9 @@ private:
   void ask_back(const std::string& uuid, job_offer& x);
   void drop_offer(const std::string& uuid);
 
+  /// Drops the offer and says so; false if there is none.
+  bool decline_offer(const std::string& uuid);
+
   /// Nobody gives up a job whose node was heard of this shortly before.
   bool is_fresh(const job_offer& x) const;
   void on_confirmed_offer(const wire::job_answer& x);
@@ -134,6 +148,8 @@ private:
 
   /// False: there is no place now.
   bool place_now(const launch_order& what);
+
+  /// Fails with overloaded where a later try may do.
   status launch_here(const launch_order& what);
   bool offer(jobs::node_no node, const launch_order& what);
   void start_waiting();
@@ -151,12 +167,13 @@ private:
 
   std::map<std::string, search> searches_;
   std::map<std::string, job_offer> offers_; ///< that are not confirmed
-  std::uint64_t last_number_ = 0;
+  jobs::question_numbers numbers_{deps_.room.node, deps_.peers ? deps_.peers->incarnation : 0};
   jobs::untold_ends untold_;
-  jobs::denials denials_{denied_max};
+  jobs::fence fence_{deps_.shards, finished_max};
   jobs::node_room told_room_;
   bool telling_room_ = false;
   bool looking_ = false;
+  caf::actor_clock::time_point look_planned_{};
   int looks_ = 0;
 };
 

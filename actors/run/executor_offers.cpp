@@ -9,6 +9,10 @@ namespace tutti::actors::execution {
 
 void executor::on_offered(const wire::job_offered& x) {
   const auto& uuid = x.what->job.step_uuid;
+  if (has_rivals())
+    fence_.raise(x.what->step, x.what->term);
+  if (fence_.is_finished(uuid))
+    return accept(x.node, uuid, x.number);
   if (deps_.runner->knows(uuid)) {
     adopt(uuid, x.what->step);
     accept(x.node, uuid, x.number);
@@ -18,7 +22,7 @@ void executor::on_offered(const wire::job_offered& x) {
   const auto here = room();
   const auto& wanted = x.what->job.needs;
   if (!here.open || !can_run(wanted, here) || !queue_.is_free_for(wanted) || queue_.contains(uuid)
-      || searches_.contains(uuid) || denials_.is_too_late(*x.what) || !in_touch())
+      || searches_.contains(uuid) || fence_.is_too_late(*x.what) || !in_touch())
     return refuse(x.node, uuid, x.number);
   places_.take(uuid, wanted);
   auto& offer = offers_[uuid];
@@ -48,6 +52,15 @@ void executor::drop_offer(const std::string& uuid) {
     places_.free(uuid);
 }
 
+bool executor::decline_offer(const std::string& uuid) {
+  const auto offer = offers_.find(uuid);
+  if (offer == offers_.end())
+    return false;
+  refuse(offer->second.from, uuid, offer->second.number);
+  drop_offer(uuid);
+  return true;
+}
+
 bool executor::is_fresh(const job_offer& x) const {
   return clock().now() - x.asked < std::chrono::milliseconds{deps_.peers->lease_ms / 4};
 }
@@ -55,13 +68,16 @@ bool executor::is_fresh(const job_offer& x) const {
 void executor::on_confirmed_offer(const wire::job_answer& x) {
   auto offer = std::move(offers_.at(x.step_uuid));
   drop_offer(x.step_uuid);
-  auto ok = x.found && is_fresh(offer) && in_touch() ? launch_here(offer.what)
-                                                     : error{ec::overloaded, ""};
+  const auto stands = x.found && is_fresh(offer) && in_touch() && !fence_.is_too_late(offer.what);
+  auto ok = stands ? launch_here(offer.what) : error{ec::overloaded, ""};
   if (!ok && ok.error().code == ec::overloaded)
     return refuse(x.node, x.step_uuid, x.number);
   accept(x.node, x.step_uuid, x.number);
-  if (!ok)
-    tell(offer.what.step, unfit_job(x.step_uuid, ok.error(), deps_.now()));
+  if (ok)
+    return;
+  // As any other end, it is told until it is recorded.
+  steps_[x.step_uuid] = offer.what.step;
+  on_news(unfit_job(x.step_uuid, ok.error(), deps_.now()));
 }
 
 } // namespace tutti::actors::execution

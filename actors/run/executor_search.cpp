@@ -36,15 +36,16 @@ std::vector<jobs::peer> executor::members_in_full() const {
   return out;
 }
 
-bool executor::is_in_doubt(const launch_order& what) const {
-  return deps_.peers && !deps_.peers->skip_fence
-         && (what.job.again || denials_.is_too_late(what) || !in_touch());
+bool executor::may_be_given_up() const {
+  if (!has_rivals())
+    return false;
+  // After a standstill the links may be back before this actor runs, but its look is overdue.
+  const auto overdue = look_pause + std::chrono::milliseconds{deps_.peers->lease_ms / 2};
+  return (looking_ && clock().now() - look_planned_ > overdue) || !in_touch();
 }
 
-void executor::deny(const std::string& uuid, std::uint64_t term) {
-  if (auto i = searches_.find(uuid); i != searches_.end())
-    i->second.question = 0; // Whoever asked relies on that.
-  denials_.add(uuid, term);
+bool executor::is_superseded(const launch_order& what) const {
+  return fence_.is_too_late(what) || (deps_.peers && !deps_.peers->leads(what.step, what.term));
 }
 
 void executor::order(order_kind kind, const std::string& uuid) {
@@ -63,9 +64,10 @@ void executor::seek(launch_order what) {
   note("job-sought", uuid, what.term);
   // An older order for it may still wait here for a place: nobody would hear what becomes of it.
   queue_.remove(uuid);
+  decline_offer(uuid);
   auto& state = searches_.insert_or_assign(uuid, search{std::move(what)}).first->second;
-  state.seek(++last_number_);
-  ask(state, state.look(members_in_full(), deps_.peers->lease_ms, last_number_));
+  state.seek(numbers_.next());
+  ask(state, state.look(members_in_full(), deps_.peers->lease_ms, state.number()));
   settle(uuid);
   look_later();
 }
@@ -77,7 +79,7 @@ void executor::ask(const search& what, const std::vector<jobs::node_no>& whom) {
 }
 
 bool executor::is_settled(const search& x) const {
-  return in_touch() && x.nobody_has_it(deps_.peers->members());
+  return !may_be_given_up() && x.nobody_has_it(deps_.peers->members());
 }
 
 void executor::settle(const std::string& uuid) {
@@ -85,7 +87,7 @@ void executor::settle(const std::string& uuid) {
   if (i == searches_.end() || i->second.question != 0 || !is_settled(i->second))
     return;
   auto& state = i->second;
-  state.question = ++last_number_;
+  state.question = numbers_.next();
   deps_.peers->confirm(state.order().step, state.order().term,
                        [to = caf::actor_cast<caf::actor>(this->address()), uuid,
                         question = state.question](bool leads) {
@@ -99,11 +101,18 @@ void executor::on_confirmed(const wire::search_confirmed& x) {
     return;
   // If it cannot be said now, a look asks again.
   i->second.question = 0;
-  if (!x.leads || !is_settled(i->second))
+  if (!x.leads || !is_settled(i->second) || fence_.is_too_late(i->second.order()))
+    return;
+  const auto here = deps_.runner->has_record(x.step_uuid);
+  if (!here)
     return;
   auto found = std::move(i->second);
   searches_.erase(i);
-  if (found.may_be_lost())
+  if (*here) {
+    adopt(x.step_uuid, found.order().step);
+    if (found.ended)
+      end_job(x.step_uuid);
+  } else if (found.may_be_lost())
     tell(found.order().step, lost_job(x.step_uuid, deps_.now()));
   else if (found.ended)
     tell(found.order().step, unstarted_job(x.step_uuid, deps_.now()));
@@ -114,6 +123,14 @@ void executor::on_confirmed(const wire::search_confirmed& x) {
 void executor::on_asked(const wire::job_asked& x) {
   if (log::enabled(log::level::debug))
     log::debug("job-asked", {{"job", x.step_uuid}, {"node", std::to_string(x.node)}});
+  if (numbers_.is_own(x.number))
+    return on_asked_back(x);
+  // Whoever asks relies on it that no order of an older term starts the job here afterwards.
+  if (has_rivals())
+    fence_.raise(x.step, x.term);
+  // Only a leader of the past still asks for it, and he must not look for another place.
+  if (fence_.is_finished(x.step_uuid))
+    return answer(x.node, x.step_uuid, true, x.number);
   if (auto offered = offers_.find(x.step_uuid); offered != offers_.end()) {
     if (offered->second.from == x.node && offered->second.number == x.number)
       return ask_back(x.step_uuid, offered->second);
@@ -126,19 +143,25 @@ void executor::on_asked(const wire::job_asked& x) {
     queue_.remove(x.step_uuid);
     waits = nullptr;
   }
-  // Nobody knows yet; whoever asks, asks again. Only whom it is offered to asks back.
-  if (auto i = searches_.find(x.step_uuid); i != searches_.end() && i->second.is_offered()) {
-    auto& state = i->second;
-    if (state.offered_to() == x.node && state.number() == x.number && state.order().term == x.term)
-      answer(x.node, x.step_uuid, !state.ended, x.number);
+  // Without an answer he asks again. A "no" would be too early while an offer is open, and
+  // misleading while a node has the job that he may not have heard of yet.
+  if (auto i = searches_.find(x.step_uuid);
+      i != searches_.end() && (i->second.is_offered() || i->second.holder() != 0))
     return;
-  }
-  auto found = waits || deps_.runner->knows(x.step_uuid);
-  if (!found)
-    deny(x.step_uuid, x.term);
-  else if (!waits)
+  const auto here = deps_.runner->has_record(x.step_uuid);
+  if (!here)
+    return;
+  if (*here)
     adopt(x.step_uuid, x.step);
-  answer(x.node, x.step_uuid, found, x.number);
+  answer(x.node, x.step_uuid, *here || waits != nullptr, x.number);
+}
+
+void executor::on_asked_back(const wire::job_asked& x) {
+  const auto i = searches_.find(x.step_uuid);
+  const auto stands = i != searches_.end() && i->second.offered_to() == x.node
+                      && i->second.number() == x.number && !i->second.ended
+                      && !is_superseded(i->second.order()) && !may_be_given_up();
+  answer(x.node, x.step_uuid, stands, x.number);
 }
 
 void executor::adopt(const std::string& uuid, const engine::entity_id& step) {
@@ -193,12 +216,11 @@ void executor::on_refused(std::uint64_t node, const search& what) {
   auto ended = what.ended;
   searches_.erase(back.job.step_uuid);
   places_.fill(node);
-  // Whoever leads the step next searches for it himself.
-  if (!deps_.peers->leads(back.step, back.term))
+  if (is_superseded(back))
     return;
   if (ended)
     tell(back.step, unstarted_job(back.job.step_uuid, deps_.now()));
-  else if (denials_.is_too_late(back) || !in_touch())
+  else if (may_be_given_up())
     seek(std::move(back));
   else
     place(std::move(back));
@@ -210,36 +232,42 @@ void executor::on_order(const wire::job_order& x) {
       end_job(x.step_uuid);
       return;
     case order_kind::forget:
-      if (deps_.runner->knows(x.step_uuid))
-        forget(x.step_uuid);
+      forget(x.step_uuid);
       return;
     case order_kind::erase:
-      deps_.erase(x.step_uuid);
+      erase(x.step_uuid);
   }
 }
 
 void executor::look_later() {
   if (looking_ || !deps_.peers
-      || (searches_.empty() && steps_.empty() && untold_.empty() && offers_.empty()))
+      || (searches_.empty() && steps_.empty() && untold_.empty() && offers_.empty()
+          && queue_.empty()))
     return;
   looking_ = true;
+  look_planned_ = clock().now();
   delayed_send(this, look_pause, wire::look_around{});
 }
 
 void executor::on_look_around() {
+  const auto given_up = may_be_given_up();
   looking_ = false;
   const auto members = members_in_full();
   std::vector<std::string> sought;
   // Who leads a step next, also if it is this node again, searches for its job himself. What
   // becomes of an offer has to be known before that.
-  std::erase_if(searches_, [&](auto& x) {
-    return !x.second.is_offered()
-           && !deps_.peers->leads(x.second.order().step, x.second.order().term);
-  });
+  std::erase_if(searches_,
+                [&](auto& x) { return !x.second.is_offered() && is_superseded(x.second.order()); });
   for (auto& [uuid, state] : searches_) {
-    ask(state, state.look(members, deps_.peers->lease_ms, ++last_number_));
+    ask(state, state.look(members, deps_.peers->lease_ms, numbers_.next()));
     if (!state.is_offered() && state.holder() == 0)
       sought.push_back(uuid);
+    // What a majority said before a standstill is void.
+    if (given_up)
+      state.question = 0;
+    // Links lose messages.
+    if (state.ended && state.holder() != 0)
+      order(order_kind::terminate, uuid);
   }
   for (auto& uuid : sought)
     settle(uuid);
@@ -252,7 +280,7 @@ void executor::on_look_around() {
   for (auto& end : untold_.look())
     if (auto step = steps_.find(end.step_uuid); step != steps_.end())
       tell(step->second, end);
-  if (!in_touch())
+  if (given_up)
     doubt_queue();
   else if (++looks_ % looks_per_word == 0)
     deps_.runner->keep_alive();
@@ -261,7 +289,8 @@ void executor::on_look_around() {
 
 void executor::doubt_queue() {
   for (auto& one : queue_.take_all())
-    seek(std::move(one));
+    if (!is_superseded(one))
+      seek(std::move(one));
 }
 
 } // namespace tutti::actors::execution

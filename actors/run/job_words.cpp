@@ -34,6 +34,12 @@ engine::job_update lost_job(const std::string& uuid, engine::time_ms now) {
   return out;
 }
 
+engine::job_update vanished_job(const std::string& uuid, engine::time_ms now) {
+  auto out = news_of(uuid, engine::job_update::phase_type::lost, now);
+  out.message = "its process was lost: no node has its run folder any more";
+  return out;
+}
+
 engine::job_update unstarted_job(const std::string& uuid, engine::time_ms now) {
   auto out = news_of(uuid, engine::job_update::phase_type::ended, now);
   out.message = "ended before it was started";

@@ -15,6 +15,8 @@ engine::job_update refused_job(const std::string& uuid, engine::time_ms now);
 engine::job_update unfit_job(const std::string& uuid, const error& why, engine::time_ms now);
 /// It may have run on a node that is gone.
 engine::job_update lost_job(const std::string& uuid, engine::time_ms now);
+/// It had begun, and no node knows of it.
+engine::job_update vanished_job(const std::string& uuid, engine::time_ms now);
 /// Its step wanted its end before it had begun.
 engine::job_update unstarted_job(const std::string& uuid, engine::time_ms now);
 

@@ -49,6 +49,9 @@ struct launch_job {
   /// found.
   bool again = false;
   model::job_needs needs;
+  /// The attempt has begun, or is to end: its job is found or lost, never started. Such an order
+  /// is not offered, so this is not sent.
+  bool find_only = false;
 
   template <class self = launch_job>
   static constexpr auto fields() {

@@ -28,6 +28,7 @@ void step_judge::send_launch(bool again) {
     return;
   }
   job->again = again;
+  job->find_only = mem_.state.state.status != step_status::starting || mem_.state.ending;
   out_.effects.emplace_back(std::move(*job));
 }
 

@@ -35,6 +35,8 @@ search::answer_kind search::on_answer(const peer& from, bool found, std::uint64_
   if (offered_ != 0 && offered_ != from.node)
     return answer_kind::ignored;
   if (found) {
+    // If he does not know of it later, he has lost its folder.
+    order_.job.find_only = true;
     question = 0;
     offered_ = 0;
     holder_ = from.node;

@@ -1,4 +1,4 @@
-#include "runtime/jobs/denials.hpp"
+#include "runtime/jobs/fence.hpp"
 #include "runtime/jobs/queue.hpp"
 #include "runtime/jobs/untold_ends.hpp"
 
@@ -86,23 +86,20 @@ TEST_CASE("all that wait come out in their order") {
   CHECK(all.empty());
 }
 
-TEST_CASE("an order that is older than the denial of its job comes too late") {
-  denials said{2};
-  said.add("a", 3);
-  CHECK(said.is_too_late(order("a", {}, 2)));
-  CHECK_FALSE(said.is_too_late(order("a", {}, 3)));
-  CHECK_FALSE(said.is_too_late(order("b", {}, 1)));
-  said.add("a", 0);
-  CHECK(said.is_too_late(order("a", {}, 1'000)));
+TEST_CASE("an order comes too late when a newer leader of its shard was heard of") {
+  fence seen{1, 2};
+  seen.raise({}, 3);
+  seen.raise({}, 1);
+  CHECK(seen.is_too_late(order("a", {}, 2)));
+  CHECK_FALSE(seen.is_too_late(order("a", {}, 3)));
 }
 
-TEST_CASE("the oldest denials are forgotten") {
-  denials said{2};
-  said.add("a", 3);
-  said.add("b", 3);
-  said.add("c", 3);
-  CHECK_FALSE(said.is_too_late(order("a", {}, 1)));
-  CHECK(said.is_too_late(order("b", {}, 1)));
+TEST_CASE("any order for one of the attempts that finished last comes too late") {
+  fence seen{1, 2};
+  for (const auto* uuid : {"a", "b", "c"})
+    seen.finish(uuid);
+  CHECK_FALSE(seen.is_too_late(order("a")));
+  CHECK(seen.is_too_late(order("b", {}, 1'000)));
 }
 
 TEST_CASE("an end is told ever more seldom until its step has it, and for ever never") {

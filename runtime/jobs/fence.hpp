@@ -1,0 +1,41 @@
+#pragma once
+
+#include "runtime/jobs/order.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <unordered_set>
+#include <vector>
+
+namespace tutti::jobs {
+
+/// Which orders come too late on this node: those of a leader whose successor it has heard of, who
+/// may have started the job elsewhere, and those for attempts whose end is recorded.
+class fence {
+public:
+  /// Of more than `finished_max` finished attempts the oldest are forgotten.
+  fence(engine::shard_no shards, std::size_t finished_max)
+    : terms_(shards),
+      finished_max_(finished_max) {}
+
+  /// Somebody has led the shard of the step in this term.
+  void raise(const engine::entity_id& step, std::uint64_t term);
+
+  void finish(const std::string& uuid);
+
+  bool is_finished(const std::string& uuid) const { return finished_.contains(uuid); }
+
+  bool is_too_late(const launch_order& what) const;
+
+private:
+  engine::shard_no shard_of(const engine::entity_id& step) const;
+
+  std::vector<std::uint64_t> terms_; ///< the newest of each shard
+  std::size_t finished_max_;
+  std::unordered_set<std::string> finished_;
+  std::deque<std::string> oldest_first_;
+};
+
+} // namespace tutti::jobs
