@@ -14,6 +14,8 @@ namespace {
 /// What there is room for is told no more often.
 constexpr auto room_pause = std::chrono::milliseconds{50};
 
+constexpr std::size_t refused_max = 100'000;
+
 } // namespace
 
 executor::behavior_type executor::make_behavior() {
@@ -78,6 +80,9 @@ void executor::on_launch(launch_order what) {
     return;
   if (deps_.peers && deps_.peers->skip_fence)
     what.job.find_only = false;
+  if (const auto refused = refused_.extract(uuid);
+      refused && refused.mapped() == what.term && deps_.peers)
+    what.job.again = false;
   const auto here = what.job.again ? deps_.runner->has_record(uuid)
                                    : result<bool>{deps_.runner->knows(uuid)};
   if (here && *here)
@@ -200,8 +205,15 @@ void executor::place(launch_order what) {
   else if (queue_.size() < deps_.queue_max)
     queue_.push(std::move(what));
   else
-    tell(what.step, refused_job(what.job.step_uuid, deps_.now()));
+    send_back(what);
   look_later();
+}
+
+void executor::send_back(const launch_order& what) {
+  if (refused_.size() >= refused_max)
+    refused_.clear();
+  refused_[what.job.step_uuid] = what.term;
+  tell(what.step, refused_job(what.job.step_uuid, deps_.now()));
 }
 
 bool executor::place_now(const launch_order& what) {
@@ -280,14 +292,15 @@ void executor::on_news(const engine::job_update& x) {
   // Where nobody asked yet: whoever resumes the step will.
   if (step != steps_.end())
     tell(step->second, x);
-  if (x.phase == engine::job_update::phase_type::started)
-    return;
-  places_.free(x.step_uuid);
-  room_later();
+  // A start is repeated too, until the end takes its place: it begins the timeout of the step.
   if (deps_.peers && step != steps_.end()) {
     untold_.add(x);
     look_later();
   }
+  if (x.phase == engine::job_update::phase_type::started)
+    return;
+  places_.free(x.step_uuid);
+  room_later();
   if (fence_.is_finished(x.step_uuid))
     deps_.forget(x.step_uuid);
   start_waiting();

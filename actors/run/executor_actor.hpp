@@ -145,6 +145,7 @@ private:
 
   /// Starts it here or there, or lets it wait.
   void place(launch_order what);
+  void send_back(const launch_order& what);
 
   /// False: there is no place now.
   bool place_now(const launch_order& what);
@@ -164,6 +165,9 @@ private:
   std::unordered_map<std::string, engine::entity_id> steps_; ///< of jobs that are here
   jobs::places places_;
   jobs::queue queue_; ///< wait for a place
+  /// Jobs that the queue had no room for, with the term of their order. Within that term nobody
+  /// else has them, which spares a search.
+  std::unordered_map<std::string, std::uint64_t> refused_;
 
   std::map<std::string, search> searches_;
   std::map<std::string, job_offer> offers_; ///< that are not confirmed

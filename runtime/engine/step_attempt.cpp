@@ -230,7 +230,7 @@ void step_judge::on_timer(const timer_fired& x) {
       } else if (status == step_status::starting && mem_.state.wake_due == x.due) {
         mem_.state.wake_due = 0;
         changed_ = true;
-        send_launch();
+        order_job_again();
       }
       break;
     case timer_kind::step_timeout:

@@ -241,7 +241,7 @@ void step_judge::end_outside() {
   if (mem_.state.pod)
     remove_pod();
   else
-    out_.effects.emplace_back(terminate_job{mem_.state.step_uuid});
+    end_job();
 }
 
 void step_judge::on_terminate(const terminate_run& how) {

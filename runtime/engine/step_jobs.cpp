@@ -1,6 +1,8 @@
 #include "runtime/engine/job_spec.hpp"
 #include "runtime/engine/step_judge.hpp"
 
+#include <algorithm>
+
 namespace tutti::engine {
 
 using model::step_status;
@@ -8,15 +10,16 @@ using model::step_status;
 // Processes: ordered, heard of, ended.
 namespace {
 
-/// A job that found no room is offered again after this pause.
-constexpr std::int64_t refused_pause_ms = 1000;
+/// A job that found no room is offered again after an eighth of the time that it has waited,
+/// within these bounds.
+constexpr std::int64_t refused_pause_min_ms = 1000;
+constexpr std::int64_t refused_pause_max_ms = 15'000;
 /// By which a shell ends.
 constexpr std::int32_t command_not_found = 127;
 
 } // namespace
 
 void step_judge::begin_job() {
-  arm_long_timeout();
   mem_.state.external = true;
   send_launch();
 }
@@ -42,27 +45,52 @@ void step_judge::on_job(const job_update& x) {
   }
   switch (x.phase) {
     case job_update::phase_type::started:
-      if (mem_.state.state.status == step_status::starting)
-        move(step_status::running);
+      on_job_started();
       break;
     case job_update::phase_type::refused:
-      if (mem_.state.ending) {
-        end_by(*mem_.state.ending);
-        break;
-      }
-      mem_.state.wake_due = around_.now + refused_pause_ms;
-      changed_ = true;
-      out_.timers.push_back({true, timer_kind::sleep, mem_.state.wake_due, mem_.state.attempt});
+      on_job_refused();
       break;
     default:
       on_job_ended(x);
   }
 }
 
+/// The timeout counts from here: waiting for a slot or for memory is not the step's doing.
+void step_judge::on_job_started() {
+  if (mem_.state.state.status != step_status::starting)
+    return;
+  move(step_status::running);
+  disarm(timer_kind::sleep, mem_.state.wake_due);
+  disarm(timer_kind::step_timeout, mem_.state.timeout_due);
+  arm_long_timeout();
+}
+
+/// The refusal may be that of an earlier order, so it does not prove that nothing runs.
+void step_judge::on_job_refused() {
+  if (mem_.state.state.status != step_status::starting || mem_.state.wake_due != 0)
+    return;
+  if (mem_.state.ending)
+    return order_job_again();
+  const auto waited = around_.now - mem_.state.state.start_time.value_or(around_.now);
+  mem_.state.wake_due = around_.now
+                        + std::clamp(waited / 8, refused_pause_min_ms, refused_pause_max_ms);
+  changed_ = true;
+  arm(timer_kind::sleep, mem_.state.wake_due);
+}
+
+void step_judge::end_job() {
+  // No executor has a job that was refused, so none would tell its end.
+  if (mem_.state.wake_due != 0)
+    order_job_again();
+  else
+    out_.effects.emplace_back(terminate_job{mem_.state.step_uuid});
+}
+
 void step_judge::on_job_ended(const job_update& x) {
   using phase = job_update::phase_type;
   out_.effects.emplace_back(forget_job{x.step_uuid});
   mem_.state.external = false;
+  disarm(timer_kind::sleep, mem_.state.wake_due);
   if (mem_.state.state.status == step_status::starting)
     move(step_status::running);
   if (mem_.state.ending) {
@@ -104,6 +132,22 @@ void step_judge::on_resume() {
     return resume_pod();
   if (mem_.state.http)
     return resume_call();
+  // Under a leader of an earlier release, the timeout was armed with the order and not at the
+  // start.
+  const auto waits = mem_.state.state.status == step_status::starting;
+  if (waits && mem_.state.timeout_due != 0) {
+    disarm(timer_kind::step_timeout, mem_.state.timeout_due);
+    changed_ = true;
+  } else if (!waits && mem_.state.timeout_due == 0 && !mem_.state.ending) {
+    arm_long_timeout();
+    changed_ = true;
+  }
+  order_job_again();
+}
+
+void step_judge::order_job_again() {
+  changed_ = changed_ || mem_.state.wake_due != 0;
+  disarm(timer_kind::sleep, mem_.state.wake_due);
   send_launch(true);
   if (mem_.state.ending)
     out_.effects.emplace_back(terminate_job{mem_.state.step_uuid});

@@ -100,6 +100,10 @@ private:
 
   void begin_job();
   void send_launch(bool again = false);
+  void order_job_again();
+  void end_job();
+  void on_job_started();
+  void on_job_refused();
   void on_job_ended(const job_update& x);
 
   // -- pods, and what jobs of any kind report (step_pods) -----------------------------------------

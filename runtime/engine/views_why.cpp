@@ -259,11 +259,14 @@ private:
       out.until = attempt.wake_due;
     } else {
       out.waits_for = "process";
-      out.message = state.status == step_status::starting ? "its process has not begun yet"
-                                                          : "its process runs";
+      out.message = state.status == step_status::starting
+                      ? "its process has not begun yet: it waits for a process slot or for memory"
+                      : "its process runs";
       out.until = attempt.timeout_due;
       if (out.until != 0)
         out.message += "; the step times out at the time told";
+      else if (state.status == step_status::starting)
+        out.message += "; the timeout of the step counts from its begin";
     }
   }
 

@@ -10,7 +10,8 @@ namespace tutti::jobs {
 
 /// Ends of jobs that their steps have not recorded yet, as far as this node knows. Links lose
 /// words, so an end is told until its step says that it is recorded; more and more seldom, since
-/// that word may have got lost instead, and at last no more.
+/// that word may have got lost instead, and at last no more. The start of a job is told in the same
+/// way until its end replaces it.
 class untold_ends {
 public:
   bool empty() const { return ends_.empty(); }

@@ -118,6 +118,7 @@ TEST_CASE("E10: a timed-out iteration outranks a stopped one") {
           jobs: [job: {id: s, type: shell, command: work, timeout: 5}])");
   w.start();
   w.stop(w.iteration("f", 1));
+  w.begins("s", w.iteration("f", 2));
   w.pass(5);
   done(w, 3);
   CHECK(w.details("f") == R"({"TIMED_OUT":[2],"STOPPED":[1],"SUCCEEDED":[3]})");

@@ -137,6 +137,7 @@ TEST_CASE("D8: after a restart in place the system retries nothing") {
       - job: {id: b, type: shell, command: work, timeout: 5}
       - job: {id: c, type: shell, command: work})");
   w.start();
+  w.begins("b");
   w.pass(5);
   REQUIRE(w.attempts("b") == "#1 TIMED_OUT");
   CHECK(w.restart_step("b") == "CREATED");
@@ -157,6 +158,7 @@ TEST_CASE("D9: a restart in place is refused for a step whose failure ends other
       - job: {id: b, type: shell, command: work, timeout: 5, failure_mode: ignore_failure}
       - job: {id: c, type: shell, command: work})");
   w.start();
+  w.begins("b");
   w.pass(5);
   REQUIRE(w.attempts("b") == "#1 TIMED_OUT");
   CHECK(w.restart_step("b") == "400");

@@ -198,6 +198,7 @@ TEST_CASE("C14: an action on a step takes the place of its own timeout") {
   world w;
   w.push(one_job("timeout: 2"), {.retry = {{"a", R"({"timeout_retry_limit": 3})"}}});
   w.start();
+  w.begins("a");
   w.jobs_obey = false;
   w.pass(2);
   CHECK(w.skip("a") == "waits");

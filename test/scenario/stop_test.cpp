@@ -103,6 +103,7 @@ TEST_CASE("C7: a stop in the back-off after a timeout counts as a retry of the t
   world w;
   w.push(one_job("timeout: 2"), {.retry = {{"a", R"({"timeout_retry_limit": 3})"}}});
   w.start();
+  w.begins("a");
   w.pass(2);
   w.stop();
   CHECK(w.attempts("a") == "#1 TIMEOUT_FAILED, #2 STOPPED");
@@ -146,6 +147,7 @@ TEST_CASE("C21: a stop while a timed-out job is ended still stops the step") {
   world w;
   w.push(one_job("timeout: 2"), {.retry = {{"a", R"({"timeout_retry_limit": 3})"}}});
   w.start();
+  w.begins("a");
   w.jobs_obey = false;
   w.pass(2);
   CHECK(w.is_told_to_end("a"));

@@ -13,6 +13,7 @@ TEST_CASE("B11: a step that exceeds its timeout ends TIMED_OUT, whatever the fai
       - job: {id: b, type: noop}
       - job: {id: c, type: sleep, sleep_seconds: 30, timeout: 3, failure_mode: ignore_failure})");
   w.start();
+  w.begins("a");
   w.pass(2);
   CHECK(w.steps() == "a#1 TIMED_OUT, b NC, c#1 RUNNING");
   w.pass(1);
@@ -26,12 +27,14 @@ TEST_CASE("B12: a timeout may be tried again") {
   w.push(one_job("timeout: 2"), {.retry = {{"a", R"({"timeout_retry_limit": 1,
     "backoff": {"type": "FIXED_BACKOFF", "timeout_retry_backoff_in_secs": 5}})"}}});
   w.start();
+  w.begins("a");
   w.pass(2);
   CHECK(w.attempts("a") == "#1 TIMEOUT_FAILED");
   w.pass(4);
   CHECK(w.attempts("a") == "#1 TIMEOUT_FAILED");
   w.pass(1);
   CHECK(w.has_job("a"));
+  w.begins("a");
   w.pass(2);
   CHECK(w.attempts("a") == "#1 TIMEOUT_FAILED, #2 TIMED_OUT");
   CHECK(w.run() == "TIMED_OUT");
@@ -53,10 +56,13 @@ TEST_CASE("B13: the timeout of a step counts anew for each attempt, without the 
   world w;
   w.push(one_job("timeout: 5"));
   w.start();
+  w.begins("a");
   w.pass(4);
   w.user_error("a");
-  w.pass(60 + 4);
-  CHECK(w.attempts("a") == "#1 USER_FAILED, #2 STARTING");
+  w.pass(60);
+  w.begins("a");
+  w.pass(4);
+  CHECK(w.attempts("a") == "#1 USER_FAILED, #2 RUNNING");
   w.done("a");
   CHECK(w.run() == "SUCCEEDED");
 }

@@ -138,6 +138,11 @@ public:
 
   // -- jobs ---------------------------------------------------------------------------------------
 
+  /// The job of the latest attempt of a step begins, and with it the timeout of the step.
+  void begins(const std::string& step, const run_at& of = {}) {
+    job(step_of(step, of), engine::job_update::phase_type::started);
+  }
+
   /// The job of the latest attempt of a step begins, and ends.
   void done(const std::string& step, const run_at& of = {}, const std::string& outputs = {});
   void user_error(const std::string& step, const run_at& of = {});

@@ -1,0 +1,84 @@
+#include "test/scenario/support/world.hpp"
+
+/// What a step orders of the executor while its process waits and runs.
+using namespace tutti;
+using namespace tutti::engine;
+using namespace tutti::scenario;
+
+namespace {
+
+entity_id process_step() {
+  return step_entity("wf", 1, 1, "a");
+}
+
+const launch_job& last_launch(const world& w) {
+  return w.jobs.at(to_string(process_step()));
+}
+
+void change_leader(world& w) {
+  w.post(process_step(), make_message(resume_entity{}));
+  w.settle();
+}
+
+} // namespace
+
+TEST_CASE("the timeout of a step counts from the begin of its process, under any leader") {
+  world w;
+  w.push(one_job("timeout: 5"));
+  w.start();
+  w.pass(60);
+  change_leader(w);
+  w.pass(60);
+  CHECK(w.steps() == "a#1 STARTING");
+  w.begins("a");
+  w.pass(4);
+  change_leader(w);
+  w.begins("a");
+  CHECK(w.steps() == "a#1 RUNNING");
+  w.pass(1);
+  CHECK(w.steps() == "a#1 TIMED_OUT");
+}
+
+TEST_CASE("a process that has begun is only looked for by the next leader") {
+  world w;
+  w.push(one_job());
+  w.start();
+  change_leader(w);
+  CHECK_FALSE(last_launch(w).find_only);
+  w.begins("a");
+  change_leader(w);
+  CHECK(last_launch(w).find_only);
+}
+
+TEST_CASE("a refused process is ordered as one that may run already") {
+  world w;
+  w.push(one_job());
+  w.start();
+  w.job(process_step(), job_update::phase_type::refused);
+  w.pass(1);
+  CHECK(last_launch(w).again);
+}
+
+TEST_CASE("the pause after a refusal does not end a step whose process runs") {
+  world w;
+  w.push(one_job());
+  w.start();
+  w.job(process_step(), job_update::phase_type::refused);
+  w.begins("a");
+  w.pass(20);
+  w.job(process_step(), job_update::phase_type::refused);
+  w.pass(20);
+  CHECK(w.steps() == "a#1 RUNNING");
+}
+
+TEST_CASE("a step that is stopped after a refusal starts no process") {
+  world w;
+  w.jobs_obey = false;
+  w.push(one_job());
+  w.start();
+  w.job(process_step(), job_update::phase_type::refused);
+  w.stop();
+  CHECK(last_launch(w).find_only);
+  w.job(process_step(), job_update::phase_type::lost);
+  CHECK(w.run() == "STOPPED");
+}
