@@ -2,6 +2,7 @@
 #include "actors/run/job_words.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/overload.hpp"
+#include "runtime/engine/job_spec.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -255,7 +256,10 @@ bool executor::offer(jobs::node_no node, const launch_order& what) {
     return false;
   note("job-offered", what.job.step_uuid, what.term);
   const auto number = numbers_.next();
-  if (!deps_.peers->offer(node, {0, number, std::make_shared<const launch_order>(what)}))
+  auto whole = std::make_shared<launch_order>(what);
+  whole->job.params_json = engine::all_params_json(what.job);
+  whole->job.long_ranges = {};
+  if (!deps_.peers->offer(node, {0, number, std::move(whole)}))
     return false;
   places_.expect(node, what.job.needs);
   searches_.insert_or_assign(what.job.step_uuid, search{what}).first->second.offer(number, *to);

@@ -1,5 +1,7 @@
 #include "actors/run/job_words.hpp"
 
+#include "runtime/engine/job_spec.hpp"
+
 #include <algorithm>
 #include <csignal>
 
@@ -57,7 +59,7 @@ worker::job_spec spec_of(const engine::launch_job& job, const worker::job_limits
     spec.interpreter = job.interpreter;
   for (auto& [name, value] : job.env)
     spec.env.emplace_back(name, value);
-  spec.params_json = job.params_json;
+  spec.params_json = engine::all_params_json(job);
   spec.working_dir = job.working_dir;
   spec.grace_ms = grace_ms;
   spec.repeated = job.again;

@@ -20,8 +20,9 @@ error refusal(const job_spec& spec, const std::string& why) {
   return {ec::bad_request, "job of step " + spec.step_uuid + ": " + why, {}};
 }
 
+/// Of what goes into spec.json; script and params have files of their own.
 std::size_t size_of(const job_spec& spec) {
-  auto size = spec.script.size() + spec.params_json.size() + spec.working_dir.size();
+  auto size = spec.working_dir.size();
   for (const auto& one : spec.argv)
     size += one.size();
   for (const auto& [name, value] : spec.env)

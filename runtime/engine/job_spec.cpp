@@ -32,6 +32,48 @@ bool is_env_name(std::string_view name) {
 
 /// Longer texts reach the process in the JSON file only: the environment has a limit of its own.
 constexpr std::size_t env_value_max = 32'768;
+/// A range of more numbers is too long for the environment, and is written out when its job begins.
+constexpr std::uint64_t short_range_max = env_value_max / 2;
+/// Linux takes no longer argument or variable, and not much more of them together.
+constexpr std::size_t argument_max_bytes = 131'071;
+constexpr std::size_t arguments_max_bytes = std::size_t{1} << 20U;
+/// A job must fit into a frame between nodes.
+constexpr std::size_t job_files_max_bytes = std::size_t{32} << 20U;
+
+/// At most; the longest number of a range is at one of its ends.
+std::size_t written_size(const model::int_seq& range) {
+  const auto width = std::max(std::to_string(range[0]).size(),
+                              std::to_string(range[range.size() - 1]).size());
+  return std::min<std::size_t>(range.size(), job_files_max_bytes) * (width + 1);
+}
+
+error job_too_large(const std::string& what, std::size_t size, std::size_t most) {
+  return {ec::too_large, "The process cannot be started: " + std::to_string(size) + " bytes in "
+                           + what + ", at most " + std::to_string(most) + " are allowed"};
+}
+
+status check_job_size(const launch_job& job) {
+  auto arguments = job.working_dir.size();
+  for (const auto& one : job.argv) {
+    if (one.size() > argument_max_bytes)
+      return job_too_large("an argument of its command", one.size(), argument_max_bytes);
+    arguments += one.size();
+  }
+  for (const auto& [name, value] : job.env) {
+    const auto size = name.size() + 1 + value.size();
+    if (size > argument_max_bytes)
+      return job_too_large("its variable " + name, size, argument_max_bytes);
+    arguments += size;
+  }
+  if (arguments > arguments_max_bytes)
+    return job_too_large("its command and environment", arguments, arguments_max_bytes);
+  auto files = job.script.size() + job.params_json.size();
+  for (const auto& [name, range] : job.long_ranges)
+    files += written_size(range);
+  if (files > job_files_max_bytes)
+    return job_too_large("its script and its params as JSON", files, job_files_max_bytes);
+  return unit{};
+}
 
 const model::value* result_of(const model::param_map& params, std::string_view name) {
   auto* p = params.find(name);
@@ -121,6 +163,7 @@ struct builder {
       return text.error();
     job.script = std::move(*text);
     job.params_json = notebook_params(mem);
+    job.long_ranges = {};
     return unit{};
   }
 
@@ -134,9 +177,21 @@ struct builder {
     return unit{};
   }
 
+  /// True if the value is a long range. Either way it takes the place of an earlier one.
+  bool defer(const std::string& name, const model::value& x) {
+    job.long_ranges.erase(name);
+    const auto* range = x.as<model::int_seq>();
+    if (!range || !range->compact() || range->size() <= short_range_max)
+      return false;
+    job.long_ranges.set(name, *range);
+    job.env.erase(name);
+    all.erase(name);
+    return true;
+  }
+
   void hand_on(const model::param_map& from) {
     for (auto& [name, p] : from) {
-      if (is_own(name) || !p.evaluated_result)
+      if (is_own(name) || !p.evaluated_result || defer(name, *p.evaluated_result))
         continue;
       all[name] = model::to_json(*p.evaluated_result);
       if (!is_env_name(name))
@@ -163,7 +218,27 @@ result<launch_job> make_job(const step_memory& mem, const engine_options& option
         b.text("working_dir", b.job.working_dir), b.environment(), b.labels(), b.memory()})
     if (!ok)
       return ok.error();
+  if (auto fits = check_job_size(b.job); !fits)
+    return fits.error();
   return std::move(b.job);
+}
+
+std::string all_params_json(const launch_job& job) {
+  auto out = job.params_json;
+  for (const auto& [name, range] : job.long_ranges) {
+    // The closing brace goes; more than the opening one is a member.
+    out.pop_back();
+    if (out.size() > 1)
+      out += ',';
+    out += model::to_text(boost::json::value(name));
+    out += ':';
+    for (std::uint64_t i = 0; i < range.size(); ++i) {
+      out += i == 0 ? '[' : ',';
+      out += std::to_string(range[i]);
+    }
+    out += "]}";
+  }
+  return out;
 }
 
 } // namespace tutti::engine

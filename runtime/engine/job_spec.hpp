@@ -10,7 +10,11 @@ namespace tutti::engine {
 /// STRING_ARRAY of `key=value` and words) and `job_memory_mb` (LONG) say on which nodes. All other
 /// parameters of the step and of the workflow reach the process as environment (where the name
 /// allows it) and as a JSON file. A notebook step runs `papermill` in place of a command. Error:
-/// bad_request when neither or both of command and script are there, or a type is wrong.
+/// bad_request when neither or both of command and script are there, or a type is wrong; too_large
+/// when no process can be given so much.
 result<launch_job> make_job(const step_memory& memory, const engine_options& options);
+
+/// The content of `$TUTTI_PARAMS`: `params_json` with the long ranges written out.
+std::string all_params_json(const launch_job& job);
 
 } // namespace tutti::engine

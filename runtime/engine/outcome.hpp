@@ -52,6 +52,9 @@ struct launch_job {
   /// The attempt has begun, or is to end: its job is found or lost, never started. Such an order
   /// is not offered, so this is not sent.
   bool find_only = false;
+  /// Params that `params_json` lacks as yet: a few bytes here, megabytes as text. Not sent; see
+  /// `all_params_json`.
+  ordered_map<model::int_seq> long_ranges;
 
   template <class self = launch_job>
   static constexpr auto fields() {

@@ -26,6 +26,8 @@ void step_judge::begin_job() {
 
 void step_judge::send_launch(bool again) {
   auto job = make_job(mem_, *around_.options);
+  if (!job && job.error().code == ec::too_large)
+    return fail_at_once(job.error().message);
   if (!job) {
     internal_failure(job.error());
     return;

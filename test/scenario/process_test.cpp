@@ -1,3 +1,4 @@
+#include "runtime/engine/job_spec.hpp"
 #include "test/scenario/support/world.hpp"
 
 /// What a step orders of the executor while its process waits and runs.
@@ -81,4 +82,23 @@ TEST_CASE("a step that is stopped after a refusal starts no process") {
   CHECK(last_launch(w).find_only);
   w.job(process_step(), job_update::phase_type::lost);
   CHECK(w.run() == "STOPPED");
+}
+
+TEST_CASE("a long range stays small in the order of a process, and reaches it whole") {
+  world w;
+  w.push("\"!ids<array<long>>\": \"Util.intsBetween(0, 200000, 1);\"\n" + one_job());
+  w.start();
+  CHECK(last_launch(w).params_json.size() < 10'000);
+  const auto all = boost::json::parse(all_params_json(last_launch(w)));
+  CHECK(all.at("ids").as_array().size() == 200'000);
+  CHECK(all.at("ids").as_array().back() == 199'999);
+  CHECK(all.at("workflow_id") == "wf");
+}
+
+TEST_CASE("a process that no machine could start fails its step at once") {
+  world w;
+  w.push("jobs: [job: {id: a, type: shell, command: " + std::string(140'000, 'x') + "}]");
+  w.start();
+  CHECK(w.attempts("a") == "#1 FATALLY_FAILED");
+  CHECK(w.step_tells("a", "140000 bytes in an argument of its command"));
 }

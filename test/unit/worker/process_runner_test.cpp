@@ -819,7 +819,14 @@ TEST_CASE_FIXTURE(runner_fixture, "specs that no supervisor could run are refuse
   CHECK(code([](job_spec& s) { s.argv = {std::string(2, '\0')}; }) == ec::bad_request);
   CHECK(code([](job_spec& s) { s.working_dir = "there"; }) == ec::bad_request);
   CHECK(code([](job_spec& s) { s.limits.segment_bytes = 0; }) == ec::bad_request);
-  CHECK(code([](job_spec& s) { s.script.assign(2 << 20, ' '); }) == ec::too_large);
+  CHECK(code([](job_spec& s) { s.argv = {std::string(2 << 20, ' ')}; }) == ec::too_large);
+}
+
+TEST_CASE_FIXTURE(runner_fixture, "megabytes of params reach a job") {
+  auto spec = script("u", "wc -c < $TUTTI_PARAMS");
+  spec.params_json.assign(7'000'000, ' ');
+  run(spec);
+  CHECK(log("u", "stdout") == "7000000\n");
 }
 
 TEST_CASE_FIXTURE(runner_fixture, "a forgotten job keeps its logs and its result") {
