@@ -203,7 +203,7 @@ void executor::place(launch_order what) {
   auto why = jobs::why_nowhere(what.job.needs, room(), rooms_abroad());
   if (!why.empty())
     tell(what.step, unfit_job(what.job.step_uuid, {ec::bad_request, why}, deps_.now()));
-  else if (queue_.size() < deps_.queue_max)
+  else if (queue_.size() < deps_.queue_max && queue_.bytes() < deps_.queue_max_bytes)
     queue_.push(std::move(what));
   else
     send_back(what);

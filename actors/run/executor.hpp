@@ -77,6 +77,7 @@ struct executor_deps {
   std::int64_t grace_ms = 10'000;
   /// Jobs that wait for a free place; over it jobs are refused and offered again by their steps.
   std::size_t queue_max = 10'000;
+  std::size_t queue_max_bytes = std::size_t{256} << 20U;
   /// Absent on a node alone.
   std::optional<job_peers> peers{};
 };

@@ -5,26 +5,40 @@
 
 namespace tutti::jobs {
 
+namespace {
+
+std::size_t order_bytes(const launch_order& what) {
+  auto size = what.job.script.size() + what.job.params_json.size();
+  for (const auto& one : what.job.argv)
+    size += one.size();
+  for (const auto& [name, value] : what.job.env)
+    size += name.size() + value.size();
+  return size;
+}
+
+} // namespace
+
 const launch_order* queue::find(const std::string& uuid) const {
-  auto at = lanes_of_.find(uuid);
-  if (at == lanes_of_.end())
-    return nullptr;
-  for (auto& x : at->second->second)
-    if (x.what.job.step_uuid == uuid)
-      return &x.what;
-  return nullptr;
+  auto at = positions_.find(uuid);
+  return at == positions_.end() ? nullptr : &at->second.in_lane->what;
 }
 
 void queue::push(launch_order what) {
-  auto lane = lanes_.try_emplace(what.job.needs).first;
-  if (lanes_of_.try_emplace(what.job.step_uuid, lane).second)
-    lane->second.push_back({++last_number_, std::move(what)});
+  insert({++last_number_, std::move(what)}, false);
 }
 
 void queue::put_back(launch_order what) {
-  auto lane = lanes_.try_emplace(what.job.needs).first;
-  if (lanes_of_.try_emplace(what.job.step_uuid, lane).second)
-    lane->second.push_front({taken_number_, std::move(what)});
+  insert({taken_number_, std::move(what)}, true);
+}
+
+void queue::insert(waiting one, bool first) {
+  auto [at, fresh] = positions_.try_emplace(one.what.job.step_uuid);
+  if (!fresh)
+    return;
+  bytes_ += order_bytes(one.what);
+  auto lane = lanes_.try_emplace(one.what.job.needs).first;
+  auto& line = lane->second;
+  at->second = {lane, line.insert(first ? line.begin() : line.end(), std::move(one))};
 }
 
 std::optional<launch_order> queue::take(const std::function<bool(const needs&)>& can) {
@@ -35,25 +49,19 @@ std::optional<launch_order> queue::take(const std::function<bool(const needs&)>&
       best = i;
   if (best == lanes_.end())
     return std::nullopt;
-  auto out = std::move(best->second.front());
-  taken_number_ = out.number;
-  best->second.pop_front();
-  lanes_of_.erase(out.what.job.step_uuid);
-  if (best->second.empty())
-    lanes_.erase(best);
-  return std::move(out.what);
+  taken_number_ = best->second.front().number;
+  return remove(best->second.front().what.job.step_uuid);
 }
 
 std::optional<launch_order> queue::remove(const std::string& uuid) {
-  auto at = lanes_of_.find(uuid);
-  if (at == lanes_of_.end())
+  auto at = positions_.find(uuid);
+  if (at == positions_.end())
     return std::nullopt;
-  auto lane = at->second;
-  lanes_of_.erase(at);
-  auto i = std::find_if(lane->second.begin(), lane->second.end(),
-                        [&](auto& x) { return x.what.job.step_uuid == uuid; });
-  auto out = std::move(i->what);
-  lane->second.erase(i);
+  auto [lane, in_lane] = at->second;
+  positions_.erase(at);
+  auto out = std::move(in_lane->what);
+  bytes_ -= order_bytes(out);
+  lane->second.erase(in_lane);
   if (lane->second.empty())
     lanes_.erase(lane);
   return out;
@@ -72,7 +80,8 @@ std::vector<launch_order> queue::take_all() {
 }
 
 void queue::clear() {
-  lanes_of_.clear();
+  positions_.clear();
+  bytes_ = 0;
   lanes_.clear();
 }
 

@@ -5,8 +5,8 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
+#include <list>
 #include <map>
 #include <optional>
 #include <string>
@@ -19,11 +19,14 @@ namespace tutti::jobs {
 /// up only those that ask for the same.
 class queue {
 public:
-  std::size_t size() const { return lanes_of_.size(); }
+  std::size_t size() const { return positions_.size(); }
 
-  bool empty() const { return lanes_of_.empty(); }
+  /// Of the texts in all orders.
+  std::size_t bytes() const { return bytes_; }
 
-  bool contains(const std::string& uuid) const { return lanes_of_.contains(uuid); }
+  bool empty() const { return positions_.empty(); }
+
+  bool contains(const std::string& uuid) const { return positions_.contains(uuid); }
 
   /// Absent if it does not wait here.
   const launch_order* find(const std::string& uuid) const;
@@ -50,11 +53,19 @@ private:
     launch_order what;
   };
 
-  using waiting_line = std::deque<waiting>;
+  using waiting_line = std::list<waiting>;
   using lane_map = std::map<needs, waiting_line>;
 
+  struct position {
+    lane_map::iterator lane;
+    waiting_line::iterator in_lane;
+  };
+
+  void insert(waiting one, bool first);
+
   lane_map lanes_; ///< none is empty
-  std::unordered_map<std::string, lane_map::iterator> lanes_of_;
+  std::unordered_map<std::string, position> positions_;
+  std::size_t bytes_ = 0;
   std::uint64_t last_number_ = 0;
   std::uint64_t taken_number_ = 0;
 };

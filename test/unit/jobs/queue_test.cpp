@@ -86,6 +86,21 @@ TEST_CASE("all that wait come out in their order") {
   CHECK(all.empty());
 }
 
+TEST_CASE("the queue counts the bytes of the jobs that wait, each once") {
+  queue all;
+  for (const auto* uuid : {"a", "b", "c", "b"}) {
+    auto one = order(uuid);
+    one.job.params_json.assign(100, ' ');
+    all.push(std::move(one));
+  }
+  CHECK(all.bytes() == 300);
+  all.remove("b");
+  CHECK(next(all) == "a");
+  CHECK(all.bytes() == 100);
+  all.take_all();
+  CHECK(all.bytes() == 0);
+}
+
 TEST_CASE("an order comes too late when a newer leader of its shard was heard of") {
   fence seen{1, 2};
   seen.raise({}, 3);
