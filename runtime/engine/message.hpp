@@ -531,6 +531,7 @@ enum class timer_kind : std::uint8_t {
   run_timeout = 1,
   step_timeout = 2,
   sleep = 3,
+  /// Of a step: its next attempt. Of a workflow: the next slice of a queue that is being ended.
   retry = 4,
   /// Of a workflow: its deletion begins. Of a purge: the next slice.
   deletion = 10,

@@ -32,8 +32,11 @@ status judge::on_terminate_child(const terminate_child& x) {
     return summary.error();
   if (!*summary || is_terminal((*summary)->status))
     return unit{};
-  if ((*summary)->queued)
-    return end_queued(run, {stop_kind::stop, x.how.caller, false, x.how.reason});
+  if ((*summary)->queued) {
+    end_queued(run, **summary, {stop_kind::stop, x.how.caller, false, x.how.reason},
+               mem_.state.clearings);
+    return unit{};
+  }
   todo_.out.sends.push_back(
     {instance_entity(mem_.state.workflow_id, run.first, run.second), make_message(x.how)});
   return unit{};

@@ -4,6 +4,7 @@
 #include "runtime/engine/outcome.hpp"
 #include "runtime/engine/schedule_state.hpp"
 #include "runtime/engine/store_reader.hpp"
+#include "runtime/engine/workflow_queue_stop.hpp"
 
 #include <cstdint>
 #include <deque>
@@ -30,19 +31,23 @@ struct run_summary {
   std::int64_t end_time = 0;
   /// How often all failures of the workflow had been cleared when it failed.
   std::int64_t clearings = 0;
+  /// The newest `queue_stop` that was under way when it came; that one and earlier ones spare it.
+  std::int64_t after_stop = 0;
+  /// Stored size of the spec of a run that had to queue; 0 = not known.
+  std::int64_t spec_bytes = 0;
 
   bool operator==(const run_summary&) const = default;
 
   template <class self = run_summary>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "uuid", &self::uuid), field(2, "status", &self::status),
-                      field(3, "queued", &self::queued), field(4, "unblocked", &self::unblocked),
-                      field(5, "version_id", &self::version_id),
-                      field(6, "create_time", &self::create_time),
-                      field(7, "start_time", &self::start_time),
-                      field(8, "end_time", &self::end_time),
-                      field(9, "clearings", &self::clearings));
+    return field_list(
+      field(1, "uuid", &self::uuid), field(2, "status", &self::status),
+      field(3, "queued", &self::queued), field(4, "unblocked", &self::unblocked),
+      field(5, "version_id", &self::version_id), field(6, "create_time", &self::create_time),
+      field(7, "start_time", &self::start_time), field(8, "end_time", &self::end_time),
+      field(9, "clearings", &self::clearings), field(10, "after_stop", &self::after_stop),
+      field(11, "spec_bytes", &self::spec_bytes));
   }
 };
 
@@ -109,6 +114,9 @@ struct workflow_state {
   bool paused = false;          ///< queued runs wait, also where there is room
   /// Of all versions; none: not known (step_tags.hpp).
   std::optional<std::vector<std::string>> step_tags;
+  /// There while a long queue is being ended; no queued run begins meanwhile.
+  std::optional<queue_stops> stops;
+  std::int64_t last_stop_number = 0;
 
   bool operator==(const workflow_state&) const = default;
 
@@ -130,7 +138,8 @@ struct workflow_state {
       field(16, "deletion", &self::deletion),
       field(17, "deleted_instance_id", &self::deleted_instance_id),
       field(40, "signal_triggers", &self::signal_triggers),
-      field(41, "step_tags", &self::step_tags), field(42, "paused", &self::paused));
+      field(41, "step_tags", &self::step_tags), field(42, "paused", &self::paused),
+      field(43, "stops", &self::stops), field(44, "last_stop_number", &self::last_stop_number));
   }
 };
 
@@ -198,6 +207,11 @@ struct deletion_progressed {
   bool done = false;
 };
 
+/// The ending of the queue got so far; over when no order is left.
+struct queue_stops_changed {
+  queue_stops now;
+};
+
 struct pause_changed {
   bool paused = false;
 };
@@ -239,7 +253,7 @@ using workflow_event
   = std::variant<version_pushed, snapshot_taken, activation_changed, run_admitted, run_dequeued,
                  run_progressed, failure_cleared, version_seeded, workflow_note, failures_cleared,
                  workflow_deleted, deletion_progressed, schedule_changed, triggers_set,
-                 pause_changed>;
+                 pause_changed, queue_stops_changed>;
 
 // -- the actor's memory ---------------------------------------------------------------------------
 

@@ -30,6 +30,9 @@ status judge::on_delete(const delete_workflow& x) {
                      + "] because there are still [" + std::to_string(unfinished)
                      + "] number of queued or running workflow instances.Please delete it after "
                        "taking care of them, e.g. stopping all of them."});
+  // A stop whose last runs have ended otherwise may still owe its answer.
+  if (auto ok = continue_stops(); !ok)
+    return ok;
   if (state.signal_triggers)
     todo_.out.sends.push_back(
       {triggers_entity(state.workflow_id), make_message(set_signal_triggers{})});
@@ -50,6 +53,8 @@ status judge::on_delete(const delete_workflow& x) {
 status judge::on_timer(const timer_fired& x) {
   if (x.kind == timer_kind::time_trigger)
     return on_time(x);
+  if (x.kind == timer_kind::retry && mem_.state.stops && mem_.state.stops->due == x.due)
+    return continue_stops();
   auto& deletion = mem_.state.deletion;
   if (x.kind == timer_kind::deletion && deletion && deletion->next_shard == 0)
     purge_more(*deletion);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/rows.hpp"
+#include "runtime/engine/slice_budget.hpp"
 #include "runtime/engine/workflow_core.hpp"
 
 #include <map>
@@ -87,7 +88,7 @@ private:
   status make_room(const run_spec& spec);
   void free_tags_above(const run_spec& queued);
   status displace_queue(const std::string& why);
-  status end_queued(run_id run, terminate_run how);
+  void end_queued(run_id run, run_summary next, terminate_run how, std::int64_t clearings);
   status send_create(run_spec spec, create_run order);
   status dequeue();
   bool may_run_at_once() const;
@@ -97,6 +98,12 @@ private:
   void note(const std::string& author, std::string log) {
     happen(workflow_note{mem_.state.note_count + 1, around_.now, author, std::move(log)});
   }
+
+  status stop_queue(queue_stop order);
+  status continue_stops();
+  status stop_slice(queue_stops stops);
+  result<bool> stop_at_cursor(const queue_stop& order, slice_budget& budget);
+  void answer_stop(queue_stop& order);
 
   status keep_schedule();
   void set_schedule(std::optional<schedule_state> next);

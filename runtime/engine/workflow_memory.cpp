@@ -37,8 +37,13 @@ void insert_ordered(std::deque<run_id>& queue, run_id run) {
   queue.insert(std::lower_bound(queue.begin(), queue.end(), run), run);
 }
 
-template <class Runs>
-void drop(Runs& runs, run_id run) {
+void drop(std::deque<run_id>& queue, run_id run) {
+  auto i = std::lower_bound(queue.begin(), queue.end(), run);
+  if (i != queue.end() && *i == run)
+    queue.erase(i);
+}
+
+void drop(std::vector<run_id>& runs, run_id run) {
   auto i = std::find(runs.begin(), runs.end(), run);
   if (i != runs.end())
     runs.erase(i);
@@ -83,6 +88,15 @@ void on_deleted(workflow_memory& mem, const workflow_deleted& x, time_ms now) {
   left.deletion = workflow_deletion{x.author, now, state.internal_id};
   state = std::move(left);
   mem.definitions.clear();
+}
+
+void on_stops_changed(workflow_state& state, const queue_stops& now) {
+  if (now.orders.empty()) {
+    state.stops.reset();
+    return;
+  }
+  state.stops = now;
+  state.last_stop_number = now.orders.back().number;
 }
 
 void on_seeded(workflow_state& state, const version_seeded& x) {
@@ -130,6 +144,7 @@ void evolve(workflow_memory& mem, const workflow_event& event, time_ms now) {
                [&](const workflow_deleted& x) { on_deleted(mem, x, now); },
                [&](const triggers_set& x) { state.signal_triggers = x.any; },
                [&](const pause_changed& x) { state.paused = x.paused; },
+               [&](const queue_stops_changed& x) { on_stops_changed(state, x.now); },
                [&](const deletion_progressed& x) {
                  state.deletion = x.done ? std::nullopt : std::optional{x.now};
                },
@@ -146,11 +161,6 @@ namespace {
 
 void put(std::vector<row_change>& rows, std::string key, std::string value) {
   // One decision may change a row twice; the last one counts.
-  for (auto& x : rows)
-    if (x.key == key) {
-      x.value = std::move(value);
-      return;
-    }
   rows.push_back({std::move(key), std::move(value)});
 }
 

@@ -2,6 +2,7 @@
 #include "runtime/engine/child_run.hpp"
 #include "runtime/engine/message_protocol.hpp"
 #include "runtime/engine/step_tags.hpp"
+#include "runtime/engine/stored_rows.hpp"
 #include "runtime/engine/workflow_judge.hpp"
 
 #include <algorithm>
@@ -166,6 +167,10 @@ status judge::admit(run_spec spec, std::int64_t version, const model::initiator&
     return ok;
   auto now = may_run_at_once();
   event.summary.queued = !now;
+  if (!now) {
+    event.summary.after_stop = mem_.state.stops ? mem_.state.last_stop_number : 0;
+    event.summary.spec_bytes = static_cast<std::int64_t>(model::encode(spec).size());
+  }
   event.place = now ? run_admitted::place_type::running : run_admitted::place_type::queued;
   happen(event);
   answer_started(spec, start_status::created, initiator_event(by, around_.now), client);
@@ -233,29 +238,21 @@ status judge::make_room(const run_spec& spec) {
 status judge::displace_queue(const std::string& why) {
   // Clients see a begin of what LAST_ONLY displaces, and none with SERIAL_LATEST_ONLY.
   auto as_begun = strategy_of(mem_.state).rule == run_rule::last_only;
-  while (!mem_.queue.empty())
-    if (auto ok = end_queued(mem_.queue.front(), {stop_kind::stop, std::string{strategy_caller},
-                                                  false, why, false, as_begun});
-        !ok)
-      return ok;
-  return unit{};
+  queue_stop order;
+  order.how = {stop_kind::stop, std::string{strategy_caller}, false, why, false, as_begun};
+  return stop_queue(std::move(order));
 }
 
 /// Ends a run that never began: here at once, and in its own shard by a message.
-status judge::end_queued(run_id run, terminate_run how) {
-  auto summary = summary_of(run);
-  if (!summary)
-    return summary.error();
-  auto next = summary->value_or(run_summary{});
+void judge::end_queued(run_id run, run_summary next, terminate_run how, std::int64_t clearings) {
   next.status = how.kind == stop_kind::kill ? run_status::failed : run_status::stopped;
   next.queued = false;
-  next.clearings = mem_.state.clearings;
+  next.clearings = clearings;
   next.end_time = std::max(around_.now, next.create_time);
   if (how.as_begun)
     next.start_time = next.end_time;
   happen(run_progressed{run.first, run.second, next, true});
   terminate(run, std::move(how));
-  return unit{};
 }
 
 void judge::terminate(run_id run, terminate_run how) {
@@ -325,8 +322,11 @@ status judge::on_ended(const run_ended& x) {
   auto summary = summary_of({x.instance_id, x.run_id});
   if (!summary)
     return summary.error();
-  if (!*summary || is_terminal((*summary)->status))
-    return unit{};
+  if (!*summary || is_terminal((*summary)->status)) {
+    auto& stops = mem_.state.stops;
+    auto awaited = stops && stops->awaited == queue_position{x.instance_id, x.run_id};
+    return awaited ? continue_stops() : status{unit{}};
+  }
   auto next = **summary;
   auto was_queued = next.queued;
   next.status = x.status;
@@ -341,6 +341,8 @@ status judge::on_ended(const run_ended& x) {
 /// Lets queued runs begin while there is room, in the order of their numbers (spec 04a §5.3). A
 /// long queue goes in several passes, so that none of them becomes large.
 status judge::dequeue() {
+  if (mem_.state.stops)
+    return unit{};
   for (auto n = std::min(room(), dequeue_max); n > 0 && !mem_.queue.empty(); --n) {
     auto run = mem_.queue.front();
     auto summary = summary_of(run);

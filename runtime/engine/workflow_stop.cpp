@@ -5,27 +5,44 @@ namespace tutti::engine::workflow_rules {
 using model::run_rule;
 using model::run_status;
 
+namespace {
+
+/// The name of a caller goes to each run that is ended, so its size has a bound.
+std::string clipped_caller(const std::string& name) {
+  std::size_t size = 256;
+  if (name.size() <= size)
+    return name;
+  // Not in the middle of a character of UTF-8.
+  while (size > 0 && (static_cast<unsigned char>(name[size]) & 0xC0U) == 0x80U)
+    --size;
+  return name.substr(0, size) + "...";
+}
+
+} // namespace
+
 status judge::on_stop_all(const stop_workflow& x) {
-  auto queued = mem_.queue.size();
+  auto& state = mem_.state;
+  if (state.stops && state.stops->orders.size() >= queue_stops_max)
+    return refuse({ec::overloaded, "workflow [" + state.workflow_id + "] is carrying out "
+                                     + std::to_string(state.stops->orders.size())
+                                     + " orders to end its queue; try again later"});
   auto as = x.kind == stop_kind::kill ? run_status::failed : run_status::stopped;
-  auto why = "All workflow instances of workflow id [" + mem_.state.workflow_id
+  auto caller = clipped_caller(x.caller);
+  auto why = "All workflow instances of workflow id [" + state.workflow_id
              + "] are terminated to status [" + std::string{to_string(as)} + "] by the caller ["
-             + x.caller + "]";
-  terminate_run how{x.kind, x.caller, false, why};
-  while (!mem_.queue.empty())
-    if (auto ok = end_queued(mem_.queue.front(), how); !ok)
-      return ok;
-  auto running = mem_.running.size();
+             + caller + "]";
+  terminate_run how{x.kind, caller, false, why};
+  queue_stop order;
+  order.how = how;
+  order.client = around_.client;
+  order.answer_text = "Terminated [" + std::to_string(mem_.queue.size())
+                      + "] queued instances and terminating [" + std::to_string(mem_.running.size())
+                      + "] running instances";
+  if (auto ok = stop_queue(std::move(order)); !ok)
+    return ok;
+  // The run strategy bounds their number.
   for (auto run : mem_.running)
     terminate(run, how);
-  model::timeline_event event;
-  event.timestamp = around_.now;
-  event.type = model::timeline_type::action;
-  event.action = to_string(x.kind);
-  event.author = x.caller;
-  event.message = "Terminated [" + std::to_string(queued) + "] queued instances and terminating ["
-                  + std::to_string(running) + "] running instances";
-  todo_.out.answer = workflow_acted{mem_.state.workflow_id, 0, std::move(event)};
   return unit{};
 }
 
@@ -77,8 +94,7 @@ status judge::on_stop(const stop_instance& x) {
                                       + " workflow instance " + name + ": it has ended as "
                                       + std::string{to_string(now.status)}});
   else if (now.queued) {
-    if (auto ok = end_queued(run, {x.kind, x.caller, false, event.message}); !ok)
-      return ok;
+    end_queued(run, now, {x.kind, x.caller, false, event.message}, state.clearings);
     done.status = target;
     done.completed = true;
   } else

@@ -70,7 +70,8 @@ status judge::unblock_one(run_id run, run_summary failed, const std::string& cal
 status judge::unblock_all(const std::string& caller) {
   auto& state = mem_.state;
   auto count = state.blocking_failures;
-  if (count > 0)
+  // A kill that is under way has more failures to come.
+  if (count > 0 || state.stops)
     happen(failures_cleared{});
   todo_.out.answer = workflow_acted{state.workflow_id, 0,
                                     unblock_event(around_.now, caller,

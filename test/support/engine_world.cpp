@@ -154,6 +154,13 @@ void engine_world::deliver(letter_of mail) {
 
 void engine_world::apply(const engine::entity_id& by, engine::outcome out, std::uint64_t client) {
   auto& rows = shards_[engine::shard_of(by, options_.shards)].items;
+  std::size_t bytes = 0;
+  for (auto& x : out.rows)
+    bytes += x.key.size() + (x.value ? x.value->size() : 0);
+  if (store_messages)
+    for (auto& x : out.sends)
+      bytes += engine::encode_envelope(x).size();
+  decision_bytes_max = std::max(decision_bytes_max, bytes);
   for (auto& x : out.rows) {
     auto old = rows.find(x.key);
     on_row(x, old == rows.end() ? nullptr : &old->second);

@@ -83,6 +83,9 @@ public:
   /// Timers and words of executors come twice.
   bool repeat = false;
 
+  /// The most bytes of rows and stored messages that one decision has made.
+  std::size_t decision_bytes_max = 0;
+
   /// Limits; set before use.
   engine::engine_options& options() { return options_; }
 
