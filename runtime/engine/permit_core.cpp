@@ -1,6 +1,7 @@
 #include "runtime/engine/permit_core.hpp"
 
 #include "runtime/engine/permit_rows.hpp"
+#include "runtime/engine/slice_budget.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <algorithm>
@@ -14,12 +15,22 @@ namespace tutti::engine {
 namespace {
 
 /// Requests in lines that are looked at with one message.
-constexpr int looked_at_max = 200;
+constexpr std::size_t looked_at_max = 200;
 /// Places of a line that are read at a time.
 constexpr std::int64_t places_read_max = 16;
 
 bool has(const std::vector<std::string>& all, const std::string& one) {
   return std::find(all.begin(), all.end(), one) != all.end();
+}
+
+/// About how much is written when a request gets its tags: each has a row that names the holder.
+std::size_t bytes_to_hold(const attempt_name& who, const tag_request& x) {
+  constexpr std::size_t numbers_bytes = 32;
+  std::size_t bytes = 0;
+  for (auto& name : x.tags)
+    bytes += 2 * name.size() + who.step.workflow_id.size() + who.step.step_id.size()
+             + numbers_bytes;
+  return bytes;
 }
 
 /// One call of `decide`. Rows that it has changed are looked up here first.
@@ -226,14 +237,16 @@ private:
     for (auto& name : std::exchange(free_, {}))
       if (tag(name).now.waiting > 0)
         lines.push_back({name});
-    for (auto left = looked_at_max; auto* line = next_of(lines); --left) {
-      if (left == 0) {
+    slice_budget budget{looked_at_max};
+    while (auto* line = next_of(lines)) {
+      if (!budget.has_room()) {
         put_off(lines);
         return;
       }
       auto [number, who] = std::move(line->places.front());
       line->places.pop_front();
       auto& x = request(who);
+      budget.spend(x.now ? bytes_to_hold(who, *x.now) : 0);
       // It has gone with this very message.
       if (!x.now || x.now->held || x.now->missing != line->tag)
         continue;

@@ -4,6 +4,7 @@
 #include "runtime/engine/signal_retention.hpp"
 #include "runtime/engine/signal_rows.hpp"
 #include "runtime/engine/signal_search.hpp"
+#include "runtime/engine/slice_budget.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/stored.hpp"
 
@@ -229,14 +230,15 @@ private:
       return next.error();
     auto params = next->what.params.value_or(model::signal_values{});
     auto ranges = rows::signal_listeners(mem_.name(), params);
-    auto left = told_max;
-    for (; left > 0 && state.told_ranges < static_cast<std::int64_t>(ranges.size());
-         ++state.told_ranges) {
+    // Each listener gets a copy.
+    const auto params_bytes = model::encode(params).size();
+    slice_budget budget{told_max};
+    for (; state.told_ranges < static_cast<std::int64_t>(ranges.size()); ++state.told_ranges) {
       if (auto ok = tell_range(ranges[static_cast<std::size_t>(state.told_ranges)], next->what,
-                               left);
+                               params_bytes, budget);
           !ok)
         return ok;
-      if (left == 0)
+      if (!budget.has_room())
         return unit{};
       state.told_behind.clear();
     }
@@ -246,13 +248,13 @@ private:
   }
 
   status tell_range(const rows::key_range& range, const model::signal_instance& x,
-                    std::size_t& left) {
+                    std::size_t params_bytes, slice_budget& budget) {
     auto& behind = mem_.state.told_behind;
     std::vector<std::pair<std::string, std::string>> found;
     auto ok = around_.rows->scan(behind.empty() ? range.first : behind + '\0', range.second,
                                  [&](std::string_view key, std::string_view value) {
                                    found.emplace_back(key, value);
-                                   return --left > 0;
+                                   return budget.spend(key.size() + value.size() + params_bytes);
                                  });
     if (!ok)
       return ok;

@@ -2,6 +2,7 @@
 
 #include "runtime/engine/signal_match.hpp"
 #include "runtime/engine/signal_rows.hpp"
+#include "runtime/engine/slice_budget.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <algorithm>
@@ -39,14 +40,20 @@ status each_old(const signal_memory& mem, std::int64_t last, const row_reader& r
   return ok ? good : ok;
 }
 
-void erase_instance(const std::string& name, std::int64_t number, const model::signal_instance& x,
-                    outcome& out) {
+/// Gives the bytes of the keys, which hold the values of all params.
+std::size_t erase_instance(const std::string& name, std::int64_t number,
+                           const model::signal_instance& x, outcome& out) {
+  const auto first = out.rows.size();
   out.rows.push_back({rows::signal_instance(name, number), std::nullopt});
   out.rows.push_back({rows::signal_request(name, x.instance_id), std::nullopt});
   if (x.params)
     for (auto& [param, value] : *x.params)
       out.rows.push_back(
         {rows::signal_value(name, param, index_text(value), number), std::nullopt});
+  std::size_t bytes = 0;
+  for (auto i = first; i < out.rows.size(); ++i)
+    bytes += out.rows[i].key.size();
+  return bytes;
 }
 
 } // namespace
@@ -81,14 +88,13 @@ status forget_instances(signal_memory& mem, const timer_fired& timer, const surr
   state.forget_due = 0;
   if (kept_ms == 0)
     return unit{};
-  auto left = around.options->deletion_rows_max;
+  slice_budget budget{static_cast<std::size_t>(around.options->deletion_rows_max)};
   return each_old(mem, last_to_go(state, *around.options), *around.rows,
                   [&](std::int64_t number, auto& old) {
                     if (old.what.create_time > around.now - kept_ms)
                       return false;
-                    erase_instance(mem.name(), number, old.what, out);
                     state.oldest = number + 1;
-                    return --left > 0;
+                    return budget.spend(erase_instance(mem.name(), number, old.what, out));
                   });
 }
 

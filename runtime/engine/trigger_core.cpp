@@ -2,6 +2,7 @@
 
 #include "runtime/engine/signal_match.hpp"
 #include "runtime/engine/signal_rows.hpp"
+#include "runtime/engine/slice_budget.hpp"
 #include "runtime/engine/trigger_start.hpp"
 #include "runtime/model/stored.hpp"
 
@@ -243,7 +244,7 @@ private:
 
   /// Erases candidates that a match has used or passed over, or whose trigger is gone.
   status tidy(const std::string& uuid) {
-    auto left = tidied_max;
+    slice_budget left{tidied_max};
     auto i = mem_.triggers.find(uuid);
     if (i == mem_.triggers.end()) {
       if (auto ok = erase(uuid, rows::trigger_candidates(workflow_id(), uuid, {}), left); !ok)
@@ -256,13 +257,13 @@ private:
           return ok;
       }
     }
-    if (left == 0)
+    if (!left.has_room())
       out_.sends.push_back({mem_.id, make_message(tidy_trigger{uuid})});
     return unit{};
   }
 
-  status erase(const std::string& uuid, const rows::key_range& keys, std::size_t& left) {
-    if (left == 0)
+  status erase(const std::string& uuid, const rows::key_range& keys, slice_budget& left) {
+    if (!left.has_room())
       return unit{};
     status good = unit{};
     auto ok = around_.rows->scan(keys.first, keys.second, [&](std::string_view key, auto value) {
@@ -276,7 +277,7 @@ private:
                                                 rows::last_number(key)),
                              std::nullopt});
       out_.rows.push_back({std::string{key}, std::nullopt});
-      return --left > 0;
+      return left.spend(key.size() + value.size());
     });
     return ok ? good : ok;
   }
@@ -296,11 +297,14 @@ private:
 
   status start_held() {
     auto [from, to] = rows::range_of_prefix(rows::held_start_prefix(workflow_id()));
-    std::size_t count = 0;
+    slice_budget budget{held_max};
+    auto more = false;
     status good = unit{};
     auto ok = around_.rows->scan(from, to, [&](std::string_view key, std::string_view value) {
-      if (++count > held_max)
+      more = !budget.has_room();
+      if (more)
         return false;
+      budget.spend(value.size());
       auto order = model::decode<start_run>(value);
       if (!order) {
         good = order.error();
@@ -310,7 +314,7 @@ private:
       out_.sends.push_back({workflow_entity(workflow_id()), make_message(std::move(*order))});
       return true;
     });
-    if (count > held_max)
+    if (more)
       arm();
     return ok ? good : ok;
   }
