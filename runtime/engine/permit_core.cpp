@@ -141,6 +141,8 @@ private:
       tag(name).now.permit.reset();
       if (known)
         out_.rows.push_back({std::move(key), std::nullopt});
+      if (x.with_subtags)
+        remove_subtags(name, x);
     } else {
       auto limit = std::to_string(x.request.max_allowed);
       auto text = "User [" + x.author.name + "]"
@@ -159,6 +161,26 @@ private:
     out_.answer = std::move(done);
     free_.insert(name);
     serve();
+  }
+
+  /// Removes a slice of the limits, and sends the order again if more may be left.
+  void remove_subtags(const std::string& name, const change_tag_permit& order) {
+    auto [from, to] = rows::tag_permits_with_prefix(name + ":");
+    slice_budget budget{looked_at_max};
+    std::vector<std::string> found;
+    auto ok = around_.rows->scan(from, to, [&](std::string_view key, std::string_view) {
+      found.emplace_back(rows::first_text(key));
+      return budget.spend(key.size());
+    });
+    if (!ok)
+      broken_ = ok.error();
+    for (auto& subtag : found) {
+      tag(subtag).now.permit.reset();
+      out_.rows.push_back({rows::tag_permit(subtag), std::nullopt});
+      free_.insert(subtag);
+    }
+    if (!budget.has_room())
+      out_.sends.push_back({mem_.id, make_message(order)});
   }
 
   // -- tags ---------------------------------------------------------------------------------------

@@ -84,12 +84,15 @@ struct change_tag_permit {
   model::tag_permit_request request;
   bool remove = false;
   model::user author;
+  /// With `remove`: also the limits of all tags that begin with this one and a colon.
+  bool with_subtags = false;
 
   template <class self = change_tag_permit>
   static constexpr auto fields() {
     return field_list(model::field(1, "request", &self::request),
                       model::field(2, "remove", &self::remove),
-                      model::field(3, "author", &self::author));
+                      model::field(3, "author", &self::author),
+                      model::field(4, "with_subtags", &self::with_subtags));
   }
 };
 

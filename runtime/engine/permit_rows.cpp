@@ -23,6 +23,10 @@ std::string tag_permit(std::string_view tag) {
   return key_builder{'P'}.text(tag).key;
 }
 
+std::pair<std::string, std::string> tag_permits_with_prefix(std::string_view prefix) {
+  return range_of_prefix(key_builder{'P'}.key.append(prefix));
+}
+
 std::string tag_use(std::string_view tag) {
   return key_builder{'u'}.text(tag).key;
 }

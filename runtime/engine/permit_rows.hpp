@@ -17,6 +17,9 @@ std::string tag_permit(std::string_view tag);     ///< P: model::tag_permit, as 
 std::string tag_use(std::string_view tag);        ///< u: tag_use
 std::string tag_request(const attempt_name& who); ///< a: tag_request
 
+/// The keys of P whose tags begin with a text.
+std::pair<std::string, std::string> tag_permits_with_prefix(std::string_view prefix);
+
 /// l: attempt_name. Who holds a tag, or waits for it, in the order of the requests.
 std::string tag_place(std::string_view tag, bool holds, std::int64_t number);
 

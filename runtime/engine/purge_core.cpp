@@ -14,7 +14,7 @@ namespace {
 /// Tables of runs, in all shards. The loops go last: they tell whose an iteration is.
 constexpr std::string_view run_tables = "spGiICDL";
 /// Tables of the workflow itself, in its own shard.
-constexpr std::string_view own_tables = "USVHE";
+constexpr std::string_view own_tables = "USVHEh";
 
 using key_range = std::pair<std::string, std::string>;
 

@@ -39,6 +39,13 @@ status judge::on_delete(const delete_workflow& x) {
   happen(workflow_deleted{x.caller});
   if (all_speak(actions_protocol, around_))
     tell_breakpoints({});
+  if (all_speak(permits_protocol, around_)) {
+    // Limits that were set by hand for its own tags would hold the next workflow of this id.
+    change_tag_permit order;
+    order.request.tag = "maestro_" + state.workflow_id;
+    order.remove = order.with_subtags = true;
+    todo_.out.sends.push_back({permits_entity(), make_message(std::move(order))});
+  }
   todo_.out.timers.push_back(
     {true, timer_kind::deletion, around_.now + around_.options->deletion_delay_ms, 0});
   todo_.out.answer

@@ -209,3 +209,16 @@ TEST_CASE("a step that announces a signal starts the workflow behind it") {
   CHECK(started_by(w, 1) == R"({"A":1})");
   CHECK(w.run() == "SUCCEEDED");
 }
+
+TEST_CASE("held starts of a deleted workflow do not reach the next one of its id") {
+  world w;
+  w.options().queued_starts_max = 0;
+  w.push(one_noop(), {.triggers = on_a});
+  next(w, "A");
+  REQUIRE(w.ask(workflow_entity("wf"), delete_workflow{"tester"}));
+  w.pass(4);
+  w.options().queued_starts_max = 10;
+  w.push(one_noop(), {.triggers = on_a});
+  w.pass(60);
+  CHECK(instances(w) == 0);
+}
