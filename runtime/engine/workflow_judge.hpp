@@ -6,6 +6,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -108,6 +109,9 @@ private:
   status keep_schedule();
   void set_schedule(std::optional<schedule_state> next);
   status start_due(schedule_state& schedule, const model::workflow& definition);
+  result<bool> more_is_due(const schedule_state& schedule, const model::workflow& definition,
+                           const std::vector<due_run>& runs,
+                           const std::set<std::string>& requests) const;
 
   void tell_breakpoints(change_breakpoint order);
   status set_triggers();

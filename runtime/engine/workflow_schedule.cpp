@@ -85,6 +85,28 @@ status judge::on_time(const timer_fired& x) {
   return unit{};
 }
 
+/// Whether the look after `runs`, whose request ids are `requests`, will start a run at once.
+result<bool> judge::more_is_due(const schedule_state& schedule, const model::workflow& definition,
+                                const std::vector<due_run>& runs,
+                                const std::set<std::string>& requests) const {
+  if (runs.size() < runs_per_look)
+    return false;
+  auto after = schedule;
+  for (auto& run : runs)
+    settle(after, run);
+  for (auto& run : due_runs(after, definition, around_.now)) {
+    auto uuid = cron::request_id(mem_.state.workflow_id,
+                                 cron::trigger_of((*definition.time_triggers)[run.trigger]),
+                                 run.time);
+    auto known = request_of(uuid);
+    if (!known)
+      return known.error();
+    if (!*known && !requests.contains(uuid))
+      return true;
+  }
+  return false;
+}
+
 status judge::start_due(schedule_state& schedule, const model::workflow& definition) {
   schedule.held_up.clear();
   auto runs = due_runs(schedule, definition, around_.now);
@@ -102,8 +124,11 @@ status judge::start_due(schedule_state& schedule, const model::workflow& definit
     if (!*known && !repeated.back())
       newest = orders.size() - 1;
   }
+  auto more = more_is_due(schedule, definition, runs, seen);
+  if (!more)
+    return more.error();
   for (std::size_t i = 0; i < runs.size() && schedule.held_up.empty(); ++i) {
-    superseded_ = i < newest;
+    superseded_ = *more || i < newest;
     auto ok = repeated[i] ? status{unit{}} : on_start(orders[i]);
     superseded_ = false;
     if (!ok)

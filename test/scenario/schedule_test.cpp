@@ -1,6 +1,8 @@
 #include "test/scenario/support/world.hpp"
 #include "tools/codec/instants.hpp"
 
+#include <set>
+
 /// Time triggers (spec 07). T1 to T5 are the entries of its checklist.
 using namespace tutti;
 using namespace tutti::engine;
@@ -429,4 +431,32 @@ TEST_CASE("whoever asks why a trigger does not fire is told") {
   act(w, {"", "tester"});
   CHECK(reason(0).at("waits_for") == "activation");
   CHECK_FALSE(views::why_workflow(w.reader(), "no"));
+}
+
+TEST_CASE("of more missed runs than one look takes, LAST_ONLY begins only the latest") {
+  world w;
+  w.now = at("2026-01-01T10:05Z");
+  w.push(one_job() + "run_strategy: last_only", timed(hourly));
+  sleep_until(w, "2026-01-02T16:30Z");
+  CHECK(w.run(30) == "IN_PROGRESS");
+  CHECK(w.rows_of('s') == 1);
+}
+
+TEST_CASE("equal triggers that need two looks have two timers, and their run begins") {
+  world w;
+  w.now = at("2026-01-01T10:05Z");
+  std::string list;
+  for (std::size_t i = 0; i <= runs_per_look; ++i)
+    list += R"(,{"type":"CRON","cron":"0 * * * *"})";
+  w.push(one_noop() + "run_strategy: last_only", timed("[" + list.substr(1) + "]"));
+  // The row of a timer that fires is erased, and with it a new timer of the same time.
+  std::set<time_ms> times;
+  w.hold_back = [&](const entity_id&, const message& what) {
+    if (auto* timer = std::get_if<timer_fired>(&what))
+      times.insert(timer->due);
+    return false;
+  };
+  go_on_until(w, "2026-01-01T11:30Z");
+  CHECK(times.size() == 2);
+  CHECK(w.runs(2) == "SUCCEEDED NC");
 }
