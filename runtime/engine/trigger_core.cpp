@@ -3,11 +3,13 @@
 #include "runtime/engine/signal_match.hpp"
 #include "runtime/engine/signal_rows.hpp"
 #include "runtime/engine/slice_budget.hpp"
+#include "runtime/engine/trigger_retention.hpp"
 #include "runtime/engine/trigger_start.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <algorithm>
 #include <limits>
+#include <set>
 #include <utility>
 
 namespace tutti::engine {
@@ -41,8 +43,8 @@ public:
       return tidy(tidied->uuid);
     if (auto* full = std::get_if<hold_start>(&what))
       hold(full->order);
-    if (std::holds_alternative<timer_fired>(what))
-      return start_held();
+    if (auto* timer = std::get_if<timer_fired>(&what))
+      return timer->kind == timer_kind::deletion ? on_expiry(timer->due) : start_held();
     if (std::holds_alternative<await_triggers>(what))
       on_await();
     return unit{};
@@ -67,6 +69,7 @@ private:
         ++i;
         continue;
       }
+      set_expiry(trigger, 0);
       remove(trigger);
       i = mem_.triggers.erase(i);
     }
@@ -178,7 +181,8 @@ private:
         return found.error();
       if (!*found) {
         keep(trigger.uuid, x, std::move(*join));
-        return unit{};
+        return x.seq_id - signal->used > around_.options->signals_kept ? expire(trigger, &x)
+                                                                       : status{unit{}};
       }
       match.append(other.name, std::move(**found));
     }
@@ -190,7 +194,7 @@ private:
     if (!join.empty())
       out_.rows.push_back({rows::trigger_join(workflow_id(), uuid, x.name, join, x.seq_id), ""});
     out_.rows.push_back({rows::trigger_candidate(workflow_id(), uuid, x.name, x.seq_id),
-                         model::encode(trigger_candidate{std::move(join), x.params})});
+                         model::encode(trigger_candidate{std::move(join), x.params, around_.now})});
   }
 
   using maybe_instance = std::optional<std::pair<std::int64_t, model::signal_values>>;
@@ -241,6 +245,44 @@ private:
   }
 
   // -- what is left over --------------------------------------------------------------------------
+
+  status on_expiry(time_ms due) {
+    for (auto& [uuid, trigger] : mem_.triggers)
+      if (trigger.forget_due == due)
+        return expire(trigger, nullptr);
+    return unit{};
+  }
+
+  status expire(trigger_state& trigger, const signal_came* fresh) {
+    auto found = expire_candidates(workflow_id(), trigger, fresh, around_);
+    if (!found)
+      return found.error();
+    // The row of a timer that has fired is erased, so the next one needs another time.
+    if (!fresh && found->next_due != 0)
+      found->next_due = std::max(found->next_due, trigger.forget_due + 1);
+    if (set_expiry(trigger, found->next_due) || found->any)
+      write(trigger);
+    return found->any ? tidy(trigger.uuid) : status{unit{}};
+  }
+
+  /// Moves the timer of a trigger; false if it stays. A timer is known by its time, so each trigger
+  /// takes one that no other has.
+  bool set_expiry(trigger_state& trigger, time_ms due) {
+    std::set<time_ms> taken;
+    for (auto& [uuid, other] : mem_.triggers)
+      if (&other != &trigger && other.forget_due != 0)
+        taken.insert(other.forget_due);
+    while (taken.contains(due))
+      ++due;
+    if (due == trigger.forget_due)
+      return false;
+    if (trigger.forget_due != 0)
+      out_.timers.push_back({false, timer_kind::deletion, trigger.forget_due, 0});
+    if (due != 0)
+      out_.timers.push_back({true, timer_kind::deletion, due, 0});
+    trigger.forget_due = due;
+    return true;
+  }
 
   /// Erases candidates that a match has used or passed over, or whose trigger is gone.
   status tidy(const std::string& uuid) {

@@ -39,6 +39,10 @@ struct trigger_state {
   std::int64_t skipped = 0;            ///< of these, how often no run was started
   std::string why_skipped;             ///< the last time
   std::int64_t last_time = 0;          ///< of the last match
+  /// When the timer fires that forgets old candidates; 0 = there is none.
+  std::int64_t forget_due = 0;
+  /// Candidates that were stored without a time count as of this one; 0 = none was met.
+  std::int64_t undated_time = 0;
 
   template <class self = trigger_state>
   static constexpr auto fields() {
@@ -47,7 +51,9 @@ struct trigger_state {
                       field(3, "signals", &self::signals), field(4, "matches", &self::matches),
                       field(5, "skipped", &self::skipped),
                       field(6, "why_skipped", &self::why_skipped),
-                      field(7, "last_time", &self::last_time));
+                      field(7, "last_time", &self::last_time),
+                      field(8, "forget_due", &self::forget_due),
+                      field(9, "undated_time", &self::undated_time));
   }
 };
 
@@ -55,11 +61,13 @@ struct trigger_state {
 struct trigger_candidate {
   std::string join; ///< its values of the join keys; see `join_text`
   model::signal_values params;
+  std::int64_t time = 0; ///< when it came; 0 in rows of older releases
 
   template <class self = trigger_candidate>
   static constexpr auto fields() {
     return field_list(model::field(1, "join", &self::join),
-                      model::field(2, "params", &self::params));
+                      model::field(2, "params", &self::params),
+                      model::field(3, "time", &self::time));
   }
 };
 

@@ -222,3 +222,31 @@ TEST_CASE("held starts of a deleted workflow do not reach the next one of its id
   w.pass(60);
   CHECK(instances(w) == 0);
 }
+
+TEST_CASE("instances that wait for a partner are forgotten when they are old; the newest stay") {
+  world w;
+  w.options().signals_kept = 2;
+  w.options().signal_retention_ms = 100'000;
+  w.options().deletion_rows_max = 3;
+  w.push(one_noop(), {.triggers = R"([
+    {"definitions": {"A": {"join_keys": ["k"]}, "B": {"join_keys": ["k"]}}},
+    {"definitions": {"A": {}, "C": {}}}])"});
+  for (auto i = 0; i < 10; ++i)
+    next(w, "A", R"("k": 1)");
+  w.pass(99);
+  CHECK(w.rows_of('c') == 20);
+  w.pass(10);
+  CHECK(w.rows_of('c') == 4);
+  CHECK(w.rows_of('j') == 2);
+  next(w, "B", R"("k": 1)");
+  CHECK(started_by(w, 1) == R"({"A":9,"B":1})");
+}
+
+TEST_CASE("a trigger that goes takes along its timer for old instances") {
+  world w;
+  w.push(one_noop(), {.triggers = on_a_and_b});
+  for (auto i = 0; i < 12; ++i)
+    next(w, "A");
+  w.push(one_noop());
+  CHECK(w.rows_of('c') == 0);
+}

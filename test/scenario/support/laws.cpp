@@ -138,6 +138,12 @@ void world::check_timers() const {
       CHECK((signal && signal->state.forget_due == x.what.due));
       continue;
     }
+    if (x.entity.kind == entity_kind::triggers && x.what.kind == timer_kind::deletion) {
+      auto all = load_triggers(x.entity, reader().of(x.entity));
+      auto is_its = [&](auto& one) { return one.second.forget_due == x.what.due; };
+      CHECK((all && std::any_of(all->triggers.begin(), all->triggers.end(), is_its)));
+      continue;
+    }
     views::run_name run{x.entity.workflow_id, x.entity.instance_id, x.entity.run_id};
     auto status = views::status_of_run(reader(), run);
     CHECK((status && !is_terminal(*status)));
