@@ -250,3 +250,15 @@ TEST_CASE("a trigger that goes takes along its timer for old instances") {
   w.push(one_noop());
   CHECK(w.rows_of('c') == 0);
 }
+
+TEST_CASE("an instance that a match has used does not count when it is told again") {
+  world w;
+  w.push(one_noop(), {.triggers = on_a_and_b});
+  next(w, "A");
+  next(w, "B");
+  next(w, "B");
+  std::string trigger{w.view(1).at("initiator").at("trigger_uuid").as_string()};
+  w.post(triggers_entity("wf"), make_message(signal_came{trigger, 0, "A", 1, {}}));
+  w.settle();
+  CHECK(instances(w) == 1);
+}
