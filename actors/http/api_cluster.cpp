@@ -1,5 +1,6 @@
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
+#include "runtime/cluster/health.hpp"
 
 #include <map>
 
@@ -48,6 +49,17 @@ void make_token(const api_deps& deps, const request& asked, const responder& to)
     });
 }
 
+std::string warning_of_removal(const engine::answer& x) {
+  auto* now = std::get_if<engine::cluster_changed>(&x);
+  if (!now)
+    return {};
+  std::vector<cluster::node_view> nodes;
+  nodes.reserve(now->nodes.size());
+  for (auto& member : now->nodes)
+    nodes.push_back({member.node, member.mode});
+  return cluster::removal_warning(nodes, cluster::rules_of(now->whole, {}));
+}
+
 void set_mode(const api_deps& deps, const request& asked, const responder& to) {
   static const std::map<std::string, cluster::node_mode, std::less<>> modes{
     {"uncordon", cluster::node_mode::active},
@@ -75,7 +87,10 @@ void set_mode(const api_deps& deps, const request& asked, const responder& to) {
            [to, node, action](const result<engine::answer>& x) {
              if (!x)
                return to(to_response(x.error()));
-             to(json_response(boost::json::object{{"node", node}, {"action", action}}));
+             boost::json::object out{{"node", node}, {"action", action}};
+             if (auto warning = warning_of_removal(*x); action == "remove" && !warning.empty())
+               out["warning"] = warning;
+             to(json_response(std::move(out)));
            });
 }
 

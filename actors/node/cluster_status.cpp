@@ -1,5 +1,6 @@
 #include "actors/node/cluster_part.hpp"
 #include "runtime/base/units.hpp"
+#include "runtime/cluster/health.hpp"
 
 #include <boost/json.hpp>
 
@@ -67,12 +68,6 @@ boost::json::object cluster_part::described(const std::vector<surveyed_node>& se
     const std::lock_guard guard{lock_};
     members = members_;
   }
-  std::vector<cluster::node_view> views;
-  for (auto& x : members.nodes)
-    views.push_back({x.node, x.mode, true, 0, false});
-  const auto rules = cluster::rules_of(members.whole, own_rules());
-  const auto wanted = cluster::wanted_voters(views, rules);
-
   std::map<cluster::node_no, counts> of;
   for (auto& node : seen) {
     auto& mine = of[node.node];
@@ -82,25 +77,21 @@ boost::json::object cluster_part::described(const std::vector<surveyed_node>& se
     mine.read_only = node.read_only;
     mine.certificate_until_s = node.certificate_until_s;
   }
-  std::uint64_t whole = 0;
+  std::vector<cluster::node_view> views;
+  for (auto& x : members.nodes)
+    views.push_back({x.node, x.mode, of[x.node].answered, 0, of[x.node].read_only});
+  const auto rules = cluster::rules_of(members.whole, own_rules());
+  const auto shards = newest_views(seen);
+  const auto health = cluster::assess_health(views, shards, rules);
   std::uint64_t moving = 0;
-  boost::json::array incomplete;
   std::set<engine::shard_no> led;
-  for (auto& x : newest_views(seen)) {
+  for (auto& x : shards) {
     led.insert(x.shard);
     ++of[x.leader].leads;
     for (auto node : x.voters)
       ++of[node].replicas;
     for (auto node : x.learners)
       ++of[node].learners;
-    auto up = std::count_if(x.voters.begin(), x.voters.end(), [&](auto node) {
-      return of[node].answered
-             && std::find(x.behind.begin(), x.behind.end(), node) == x.behind.end();
-    });
-    if (static_cast<std::size_t>(up) >= wanted)
-      ++whole;
-    else
-      incomplete.push_back(x.shard);
     if (x.changing || !x.learners.empty())
       ++moving;
   }
@@ -143,16 +134,19 @@ boost::json::object cluster_part::described(const std::vector<surveyed_node>& se
     {"name", seat_.cluster},
     {"node", links_->self()},
     {"protocol", members.whole.protocol},
-    {"replicas_wanted", wanted},
+    {"replicas_wanted", health.replicas_wanted},
     {"settings", {{"replicas", rules.replicas}, {"dead_after_ms", rules.dead_after_ms}}},
     {"encrypted", !seat_.authority.empty()},
     {"shards",
      {{"total", shards_},
-      {"whole", whole},
+      {"serving", shards.size()},
+      {"whole", shards.size() - health.incomplete.size()},
+      {"copies_min", health.copies_min},
       {"moving", moving},
       {"without_leader", std::move(without)},
-      {"incomplete", std::move(incomplete)}}},
+      {"incomplete", boost::json::array(health.incomplete.begin(), health.incomplete.end())}}},
     {"nodes", std::move(nodes)},
+    {"warnings", boost::json::array(health.warnings.begin(), health.warnings.end())},
   };
 }
 

@@ -18,7 +18,8 @@ public:
           const placement_rules& rules)
     : shards_(shards),
       rules_(rules),
-      wanted_(wanted_voters(nodes, rules)) {
+      wanted_(wanted_voters(nodes, rules)),
+      kept_(kept_voters(nodes, rules, wanted_ + 1)) {
     for (auto& x : nodes) {
       nodes_[x.node] = &x;
       if (takes_replicas(x))
@@ -96,7 +97,7 @@ private:
       return go_on(x);
     const auto endangered = std::find_if(x.voters.begin(), x.voters.end(),
                                          [&](node_no n) { return should_go(n); });
-    if (x.voters.size() > wanted_)
+    if (x.voters.size() > kept_)
       return shrink(x);
     if (endangered != x.voters.end() || x.voters.size() < wanted_)
       fill(x);
@@ -179,13 +180,34 @@ private:
     return at == copy_weight_.end() ? 0 : at->second;
   }
 
-  void shrink(const shard_view& x) {
+  /// Whether a voter has the log of the shard, and takes more.
+  bool is_current(const shard_view& x, node_no node) const {
+    auto* view = find(node);
+    return view && acts(*view) && !has(x.behind, node);
+  }
+
+  /// The voter to do without. A current copy does not go in place of one that is down or behind.
+  node_no surplus(const shard_view& x) const {
     const auto node = worst(x);
+    const auto stale = std::find_if(x.voters.begin(), x.voters.end(),
+                                    [&](node_no n) { return !is_current(x, n); });
+    return must_go(node) || !is_current(x, node) || stale == x.voters.end() ? node : *stale;
+  }
+
+  /// Whether a majority of the other voters is current.
+  bool can_spare(const shard_view& x, node_no node) const {
+    const auto current = std::count_if(x.voters.begin(), x.voters.end(),
+                                       [&](node_no n) { return n != node && is_current(x, n); });
+    return static_cast<std::size_t>(current) > (x.voters.size() - 1) / 2;
+  }
+
+  void shrink(const shard_view& x) {
+    const auto node = surplus(x);
     if (node == x.leader) {
       // A leader hands over first.
       if (auto to = lightest_voter(x))
         transfer(x, *to);
-    } else if (safe(x, 0, node)) {
+    } else if (can_spare(x, node)) {
       add(remove_replica{x.shard, node});
     }
   }
@@ -317,6 +339,7 @@ private:
   const std::vector<shard_view>& shards_;
   const placement_rules& rules_;
   std::size_t wanted_;
+  std::size_t kept_; ///< by shards that have more than `wanted_`
   std::map<node_no, const node_view*> nodes_;
   std::map<node_no, std::size_t> replicas_;
   std::map<node_no, std::uint64_t> copy_weight_;
@@ -327,13 +350,26 @@ private:
   std::vector<move> moves_;
 };
 
+std::size_t odd_at_most(std::size_t n) {
+  return n <= 1 ? 1 : n - (1 - n % 2);
+}
+
+/// As many as the rules ask for and the nodes that stay can hold.
+std::size_t voters_max(const std::vector<node_view>& nodes, const placement_rules& rules) {
+  const auto staying = static_cast<std::size_t>(std::count_if(
+    nodes.begin(), nodes.end(), [](auto& x) { return x.mode != node_mode::leaving; }));
+  return std::clamp<std::size_t>(staying, 1, odd_at_most(rules.replicas));
+}
+
 } // namespace
 
 std::size_t wanted_voters(const std::vector<node_view>& nodes, const placement_rules& rules) {
-  const auto staying = static_cast<std::size_t>(std::count_if(
-    nodes.begin(), nodes.end(), [](auto& x) { return x.mode != node_mode::leaving; }));
-  const auto most = std::max<std::size_t>(1, std::min(rules.replicas, staying));
-  return most % 2 == 1 ? most : most - 1;
+  return odd_at_most(voters_max(nodes, rules));
+}
+
+std::size_t kept_voters(const std::vector<node_view>& nodes, const placement_rules& rules,
+                        std::size_t voters) {
+  return std::clamp(voters, wanted_voters(nodes, rules), voters_max(nodes, rules));
 }
 
 std::vector<move> plan_moves(const std::vector<node_view>& nodes,

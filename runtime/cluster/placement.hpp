@@ -117,4 +117,10 @@ std::vector<move> plan_moves(const std::vector<node_view>& nodes,
 /// than that fewer copies are wanted.
 std::size_t wanted_voters(const std::vector<node_view>& nodes, const placement_rules& rules);
 
+/// How many voters a shard that has `voters` should have. That is one more than `wanted_voters`
+/// where nodes have left and an even number stays: a copy that the rules ask for is never erased
+/// only to make the number odd.
+std::size_t kept_voters(const std::vector<node_view>& nodes, const placement_rules& rules,
+                        std::size_t voters);
+
 } // namespace tutti::cluster

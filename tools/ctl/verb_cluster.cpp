@@ -43,6 +43,9 @@ std::string health_of(const json_value& answer) {
   constexpr std::size_t shown = 12;
   std::string out = std::to_string(whole) + " of " + counted(total, "shard") + " whole, with "
                     + counted_copies(number_of(answer, "replicas_wanted")) + " wanted";
+  if (whole < total)
+    out += (without.empty() ? "; all " : "; ")
+           + std::to_string(total - static_cast<std::int64_t>(without.size())) + " serve";
   if (auto moving = number_of(shards, "moving"); moving > 0)
     out += "; " + std::to_string(moving) + " on the move";
   out += "\n";
@@ -89,6 +92,9 @@ std::string cluster_page(const json_value& answer, const look& how) {
   for (const auto& x : elements_of(answer, "nodes"))
     if (auto why = text_of(x, "why"); !why.empty())
       out += "node " + text_of(x, "node") + ": " + one_line(why) + "\n";
+  for (const auto& x : elements_of(answer, "warnings"))
+    if (const auto* text = x.if_string())
+      out += "Warning: " + one_line(std::string{*text}) + "\n";
   return out;
 }
 
@@ -137,8 +143,10 @@ exit_code change_node(const invocation& call, const std::string& action,
   auto answer = call.link().send("POST", "/api/v3/cluster/nodes/" + number + "/actions/" + action);
   if (!answer)
     return report(call, answer.error(), "tutti cluster status");
-  print(call, *answer,
-        action + " node " + number + ": accepted. How far it is: tutti cluster status\n");
+  auto page = action + " node " + number + ": accepted. How far it is: tutti cluster status\n";
+  if (auto warning = text_of(*answer, "warning"); !warning.empty())
+    page += "Warning: " + one_line(warning) + "\n";
+  print(call, *answer, page);
   return exit_code::ok;
 }
 

@@ -199,10 +199,60 @@ TEST_CASE("the only copies stay on the first node until there are three") {
   w.settle();
   for (auto& x : w.parts)
     CHECK(x.voters.size() == 3);
-  w.all[2].mode = node_mode::leaving;
+}
+
+TEST_CASE("when a dead node of three is removed the others keep their copies, until one joins") {
+  world w{3, 8};
   w.settle();
-  for (auto& x : w.parts)
-    CHECK(x.voters == std::vector<node_no>{1});
+  w.kill(3, 0);
+  w.at(3).mode = node_mode::leaving;
+  w.settle();
+  w.all.pop_back();
+  w.settle();
+  CHECK(w.replicas() == std::map<node_no, int>{{1, 8}, {2, 8}});
+  w.all.push_back({4});
+  w.settle();
+  CHECK(w.replicas() == std::map<node_no, int>{{1, 8}, {2, 8}, {4, 8}});
+}
+
+TEST_CASE("each node that leaves takes one copy along, and no more") {
+  world w{5, 8};
+  w.rules.replicas = 5;
+  w.settle();
+  for (node_no n = 1; n < 5; ++n) {
+    w.at(n).mode = node_mode::leaving;
+    w.settle();
+    for (auto& x : w.parts)
+      CHECK(x.voters.size() == 5 - n);
+  }
+}
+
+TEST_CASE("when two of four nodes leave at once, both others get all shards") {
+  world w{4, 8};
+  w.settle();
+  w.at(1).mode = w.at(2).mode = node_mode::leaving;
+  w.settle();
+  CHECK(w.replicas() == std::map<node_no, int>{{3, 8}, {4, 8}});
+}
+
+TEST_CASE("a node that leaves keeps its copy until those that stay have caught up") {
+  world w{3, 1};
+  w.settle();
+  w.parts[0].behind = {2};
+  w.at(3).mode = node_mode::leaving;
+  CHECK(w.plan().empty());
+  w.parts[0].behind.clear();
+  CHECK(w.plan() == std::vector<move>{remove_replica{0, 3}});
+}
+
+TEST_CASE("when fewer copies are wanted, those of a node that is down go first") {
+  world w{5, 8};
+  w.rules.replicas = 5;
+  w.settle();
+  w.kill(5, 0);
+  w.rules.replicas = 3;
+  w.settle();
+  CHECK(w.replicas()[5] == 0);
 }
 
 TEST_CASE("who wants one copy of each shard has them spread over all nodes") {
@@ -290,7 +340,7 @@ TEST_CASE("a node that leaves takes nothing with it, even if fewer copies remain
   w.settle();
   CHECK(w.replicas()[1] == 0);
   for (auto& x : w.parts)
-    CHECK(x.voters.size() == 1);
+    CHECK(x.voters.size() == 2);
 }
 
 TEST_CASE("a cordoned node keeps what it has and gets no new replica") {

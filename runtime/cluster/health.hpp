@@ -1,0 +1,28 @@
+#pragma once
+
+#include "runtime/cluster/placement.hpp"
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+/// How safe the data of a cluster is, in numbers and in sentences for its operator.
+namespace tutti::cluster {
+
+struct health {
+  std::size_t replicas_wanted = 0;
+  /// Of the shard with the fewest: copies that answer, have the log and take more. 0: no shard has
+  /// a leader that could tell.
+  std::size_t copies_min = 0;
+  std::vector<shard_no> incomplete; ///< have fewer such copies than they should
+  std::vector<std::string> warnings;
+};
+
+/// `shards` are those that have a leader.
+health assess_health(const std::vector<node_view>& nodes, const std::vector<shard_view>& shards,
+                     const placement_rules& rules);
+
+/// What it means that the nodes which are leaving go; empty if enough stay for all copies.
+std::string removal_warning(const std::vector<node_view>& nodes, const placement_rules& rules);
+
+} // namespace tutti::cluster

@@ -1,0 +1,44 @@
+#include "runtime/cluster/health.hpp"
+
+#include <doctest/doctest.h>
+
+namespace tutti::cluster {
+
+namespace {
+
+std::vector<shard_view> one_shard_on(std::vector<node_no> voters) {
+  return {{0, 1, std::move(voters), {}, {}}};
+}
+
+} // namespace
+
+TEST_CASE("three good copies need no warning, but one on a disk that takes nothing is not good") {
+  std::vector<node_view> nodes{{1}, {2}, {3}};
+  CHECK(assess_health(nodes, one_shard_on({1, 2, 3}), {}).warnings.empty());
+  nodes[2].read_only = true;
+  auto found = assess_health(nodes, one_shard_on({1, 2, 3}), {});
+  CHECK(found.copies_min == 2);
+  CHECK(found.incomplete.size() == 1);
+  CHECK(found.warnings.at(0).starts_with("node 3 cannot write"));
+}
+
+TEST_CASE("too few nodes for all copies are told with what that risks") {
+  const std::vector<node_view> nodes{{1}, {2}};
+  auto two = assess_health(nodes, one_shard_on({1, 2}), {});
+  CHECK(two.replicas_wanted == 2);
+  CHECK(two.warnings.at(0).starts_with("shards keep only two copies"));
+  auto one = assess_health(nodes, one_shard_on({1}), {});
+  CHECK(one.warnings.at(0).starts_with("shards keep only one copy: a lost disk is lost data"));
+}
+
+TEST_CASE("a removal warns only if it costs a copy") {
+  std::vector<node_view> nodes{{1}, {2}, {3}, {4, node_mode::leaving}};
+  CHECK(removal_warning(nodes, {}).empty());
+  CHECK(removal_warning(nodes, {.replicas = 4}).empty());
+  nodes[2].mode = node_mode::leaving;
+  CHECK(removal_warning(nodes, {}).starts_with("shards will keep only two copies"));
+  nodes[1].mode = node_mode::leaving;
+  CHECK(removal_warning(nodes, {}).starts_with("shards will keep only one copy"));
+}
+
+} // namespace tutti::cluster

@@ -1,0 +1,22 @@
+#include "test/unit/ctl/fake_server.hpp"
+#include "test/unit/ctl/shell.hpp"
+
+using namespace tutti::ctl;
+
+TEST_CASE("the status says that shards which lack a copy serve, and shows warnings") {
+  fake_server server;
+  server.answer("GET /api/v3/cluster", 200, R"({"replicas_wanted":3,"warnings":["mind this"],
+    "shards":{"total":64,"whole":0,"without_leader":[]},"nodes":[]})");
+  shell sh;
+  CHECK(sh.run({"-s", server.url(), "cluster", "status"}) == exit_code::ok);
+  CHECK(contains(sh.said(), "0 of 64 shards whole, with 3 copies wanted; all 64 serve\n"));
+  CHECK(contains(sh.said(), "Warning: mind this\n"));
+}
+
+TEST_CASE("a removal that costs a copy succeeds and says so") {
+  fake_server server;
+  server.answer("POST /api/v3/cluster/nodes/3/actions/remove", 200, R"({"warning":"two copies"})");
+  shell sh;
+  CHECK(sh.run({"-s", server.url(), "node", "remove", "3"}) == exit_code::ok);
+  CHECK(contains(sh.said(), "Warning: two copies\n"));
+}
