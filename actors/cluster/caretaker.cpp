@@ -80,8 +80,12 @@ void caretaker::look(std::int64_t due) {
       return;
     due_ = 0;
     // Alone there is nothing to place. Whoever joins wakes us.
-    if (stopped_ || looking_ || members_.size() < 2
-        || deps_.links->leaders().find(0).node != deps_.links->self())
+    if (members_.size() < 2 || deps_.links->leaders().find(0).node != deps_.links->self()) {
+      // Disks may recover while nobody looks from here.
+      read_only_since_.clear();
+      return;
+    }
+    if (stopped_ || looking_)
       return;
     looking_ = true;
   }
@@ -97,13 +101,21 @@ std::vector<cluster::node_view> caretaker::nodes_now(const std::vector<surveyed_
   for (auto& peer : deps_.links->peers())
     links.emplace(peer.node, peer);
   const std::lock_guard guard{lock_};
+  const auto now = deps_.now_ms();
+  const auto before = std::exchange(read_only_since_, {});
   std::vector<cluster::node_view> out;
   for (auto& x : members_) {
     // So new that there is no link yet: not reached, but for no time.
     const auto& link = links[x.node];
     auto answer = std::find_if(seen.begin(), seen.end(), [&](auto& y) { return y.node == x.node; });
+    // A node that misses a survey is as it was.
+    const auto known = before.find(x.node);
+    const auto read_only = answer != seen.end() ? answer->read_only : known != before.end();
+    const auto since = read_only && known != before.end() ? known->second : now;
+    if (read_only)
+      read_only_since_.emplace(x.node, since);
     out.push_back({x.node, x.mode, link.up || x.node == deps_.links->self(), link.silent_ms,
-                   answer != seen.end() && answer->read_only});
+                   read_only, now - since});
   }
   return out;
 }

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <vector>
@@ -53,6 +54,8 @@ private:
   std::mutex lock_;
   std::vector<cluster::node_record> members_;
   cluster::placement_rules rules_;
+  /// Since when each node that cannot write has said so.
+  std::map<cluster::node_no, std::int64_t> read_only_since_;
   std::int64_t due_ = 0; ///< of the next look; 0: none is planned
   bool looking_ = false;
   bool stopped_ = false;

@@ -51,7 +51,8 @@ private:
 
   bool dead(node_no node) const {
     auto* x = find(node);
-    return !x || (!x->reachable && x->silent_ms >= rules_.dead_after_ms);
+    return !x || (!x->reachable && x->silent_ms >= rules_.dead_after_ms)
+           || (x->read_only && x->read_only_ms >= rules_.dead_after_ms);
   }
 
   bool must_go(node_no node) const {

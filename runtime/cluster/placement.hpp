@@ -31,6 +31,7 @@ struct node_view {
   std::int64_t silent_ms = 0;
   /// Its disk takes nothing: it can neither lead nor acknowledge.
   bool read_only = false;
+  std::int64_t read_only_ms = 0; ///< for how long it has been so
 };
 
 /// A shard as its leader sees it.
@@ -53,7 +54,7 @@ struct shard_view {
 
 struct placement_rules {
   std::size_t replicas = 3;
-  /// A node that is silent for longer is replaced.
+  /// A node that is silent or read-only for longer is replaced.
   std::int64_t dead_after_ms = 600'000;
   /// Replicas that are filled at one time: each costs the network and two disks.
   std::size_t fills_max = 2;

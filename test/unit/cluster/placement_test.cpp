@@ -544,3 +544,15 @@ TEST_CASE("whatever happens, moves are safe, and they come to an end") {
       REQUIRE(spread(w.replicas(), std::min(w.all.size(), w.replicas().size())) <= 1);
   }
 }
+
+TEST_CASE("a node whose disk takes nothing is replaced after the grace, not before") {
+  world w{4, 16};
+  w.settle();
+  w.at(2).read_only = true;
+  w.at(2).read_only_ms = w.rules.dead_after_ms - 1;
+  w.settle();
+  CHECK(w.replicas()[2] == 12);
+  ++w.at(2).read_only_ms;
+  w.settle();
+  CHECK(w.replicas() == std::map<node_no, int>{{1, 16}, {3, 16}, {4, 16}});
+}
