@@ -15,14 +15,13 @@ namespace {
 
 constexpr auto log_patience = std::chrono::milliseconds{5'000};
 constexpr auto peer_patience = std::chrono::milliseconds{5'000};
-/// Of the one thread that reads for other nodes; they ask again.
+/// Of reads for other nodes; they ask again.
 constexpr auto served_patience = std::chrono::milliseconds{500};
 /// Of who takes an older answer.
 constexpr auto stale_patience = std::chrono::milliseconds{300};
 /// An answer that comes so soon keeps nobody waiting.
 constexpr auto moment = std::chrono::milliseconds{50};
 constexpr std::size_t patient_max = request_threads_in_cluster / 2;
-constexpr std::size_t queue_max = 1000;
 constexpr std::size_t page_bytes = std::size_t{1} << 20U;
 
 // -- words ----------------------------------------------------------------------------------------
@@ -93,6 +92,13 @@ error no_leader(engine::shard_no shard) {
 }
 
 } // namespace
+
+struct cluster_rows::served {
+  cluster::node_no from = 0;
+  std::uint64_t number = 0;
+  engine::shard_no shard = 0;
+  range keys;
+};
 
 struct cluster_rows::question {
   cluster::node_no node = 0;
@@ -174,10 +180,10 @@ cluster_rows::cluster_rows(std::shared_ptr<const storage::read_view> store,
   : store_(std::move(store)),
     links_(std::move(links)),
     log_(std::move(log)),
-    fresh_(shards) {
+    fresh_(shards),
+    peer_reads_(served_patience) {
   for (engine::shard_no shard = 0; shard < shards; ++shard)
     readers_.push_back(std::make_unique<reader>(*this, shard));
-  thread_ = std::thread{[this] { serve(); }};
 }
 
 cluster_rows::~cluster_rows() {
@@ -193,9 +199,7 @@ void cluster_rows::stop() {
   }
   for (auto& [number, x] : open)
     x->answer.set_value(error{ec::unavailable, "this node is shutting down"});
-  changed_.notify_all();
-  if (thread_.joinable())
-    thread_.join();
+  peer_reads_.stop();
   const std::lock_guard guard{lock_};
   log_ = nullptr;
 }
@@ -359,11 +363,7 @@ void cluster_rows::on_down(cluster::node_no node) {
 void cluster_rows::on_frame(cluster::node_no from, link::frame_kind kind,
                             std::string_view payload) {
   if (kind == kind_of(shard_word::rows_wanted)) {
-    const std::lock_guard guard{lock_};
-    // Over the bound the question counts as lost: whoever asks has patience, and then tries again.
-    if (!stopping_ && queue_.size() < queue_max)
-      queue_.push_back({from, std::string{payload}});
-    changed_.notify_all();
+    serve(from, payload);
     return;
   }
   if (kind != kind_of(shard_word::rows_read))
@@ -393,28 +393,27 @@ void cluster_rows::on_frame(cluster::node_no from, link::frame_kind kind,
   asked->answer.set_value(std::move(out));
 }
 
-void cluster_rows::serve() {
-  for (;;) {
-    served next;
-    {
-      std::unique_lock guard{lock_};
-      changed_.wait(guard, [&] { return stopping_ || !queue_.empty(); });
-      if (stopping_)
-        return;
-      next = std::move(queue_.front());
-      queue_.pop_front();
-    }
-    answer(next);
+void cluster_rows::serve(cluster::node_no from, std::string_view payload) {
+  auto read = model::decode<rows_asked>(payload);
+  if (!read || read->shard >= readers_.size())
+    return;
+  const served what{from,
+                    read->number,
+                    read->shard,
+                    {std::move(read->from), std::move(read->to), read->single, read->backwards}};
+  auto done = peer_reads_.add(what.shard, [this, what](const result<bool>& x) { answer(what, x); });
+  if (!done) {
+    answer(what, done.error());
+    return;
   }
+  const std::lock_guard guard{lock_};
+  if (log_)
+    caf::anon_send(log_, wire::read_barrier{what.shard, std::move(*done)});
 }
 
-void cluster_rows::answer(const served& what) {
-  auto asked = model::decode<rows_asked>(what.payload);
-  if (!asked || asked->shard >= readers_.size())
-    return;
+void cluster_rows::answer(const served& what, result<bool> here) {
   rows_answered out;
-  out.number = asked->number;
-  auto here = wait_at_log(asked->shard, served_patience);
+  out.number = what.number;
   if (here && !*here)
     here = error{ec::unavailable, "the shard has moved; try again"};
   status ok{unit{}};
@@ -430,16 +429,16 @@ void cluster_rows::answer(const served& what) {
   };
   if (!here)
     ok = here.error();
-  else if (asked->single) {
-    auto value = store_->get(asked->shard, asked->from);
+  else if (what.keys.single) {
+    auto value = store_->get(what.shard, what.keys.from);
     if (!value)
       ok = value.error();
     else if (*value)
-      take(asked->from, **value);
-  } else if (asked->backwards)
-    ok = store_->scan_back(asked->shard, asked->from, asked->to, take);
+      take(what.keys.from, **value);
+  } else if (what.keys.backwards)
+    ok = store_->scan_back(what.shard, what.keys.from, what.keys.to, take);
   else
-    ok = store_->scan(asked->shard, asked->from, asked->to, take);
+    ok = store_->scan(what.shard, what.keys.from, what.keys.to, take);
   if (!ok) {
     out.rows.clear();
     out.bad = carried(ok.error());

@@ -1,15 +1,14 @@
 #pragma once
 
 #include "actors/cluster/node_links.hpp"
+#include "actors/cluster/peer_read_queue.hpp"
 #include "runtime/engine/store_reader.hpp"
 #include "storage/journal/node_store.hpp"
 
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -18,7 +17,6 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <vector>
 
 namespace tutti::actors {
@@ -31,8 +29,8 @@ inline constexpr std::size_t request_threads_in_cluster = 8;
 ///
 /// Its functions wait, so they are for threads of the API only. Half of those threads at most wait
 /// for shards that do not answer at once; who comes then is told to try again. Other bounds: reads
-/// that wait at the log (`readers_max` there), pages of 1 MiB between nodes, 1,000 questions of
-/// other nodes at a time.
+/// that wait at the log (`readers_max` there), pages of 1 MiB between nodes, questions of other
+/// nodes (`peer_read_queue`).
 class cluster_rows : public std::enable_shared_from_this<cluster_rows> {
 public:
   cluster_rows(std::shared_ptr<const storage::read_view> store, std::shared_ptr<node_links> links,
@@ -83,13 +81,10 @@ private:
   class reader;
   struct question;
 
-  struct served {
-    cluster::node_no from = 0;
-    std::string payload;
-  };
+  struct served;
 
-  void serve();
-  void answer(const served& what);
+  void serve(cluster::node_no from, std::string_view payload);
+  void answer(const served& what, result<bool> here);
   result<bool> wait_at_log(engine::shard_no shard, std::chrono::milliseconds patience);
   result<bool> pass_as_it_is(engine::shard_no shard, std::atomic<std::int64_t>& age_ms);
 
@@ -113,13 +108,11 @@ private:
 
   std::mutex lock_;
   std::vector<freshness> fresh_;
-  std::condition_variable changed_;
   std::map<std::uint64_t, std::shared_ptr<question>> questions_;
   std::uint64_t last_question_ = 0;
-  std::deque<served> queue_;
   std::size_t patient_ = 0; ///< who waits longer than a moment
   bool stopping_ = false;
-  std::thread thread_;
+  peer_read_queue peer_reads_;
 };
 
 /// A session for the time of a call.

@@ -1,0 +1,47 @@
+#pragma once
+
+#include "runtime/base/error.hpp"
+#include "runtime/cluster/placement.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <thread>
+
+namespace tutti::actors {
+
+/// Reads that other nodes ask of this one. Each waits for the read barrier of its shard without
+/// holding a thread, so a shard without a majority delays no other. Any thread.
+class peer_read_queue {
+public:
+  /// Takes the result of a read barrier: whether the rows of this node may be read.
+  using callback = std::function<void(const result<bool>&)>;
+
+  /// Reads of one shard at a time: as many as all nodes together have threads that ask.
+  static constexpr std::size_t per_shard_max = 512;
+
+  explicit peer_read_queue(std::chrono::milliseconds timeout);
+  peer_read_queue(const peer_read_queue&) = delete;
+  peer_read_queue& operator=(const peer_read_queue&) = delete;
+  ~peer_read_queue();
+
+  /// Gives the function to call with the result of the barrier; it never waits, and may outlive the
+  /// queue. `read` is then called once, on the thread of the queue: with that result, or with an
+  /// error after the timeout. If the read is refused, `read` is never called.
+  result<callback> add(cluster::shard_no shard, callback read);
+
+  /// Ends the thread; reads that wait are dropped.
+  void stop();
+
+private:
+  struct state;
+
+  void serve();
+
+  std::chrono::milliseconds timeout_;
+  std::shared_ptr<state> state_;
+  std::thread thread_;
+};
+
+} // namespace tutti::actors
