@@ -134,11 +134,7 @@ result<std::optional<cluster_seat>> take_seat(const config::node_options& option
     if (!seat)
       return seat.error();
     if (seat->removed)
-      return error{ec::precondition_failed,
-                   "data folder " + options.data + " was that of node " + std::to_string(seat->node)
-                     + ", which was taken out of the cluster '" + seat->cluster
-                     + "' for ever; to join as a new node, name an empty folder with --data, a "
-                       "member with --join and a new token"};
+      return removed_seat(options.data, *seat);
     if (seat->protocol > speaks.max)
       return error{ec::precondition_failed,
                    "the cluster of data folder " + options.data + " uses protocol "
@@ -199,6 +195,14 @@ std::optional<link::node_identity> identity_of(const cluster_seat& what) {
   if (what.certificate.empty())
     return std::nullopt;
   return link::node_identity{{what.certificate, what.key}, what.authority};
+}
+
+error removed_seat(const std::string& data, const cluster_seat& seat) {
+  return {ec::precondition_failed,
+          "data folder " + data + " was that of node " + std::to_string(seat.node)
+            + ", which was taken out of the cluster '" + seat.cluster
+            + "' for ever; to join as a new node, name an empty folder with --data, a "
+              "member with --join and a new token"};
 }
 
 } // namespace tutti::actors

@@ -80,4 +80,7 @@ status save_seat(const std::filesystem::path& data, const cluster_seat& what);
 /// What this node shows to others; none where links are in the clear.
 std::optional<link::node_identity> identity_of(const cluster_seat& what);
 
+/// Why a node that was removed does not start on its folder `data`.
+error removed_seat(const std::string& data, const cluster_seat& seat);
+
 } // namespace tutti::actors

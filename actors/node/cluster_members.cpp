@@ -66,12 +66,26 @@ void cluster_part::on_removed() {
     if (stopped_ || std::exchange(seat_.removed, true))
       return;
   }
+  members_changed_.notify_all();
   keep_seat([this] {
     log::warning("node-removed",
                  {{"node", std::to_string(links_->self())},
                   {"what", "this node was taken out of the cluster for ever, and ends now"}});
     world_.end();
   });
+}
+
+status cluster_part::confirm_membership(std::chrono::milliseconds timeout) {
+  auto stays = [this](const cluster::node_record& x) {
+    return x.node == seat_.node && x.mode != cluster::node_mode::leaving;
+  };
+  std::unique_lock guard{lock_};
+  members_changed_.wait_for(guard, timeout, [&] {
+    return seat_.removed || std::any_of(members_.nodes.begin(), members_.nodes.end(), stays);
+  });
+  if (seat_.removed)
+    return removed_seat(options_.data, seat_);
+  return unit{};
 }
 
 std::uint64_t cluster_part::protocol() const {
@@ -108,6 +122,7 @@ void cluster_part::on_members(const engine::cluster_changed& members, bool first
     if (stopped_)
       return;
     members_ = fresh;
+    members_changed_.notify_all();
     if (addresses != seat_.members) {
       seat_.members = addresses;
       seat_.members_term = version.first;

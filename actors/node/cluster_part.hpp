@@ -18,6 +18,7 @@
 #include <boost/json/object.hpp>
 
 #include <chrono>
+#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -101,6 +102,10 @@ public:
   /// itself.
   bool reaches_leaders(std::uint64_t serving) const;
 
+  /// Fails if this node was removed while it was down; it is then told to end, as always. Waits at
+  /// most `timeout` to hear that it stays, or that nothing of it is needed any more.
+  status confirm_membership(std::chrono::milliseconds timeout);
+
   /// What the cluster uses, as far as this node has heard.
   std::uint64_t protocol() const;
 
@@ -151,6 +156,7 @@ private:
   cluster_seat seat_;
   std::string http_;
   engine::cluster_changed members_;
+  std::condition_variable members_changed_;
   wire::gateway_actor gateway_;
   wire::log_actor log_;
   wire::executor_actor executor_;

@@ -439,3 +439,21 @@ TEST_CASE("the demo runs its backfill to the end, though its first node is kille
   for (auto node : {"/node1", "/node2", "/node3"})
     CHECK(process_with(data.path() + node) == -1);
 }
+
+TEST_CASE("a dead node is removed and then replaced; it does not start again") {
+  running_cluster all{3, {"--shards", "4"}};
+  all.kill(3);
+  auto removed = all.call_any("POST", "/api/v3/cluster/nodes/3/actions/remove", "", 20s);
+  REQUIRE(removed.status == 200);
+  CHECK(removed.body.as_object().contains("warning"));
+  REQUIRE(wait_for(all, [](auto& x) {
+    auto& nodes = x.at("nodes");
+    return nodes.at(0).at("replicas") == 4 && nodes.at(1).at("replicas") == 4
+           && nodes.at(2).at("replicas") == 0;
+  }));
+  process again{{node_program(), "--data", all.folder(3), "--http", "127.0.0.1:0"}};
+  CHECK(again.wait() == 1);
+  CHECK(again.errors().find("was taken out of the cluster") != std::string::npos);
+  REQUIRE(all.add() == 4);
+  CHECK(wait_for(all, [](auto& x) { return x.at("shards").at("copies_min") == 3; }));
+}

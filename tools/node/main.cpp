@@ -1,3 +1,4 @@
+#include "actors/node/cluster_part.hpp"
 #include "actors/node/log_sink.hpp"
 #include "actors/node/service.hpp"
 #include "actors/node/version.hpp"
@@ -37,7 +38,14 @@ int serve(const config::node_options& options, const sigset_t& signals) {
   if (node.cluster()) {
     // Alone it may have to wait for others, and others for it: it serves as soon as it can, and
     // /readyz says since when.
-    if (!node.wait_until_serving(std::chrono::seconds{5}))
+    const auto serves = node.wait_until_serving(std::chrono::seconds{5});
+    if (auto ok = node.cluster()->confirm_membership(std::chrono::seconds{serves ? 5 : 0}); !ok) {
+      // The signal comes when the folder has recorded the removal.
+      auto signal = 0;
+      ::sigwait(&signals, &signal);
+      return fail(cannot_start, ok.error());
+    }
+    if (!serves)
       log::warning("waiting-for-nodes",
                    {{"why", "some shards have no leader that this node knows of"}});
   } else if (!node.wait_until_serving(std::chrono::seconds{60}))
