@@ -126,12 +126,15 @@ exit_code make_token(const invocation& call, bool whole_command) {
   for (const auto& x : elements_of(*cluster, "nodes"))
     if (text_of(x, "node") == text_of(*cluster, "node"))
       place = text_of(x, "address");
+  const auto token = one_line(text_of(*answer, "token"));
+  // Scripts take the token from behind "--token ".
   print(call, *answer,
-        "On the new machine, with an address there that the others reach:\n\n  tuttid --data DIR "
-        "--listen HOST:PORT --join "
-          + place + " --token " + text_of(*answer, "token") + "\n\nIt is good for "
-          + duration_text(number_of(*answer, "valid_s") * second_ms) + ". Then: tutti cluster "
-          + "status\n");
+        "On the new machine, with an address there that the others reach:\n\n  TUTTI_TOKEN=" + token
+          + " tuttid --data DIR --http HOST:8080 --listen HOST:PORT --join " + one_line(place)
+          + "\n\nIt is good for " + duration_text(number_of(*answer, "valid_s") * second_ms)
+          + ". Then: tutti cluster status\n"
+            "The variable keeps the token out of 'ps', unlike the option --token "
+          + token + "\n");
   return exit_code::ok;
 }
 

@@ -20,3 +20,15 @@ TEST_CASE("a removal that costs a copy succeeds and says so") {
   CHECK(sh.run({"-s", server.url(), "node", "remove", "3"}) == exit_code::ok);
   CHECK(contains(sh.said(), "Warning: two copies\n"));
 }
+
+TEST_CASE("the command to join has the token in a variable, and an address for the API") {
+  fake_server server;
+  server.answer("GET /api/v3/cluster", 200, R"({"node":1,"nodes":[{"node":1,"address":"a:1"}]})");
+  server.answer("POST /api/v3/cluster/tokens", 200, R"({"token":"abc","valid_s":3600})");
+  shell sh;
+  CHECK(sh.run({"-s", server.url(), "node", "join"}) == exit_code::ok);
+  CHECK(contains(
+    sh.said(),
+    "  TUTTI_TOKEN=abc tuttid --data DIR --http HOST:8080 --listen HOST:PORT --join a:1\n"));
+  CHECK(contains(sh.said(), " --token abc\n"));
+}
