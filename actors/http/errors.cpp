@@ -1,6 +1,7 @@
 #include "actors/http/errors.hpp"
 
 #include "actors/http/utf8.hpp"
+#include "runtime/engine/message_protocol.hpp"
 
 #include <array>
 #include <cstdio>
@@ -12,6 +13,8 @@ namespace {
 /// How long a client should wait before it asks a busy or absent node again.
 constexpr unsigned overloaded_retry_s = 1;
 constexpr unsigned unavailable_retry_s = 2;
+/// An upgrade takes an administrator.
+constexpr unsigned upgrade_retry_s = 60;
 
 void append_escaped(std::string& out, char c) {
   switch (c) {
@@ -177,7 +180,7 @@ response to_response(const error& why) {
   if (why.code == ec::overloaded)
     answer.retry_after_s = overloaded_retry_s;
   if (why.code == ec::unavailable)
-    answer.retry_after_s = unavailable_retry_s;
+    answer.retry_after_s = why == engine::not_all_know() ? upgrade_retry_s : unavailable_retry_s;
   return answer;
 }
 

@@ -1,4 +1,5 @@
 #include "actors/http/errors.hpp"
+#include "runtime/engine/message_protocol.hpp"
 
 #include <doctest/doctest.h>
 
@@ -72,4 +73,10 @@ TEST_CASE("texts are escaped so that the JSON is always well-formed") {
   CHECK(out
         == "\"a\\\"\\\\/\\b\\f\\n\\r\\t\\u0001\\u001F \xC3\xBC \xF0\x9F\x98\x80 "
            "\xEF\xBF\xBD\xEF\xBF\xBD \xEF\xBF\xBD\xEF\xBF\xBD\xEF\xBF\xBD\"");
+}
+
+TEST_CASE("a request that needs an upgrade of the cluster is not to be repeated soon") {
+  const auto answer = tutti::http::to_response(tutti::engine::not_all_know());
+  CHECK(answer.status == 503);
+  CHECK(answer.retry_after_s == 60U);
 }
