@@ -33,7 +33,7 @@ struct part {
 };
 
 constexpr std::array parts{part{2, 1, 12, '-'}, part{2, 1, 31, '-'}, part{4, 1, 9999, ' '},
-                           part{2, 1, 12, ':'}, part{2, 0, 59, ':'}, part{2, 0, 59, '.'},
+                           part{2, 0, 23, ':'}, part{2, 0, 59, ':'}, part{2, 0, 59, '.'},
                            part{3, 0, 999, 0}};
 
 constexpr std::size_t digit_count_max = 9;
@@ -136,13 +136,17 @@ std::string trigger_date_text(std::int64_t epoch_ms) {
   }
   std::chrono::year_month_day date{
     std::chrono::sys_days{std::chrono::days{static_cast<std::int32_t>(days)}}};
-  auto hour = rest / 3'600'000 % 12;
+  auto hour = rest / 3'600'000;
+  // 12 would be read as midnight.
+  const auto* zone_name = hour == 12 ? "GMT+01:00" : "UTC";
+  if (hour == 12)
+    hour = 13;
   char out[64];
-  std::snprintf(out, sizeof out, "%02u-%02u-%04d %02d:%02d:%02d.%03dUTC",
+  std::snprintf(out, sizeof out, "%02u-%02u-%04d %02d:%02d:%02d.%03d%s",
                 static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()),
                 static_cast<int>(date.year()), static_cast<int>(hour == 0 ? 12 : hour),
                 static_cast<int>(rest / ms_per_minute % 60), static_cast<int>(rest / 1000 % 60),
-                static_cast<int>(rest % 1000));
+                static_cast<int>(rest % 1000), zone_name);
   return out;
 }
 
