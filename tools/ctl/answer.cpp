@@ -3,6 +3,8 @@
 #include "tools/ctl/json_view.hpp"
 #include "tools/ctl/text.hpp"
 
+#include <algorithm>
+
 namespace tutti::ctl {
 
 namespace {
@@ -73,6 +75,8 @@ error refusal_of(unsigned status, std::string_view body) {
   for (const auto& x : elements_of(said, "errors"))
     if (x.is_string())
       made.details.push_back(one_line({x.get_string().data(), x.get_string().size()}));
+  // The API tells the flaw of a time trigger twice, as Maestro does.
+  made.details.erase(std::unique(made.details.begin(), made.details.end()), made.details.end());
   return made;
 }
 

@@ -32,3 +32,12 @@ TEST_CASE("the command to join has the token in a variable, and an address for t
     "  TUTTI_TOKEN=abc tuttid --data DIR --http HOST:8080 --listen HOST:PORT --join a:1\n"));
   CHECK(contains(sh.said(), " --token abc\n"));
 }
+
+TEST_CASE("a finding that the server tells twice is shown once") {
+  fake_server server;
+  server.answer("GET /api/v3/cluster", 400, R"({"message":"no","errors":["flaw","flaw"]})");
+  shell sh;
+  CHECK(sh.run({"-s", server.url(), "cluster", "status"}) != exit_code::ok);
+  REQUIRE(contains(sh.complained(), "flaw"));
+  CHECK(sh.complained().find("flaw") == sh.complained().rfind("flaw"));
+}
