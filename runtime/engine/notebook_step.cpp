@@ -1,6 +1,7 @@
 #include "runtime/engine/notebook_step.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/engine/papermill_json.hpp"
 #include "runtime/engine/param_rules.hpp"
 #include "runtime/model/commands.hpp"
 #include "runtime/model/json.hpp"
@@ -107,7 +108,16 @@ std::string papermill_line(const model::notebook_command& x, const std::string& 
 
 // -- params ---------------------------------------------------------------------------------------
 
+/// papermill writes `NAME = VALUE`, which is a syntax error with these.
+constexpr std::array<std::string_view, 36> python_keywords{
+  "False", "None",     "True",  "and",    "as",   "assert", "async",  "await",    "break",
+  "class", "continue", "def",   "del",    "elif", "else",   "except", "finally",  "for",
+  "from",  "global",   "if",    "import", "in",   "is",     "lambda", "nonlocal", "not",
+  "or",    "pass",     "raise", "return", "try",  "while",  "with",   "yield",    "__debug__"};
+
 bool is_python_name(std::string_view name) {
+  if (std::find(python_keywords.begin(), python_keywords.end(), name) != python_keywords.end())
+    return false;
   auto is_letter = [](char c) {
     return c == '_' || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
   };
@@ -177,7 +187,7 @@ std::string notebook_params(const step_memory& mem) {
   if (auto& alerting = run.properties().alerting)
     add_alerting(out, *alerting);
   out["owner"] = run.shown_owner();
-  return model::to_text(json::value(std::move(out)));
+  return papermill_json(model::to_text(json::value(std::move(out))));
 }
 
 result<std::string> notebook_script(const step_memory& mem) {

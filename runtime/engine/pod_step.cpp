@@ -141,6 +141,14 @@ json::object metadata(const step_memory& mem, const model::kubernetes_command& x
           {"annotations", std::move(notes)}};
 }
 
+/// The kubelet replaces `$(NAME)` and `$$` in a command; of the result it makes `script` again.
+std::string escape_for_kubelet(std::string_view script) {
+  std::string out;
+  for (const auto c : script)
+    out.append(c == '$' ? 2 : 1, c);
+  return out;
+}
+
 std::string joined(const std::vector<std::string>& words) {
   std::string out;
   for (auto& x : words)
@@ -156,6 +164,8 @@ result<run_pod> make_pod(const step_memory& mem) {
   auto ok = command ? check(*command) : status{command.error()};
   if (!ok)
     return error{ec::bad_request, "step " + to_string(mem.id) + ": " + ok.error().message};
+  if (const auto& script = mem.state.pod->script; !script.empty())
+    command->entrypoint = escape_for_kubelet(script);
   auto timeout_s = mem.state.timeout_ms > 0 ? mem.state.timeout_ms / 1000 : default_timeout_s;
   json::object spec{{"restartPolicy", "Never"},
                     {"activeDeadlineSeconds", timeout_s + orphan_extra_s},

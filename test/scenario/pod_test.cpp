@@ -1,3 +1,4 @@
+#include "runtime/engine/papermill_json.hpp"
 #include "runtime/engine/pod_step.hpp"
 #include "test/scenario/support/world.hpp"
 
@@ -277,6 +278,38 @@ TEST_CASE("a notebook may lie in a repository, and a command may come before it"
             "'o' -f \"$TUTTI_PARAMS\" --no-progress-bar --stdout-file - --log-output "
             "'--start-timeout' '5'\n"));
   w.done("a");
+}
+
+TEST_CASE("numbers and characters are spelled so that YAML reads what JSON means") {
+  CHECK(papermill_json("[1.25E7,-1e21,1E+7,1E-7,1.0E-5,2.5,10,true]")
+        == "[1.25E+7,-1.0E+21,1.0E+7,1.0E-7,1.0E-5,2.5,10,true]");
+  CHECK(papermill_json(R"({"1e5":"\"1e5\\","n":1e5})") == R"({"1e5":"\"1e5\\","n":1.0E+5})");
+  CHECK(papermill_json("\"\x7F \xC2\x85 \xC2\x9F \xE2\x80\xA8 \xEF\xBF\xBF\"")
+        == R"("\u007F \u0085 \u009F \u2028 \uFFFF")");
+  const std::string printable = "\"\xC2\xA0 \xF0\x9F\x8E\xBB\"";
+  CHECK(papermill_json(printable) == printable);
+}
+
+TEST_CASE("a notebook gets large numbers as numbers, and no param named like a keyword") {
+  world w;
+  w.push(one_notebook("revenue: 12500000.5, from: a, to: b, lambda: 1"));
+  w.start();
+  const auto params = w.jobs.at("[wf][1][1][a]").params_json;
+  CHECK_MESSAGE(has(params, R"("revenue":1.25000005E+7)"), params);
+  CHECK(has(params, R"("to":"b")"));
+  CHECK(!has(params, R"("from")"));
+  CHECK(!has(params, R"("lambda")"));
+  w.done("a");
+}
+
+TEST_CASE("dollars in the params of a notebook survive the expansion by the kubelet") {
+  world w;
+  w.options().kubernetes = true;
+  w.push(one_notebook("kubernetes: {image: python}, sql: 'DO $$$$ $$(HOME)'"));
+  w.start();
+  CHECK(has(w.pod_of("a").manifest_json, "DO $$$$ $$(HOME)"));
+  w.pod("a", phase::succeeded);
+  CHECK(has(boost::json::serialize(w.artifact("a", "maestro_kubernetes")), "DO $$ $(HOME)"));
 }
 
 } // namespace tutti::scenario
