@@ -205,6 +205,7 @@ status node::spawn() {
   limits->environment = options_.environment;
   limits->kubernetes = static_cast<bool>(pods_);
   limits->default_params = default_params_;
+  limits->notebook_ignore_image = options_.notebook_ignore_image;
   limits->papermill = program_path(options_.papermill, real_surroundings());
   for (engine::shard_no shard = 0; shard < shards_; ++shard) {
     keeper_deps deps;

@@ -117,6 +117,9 @@ lines process_lines() {
              "Time that a process runs on without a daemon; then its supervisor ends it."),
     text("papermill", &self::papermill, 4096,
          "Program that runs notebooks where no Kubernetes is known; a name is looked for in PATH."),
+    boolean("notebook-ignore-image", &self::notebook_ignore_image,
+            "Where no Kubernetes is known, notebook steps that name a container image run on the "
+            "host, as the user of the server. Without this they fail."),
   };
 }
 

@@ -59,6 +59,7 @@ struct node_options {
   std::int64_t job_umask = 077;
   std::int64_t job_open_files = 0;
   std::string papermill = "papermill";
+  bool notebook_ignore_image = false;
 
   /// URL; empty: that of the pod's own cluster, if there is one; `none`: none.
   std::string kubernetes_api;

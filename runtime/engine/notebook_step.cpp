@@ -5,6 +5,7 @@
 #include "runtime/engine/param_rules.hpp"
 #include "runtime/model/commands.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/params/coerce.hpp"
 #include "runtime/params/defaults.hpp"
 
 #include <boost/json.hpp>
@@ -158,7 +159,32 @@ void add_alerting(json::object& out, const model::alerting& x) {
     out["tct"] = model::to_json(*x.tct);
 }
 
+/// Empty if the step names none.
+std::string container_image_of(const step_memory& mem) {
+  const auto* given = mem.params ? mem.params->find("kubernetes") : nullptr;
+  if (!given || !given->evaluated_result)
+    return {};
+  if (const auto* entries = given->evaluated_result->as<model::string_map>()) {
+    const auto* image = entries->find("image");
+    return image ? *image : std::string{};
+  }
+  const auto* entries = given->evaluated_result->as<model::value_map>();
+  const auto* image = entries ? entries->find("image") : nullptr;
+  return image && !image->is_null() ? params::to_text(*image) : std::string{};
+}
+
 } // namespace
+
+status check_local_notebook(const step_memory& mem, const engine_options& options) {
+  const auto image = container_image_of(mem);
+  if (image.empty() || options.notebook_ignore_image)
+    return unit{};
+  return error{ec::precondition_failed,
+               "The notebook names the container image [" + image
+                 + "], and the node knows no Kubernetes: name its API by the option kubernetes-api "
+                   "of tuttid, or let such notebooks run on the host, as the user of the server, "
+                   "by the option notebook-ignore-image"};
+}
 
 std::string notebook_params(const step_memory& mem) {
   json::object out;

@@ -8,6 +8,10 @@
 /// container or in a local process.
 namespace tutti::engine {
 
+/// Whether a notebook step may run as a local process. `precondition_failed`: it names a container
+/// image, and the operator has not allowed to ignore that.
+status check_local_notebook(const step_memory& memory, const engine_options& options);
+
 /// The text for a shell in the container; the params of the notebook are part of it. `bad_request`:
 /// an entry of the param `notebook` is missing, of a wrong type or unknown, or the text is longer
 /// than a container takes.

@@ -395,6 +395,8 @@ struct engine_options {
   bool kubernetes = false;
   /// The program that runs notebooks in local processes.
   std::string papermill = "papermill";
+  /// Without Kubernetes, notebooks that name a container image run as local processes, too.
+  bool notebook_ignore_image = false;
   /// What the operator has set for the params of all workflows; may be null.
   std::shared_ptr<const params::operator_defaults> default_params{};
 };

@@ -1,3 +1,4 @@
+#include "runtime/engine/notebook_step.hpp"
 #include "runtime/engine/restart_path.hpp"
 #include "runtime/engine/step_judge.hpp"
 #include "runtime/params/coerce.hpp"
@@ -143,6 +144,8 @@ void step_judge::begin_work() {
     case model::step_type::notebook:
       if (around_.options->kubernetes)
         begin_pod();
+      else if (auto ok = check_local_notebook(mem_, *around_.options); !ok)
+        fail_at_once(ok.error().message);
       else
         begin_job();
       break;

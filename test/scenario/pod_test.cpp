@@ -312,4 +312,22 @@ TEST_CASE("dollars in the params of a notebook survive the expansion by the kube
   CHECK(has(boost::json::serialize(w.artifact("a", "maestro_kubernetes")), "DO $$ $(HOME)"));
 }
 
+TEST_CASE("without Kubernetes a notebook that names an image runs only where that is allowed") {
+  world w;
+  w.push(one_notebook("kubernetes: {image: 'python:${n}'}"));
+  SUBCASE("by default it fails at once") {
+    w.start();
+    CHECK(w.jobs.empty());
+    CHECK(w.attempts("a") == "#1 FATALLY_FAILED");
+    CHECK(w.step_tells("a", "[python:3]"));
+    CHECK(w.step_tells("a", "option notebook-ignore-image"));
+  }
+  SUBCASE("the option lets it run on the host") {
+    w.options().notebook_ignore_image = true;
+    w.start();
+    w.done("a");
+    CHECK(w.run() == "SUCCEEDED");
+  }
+}
+
 } // namespace tutti::scenario
