@@ -5,6 +5,7 @@
 
 #include <caf/typed_event_based_actor.hpp>
 
+#include <deque>
 #include <optional>
 #include <string>
 #include <unordered_map>
@@ -16,8 +17,13 @@ namespace {
 
 using phase = engine::pod_update::phase_type;
 
-/// Tries to read a log, and to take a label away.
-constexpr int tries_max = 3;
+/// Tries to read a log, and to take a label away, while the API has trouble that may pass. With the
+/// usual pauses they take ten minutes, which outlasts the restart of a control plane.
+constexpr int tries_max = 16;
+/// Tries to read a log that is refused: an API that has just started may not know its roles yet.
+constexpr int log_refusals_max = 3;
+/// Logs that are read at a time. Fewer than the client has streams, so the watch always finds one.
+constexpr int log_reads_max = 48;
 
 /// The watch goes on for so long when no step waits: the next pod may come soon.
 constexpr std::chrono::seconds idle_watch{60};
@@ -61,6 +67,7 @@ struct awaited_pod {
   bool busy = false;    ///< an answer, or the end of a pause, will come
   bool reading = false; ///< it has ended, and its log comes
   int tries = 0;
+  int log_refusals = 0;
   std::string told; ///< the last reason to wait
   std::optional<engine::pod_update> end;
 };
@@ -144,7 +151,7 @@ private:
         return;
       i->second.busy = false;
       // The watch may have told the end in the meantime.
-      if (!i->second.end)
+      if (!i->second.end && !i->second.reading)
         (this->*then)(uuid, i->second, answer);
     });
   }
@@ -168,6 +175,8 @@ private:
       // Whoever leads the step now may not have heard it.
       if (x.end)
         tell(x, *x.end);
+      else if (x.reading)
+        tell_reading(i->first, x, "its log is being read");
       else if (!x.uid.empty())
         tell(x, news_of(i->first, phase::created));
       return;
@@ -189,6 +198,8 @@ private:
     x.removing = true;
     if (x.end)
       tell(x, *x.end);
+    else if (x.reading)
+      end(x, news_of(i->first, phase::deleted)); // Nothing runs, and nobody wants its log.
     else
       go_on(i->first, x);
   }
@@ -218,7 +229,7 @@ private:
   // -- one pod ------------------------------------------------------------------------------------
 
   void go_on(const std::string& uuid, awaited_pod& x) {
-    if (x.busy || x.end || x.deleted)
+    if (x.busy || x.end || x.reading || x.deleted)
       return;
     if (x.removing && !x.uid.empty())
       ask(uuid, x, delete_pod_request(link_.place, x.name, x.uid), &pods::on_removed);
@@ -324,37 +335,92 @@ private:
       read_log(uuid, x, now);
   }
 
+  // -- the log of a pod that has ended ------------------------------------------------------------
+
   void read_log(const std::string& uuid, awaited_pod& x, const pod_seen& now) {
     x.reading = true;
+    x.tries = 0;
+    tell_reading(uuid, x, "its log is being read");
+    log_queue_.push_back(now);
+    read_next_logs();
+  }
+
+  /// Null if nobody waits for the log any more.
+  awaited_pod* reader_of(const pod_seen& now) {
+    const auto i = pods_.find(now.step_uuid);
+    return i != pods_.end() && i->second.reading && !i->second.end ? &i->second : nullptr;
+  }
+
+  void read_next_logs() {
+    for (; !log_queue_.empty() && log_reads_ < log_reads_max; log_queue_.pop_front())
+      if (reader_of(log_queue_.front()))
+        request_log(log_queue_.front());
+  }
+
+  void request_log(const pod_seen& now) {
+    ++log_reads_;
     auto text = std::make_shared<pod_log>();
-    auto ended = as_message<result<http_response>>(
-      [this, uuid, now, text](const result<http_response>& answer) {
-        if (auto i = pods_.find(uuid); i != pods_.end())
-          on_log(uuid, i->second, now, is_good(answer) ? text.get() : nullptr);
-      });
+    auto ended
+      = as_message<result<http_response>>([this, now, text](const result<http_response>& answer) {
+          --log_reads_;
+          if (auto* x = reader_of(now))
+            is_good(answer) ? end_with_log(*x, now, *text) : on_log_failed(*x, now, answer);
+          read_next_logs();
+        });
     // The log is the client's until its end has come.
     auto sent = deps_.client->stream(
-      read_log_request(link_.place, x.name), [text](std::string_view bytes) { text->feed(bytes); },
-      ended);
+      read_log_request(link_.place, now.name),
+      [text](std::string_view bytes) { text->feed(bytes); }, ended);
     if (!sent)
       ended(result<http_response>{sent.error()});
   }
 
-  void on_log(const std::string& uuid, awaited_pod& x, const pod_seen& now, const pod_log* text) {
-    if (!text && ++x.tries < tries_max)
-      return link_.later(pause_before(link_, x.tries), [this, uuid, now] {
-        if (auto i = pods_.find(uuid); i != pods_.end())
-          read_log(uuid, i->second, now);
-      });
-    auto succeeded = now.phase == pod_seen::phase_type::succeeded;
-    auto news = news_of(uuid, succeeded ? phase::succeeded : phase::failed,
-                        succeeded || now.message.empty() ? ""
-                                                         : "Its pod has failed: " + now.message);
-    news.last_lines = text ? text->last_lines() : std::string{not_readable};
-    auto outputs = text ? text->outputs() : result<std::string>{std::string{}};
+  void on_log_failed(awaited_pod& x, const pod_seen& now, const result<http_response>& answer) {
+    // Whoever leads the step now reads the log, too, and may well reach the API.
+    if (!deps_.leads(x.step, x.term)) {
+      pods_.erase(now.step_uuid);
+      return;
+    }
+    const auto may_pass = is_passing(answer);
+    const auto tries = may_pass ? ++x.tries : ++x.log_refusals;
+    if (tries >= (may_pass ? tries_max : log_refusals_max))
+      return end_without_log(x, now, answer);
+    if (const auto reason = "its log is asked for again: " + why(answer); reason != x.told)
+      tell_reading(now.step_uuid, x, reason);
+    link_.later(pause_before(link_, tries), [this, now] {
+      log_queue_.push_back(now);
+      read_next_logs();
+    });
+  }
+
+  engine::pod_update end_of(const pod_seen& now) const {
+    if (now.phase == pod_seen::phase_type::succeeded)
+      return news_of(now.step_uuid, phase::succeeded);
+    return news_of(now.step_uuid, phase::failed,
+                   now.message.empty() ? "" : "Its pod has failed: " + now.message);
+  }
+
+  /// An outage that has cost the outputs fails the attempt. Where logs are forbidden or removed at
+  /// once, each further attempt would end the same way, so the step only warns.
+  void end_without_log(awaited_pod& x, const pod_seen& now, const result<http_response>& answer) {
+    auto news = end_of(now);
+    const auto loss
+      = "The log of its pod cannot be read, so any outputs that it has printed are lost: "
+        + why(answer);
+    if (news.phase == phase::succeeded && is_passing(answer))
+      return end(x, news_of(now.step_uuid, phase::gone, loss));
+    news.last_lines = not_readable;
+    news.warning = loss;
+    end(x, std::move(news));
+  }
+
+  void end_with_log(awaited_pod& x, const pod_seen& now, const pod_log& text) {
+    auto news = end_of(now);
+    news.last_lines = text.last_lines();
+    auto outputs = text.outputs();
     if (outputs)
       news.outputs_json = *std::move(outputs);
-    else if (succeeded) {
+    else if (news.phase == phase::succeeded) {
       // A job whose outputs cannot be read has failed its contract.
       news.phase = phase::failed;
       news.message = "Its output data cannot be used: " + outputs.error().message;
@@ -450,6 +516,13 @@ private:
     tell(x, news_of(uuid, phase::waiting, reason));
   }
 
+  void tell_reading(const std::string& uuid, awaited_pod& x, const std::string& reason) {
+    x.told = reason;
+    auto news = news_of(uuid, phase::waiting, "it has ended; " + reason);
+    news.has_ended = true;
+    tell(x, news);
+  }
+
   /// The step says when it has recorded the end. Until then it is told again: the word may have
   /// gone to a node that did not lead it.
   void end(awaited_pod& x, engine::pod_update news) {
@@ -477,6 +550,8 @@ private:
   kube_link link_;
   pod_watch watch_;
   std::unordered_map<std::string, awaited_pod> pods_; ///< by the uuid of the attempt
+  std::deque<pod_seen> log_queue_;                    ///< ended pods whose logs wait for their turn
+  int log_reads_ = 0;                                 ///< under way
 };
 
 } // namespace

@@ -65,6 +65,8 @@ struct pod_update {
   std::string message;
   std::string last_lines;   ///< of its output; when it has ended
   std::string outputs_json; ///< what it reported on its output; may be empty
+  bool has_ended = false;   ///< with `waiting`: its work is done, only its log is not read yet
+  std::string warning;      ///< with its end, for the timeline; may be empty
 
   template <class self = pod_update>
   static constexpr auto fields() {
@@ -72,7 +74,8 @@ struct pod_update {
     return field_list(field(1, "step_uuid", &self::step_uuid), field(2, "phase", &self::phase),
                       field(3, "time", &self::time), field(4, "message", &self::message),
                       field(5, "last_lines", &self::last_lines),
-                      field(6, "outputs_json", &self::outputs_json));
+                      field(6, "outputs_json", &self::outputs_json),
+                      field(7, "has_ended", &self::has_ended), field(8, "warning", &self::warning));
   }
 };
 

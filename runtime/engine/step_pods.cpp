@@ -74,6 +74,11 @@ void step_judge::on_pod(const pod_update& x) {
       break;
     case phase::waiting:
       pod->message = x.message;
+      if (x.has_ended) {
+        // The job has kept its time, however long its log takes.
+        pod->created = true;
+        disarm(timer_kind::step_timeout, mem_.state.timeout_due);
+      }
       out_.at_rest = true;
       break;
     case phase::succeeded:
@@ -99,6 +104,9 @@ void step_judge::on_pod_ended(const pod_update& x) {
   pod.last_lines = x.last_lines;
   pod.message = x.message;
   pod.outputs_json = x.outputs_json;
+  disarm(timer_kind::step_timeout, mem_.state.timeout_due);
+  if (!x.warning.empty())
+    note(model::log_level::warn, x.warning);
   leave_pod();
   if (mem_.state.state.status == step_status::starting)
     move(step_status::running);

@@ -330,4 +330,25 @@ TEST_CASE("without Kubernetes a notebook that names an image runs only where tha
   }
 }
 
+TEST_CASE("a pod that has ended in time does not time out over its log, whose loss is told") {
+  world w;
+  w.options().kubernetes = true;
+  w.push(one_pod("timeout: 5"));
+  w.start();
+  w.pod("a", phase::created);
+  pod_update news;
+  news.step_uuid = w.pod_of("a").step_uuid;
+  news.phase = phase::waiting;
+  news.has_ended = true;
+  w.post(step_entity("wf", 1, 1, "a"), make_message(news));
+  w.settle();
+  w.pass(60);
+  news.phase = phase::succeeded;
+  news.warning = "no log";
+  w.post(step_entity("wf", 1, 1, "a"), make_message(news));
+  w.settle();
+  CHECK(w.attempts("a") == "#1 SUCCEEDED");
+  CHECK(w.step_tells("a", "no log"));
+}
+
 } // namespace tutti::scenario

@@ -203,6 +203,12 @@ void fake_kubernetes::break_down(int requests, unsigned status) {
   broken_status_ = status;
 }
 
+void fake_kubernetes::refuse_logs(int requests, unsigned status) {
+  const std::lock_guard guard{lock_};
+  logs_refused_ = requests;
+  log_status_ = status;
+}
+
 // -- the server -----------------------------------------------------------------------------------
 
 void fake_kubernetes::accept() {
@@ -256,6 +262,10 @@ fake_kubernetes::response fake_kubernetes::answer(const request& asked) {
   const auto name = path.substr(0, path.find('/'));
   if (!pods_.contains(name))
     return refuse(404, "pods \"" + name + "\" not found");
+  if (is_log && logs_refused_ > 0) {
+    --logs_refused_;
+    return refuse(log_status_, "no log");
+  }
   if (is_log)
     return reply(200, logs_[name]);
   if (asked.method() == http::verb::delete_)

@@ -60,6 +60,8 @@ public:
   void forget_history();
   /// The next requests get this status in place of an answer.
   void break_down(int requests, unsigned status = 503);
+  /// The same for requests for logs only.
+  void refuse_logs(int requests, unsigned status);
 
 private:
   using request = boost::beast::http::request<boost::beast::http::string_body>;
@@ -100,6 +102,8 @@ private:
   int watches_ = 0;
   int broken_ = 0;
   unsigned broken_status_ = 503;
+  int logs_refused_ = 0;
+  unsigned log_status_ = 0;
   bool stopping_ = false;
   std::list<std::shared_ptr<socket>> clients_;
   std::vector<std::thread> threads_;

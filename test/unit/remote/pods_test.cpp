@@ -27,7 +27,8 @@ const auto step = engine::step_entity("wf", 1, 1, "a");
 /// restart.
 class node {
 public:
-  explicit node(const test::fake_kubernetes& api) {
+  explicit node(const test::fake_kubernetes& api,
+                std::chrono::milliseconds pause = std::chrono::milliseconds{10}) {
     remote::pods_deps deps;
     deps.client = std::make_shared<remote::http_client>();
     deps.place.api = api.url();
@@ -42,8 +43,8 @@ public:
       return leads.load();
     };
     deps.now = [] { return engine::time_ms{1'800'000'000'000}; };
-    deps.pause_min = std::chrono::milliseconds{10};
-    deps.pause_max = std::chrono::milliseconds{50};
+    deps.pause_min = pause;
+    deps.pause_max = 5 * pause;
     actor_ = remote::spawn_pods(system_, std::move(deps));
   }
 
@@ -65,10 +66,12 @@ public:
   void end(const std::string& uuid, bool remove) { send(engine::end_remote{uuid, uuid, remove}); }
 
   /// Waits for the next news, which must be of this phase. An end is told until it is recorded;
-  /// here it counts once.
+  /// here it counts once. News of the wait for a log are passed over, unless a wait is expected.
   engine::pod_update next(phase expected) {
     std::unique_lock guard{lock_};
-    auto is_old = [&](auto& x) { return ended_.contains(x.step_uuid); };
+    auto is_old = [&](auto& x) {
+      return ended_.contains(x.step_uuid) || (x.has_ended && expected != phase::waiting);
+    };
     REQUIRE(changed_.wait_for(guard, std::chrono::seconds{20}, [&] {
       std::erase_if(told_, is_old);
       return !told_.empty();
@@ -98,6 +101,8 @@ private:
   caf::actor_system system_{settings_};
   wire::pods_actor actor_;
 };
+
+constexpr auto prints_outputs = R"(MAESTRO_OUTPUT_START_TOKEN{"n":5}MAESTRO_OUTPUT_END_TOKEN)";
 
 bool has(const std::string& text, const std::string& part) {
   return text.find(part) != std::string::npos;
@@ -239,4 +244,53 @@ TEST_CASE("a node that leads a step no more makes no pod for it") {
   n.order("u2");
   n.next(phase::created);
   CHECK(api.made() == std::vector<std::string>{"u2"});
+}
+
+TEST_CASE("outputs of a pod are never lost without a word") {
+  test::fake_kubernetes api;
+  node n{api};
+  n.order("u1");
+  n.next(phase::created);
+  SUBCASE("an outage is waited out") {
+    api.refuse_logs(10, 502);
+    api.finish("u1", 0, prints_outputs);
+    CHECK(n.next(phase::succeeded).outputs_json == R"({"n":5})");
+  }
+  SUBCASE("one that lasts is a failure of the platform") {
+    api.refuse_logs(1'000, 500);
+    api.finish("u1", 0, prints_outputs);
+    CHECK(has(n.next(phase::gone).message, "are lost: status 500, no log"));
+  }
+  SUBCASE("a log that is forbidden gives a warning") {
+    api.refuse_logs(1'000, 403);
+    api.finish("u1", 0, prints_outputs);
+    CHECK(has(n.next(phase::succeeded).warning, "are lost: status 403, no log"));
+  }
+}
+
+TEST_CASE("a stop does not wait for the next try to read a log") {
+  test::fake_kubernetes api;
+  node n{api, std::chrono::hours{1}};
+  n.order("u1");
+  n.next(phase::created);
+  api.refuse_logs(1, 503);
+  api.finish("u1");
+  CHECK(n.next(phase::waiting).has_ended);
+  CHECK(has(n.next(phase::waiting).message, "status 503"));
+  n.end("u1", true);
+  n.next(phase::deleted);
+}
+
+TEST_CASE("hundreds of pods that end together have their logs read at the first try") {
+  constexpr auto count = 300;
+  test::fake_kubernetes api;
+  node n{api, std::chrono::hours{1}};
+  for (auto i = 0; i < count; ++i) {
+    n.order("u" + std::to_string(i));
+    n.next(phase::created);
+  }
+  for (const auto& name : api.made())
+    api.finish(name, 0, prints_outputs);
+  for (auto i = 0; i < count; ++i)
+    CHECK(n.next(phase::succeeded).outputs_json == R"({"n":5})");
 }
