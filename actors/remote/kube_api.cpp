@@ -43,33 +43,66 @@ const json::array& items_in(const json::value* x, const char* name) {
   return list ? *list : none;
 }
 
-/// The state `waiting` or `terminated` of the container; null if it is in another one.
+/// The state `waiting` or `terminated` of the job's container; null if it is in another one. A
+/// cluster may add containers of its own, and sorts all by name.
 const json::value* container_state(const json::value* status, const char* name) {
-  const auto& all = items_in(status, "containerStatuses");
-  return all.empty() ? nullptr : member(member(&all.front(), "state"), name);
+  for (const auto& x : items_in(status, "containerStatuses"))
+    if (text_in(&x, "name") == engine::pod_container)
+      return member(member(&x, "state"), name);
+  return nullptr;
 }
 
-/// Why the pod has not begun: no node has room, or the container cannot be made.
-std::string why_waiting(const json::value* status) {
-  if (const auto* waiting = container_state(status, "waiting"))
-    return joined(text_in(waiting, "reason"), text_in(waiting, "message"));
-  for (const auto& x : items_in(status, "conditions"))
-    if (text_in(&x, "type") == "PodScheduled" && text_in(&x, "status") == "False")
-      return joined(text_in(&x, "reason"), text_in(&x, "message"));
-  return {};
+/// Empty for the waits that each container passes quickly.
+std::string waiting_text(const json::value* waiting) {
+  const auto reason = text_in(waiting, "reason");
+  if (reason == "ContainerCreating" || reason == "PodInitializing")
+    return {};
+  return joined(reason, text_in(waiting, "message"));
 }
 
-std::string why_failed(const json::value* status) {
-  auto of_pod = joined(text_in(status, "reason"), text_in(status, "message"));
-  if (!of_pod.empty())
-    return of_pod;
-  const auto* ended = container_state(status, "terminated");
+/// Empty unless the container has failed.
+std::string exit_text(const json::value* ended) {
   const auto* code = member(ended, "exitCode");
-  if (!code || !code->is_int64())
+  if (!code || !code->is_int64() || code->get_int64() == 0)
     return {};
   auto out = "exit code " + std::to_string(code->get_int64());
   auto reason = joined(text_in(ended, "reason"), text_in(ended, "message"));
   return reason.empty() || reason == "Error" ? out : out + ", " + reason;
+}
+
+/// What `describe` says of the job's container in `state`, else of the first other one.
+std::string container_trouble(const json::value* status, const char* state,
+                              std::string (*describe)(const json::value*)) {
+  if (auto own = describe(container_state(status, state)); !own.empty())
+    return own;
+  for (const auto* list : {"initContainerStatuses", "containerStatuses"})
+    for (const auto& x : items_in(status, list))
+      if (auto other = describe(member(member(&x, "state"), state)); !other.empty())
+        return other.append(" (container ").append(text_in(&x, "name")).append(")");
+  return {};
+}
+
+/// Why the pod has not begun: no node has room, or a container cannot be made.
+std::string why_waiting(const json::value* status) {
+  for (const auto& x : items_in(status, "conditions"))
+    if (text_in(&x, "type") == "PodScheduled" && text_in(&x, "status") == "False")
+      return joined(text_in(&x, "reason"), text_in(&x, "message"));
+  return container_trouble(status, "waiting", waiting_text);
+}
+
+std::string why_failed(const json::value* status) {
+  auto of_pod = joined(text_in(status, "reason"), text_in(status, "message"));
+  return of_pod.empty() ? container_trouble(status, "terminated", exit_text) : of_pod;
+}
+
+/// Whether a pod has failed without its job: the kubelet did not admit it, an init container
+/// failed, or the container was lost, for which the kubelet makes up an exit code.
+bool is_rejected(const json::value* status) {
+  if (text_in(status, "reason") == "DeadlineExceeded")
+    return false;
+  const auto* ended = container_state(status, "terminated");
+  return !ended || text_in(ended, "reason") == "ContainerStatusUnknown"
+         || text_in(status, "message").starts_with("Pod was rejected");
 }
 
 /// The cluster says so in a condition, older ones in the reason.
@@ -171,6 +204,7 @@ result<pod_seen> read_pod(const json::value& x) {
   else if (phase == "Failed")
     // Whoever deletes a pod kills its containers first.
     out.phase = member(metadata, "deletionTimestamp") || is_evicted(status) ? kind::evicted
+                : is_rejected(status)                                       ? kind::rejected
                                                                             : kind::failed;
   else if (phase == "Running")
     out.phase = kind::running;
@@ -206,6 +240,15 @@ std::string complaint(const http_response& answer) {
   const auto x = parse(answer.body);
   const auto text = x ? text_in(&*x, "message") : std::string{};
   return "status " + std::to_string(answer.status) + (text.empty() ? "" : ", " + text);
+}
+
+bool is_write_conflict(const http_response& answer) {
+  constexpr long status_conflict = 409;
+  if (answer.status != status_conflict)
+    return false;
+  const auto x = parse(answer.body);
+  const auto reason = x ? text_in(&*x, "reason") : std::string{};
+  return !reason.empty() && reason != "AlreadyExists";
 }
 
 bool watch_reader::feed(std::string_view bytes,

@@ -30,6 +30,8 @@ struct pod_seen {
     failed,
     /// Ended from outside: it was deleted, or its node went down or needed the room.
     evicted,
+    /// Failed, but not by its job: its node did not admit it, or could not run the container.
+    rejected,
   };
 
   std::string name;
@@ -58,6 +60,10 @@ result<pod_page> parse_pods(std::string_view text);
 
 /// The sentence in an answer that is an error, or its status.
 std::string complaint(const http_response& answer);
+
+/// Whether an order lost a race for another object, such as a quota, and may be repeated. A name
+/// that is taken has the same status, 409.
+bool is_write_conflict(const http_response& answer);
 
 /// One line of a watch.
 struct pod_change {

@@ -47,12 +47,6 @@ bool is_about_image(const std::string& reason) {
   return reason.starts_with("ErrImagePull") || reason.starts_with("ImagePullBackOff");
 }
 
-/// Each pod passes these quickly.
-bool is_usual(const std::string& reason) {
-  return reason.empty() || reason.starts_with("ContainerCreating")
-         || reason.starts_with("PodInitializing");
-}
-
 /// A pod that a step waits for.
 struct awaited_pod {
   engine::entity_id step;
@@ -68,6 +62,7 @@ struct awaited_pod {
   bool reading = false; ///< it has ended, and its log comes
   int tries = 0;
   int log_refusals = 0;
+  std::string refusal; ///< of the order, until it is known whether the pod is there all the same
   std::string told; ///< the last reason to wait
   std::optional<engine::pod_update> end;
 };
@@ -257,20 +252,22 @@ private:
 
   void on_made(const std::string& uuid, awaited_pod& x, const result<http_response>& answer) {
     constexpr long status_conflict = 409;
-    if (is_passing(answer))
+    if (is_passing(answer) || is_write_conflict(*answer))
       return try_again(uuid, x, why(answer));
     if (answer->status == status_conflict)
       return ask(uuid, x, get_pod_request(link_.place, x.name), &pods::on_looked);
     auto made = is_good(answer) ? parse_pod(answer->body) : error{};
     if (made)
-      take(uuid, x, *made);
-    else
-      end(x, news_of(uuid, phase::refused, "Kubernetes has refused its pod: " + why(answer)));
+      return take(uuid, x, *made);
+    // Quotas are checked before names, so a repeated order may be refused while its pod runs.
+    x.refusal = "Kubernetes has refused its pod: " + why(answer);
+    ask(uuid, x, get_pod_request(link_.place, x.name), &pods::on_looked);
   }
 
   /// The name is taken, or was.
   void on_looked(const std::string& uuid, awaited_pod& x, const result<http_response>& answer) {
     constexpr long status_not_found = 404;
+    const auto refusal = std::exchange(x.refusal, {});
     if (is_passing(answer))
       return x.deleted ? look_later(uuid, pause_before(link_, ++x.tries))
                        : try_again(uuid, x, why(answer));
@@ -280,6 +277,8 @@ private:
       return take(uuid, x, *found);
     if (x.removing && (found || answer->status == status_not_found))
       return end(x, news_of(uuid, phase::deleted));
+    if (!refusal.empty())
+      return end(x, news_of(uuid, phase::refused, refusal));
     if (found)
       return end(x, news_of(uuid, phase::refused,
                             "There is a pod [" + x.name + "] already, of another attempt ["
@@ -331,6 +330,8 @@ private:
       end(x, news_of(uuid, phase::deleted));
     else if (now.phase == pod_seen::phase_type::evicted)
       end(x, news_of(uuid, phase::gone, "Its pod was ended from outside: " + now.message));
+    else if (now.phase == pod_seen::phase_type::rejected)
+      end(x, news_of(uuid, phase::gone, "Kubernetes could not run its pod: " + now.message));
     else
       read_log(uuid, x, now);
   }
@@ -510,7 +511,7 @@ private:
   }
 
   void tell_waiting(const std::string& uuid, awaited_pod& x, const std::string& reason) {
-    if (is_usual(reason) || reason == x.told || (is_about_image(reason) && is_about_image(x.told)))
+    if (reason.empty() || reason == x.told || (is_about_image(reason) && is_about_image(x.told)))
       return;
     x.told = reason;
     tell(x, news_of(uuid, phase::waiting, reason));

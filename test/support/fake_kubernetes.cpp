@@ -41,8 +41,11 @@ http::response<http::string_body> reply(unsigned status, const json::value& body
   return reply(status, json::serialize(body));
 }
 
-http::response<http::string_body> refuse(unsigned status, const std::string& message) {
-  return reply(status, status_of(status, message));
+http::response<http::string_body> refuse(unsigned status, const std::string& message,
+                                         const std::string& reason = {}) {
+  auto body = status_of(status, message);
+  body.as_object()["reason"] = reason;
+  return reply(status, body);
 }
 
 /// The value of a parameter of the query; empty if it is absent.
@@ -166,12 +169,18 @@ void fake_kubernetes::wait(const std::string& name, const std::string& reason,
   const json::object waiting{{"reason", reason}, {"message", message}};
   set_status(name, {{"phase", "Pending"},
                     {"containerStatuses",
-                     json::array{json::object{{"state", json::object{{"waiting", waiting}}}}}}});
+                     json::array{json::object{{"name", "maestro-job"},
+                                              {"state", json::object{{"waiting", waiting}}}}}}});
 }
 
 void fake_kubernetes::evict(const std::string& name) {
   const std::lock_guard guard{lock_};
   set_status(name, {{"phase", "Failed"}, {"reason", "Evicted"}, {"message", "no memory"}});
+}
+
+void fake_kubernetes::reject(const std::string& name) {
+  const std::lock_guard guard{lock_};
+  set_status(name, {{"phase", "Failed"}, {"reason", "OutOfcpu"}, {"message", "no room"}});
 }
 
 void fake_kubernetes::remove(const std::string& name) {
@@ -207,6 +216,12 @@ void fake_kubernetes::refuse_logs(int requests, unsigned status) {
   const std::lock_guard guard{lock_};
   logs_refused_ = requests;
   log_status_ = status;
+}
+
+void fake_kubernetes::refuse_pods(int requests, unsigned status, const std::string& reason) {
+  const std::lock_guard guard{lock_};
+  pods_refused_ = requests;
+  pod_refusal_ = refuse(status, "the quota says no", reason);
 }
 
 // -- the server -----------------------------------------------------------------------------------
@@ -274,11 +289,15 @@ fake_kubernetes::response fake_kubernetes::answer(const request& asked) {
 }
 
 fake_kubernetes::response fake_kubernetes::make(const request& asked) {
+  if (pods_refused_ > 0) {
+    --pods_refused_;
+    return pod_refusal_;
+  }
   auto pod = json::parse(asked.body());
   auto& metadata = pod.at("metadata").as_object();
   const std::string name{metadata.at("name").as_string()};
   if (pods_.contains(name))
-    return refuse(409, "pods \"" + name + "\" already exists");
+    return refuse(409, "pods \"" + name + "\" already exists", "AlreadyExists");
   made_.push_back(name);
   metadata["uid"] = "uid-" + std::to_string(made_.size());
   pod.as_object()["status"] = json::object{{"phase", "Pending"}};

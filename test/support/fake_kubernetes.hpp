@@ -52,6 +52,8 @@ public:
   void finish(const std::string& name, int exit_code = 0, std::string log = {});
   void wait(const std::string& name, const std::string& reason, const std::string& message);
   void evict(const std::string& name);
+  /// The kubelet does not admit it.
+  void reject(const std::string& name);
   /// Somebody else deletes it.
   void remove(const std::string& name);
   /// A pod that nobody here has made.
@@ -62,6 +64,8 @@ public:
   void break_down(int requests, unsigned status = 503);
   /// The same for requests for logs only.
   void refuse_logs(int requests, unsigned status);
+  /// The same for orders of pods, before their names are looked at, as a quota does it.
+  void refuse_pods(int requests, unsigned status, const std::string& reason);
 
 private:
   using request = boost::beast::http::request<boost::beast::http::string_body>;
@@ -104,6 +108,8 @@ private:
   unsigned broken_status_ = 503;
   int logs_refused_ = 0;
   unsigned log_status_ = 0;
+  int pods_refused_ = 0;
+  response pod_refusal_;
   bool stopping_ = false;
   std::list<std::shared_ptr<socket>> clients_;
   std::vector<std::thread> threads_;

@@ -294,3 +294,58 @@ TEST_CASE("hundreds of pods that end together have their logs read at the first 
   for (auto i = 0; i < count; ++i)
     CHECK(n.next(phase::succeeded).outputs_json == R"({"n":5})");
 }
+
+TEST_CASE("an order that loses a race for the quota is repeated") {
+  test::fake_kubernetes api;
+  api.refuse_pods(2, 409, "Conflict");
+  node n{api};
+  n.order("u1");
+  CHECK(has(n.next(phase::waiting).message, "the quota says no"));
+  n.next(phase::created);
+}
+
+TEST_CASE("a full quota refuses a new pod, but a repeated order finds its own") {
+  test::fake_kubernetes api;
+  api.put("u1", "u1");
+  api.refuse_pods(2, 403, "Forbidden");
+  node n{api};
+  n.order("u1");
+  n.next(phase::created);
+  n.order("u2");
+  CHECK(has(n.next(phase::refused).message, "status 403, the quota says no"));
+}
+
+TEST_CASE("a pod that its node does not admit is a failure of the platform") {
+  test::fake_kubernetes api;
+  node n{api};
+  n.order("u1");
+  n.next(phase::created);
+  api.reject("u1");
+  CHECK(has(n.next(phase::gone).message, "OutOfcpu: no room"));
+}
+
+TEST_CASE("among containers that the cluster has added, the one in trouble is told") {
+  using kind = remote::pod_seen::phase_type;
+  const auto pod = [](const std::string& its_phase, const std::string& init,
+                      const std::string& proxy, const std::string& job) {
+    return remote::parse_pod(R"({"metadata":{"name":"p"},"status":{"phase":")" + its_phase
+                             + R"(","initContainerStatuses":[{"name":"init","state":)" + init
+                             + R"(}],"containerStatuses":[{"name":"istio-proxy","state":)" + proxy
+                             + R"(},{"name":"maestro-job","state":)" + job + "}]}}")
+      .value();
+  };
+  const auto* good = R"({"terminated":{"exitCode":0,"reason":"Completed"}})";
+  const auto* bad = R"({"terminated":{"exitCode":3,"reason":"Error"}})";
+  const auto* lost = R"({"terminated":{"exitCode":137,"reason":"ContainerStatusUnknown"}})";
+  const auto* early = R"({"waiting":{"reason":"PodInitializing"}})";
+  const auto* no_image = R"({"waiting":{"reason":"ErrImagePull"}})";
+  CHECK(pod("Failed", good, good, bad).message == "exit code 3");
+  CHECK(pod("Failed", good, good, bad).phase == kind::failed);
+  CHECK(pod("Failed", good, bad, good).message == "exit code 3 (container istio-proxy)");
+  CHECK(pod("Failed", bad, early, early).message == "exit code 3 (container init)");
+  CHECK(pod("Failed", bad, early, early).phase == kind::rejected);
+  CHECK(pod("Failed", good, lost, lost).phase == kind::rejected);
+  CHECK(pod("Pending", good, R"({"running":{}})", no_image).message == "ErrImagePull");
+  CHECK(pod("Pending", no_image, early, early).message == "ErrImagePull (container init)");
+  CHECK(pod("Pending", good, early, early).message.empty());
+}
