@@ -349,3 +349,21 @@ TEST_CASE("among containers that the cluster has added, the one in trouble is to
   CHECK(pod("Pending", no_image, early, early).message == "ErrImagePull (container init)");
   CHECK(pod("Pending", good, early, early).message.empty());
 }
+
+TEST_CASE("a watch begins at the version of the first page, so no change between pages is missed") {
+  remote::kube_link link;
+  remote::kube_link::on_end answer;
+  std::string watched;
+  link.send = [&](const auto&, remote::kube_link::on_end then) { answer = std::move(then); };
+  link.stream = [&](const remote::http_request& what, const auto&, const auto&) {
+    watched = what.url;
+    return remote::http_client::call_id{1};
+  };
+  const auto ignore = [](const auto&) {};
+  remote::pod_watch watch{link, {ignore, ignore, ignore}};
+  watch.begin();
+  for (const auto* page : {R"({"items":[],"metadata":{"resourceVersion":"7","continue":"c"}})",
+                           R"({"items":[],"metadata":{"resourceVersion":"9"}})"})
+    std::exchange(answer, nullptr)(remote::http_response{200, page});
+  CHECK(has(watched, "&resourceVersion=7&"));
+}
