@@ -32,6 +32,8 @@ struct http_request {
   /// The host may turn out to be this machine (loopback, or an address of its own) or what only its
   /// link reaches (link-local addresses, where clouds tell machines their keys).
   bool may_be_near = true;
+  /// It does no harm if the server gets it twice. GET and HEAD always count as such.
+  bool is_repeatable = false;
 };
 
 /// An answer of any status.

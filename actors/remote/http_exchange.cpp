@@ -131,6 +131,7 @@ status http_exchange::prepare() {
   if (!what_.client_key_file.empty())
     curl_easy_setopt(easy, CURLOPT_SSLKEY, what_.client_key_file.c_str());
   set_limits();
+  set_connection();
   set_body();
   if (auto ok = add_headers(); !ok)
     return ok;
@@ -151,6 +152,18 @@ void http_exchange::set_limits() {
   curl_easy_setopt(easy, CURLOPT_TCP_KEEPALIVE, 1L);
   curl_easy_setopt(easy, CURLOPT_TCP_KEEPIDLE, 30L);
   curl_easy_setopt(easy, CURLOPT_TCP_KEEPINTVL, 10L);
+}
+
+void http_exchange::set_connection() {
+  auto* easy = easy_.get();
+  // With HTTP/2 a timeout ends only the stream, and a connection that has died silently is used for
+  // all further requests until the kernel gives up.
+  curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
+  if (what_.is_repeatable || what_.method == "GET" || what_.method == "HEAD")
+    return;
+  // libcurl sends a request again when a connection that was used before ends without an answer.
+  curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, 1L);
+  curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, 1L);
 }
 
 void http_exchange::set_body() {

@@ -49,6 +49,7 @@ private:
   status add_token();
   void set_body();
   void set_limits();
+  void set_connection();
   error why(CURLcode code) const;
 
   http_request what_;

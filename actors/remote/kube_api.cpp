@@ -162,6 +162,8 @@ http_request request_to(const kube_place& at, std::string method, std::string ur
   out.ca_file = at.ca_file;
   out.bearer_token_file = at.token_file;
   out.body_max = pod_bytes_max;
+  // Names and uids make each order count once.
+  out.is_repeatable = true;
   return out;
 }
 
