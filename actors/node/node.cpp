@@ -319,10 +319,14 @@ void node::give_calls(executor_deps& work) {
   calls.connect_timeout_ms = options_.http_step_connect_timeout_ms;
   calls.timeout_ms = options_.http_step_timeout_ms;
   calls.answer_max = static_cast<std::size_t>(options_.http_step_answer_max);
+  calls.limits.in_flight_max = static_cast<std::size_t>(options_.http_step_calls_max);
+  calls.limits.per_host_max = static_cast<std::size_t>(options_.http_step_calls_per_host);
+  calls.limits.queued_max = static_cast<std::size_t>(options_.http_step_queue_max);
+  if (work.peers)
+    calls.leads = work.peers->leads;
   caller_ = std::make_shared<remote::http_caller>(std::move(calls), teller(work));
-  work.call = [caller = caller_](const engine::entity_id& step, const engine::call_http& what) {
-    caller->call(step, what);
-  };
+  work.call = [caller = caller_](const engine::entity_id& step, const engine::call_http& what,
+                                 std::uint64_t term) { caller->call(step, what, term); };
   work.end_call = [caller = caller_](const std::string& uuid) { caller->end(uuid); };
 }
 

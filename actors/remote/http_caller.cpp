@@ -125,10 +125,12 @@ result<http_request> http_caller::request_for(const engine::call_http& what) con
   return out;
 }
 
-void http_caller::call(const engine::entity_id& step, const engine::call_http& what) {
+void http_caller::call(const engine::entity_id& step, const engine::call_http& what,
+                       std::uint64_t term) {
   auto request = request_for(what);
   if (!request)
     return tell(step, news_of(what.step_uuid, what.call, request.error()));
+  request->owner = step.workflow_id;
   std::unique_lock guard{lock_};
   if (!client_)
     return;
@@ -137,16 +139,29 @@ void http_caller::call(const engine::entity_id& step, const engine::call_http& w
     return tell_(step, std::move(known));
   }
   auto& entry = calls_[what.step_uuid];
-  if (entry.call == what.call)
+  if (entry.call == what.call) {
+    entry.term = term;
+    if (entry.wait)
+      tell_wait(step, what.step_uuid, entry);
     return;
+  }
   if (entry.id != 0)
     client_->cancel(entry.id);
-  entry = {what.call, 0};
+  entry = {what.call, 0, term, std::nullopt};
+  http_wait_handlers waits;
+  waits.on_waiting = [this, step, uuid = what.step_uuid, call = what.call](http_wait reason) {
+    on_waiting(step, uuid, call, reason);
+  };
+  waits.may_begin = [this, step, uuid = what.step_uuid, call = what.call] {
+    return may_begin(step, uuid, call);
+  };
   // The answer waits for the lock, so the entry is complete when it is looked for.
-  auto sent = client_->send(std::move(*request), [this, step, uuid = what.step_uuid,
-                                                  call = what.call](result<http_response> answer) {
-    on_end(step, uuid, call, std::move(answer));
-  });
+  auto sent = client_->send(
+    std::move(*request),
+    [this, step, uuid = what.step_uuid, call = what.call](result<http_response> answer) {
+      on_end(step, uuid, call, std::move(answer));
+    },
+    std::move(waits));
   if (sent) {
     entry.id = *sent;
     return;
@@ -154,6 +169,45 @@ void http_caller::call(const engine::entity_id& step, const engine::call_http& w
   calls_.erase(what.step_uuid);
   guard.unlock();
   tell(step, news_of(what.step_uuid, what.call, sent.error()));
+}
+
+void http_caller::on_waiting(const engine::entity_id& step, const std::string& uuid,
+                             std::int64_t call, http_wait reason) {
+  const std::lock_guard guard{lock_};
+  const auto i = calls_.find(uuid);
+  if (i == calls_.end() || i->second.call != call)
+    return;
+  i->second.wait = reason;
+  tell_wait(step, uuid, i->second);
+}
+
+bool http_caller::may_begin(const engine::entity_id& step, const std::string& uuid,
+                            std::int64_t call) {
+  const std::lock_guard guard{lock_};
+  const auto i = calls_.find(uuid);
+  if (i == calls_.end() || i->second.call != call)
+    return false;
+  // The next leader orders the call, too, or has stopped the step.
+  if (!options_.leads(step, i->second.term)) {
+    calls_.erase(i);
+    return false;
+  }
+  if (std::exchange(i->second.wait, std::nullopt))
+    tell_wait(step, uuid, i->second);
+  return true;
+}
+
+/// Under the lock, so that the end of a wait is never told before its beginning.
+void http_caller::tell_wait(const engine::entity_id& step, const std::string& uuid,
+                            const under_way& x) const {
+  engine::http_answered news;
+  news.step_uuid = uuid;
+  news.queued_call = x.call;
+  if (x.wait)
+    news.message = *x.wait == http_wait::host_limit
+                     ? "too many calls to its host are under way (option http-step-calls-per-host)"
+                     : "too many calls of the node are under way (option http-step-calls-max)";
+  tell_(step, engine::make_message(std::move(news)));
 }
 
 void http_caller::on_end(const engine::entity_id& step, const std::string& uuid, std::int64_t call,

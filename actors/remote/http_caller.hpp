@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,6 +34,9 @@ struct caller_options {
   std::int64_t timeout_ms = 30'000; ///< of the whole call
   std::size_t answer_max = std::size_t{1} << 20U;
   http_limits limits;
+  /// Whether this node leads the step in that term, as far as it has heard.
+  std::function<bool(const engine::entity_id& step, std::uint64_t term)> leads
+    = [](const engine::entity_id&, std::uint64_t) { return true; };
 };
 
 /// Carries out the calls of HTTP steps. An order that comes again is the same call, also a while
@@ -42,7 +46,7 @@ struct caller_options {
 class http_caller {
 public:
   /// Tells a step what became of its call, whoever leads it now. On a thread of the client; must
-  /// not wait.
+  /// not wait, nor call this object.
   using tell_fn = std::function<void(const engine::entity_id& step, engine::message_ptr news)>;
 
   http_caller(caller_options options, tell_fn tell);
@@ -50,7 +54,9 @@ public:
   http_caller& operator=(const http_caller&) = delete;
   ~http_caller();
 
-  void call(const engine::entity_id& step, const engine::call_http& what);
+  /// A call that has to wait for a slot tells its step so, and again when it begins. It is dropped
+  /// if `term`, in which it was ordered last, is over by then.
+  void call(const engine::entity_id& step, const engine::call_http& what, std::uint64_t term = 0);
 
   /// The attempt waits for no answer any more.
   void end(const std::string& step_uuid);
@@ -62,6 +68,8 @@ private:
   struct under_way {
     std::int64_t call = 0;
     http_client::call_id id = 0;
+    std::uint64_t term = 0;
+    std::optional<http_wait> wait; ///< as the step was told
   };
 
   struct told_answer {
@@ -74,6 +82,10 @@ private:
   void keep(told_answer x);
   engine::message_ptr answer_to(const engine::call_http& what) const;
   result<http_request> request_for(const engine::call_http& what) const;
+  void on_waiting(const engine::entity_id& step, const std::string& uuid, std::int64_t call,
+                  http_wait reason);
+  bool may_begin(const engine::entity_id& step, const std::string& uuid, std::int64_t call);
+  void tell_wait(const engine::entity_id& step, const std::string& uuid, const under_way& x) const;
   void on_end(const engine::entity_id& step, const std::string& uuid, std::int64_t call,
               result<http_response> answer);
   void tell(const engine::entity_id& step, engine::http_answered news) const;

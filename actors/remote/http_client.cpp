@@ -1,9 +1,10 @@
 #include "actors/remote/http_client.hpp"
 
 #include "actors/remote/http_exchange.hpp"
+#include "actors/remote/request_queue.hpp"
 
 #include <algorithm>
-#include <deque>
+#include <chrono>
 #include <map>
 #include <mutex>
 #include <thread>
@@ -23,6 +24,30 @@ void init_library() {
 /// Without anything to do; whoever wants something wakes the thread.
 constexpr int sleep_ms = 3'600'000;
 
+/// Shorter waits for a slot are not reported: a burst to a quick host has many of them.
+constexpr std::chrono::milliseconds unreported_wait{100};
+
+/// Host and port, by which requests share their limit. Empty for a URL that cannot be sent.
+std::string host_and_port(const std::string& url) {
+  const auto host = host_of(url);
+  if (!host)
+    return {};
+  const std::unique_ptr<CURLU, decltype(&curl_url_cleanup)> parts{curl_url(), &curl_url_cleanup};
+  char* port = nullptr;
+  if (curl_url_set(parts.get(), CURLUPART_URL, url.c_str(), 0) == CURLUE_OK)
+    curl_url_get(parts.get(), CURLUPART_PORT, &port, CURLU_DEFAULT_PORT);
+  auto out = *host + ":" + (port ? port : "");
+  curl_free(port);
+  return out;
+}
+
+std::size_t request_bytes(const http_request& what) {
+  auto out = what.url.size() + what.body.size();
+  for (const auto& [name, value] : what.headers)
+    out += name.size() + value.size();
+  return out;
+}
+
 } // namespace
 
 class http_client::impl {
@@ -30,6 +55,7 @@ public:
   explicit impl(http_limits limits)
     : limits_(limits),
       multi_((init_library(), curl_multi_init())),
+      queue_(limits),
       thread_([this] { run(); }) {}
 
   impl(const impl&) = delete;
@@ -45,16 +71,26 @@ public:
     curl_multi_cleanup(multi_);
   }
 
-  result<call_id> add(std::unique_ptr<http_exchange> one) {
+  result<call_id> add(http_request what, on_bytes take, on_end done, http_wait_handlers waits) {
+    using admission = request_queue::admission;
+    const auto host = host_and_port(what.url);
+    const auto owner = what.owner;
+    const auto bytes = request_bytes(what);
+    auto one = std::make_unique<http_exchange>(std::move(what), std::move(take), std::move(done));
     call_id id = 0;
     {
       const std::lock_guard guard{lock_};
-      const auto is_stream = one->is_stream();
-      if (is_stream ? streams_ >= limits_.streams_max : calls_.size() >= limits_.queued_max)
-        return error{ec::overloaded, "too many requests to other servers are under way"};
       id = ++last_id_;
-      streams_ += is_stream ? 1 : 0;
-      (is_stream ? new_streams_ : calls_).emplace_back(id, std::move(one));
+      const auto verdict = !one->is_stream()                ? queue_.add(id, host, bytes, owner)
+                           : streams_ < limits_.streams_max ? admission::runs
+                                                            : admission::refused;
+      if (verdict == admission::refused)
+        return error{ec::overloaded, "too many requests to other servers are under way"};
+      streams_ += one->is_stream() ? 1 : 0;
+      if (verdict == admission::runs)
+        admitted_.emplace(id, pending{std::move(one), {}, {}});
+      else
+        waiting_.emplace(id, pending{std::move(one), std::move(waits), clock::now()});
     }
     wake();
     return id;
@@ -73,17 +109,26 @@ public:
 
 private:
   using exchange_ptr = std::unique_ptr<http_exchange>;
-  using numbered = std::pair<call_id, exchange_ptr>;
+  using clock = std::chrono::steady_clock;
+
+  /// A request that has not begun.
+  struct pending {
+    exchange_ptr exchange;
+    http_wait_handlers waits;
+    clock::time_point since;
+  };
 
   void wake() { curl_multi_wakeup(multi_); }
 
   void run() {
+    // Idle connections hold descriptors, too.
+    curl_multi_setopt(multi_, CURLMOPT_MAX_TOTAL_CONNECTIONS,
+                      static_cast<long>(limits_.in_flight_max + limits_.streams_max));
     while (take_orders()) {
       int running = 0;
       curl_multi_perform(multi_, &running);
-      // What has ended leaves room for what waits.
-      if (!end_finished())
-        curl_multi_poll(multi_, nullptr, 0, sleep_ms, nullptr);
+      end_finished();
+      curl_multi_poll(multi_, nullptr, 0, report_waits(), nullptr);
     }
     const error why{ec::unavailable, "this node ends"};
     for (auto& [id, one] : running_) {
@@ -92,29 +137,27 @@ private:
     }
     running_.clear();
     // Nobody adds anything any more: the owner is in the destructor.
-    for (auto* waiting : {&calls_, &new_streams_})
+    for (auto* waiting : {&admitted_, &waiting_})
       for (auto& [id, one] : *waiting)
-        one->fail(why);
+        one.exchange->fail(why);
   }
 
   /// False: it is over.
   bool take_orders() {
-    std::vector<numbered> begun;
+    std::map<call_id, pending> begun;
     std::vector<call_id> cancelled;
     {
       const std::lock_guard guard{lock_};
       if (stopping_)
         return false;
-      std::move(new_streams_.begin(), new_streams_.end(), std::back_inserter(begun));
-      new_streams_.clear();
-      for (; !calls_.empty() && in_flight_ < limits_.in_flight_max; ++in_flight_) {
-        begun.push_back(std::move(calls_.front()));
-        calls_.pop_front();
-      }
+      begun.swap(admitted_);
       cancelled.swap(cancelled_);
     }
     for (auto& [id, one] : begun)
-      begin(id, std::move(one));
+      if (!one.waits.may_begin || one.waits.may_begin())
+        begin(id, std::move(one.exchange));
+      else
+        leave(id, *one.exchange);
     for (auto id : cancelled)
       drop(id);
     return true;
@@ -128,18 +171,37 @@ private:
       running_.emplace(id, std::move(one));
       return;
     }
-    leave(*one);
+    leave(id, *one);
     one->fail(ok.error());
   }
 
-  /// Its place is free.
-  void leave(const http_exchange& one) {
-    if (!one.is_stream()) {
-      --in_flight_;
-      return;
-    }
+  /// Its slot goes to a request that waits.
+  void leave(call_id id, const http_exchange& one) {
     const std::lock_guard guard{lock_};
-    --streams_;
+    streams_ -= one.is_stream() ? 1 : 0;
+    queue_.remove(id);
+    while (const auto next = queue_.next()) {
+      admitted_.insert(waiting_.extract(*next));
+      wake();
+    }
+  }
+
+  /// Reports the waits that have lasted; returns the milliseconds until the next one will have.
+  int report_waits() {
+    for (;;) {
+      std::unique_lock guard{lock_};
+      const auto i = waiting_.upper_bound(reported_);
+      if (i == waiting_.end())
+        return sleep_ms;
+      if (const auto left = i->second.since + unreported_wait - clock::now(); left.count() > 0)
+        return static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(left).count());
+      reported_ = i->first;
+      const auto report = std::move(i->second.waits.on_waiting);
+      const auto reason = queue_.why_waiting(reported_);
+      guard.unlock();
+      if (report)
+        report(reason);
+    }
   }
 
   void drop(call_id id) {
@@ -148,21 +210,18 @@ private:
       one = std::move(i->second);
       running_.erase(i);
       curl_multi_remove_handle(multi_, one->handle());
-      leave(*one);
     } else {
       const std::lock_guard guard{lock_};
-      auto waits = std::find_if(calls_.begin(), calls_.end(),
-                                [&](auto& x) { return x.first == id; });
-      if (waits == calls_.end())
+      auto found = (waiting_.contains(id) ? waiting_ : admitted_).extract(id);
+      if (!found)
         return;
-      one = std::move(waits->second);
-      calls_.erase(waits);
+      one = std::move(found.mapped().exchange);
     }
+    leave(id, *one);
     one->fail({ec::unavailable, "the request was cancelled"});
   }
 
-  bool end_finished() {
-    auto any = false;
+  void end_finished() {
     int left = 0;
     while (auto* word = curl_multi_info_read(multi_, &left)) {
       if (word->msg != CURLMSG_DONE)
@@ -173,21 +232,20 @@ private:
       auto i = std::find_if(running_.begin(), running_.end(),
                             [&](auto& x) { return x.second->handle() == handle; });
       auto one = std::move(i->second);
+      leave(i->first, *one);
       running_.erase(i);
       curl_multi_remove_handle(multi_, handle);
-      leave(*one);
       one->end(code);
-      any = true;
     }
-    return any;
   }
 
   const http_limits limits_;
   CURLM* const multi_;
 
   std::mutex lock_;            // Guards up to `stopping_`; held while nobody else is called.
-  std::deque<numbered> calls_; ///< wait for a place
-  std::deque<numbered> new_streams_;
+  request_queue queue_;
+  std::map<call_id, pending> waiting_;  ///< for a slot
+  std::map<call_id, pending> admitted_; ///< have a slot, and wait for the thread
   std::size_t streams_ = 0;
   std::vector<call_id> cancelled_;
   call_id last_id_ = 0;
@@ -195,7 +253,7 @@ private:
 
   // Of the thread.
   std::map<call_id, exchange_ptr> running_;
-  std::size_t in_flight_ = 0;
+  call_id reported_ = 0; ///< the waits up to this one were reported
 
   std::thread thread_; ///< last: it uses the others
 };
@@ -204,13 +262,13 @@ http_client::http_client(http_limits limits) : impl_(std::make_unique<impl>(limi
 
 http_client::~http_client() = default;
 
-result<http_client::call_id> http_client::send(http_request what, on_end done) {
-  return impl_->add(std::make_unique<http_exchange>(std::move(what), nullptr, std::move(done)));
+result<http_client::call_id> http_client::send(http_request what, on_end done,
+                                               http_wait_handlers waits) {
+  return impl_->add(std::move(what), nullptr, std::move(done), std::move(waits));
 }
 
 result<http_client::call_id> http_client::stream(http_request what, on_bytes take, on_end done) {
-  return impl_->add(
-    std::make_unique<http_exchange>(std::move(what), std::move(take), std::move(done)));
+  return impl_->add(std::move(what), std::move(take), std::move(done), {});
 }
 
 void http_client::cancel(call_id id) {

@@ -34,6 +34,8 @@ struct http_request {
   bool may_be_near = true;
   /// It does no harm if the server gets it twice. GET and HEAD always count as such.
   bool is_repeatable = false;
+  /// For whom it is made. Owners share the slots of a host fairly.
+  std::string owner;
 };
 
 /// An answer of any status.
@@ -42,11 +44,27 @@ struct http_response {
   std::string body;
 };
 
-/// Where the requests wait that are over a limit.
+/// How many requests run and wait; `request_queue` shares both among hosts.
 struct http_limits {
-  std::size_t in_flight_max = 64;
-  std::size_t queued_max = 1'000;
+  std::size_t in_flight_max = 512;
+  std::size_t per_host_max = 64; ///< in flight to one host and port
+  std::size_t queued_max = 20'000;
+  std::size_t queued_bytes_max = std::size_t{128} << 20U;
   std::size_t streams_max = 64; ///< do not count as in flight
+};
+
+/// Why a request has not begun.
+enum class http_wait : std::uint8_t {
+  host_limit,
+  total_limit,
+};
+
+/// For a request that finds no free slot. Called on the client's thread; either may be empty.
+struct http_wait_handlers {
+  /// At most once, when it has waited for more than a moment.
+  std::function<void(http_wait)> on_waiting;
+  /// Its turn has come. False: it is dropped, and nothing more is told of it, not even its end.
+  std::function<bool()> may_begin;
 };
 
 /// Many exchanges on one thread, which sleeps while nothing comes. All functions may be called from
@@ -71,7 +89,7 @@ public:
 
   /// `done` is called once, on the client's thread, maybe before this returns; it must not wait or
   /// throw. An error here (`overloaded`): no room, and `done` is not called.
-  result<call_id> send(http_request what, on_end done);
+  result<call_id> send(http_request what, on_end done, http_wait_handlers waits = {});
 
   /// For long answers: `take` gets the bytes of one with a status of 2xx as they come, `done` the
   /// end, without a body then. Other answers are taken as by `send`.

@@ -101,12 +101,13 @@ http_exchange::http_exchange(http_request what, http_client::on_bytes take,
                              http_client::on_end done)
   : what_(std::move(what)),
     take_(std::move(take)),
-    done_(std::move(done)),
-    easy_(curl_easy_init()) {
+    done_(std::move(done)) {
   // nop
 }
 
 status http_exchange::prepare() {
+  // Not earlier: thousands of requests may wait, and a handle takes kilobytes.
+  easy_.reset(curl_easy_init());
   auto* easy = easy_.get();
   if (!easy)
     return error{ec::unavailable, "no memory for a request"};

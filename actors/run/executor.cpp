@@ -61,7 +61,7 @@ void executor::on_work(const wire::work& x) {
                  order(order_kind::erase, job.step_uuid);
                  erase(job.step_uuid);
                },
-               [&](const engine::call_http& call) { deps_.call(x.step, call); },
+               [&](const engine::call_http& call) { deps_.call(x.step, call, x.term); },
                [&](const engine::run_pod&) { deps_.pod(x); },
                [&](const engine::end_remote& last) {
                  if (last.pod.empty())

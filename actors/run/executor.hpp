@@ -70,8 +70,9 @@ struct executor_deps {
   /// Has a pod run, or ends that; see `remote::spawn_pods`. Must not wait.
   std::function<void(const wire::work& what)> pod = [](const wire::work&) {};
   /// Makes a call of an HTTP step, and tells the step what became of it. Must not wait.
-  std::function<void(const engine::entity_id& step, const engine::call_http& what)> call
-    = [](const engine::entity_id&, const engine::call_http&) {};
+  std::function<void(const engine::entity_id& step, const engine::call_http& what,
+                     std::uint64_t term)>
+    call = [](const engine::entity_id&, const engine::call_http&, std::uint64_t) {};
   /// The attempt waits for no answer any more. Must not wait.
   std::function<void(const std::string& step_uuid)> end_call = [](const std::string&) {};
   std::int64_t grace_ms = 10'000;

@@ -151,6 +151,15 @@ lines http_step_lines() {
              "Time of a whole call of an HTTP step; then it is tried again as a new attempt."),
     bytes("http-step-answer-max", &self::http_step_answer_max, {kb, 16 * mb},
           "Longest answer that an HTTP step takes; 'params-max-chars' holds, too."),
+    integer("http-step-calls-max", &self::http_step_calls_max, {1, 10'000},
+            "Calls of HTTP steps that a node makes at a time. The last eighth is kept for hosts "
+            "that have none."),
+    integer("http-step-calls-per-host", &self::http_step_calls_per_host, {1, 10'000},
+            "Calls of HTTP steps that a node makes to one host and port at a time. The last eighth "
+            "is kept for workflows and loops that have none."),
+    integer("http-step-queue-max", &self::http_step_queue_max, {0, 1'000'000},
+            "Calls of HTTP steps that wait in line at a node, at most half of them for one host. "
+            "Further ones ask again each second."),
   };
 }
 

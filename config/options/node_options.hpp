@@ -72,6 +72,9 @@ struct node_options {
   std::int64_t http_step_connect_timeout_ms = 30'000;
   std::int64_t http_step_timeout_ms = 30'000;
   std::int64_t http_step_answer_max = 1LL << 20;
+  std::int64_t http_step_calls_max = 512;
+  std::int64_t http_step_calls_per_host = 64;
+  std::int64_t http_step_queue_max = 20'000;
 
   std::int64_t node_id = 1;
   /// `HOST:PORT` of the links to other nodes; empty: this node is alone, or as it was before.

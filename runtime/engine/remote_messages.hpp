@@ -30,6 +30,9 @@ struct http_answered {
   std::int64_t status_code = 0;
   std::string body;
   std::string message; ///< why there is no answer
+  /// Not 0: this is no answer. The call of that number waits for a slot, for the reason in
+  /// `message`, or has got one if that is empty. `call` is 0, so older nodes ignore the message.
+  std::int64_t queued_call = 0;
 
   template <class self = http_answered>
   static constexpr auto fields() {
@@ -37,7 +40,8 @@ struct http_answered {
     return field_list(field(1, "step_uuid", &self::step_uuid), field(2, "call", &self::call),
                       field(3, "outcome", &self::outcome),
                       field(4, "status_code", &self::status_code), field(5, "body", &self::body),
-                      field(6, "message", &self::message));
+                      field(6, "message", &self::message),
+                      field(7, "queued_call", &self::queued_call));
   }
 };
 

@@ -176,6 +176,9 @@ struct http_state {
   std::int64_t status_code = 0;
   bool succeeded = false; ///< the last one
   std::string body;       ///< of the last answer
+  /// What was left of the step's timeout when the last call was ordered; 0 = not known.
+  std::int64_t timeout_left_ms = 0;
+  std::string wait_reason; ///< why the call that is ordered has not begun
 
   bool operator==(const http_state&) const = default;
 
@@ -184,7 +187,9 @@ struct http_state {
     return field_list(model::field(1, "calls", &self::calls),
                       model::field(2, "status_code", &self::status_code),
                       model::field(3, "succeeded", &self::succeeded),
-                      model::field(4, "body", &self::body));
+                      model::field(4, "body", &self::body),
+                      model::field(5, "timeout_left_ms", &self::timeout_left_ms),
+                      model::field(6, "wait_reason", &self::wait_reason));
   }
 };
 

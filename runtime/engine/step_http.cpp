@@ -1,6 +1,8 @@
 #include "runtime/engine/http_step.hpp"
 #include "runtime/engine/step_judge.hpp"
 
+#include <algorithm>
+
 namespace tutti::engine {
 
 using model::step_status;
@@ -48,6 +50,8 @@ void step_judge::order_call() {
   auto& http = *mem_.state.http;
   if (http.calls == 1 && !mem_.state.external)
     note(model::log_level::info, call_note(*request));
+  end_call_wait();
+  http.timeout_left_ms = std::max<std::int64_t>(1, mem_.state.timeout_due - around_.now);
   mem_.state.external = true;
   out_.effects.emplace_back(call_http{mem_.state.step_uuid, http.calls,
                                       request->method.value_or("GET"),
@@ -87,8 +91,11 @@ void step_judge::on_answer(const http_answered& x) {
   auto& http = mem_.state.http;
   // A late word, or one that came twice.
   if (over() || !http || !mem_.state.external || x.step_uuid != mem_.state.step_uuid
-      || x.call != http->calls)
+      || (x.queued_call != 0 ? x.queued_call : x.call) != http->calls)
     return;
+  if (x.queued_call != 0)
+    return on_call_queued(x);
+  end_call_wait();
   mem_.state.external = false;
   changed_ = true;
   disarm(timer_kind::sleep, mem_.state.wake_due);
@@ -97,6 +104,7 @@ void step_judge::on_answer(const http_answered& x) {
       judge_answer(x);
       break;
     case http_answered::outcome_type::busy:
+      disarm(timer_kind::step_timeout, mem_.state.timeout_due);
       call_after(busy_pause_ms);
       break;
     case http_answered::outcome_type::unreachable:
@@ -106,6 +114,29 @@ void step_judge::on_answer(const http_answered& x) {
     default:
       fail_call({ec::bad_request, x.message, {}, "MaestroValidationException"});
   }
+}
+
+/// The timeout of the step stands still while its call waits for a slot.
+void step_judge::on_call_queued(const http_answered& x) {
+  changed_ = true;
+  if (x.message.empty())
+    return end_call_wait();
+  mem_.state.http->wait_reason = x.message;
+  disarm(timer_kind::step_timeout, mem_.state.timeout_due);
+  out_.at_rest = true;
+}
+
+/// Lets the timeout go on where it stood still.
+void step_judge::end_call_wait() {
+  auto& http = *mem_.state.http;
+  http.wait_reason.clear();
+  if (mem_.state.timeout_due != 0)
+    return;
+  // A node of an earlier release has written the row.
+  if (http.timeout_left_ms == 0)
+    return arm_long_timeout();
+  mem_.state.timeout_due = around_.now + http.timeout_left_ms;
+  arm(timer_kind::step_timeout, mem_.state.timeout_due);
 }
 
 void step_judge::judge_answer(const http_answered& x) {

@@ -129,6 +129,8 @@ private:
   void resume_call();
   void fail_call(const error& why);
   void call_after(std::int64_t pause_ms);
+  void on_call_queued(const http_answered& x);
+  void end_call_wait();
   void judge_answer(const http_answered& x);
   void drop_call();
 

@@ -19,9 +19,11 @@ json::value http_artifact(const http_state& calls, const model::param_map& param
 std::string calls_text(const step_state& attempt) {
   auto& calls = *attempt.http;
   std::string out;
-  if (attempt.external)
+  if (!calls.wait_reason.empty())
+    out = "call " + std::to_string(calls.calls) + " waits for room: " + calls.wait_reason;
+  else if (attempt.external)
     out = "call " + std::to_string(calls.calls) + " has not been answered yet";
-  else if (calls.status_code != 0)
+  else if (calls.status_code != 0 && attempt.timeout_due != 0)
     out = "its state_expr wants another call, at the time told";
   else
     out = "there was no room for its call; it is made at the time told";

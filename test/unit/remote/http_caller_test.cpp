@@ -171,3 +171,31 @@ TEST_CASE("whoever gave up a call hears nothing of it, nor does anybody when the
   caller.stop();
   CHECK(heard.count() == 0);
 }
+
+TEST_CASE("a step hears that its call waits and begins; one of a lost lead is not made") {
+  slow_server slow;
+  listener heard;
+  auto options = may_call({"127.0.0.1"});
+  options.limits.per_host_max = 1;
+  options.leads = [](const engine::entity_id&, std::uint64_t term) { return term == 2; };
+  http_caller caller{options, heard.tell()};
+  caller.call(step, call_to(slow.url()), 1);
+  auto first = slow.lot.take();
+  for (const auto& [uuid, term] : {std::pair{"lost", 1U}, {"kept", 1U}, {"kept", 2U}}) {
+    auto what = call_to(slow.url());
+    what.step_uuid = uuid;
+    caller.call(step, what, term);
+    const auto waits = heard.next();
+    CHECK(waits.call == 0);
+    CHECK(waits.queued_call == 1);
+    CHECK(waits.message.find("http-step-calls-per-host") != std::string::npos);
+  }
+  first({200, "text/plain", "first", {}, {}});
+  CHECK(heard.next().body == "first");
+  const auto begins = heard.next();
+  CHECK(begins.step_uuid == "kept");
+  CHECK(begins.queued_call == 1);
+  CHECK(begins.message.empty());
+  slow.lot.take()({200, "text/plain", "second", {}, {}});
+  CHECK(heard.next().step_uuid == "kept");
+}

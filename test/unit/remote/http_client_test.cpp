@@ -258,6 +258,29 @@ TEST_CASE("a request that is cancelled ends soon, under way or waiting") {
   client.cancel(*one);
 }
 
+TEST_CASE("many requests to a silent server do not hold up one to another port") {
+  slow_server slow;
+  raw_server server{[](auto&) { return answer_of("200 OK", "fast"); }};
+  http_client client;
+  for (auto i = 0; i < 200; ++i)
+    REQUIRE(client.send(slow.request(), [](const auto&) {}));
+  http_request other;
+  other.url = server.url();
+  CHECK(exchange(client, other).value().body == "fast");
+}
+
+TEST_CASE("the slot of a cancelled request goes to one that waits") {
+  slow_server slow;
+  http_client client{{.in_flight_max = 1}};
+  ending second;
+  const auto first = client.send(slow.request(), [](const auto&) {});
+  REQUIRE(client.send(slow.request(), second.done()));
+  auto parked = slow.lot.take();
+  client.cancel(first.value());
+  slow.lot.take()({200, "text/plain", "2", {}, {}});
+  CHECK(second.wait().value().body == "2");
+}
+
 TEST_CASE("a client that ends tells everybody who waits") {
   slow_server slow;
   ending first;
