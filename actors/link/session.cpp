@@ -7,6 +7,10 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/write.hpp>
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
 #include <algorithm>
 
 namespace tutti::link {
@@ -50,6 +54,11 @@ session::session(asio::ip::tcp::socket socket, asio::ssl::context* tls, role as,
 void session::start() {
   error_code ignored;
   socket_.set_option(asio::ip::tcp::no_delay{true}, ignored);
+  // Urgent frames overtake what waits in the lanes, but not what the kernel has taken: on a slow
+  // link that would be many seconds.
+  constexpr int unsent_bytes_max = write_bytes;
+  ::setsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes_max,
+               sizeof unsent_bytes_max);
   watch();
   if (tls_)
     handshake();
@@ -173,8 +182,16 @@ void session::on_read(std::size_t size) {
   });
   if (!ok)
     return refuse(ok.error().message);
+  // The peer's pings may be stuck behind a long frame, so bytes that arrive are answered as well.
+  if (ready_ && role_ == role::accepts && heard() - pong_sent_ >= limits_.ping_every)
+    send_pong();
   if (socket_.is_open())
     read();
+}
+
+void session::send_pong() {
+  pong_sent_ = heard();
+  send(lane::urgent, static_cast<frame_kind>(word::pong), {});
 }
 
 void session::take(frame_kind kind, std::string_view payload) {
@@ -182,8 +199,7 @@ void session::take(frame_kind kind, std::string_view payload) {
     return take_first(kind, payload);
   switch (static_cast<word>(kind)) {
     case word::ping:
-      send(lane::urgent, static_cast<frame_kind>(word::pong), {});
-      return;
+      return send_pong();
     case word::bye:
       return close("the other end closed: " + std::string{payload});
     default:

@@ -44,7 +44,7 @@ public:
 };
 
 /// One connection to another node, from the handshake to its end. Whoever dials sends frames on it,
-/// whoever accepts answers pings only; two nodes have one in each direction. All members except
+/// whoever accepts sends pongs only; two nodes have one in each direction. All members except
 /// `send` and `heard` belong to the thread of the link.
 class session : public std::enable_shared_from_this<session> {
 public:
@@ -106,6 +106,7 @@ private:
   void take_join(std::string_view payload);
   status check_peer();
   void refuse(const std::string& why);
+  void send_pong();
   void flush();
   void watch();
 
@@ -129,6 +130,7 @@ private:
   frame_splitter splitter_;
   std::vector<char> in_;
   clock::time_point began_;
+  clock::time_point pong_sent_;
   std::atomic<clock::time_point> heard_; ///< any thread reads it
   /// Whom the certificate speaks for; absent without one.
   std::optional<hello> certified_;

@@ -1,8 +1,10 @@
 #include "actors/link/hub.hpp"
 #include "actors/link/join.hpp"
+#include "runtime/model/stored.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/write.hpp>
 #include <doctest/doctest.h>
 
 #include <condition_variable>
@@ -422,6 +424,39 @@ TEST_CASE("a peer that takes nothing fills its lanes, and what was taken arrives
   for (auto& x : b.frames)
     if (x != "urgent")
       REQUIRE(std::stoul(x) == next++);
+}
+
+TEST_CASE("a peer whose pings are stuck behind a long frame gets signs of life all the same") {
+  namespace asio = boost::asio;
+  asio::io_context context;
+  const asio::ip::tcp::acceptor own{context, {asio::ip::address_v4::loopback(), 0}};
+  node a{1};
+  a.options.silence_max = a.options.handshake_max = 60s;
+  a.start();
+  a.at().set_peers({{2, "127.0.0.1:" + std::to_string(own.local_endpoint().port())}}, 0);
+  asio::ip::tcp::socket slow{context};
+  slow.connect({asio::ip::address_v4::loopback(), a.at().port()});
+  const auto greeting = model::encode(hello{1, 1, "test", 2, 0, ""});
+  asio::write(slow, asio::buffer(
+                      make_frame(lane::urgent, static_cast<frame_kind>(word::hello), greeting)));
+  const auto frame = make_frame(lane::bulk, kind, std::string(1000, 'x'));
+  frame_splitter splitter{1000};
+  auto pongs = 0;
+  std::size_t sent = 0;
+  for (; pongs < 3 && sent < frame.size(); ++sent) {
+    asio::write(slow, asio::buffer(&frame[sent], 1));
+    slow.async_wait(asio::socket_base::wait_read, [](const auto&) {});
+    context.restart();
+    context.run_for(10ms);
+    std::string bytes(slow.available(), '\0');
+    bytes.resize(slow.read_some(asio::buffer(bytes)));
+    REQUIRE(splitter.feed(bytes, [&](frame_kind x, std::string_view) {
+      pongs += static_cast<word>(x) == word::pong ? 1 : 0;
+    }));
+  }
+  CHECK(pongs >= 3);
+  asio::write(slow, asio::buffer(frame.substr(sent)));
+  CHECK(a.wait([&] { return a.frames.size() == 1; }));
 }
 
 TEST_CASE("a silent peer counts as gone, and a stranger who says nothing is cut") {
