@@ -159,7 +159,6 @@ status node::spawn() {
     cluster_->wire_up(log);
   log_ = spawn_log_writer(system, std::move(log), true);
   gateway_deps doors;
-  doors.now = wall_ms;
   // No process begins and ends within that, and days go by before a number comes again.
   constexpr auto shortest_life_ms = 16;
   doors.life = static_cast<std::uint64_t>(wall_ms() / shortest_life_ms);

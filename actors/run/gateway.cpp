@@ -23,6 +23,15 @@ constexpr unsigned node_shift = 48;
 constexpr unsigned life_shift = 24;
 constexpr std::uint64_t life_mask = 0xFF'FFFF;
 
+/// What a client can do who does not learn what became of this request.
+const char* advice_for(const engine::message& what) {
+  if (std::holds_alternative<engine::start_run>(what)
+      || std::holds_alternative<engine::restart_instance>(what))
+    return "Repeat the request with the same request id";
+  return repeatable(what) ? "The request may be repeated"
+                          : "Check whether it took effect before you repeat the request";
+}
+
 class gateway : public wire::gateway_actor::base {
 public:
   using super = wire::gateway_actor::base;
@@ -66,7 +75,14 @@ private:
     engine::time_ms retry_until = 0;
     cluster::node_no node = 0; ///< who was asked; 0 = the keeper here
     bool repeated = false;     ///< an earlier try may have been carried out
+    const char* advice = "";
   };
+
+  /// Deadlines must not move when somebody sets the wall clock.
+  engine::time_ms steady_ms() const {
+    const auto since = home_system().clock().now().time_since_epoch();
+    return std::chrono::duration_cast<std::chrono::milliseconds>(since).count();
+  }
 
   void on_ask(wire::ask& x) {
     auto here_only = static_cast<bool>(x.done_reply);
@@ -85,10 +101,11 @@ private:
       return;
     }
     auto number = ++last_;
-    auto now = deps_.now();
+    auto now = steady_ms();
     auto patience = x.patience_ms > 0 ? x.patience_ms : deps_.patience_ms;
     auto late = late_.emplace(now + patience, number);
     waiting one{late, patience, std::move(x.done), std::move(x.done_reply), {}, nullptr, 0, 0};
+    one.advice = advice_for(*x.what);
     if (deps_.elsewhere && !here_only) {
       one.to = x.to;
       one.what = x.what;
@@ -136,7 +153,7 @@ private:
       node.key() = ++last_;
       node.mapped().late->second = last_;
       auto kept = waiting_.insert(std::move(node)).position;
-      if (deps_.now() < kept->second.retry_until)
+      if (steady_ms() < kept->second.retry_until)
         dispatch(last_, kept->second);
       else
         finish(kept, no_leader(kept->second));
@@ -150,7 +167,7 @@ private:
   }
 
   bool try_again(const waiting& one, const error& why, bool not_taken) const {
-    return one.what && deps_.now() < one.retry_until
+    return one.what && steady_ms() < one.retry_until
            && (not_taken || (why.code == ec::unavailable && repeatable(*one.what)));
   }
 
@@ -205,11 +222,12 @@ private:
     for (auto& [number, one] : waiting_)
       if (one.node == x.node)
         lost.push_back(number);
-    error why{ec::unavailable, "node " + std::to_string(x.node)
-                                 + " does not answer any more; what was asked may have happened. "
-                                   "Repeat the request with the same request id"};
     for (auto number : lost) {
       auto i = waiting_.find(number);
+      const error why{ec::unavailable,
+                      "node " + std::to_string(x.node)
+                        + " does not answer any more; what was asked may have happened. "
+                        + i->second.advice};
       i->second.node = 0;
       if (try_again(i->second, why, false)) {
         i->second.repeated = true;
@@ -221,12 +239,11 @@ private:
 
   void on_overdue() {
     planned_ = false;
-    auto now = deps_.now();
+    auto now = steady_ms();
     while (!late_.empty() && late_.begin()->first <= now) {
       auto i = waiting_.find(late_.begin()->second);
       finish(i, error{ec::timeout, "no answer in " + std::to_string(i->second.patience_ms / 1000)
-                                     + " s; what was asked may still happen. Repeat the request "
-                                       "with the same request id"});
+                                     + " s; what was asked may still happen. " + i->second.advice});
     }
     plan();
   }
@@ -236,7 +253,7 @@ private:
     if (planned_ || late_.empty())
       return;
     planned_ = true;
-    auto pause = std::max<std::int64_t>(100, late_.begin()->first - deps_.now());
+    auto pause = std::max<std::int64_t>(100, late_.begin()->first - steady_ms());
     delayed_send(this, std::chrono::milliseconds{std::min<std::int64_t>(pause, 1000)},
                  wire::overdue{});
   }

@@ -10,7 +10,6 @@
 namespace tutti::actors {
 
 struct gateway_deps {
-  std::function<engine::time_ms()> now;
   /// Another one at each start of the node; the lower 24 bits count. An answer that is on its way
   /// to a client of an earlier process finds nobody.
   std::uint64_t life = 0;

@@ -88,7 +88,6 @@ void life::spawn() {
     options_.cluster->wire_up(log);
   log_ = actors::spawn_log_writer(system_, std::move(log), false);
   actors::gateway_deps doors;
-  doors.now = now;
   doors.life = ++world_.lives;
   doors.shards = options_.shards;
   doors.peer = peer;

@@ -29,7 +29,6 @@ struct gateway_world {
 
   void begin(cluster::node_no node) {
     actors::gateway_deps deps;
-    deps.now = [this] { return now; };
     deps.life = ++lives;
     deps.shards = 1;
     deps.peer = [](engine::shard_no) { return wire::shard_keeper_actor{}; };
@@ -173,4 +172,22 @@ TEST_CASE("a request that older nodes do not know waits until there are none") {
   world.protocol = 1;
   world.ask();
   CHECK(world.carried.size() == 1);
+}
+
+TEST_CASE("a request times out by the steady clock, with advice that fits it") {
+  gateway_world world;
+  world.begin(1);
+  world.ask(engine::make_message(engine::start_run{}));
+  world.ask(engine::make_message(engine::stop_workflow{}));
+  world.ask(engine::make_message(engine::delete_workflow{"me"}));
+  world.pass(29'000);
+  CHECK(world.answers.empty());
+  world.pass(2'000);
+  REQUIRE(world.answers.size() == 3);
+  const std::string timeout = "no answer in 30 s; what was asked may still happen. ";
+  CHECK(world.answers[0].error().message
+        == timeout + "Repeat the request with the same request id");
+  CHECK(world.answers[1].error().message == timeout + "The request may be repeated");
+  CHECK(world.answers[2].error().message
+        == timeout + "Check whether it took effect before you repeat the request");
 }
