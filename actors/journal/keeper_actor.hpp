@@ -7,6 +7,7 @@
 
 #include <caf/typed_event_based_actor.hpp>
 
+#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <list>
@@ -17,8 +18,8 @@
 #include <vector>
 
 /// The actor that `spawn_shard_keeper` makes; only its own files include this. By topic:
-/// `shard_keeper.cpp` (leadership, deliveries), `keeper_batches.cpp`, `keeper_letters.cpp` and
-/// `keeper_timers.cpp` (timers, idleness).
+/// `shard_keeper.cpp` (leadership, deliveries), `keeper_batches.cpp`, `keeper_letters.cpp`,
+/// `keeper_retries.cpp` and `keeper_timers.cpp` (timers, idleness).
 namespace tutti::actors::keeper {
 
 namespace rows = engine::rows;
@@ -42,13 +43,19 @@ struct tracked {
   std::uint64_t client = 0;
   std::string timer_key;
   bool in_rows = false;
-  int tries = 0;
+  bool paused = false;     ///< waits for `retry_due`
+  int tries = 0;           ///< in a row at which its entity asked for it again
+  int failures = 0;        ///< of any kind
+  int times_set_aside = 0; ///< failures after which its entity went on without it
 };
 
 struct slot {
   entity_id id;
   wire::entity_actor handle;
   std::size_t unhandled = 0;
+  std::size_t letters = 0; ///< among them
+  /// The delivery behind which its others wait: it is in the slow lane, or must come again.
+  std::uint64_t held_by = 0;
   std::uint64_t last_batch = 0;
   std::uint64_t commits_seen = 0;
   std::uint64_t commits_applied = 0;
@@ -69,10 +76,15 @@ struct batch {
   std::vector<std::uint64_t> again;                             ///< deliveries to repeat
   std::size_t outcomes = 0;
 
-  bool says_nothing() const {
-    return letters.empty() && work.empty() && replies.empty() && again.empty();
-  }
+  bool says_nothing() const { return letters.empty() && work.empty() && replies.empty(); }
 };
+
+/// The pause before something that has failed `tries` times is tried again: none at first, then
+/// doubled from 5 ms to 5 s.
+std::chrono::milliseconds retry_pause_after(int tries);
+
+/// Whether the log tells of this failure in a row: the 1st, 16th, 32nd, 64th and so on.
+bool is_worth_logging(int failures);
 
 class shard_keeper : public wire::shard_keeper_actor::base {
 public:
@@ -93,6 +105,8 @@ public:
       [this](const wire::begin&) { send(deps_.log, wire::campaign{deps_.shard}, self_handle()); },
       [this](wire::request& x) { on_request(x); },
       [this](wire::commit& x) { on_commit(x); },
+      [this](const wire::deciding_slowly& x) { on_deciding_slowly(x); },
+      [this](const wire::retry_due& x) { on_retry_due(x); },
       [this](const wire::committed& x) { on_committed(x); },
       [this](const wire::not_committed& x) { on_not_committed(x); },
       [this](const wire::lead& x) { on_lead(x); },
@@ -141,19 +155,32 @@ private:
   void deliver(envelope letter, origin from, std::uint64_t client, std::string timer_key);
   void hand(std::uint64_t number, tracked& what);
   slot& slot_of(const entity_id& id);
+  bool may_leave(const slot& who) const;
   void drop_slot(std::uint64_t number);
   void drop_some();
 
   // -- commits ----------------------------------------------------------------------------------
 
   void on_commit(wire::commit& x);
-  void on_failure(const wire::commit& x, tracked& what);
+  void on_deciding_slowly(const wire::deciding_slowly& x);
+  void set_held_by(slot& who, std::uint64_t number);
   void settle(std::uint64_t number);
   void take(slot& who, std::uint64_t slot_number, std::uint64_t client, engine::outcome& todo);
   void take_timers(const entity_id& who, const std::vector<engine::timer_change>& timers);
   void post(envelope letter);
   void answer(std::uint64_t client, engine::outcome& todo);
   void refuse(std::uint64_t client, error why, bool not_taken = false);
+
+  // -- retries
+  // -------------------------------------------------------------------------------------
+
+  void on_again(const wire::commit& x, tracked& what);
+  void set_aside(std::uint64_t number, tracked& what, const error& why);
+  void note_failure(tracked& what, const error& why);
+  void retry_after(std::chrono::milliseconds pause, std::uint64_t number, tracked& what);
+  void on_retry_due(const wire::retry_due& x);
+  void repeat_when_applied(const std::vector<std::uint64_t>& numbers);
+  void repeat(const std::vector<std::uint64_t>& numbers);
 
   // -- batches ----------------------------------------------------------------------------------
 
@@ -176,6 +203,7 @@ private:
   void plan_post_check();
   void on_post_check();
   void on_tick(const wire::tick& x);
+  void refill_timers();
   void plan_tick();
   void on_sweep();
   void give_back_memory(std::uint64_t dropped);
@@ -211,6 +239,7 @@ private:
   shard_clock clock_;
   std::uint64_t tick_generation_ = 0;
   engine::time_ms tick_due_ = 0;
+  int timer_failures_ = 0; ///< reads of timers that have failed in a row
 };
 
 } // namespace tutti::actors::keeper

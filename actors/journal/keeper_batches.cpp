@@ -1,6 +1,5 @@
 #include "actors/journal/keeper_actor.hpp"
 #include "actors/run/own_rows.hpp"
-#include "runtime/base/log.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -8,8 +7,6 @@
 namespace tutti::actors::keeper {
 
 namespace {
-
-constexpr int again_max = 200;
 
 /// The newest that passes, of the last `max`; else the end.
 template <class T, class Test>
@@ -44,40 +41,44 @@ void shard_keeper::on_commit(wire::commit& x) {
   auto s = slots_.find(x.slot);
   if (!serving_ || x.epoch != epoch_ || s == slots_.end())
     return;
-  --s->second.unhandled;
+  auto& who = s->second;
+  --who.unhandled;
   auto t = underway_.find(x.number);
   if (t == underway_.end())
     return;
-  if (t->second.from == origin::letter)
-    --letters_at_work_;
-  if (x.again && ++t->second.tries < again_max) {
-    open_.again.push_back(x.number);
-    want_flush();
-    return;
+  if (t->second.from == origin::letter) {
+    --who.letters;
+    if (who.held_by == 0)
+      --letters_at_work_;
   }
-  if (x.failure || x.again) {
-    on_failure(x, t->second);
-    return;
+  if (x.keeps_order || who.held_by == x.number)
+    set_held_by(who, x.keeps_order ? x.number : 0);
+  if (x.again) {
+    on_again(x, t->second);
+  } else if (x.failure) {
+    set_aside(x.number, t->second, *x.failure);
+  } else {
+    settle(x.number);
+    take(who, x.slot, x.client, x.todo);
   }
-  settle(x.number);
-  take(s->second, x.slot, x.client, x.todo);
   want_flush();
 }
 
-/// The message stays pending: it is tried again when the shard is led anew, and until then
-/// somebody can look. Nobody else is stopped by it.
-void shard_keeper::on_failure(const wire::commit& x, tracked& what) {
-  ++deps_.counters->failures;
-  auto why = x.failure.value_or(
-    error{ec::internal, "rows that " + std::string{name_of(*what.letter.what)} + " to "
-                          + engine::to_string(what.letter.to) + " needs do not come"});
-  log::error("message-not-handled", {{"entity", engine::to_string(what.letter.to)},
-                                     {"message", std::string{name_of(*what.letter.what)}},
-                                     {"why", why.message}});
-  if (what.from == origin::request) {
-    refuse(what.client, std::move(why));
-    underway_.erase(x.number);
-  }
+void shard_keeper::on_deciding_slowly(const wire::deciding_slowly& x) {
+  auto s = slots_.find(x.slot);
+  if (x.epoch != epoch_ || s == slots_.end())
+    return;
+  set_held_by(s->second, x.number);
+  want_flush();
+}
+
+/// Batches do not wait for the letters of an entity that is held up.
+void shard_keeper::set_held_by(slot& who, std::uint64_t number) {
+  if (who.held_by == 0)
+    letters_at_work_ -= who.letters;
+  who.held_by = number;
+  if (who.held_by == 0)
+    letters_at_work_ += who.letters;
 }
 
 /// The message was handled in the batch that is open now: its durable form goes with it.
@@ -224,8 +225,10 @@ void shard_keeper::propose() {
   fresh_.clear();
   if (!deps_.sabotage.forget_inbox)
     book_.write_inbox(open_.rows);
-  if (open_.rows.empty() && open_.says_nothing() && open_.leaving.empty())
+  if (open_.rows.empty() && open_.says_nothing() && open_.leaving.empty()) {
+    repeat_when_applied(std::exchange(open_.again, {}));
     return;
+  }
   book_.write_confirmed(open_.rows);
   // What a run of quick steps changes again and again goes to all disks once.
   storage::keep_last_changes(open_.rows);
@@ -284,12 +287,9 @@ void shard_keeper::release(batch& gone) {
   for (auto& [key, timer] : gone.armed)
     clock_.settle(std::move(key), std::move(timer));
   for (auto number : gone.leaving)
-    if (auto i = slots_.find(number);
-        i != slots_.end() && i->second.unhandled == 0 && i->second.last_batch <= applied_batch_)
+    if (auto i = slots_.find(number); i != slots_.end() && may_leave(i->second))
       drop_slot(number);
-  for (auto number : gone.again)
-    if (auto i = underway_.find(number); i != underway_.end())
-      hand(number, i->second);
+  repeat(gone.again);
   plan_tick();
 }
 

@@ -13,9 +13,7 @@ void shard_keeper::on_tick(const wire::tick& x) {
     return;
   tick_due_ = 0;
   auto now = deps_.entity.now();
-  if (auto ok = clock_.refill(*deps_.entity.rows); !ok)
-    log::error("timers-not-readable",
-               {{"shard", std::to_string(deps_.shard)}, {"why", ok.error().message}});
+  refill_timers();
   while (auto due = clock_.pop(now)) {
     ++deps_.counters->timers_fired;
     if (due->second.timer.kind == engine::timer_kind::time_trigger)
@@ -23,9 +21,17 @@ void shard_keeper::on_tick(const wire::tick& x) {
     deliver({due->second.entity, engine::make_message(due->second.timer)}, origin::timer, 0,
             std::move(due->first));
   }
-  if (auto ok = clock_.refill(*deps_.entity.rows); !ok)
-    return;
+  if (timer_failures_ == 0)
+    refill_timers();
   plan_tick();
+}
+
+void shard_keeper::refill_timers() {
+  const auto ok = clock_.refill(*deps_.entity.rows);
+  timer_failures_ = ok ? 0 : timer_failures_ + 1;
+  if (!ok && is_worth_logging(timer_failures_))
+    log::error("timers-not-readable",
+               {{"shard", std::to_string(deps_.shard)}, {"why", ok.error().message}});
 }
 
 void shard_keeper::plan_tick() {
@@ -33,7 +39,8 @@ void shard_keeper::plan_tick() {
   if (next == 0 || (tick_due_ != 0 && tick_due_ <= next))
     return;
   tick_due_ = next;
-  auto wait = std::max<engine::time_ms>(0, next - deps_.entity.now());
+  auto wait = std::max<engine::time_ms>(retry_pause_after(timer_failures_).count(),
+                                        next - deps_.entity.now());
   delayed_send(this, std::chrono::milliseconds{wait}, wire::tick{++tick_generation_});
 }
 
@@ -50,12 +57,15 @@ void shard_keeper::on_sweep() {
   sweep_planned_ = false;
   const auto before = slots_.size();
   auto limit = deps_.entity.now() - deps_.limits.passivate_after_ms;
-  while (!recent_.empty()) {
-    auto number = recent_.back();
-    auto& s = slots_[number];
-    if (s.used > limit || s.unhandled != 0 || s.last_batch > applied_batch_)
+  for (auto behind = recent_.end(); behind != recent_.begin();) {
+    const auto number = *std::prev(behind);
+    const auto& s = slots_[number];
+    if (s.used > limit)
       break;
-    drop_slot(number);
+    if (may_leave(s))
+      drop_slot(number);
+    else
+      --behind;
   }
   give_back_memory(before - slots_.size());
   if (slots_.empty())

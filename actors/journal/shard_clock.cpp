@@ -36,6 +36,9 @@ status shard_clock::read_from(const std::string& from, const engine::row_reader&
                             near_.emplace(std::string{key}, std::move(*read));
                           return !broken;
                         });
+  // What was read before a failure counts, so a timer that is armed in front of it must be covered.
+  if ((!ok || broken) && !near_.empty())
+    horizon_ = near_.rbegin()->first + '\0';
   if (!ok)
     return ok;
   if (broken)

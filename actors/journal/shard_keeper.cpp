@@ -96,6 +96,7 @@ void shard_keeper::stop_serving(const error& why) {
   clock_ = shard_clock{deps_.limits.timer_window};
   ++tick_generation_;
   tick_due_ = 0;
+  timer_failures_ = 0;
   for (auto client : waiting)
     refuse(client, answer);
 }
@@ -136,8 +137,11 @@ void shard_keeper::deliver(envelope letter, origin from, std::uint64_t client,
 void shard_keeper::hand(std::uint64_t number, tracked& what) {
   auto& to = slot_of(what.letter.to);
   ++to.unhandled;
-  if (what.from == origin::letter)
-    ++letters_at_work_;
+  if (what.from == origin::letter) {
+    ++to.letters;
+    if (to.held_by == 0)
+      ++letters_at_work_;
+  }
   ++deps_.counters->deliveries;
   if (log::enabled(log::level::debug))
     log::debug("deliver", {{"shard", std::to_string(deps_.shard)},
@@ -176,6 +180,10 @@ slot& shard_keeper::slot_of(const entity_id& id) {
   return fresh;
 }
 
+bool shard_keeper::may_leave(const slot& who) const {
+  return who.unhandled == 0 && who.held_by == 0 && who.last_batch <= applied_batch_;
+}
+
 void shard_keeper::drop_slot(std::uint64_t number) {
   auto i = slots_.find(number);
   by_id_.erase(i->second.id);
@@ -191,10 +199,14 @@ void shard_keeper::drop_some() {
   for (auto n = 0; n < looks && i != recent_.begin(); ++n) {
     auto number = *--i;
     auto& s = slots_[number];
-    if (s.unhandled != 0 || s.last_batch > applied_batch_)
-      continue;
-    ++i;
-    drop_slot(number);
+    if (may_leave(s)) {
+      ++i;
+      drop_slot(number);
+    } else if (s.held_by != 0) {
+      // It may stay for long, and must not hide the others from the next looks.
+      s.used = deps_.entity.now();
+      recent_.splice(recent_.begin(), recent_, i++);
+    }
   }
 }
 

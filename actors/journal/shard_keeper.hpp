@@ -39,6 +39,7 @@ struct keeper_counters {
   std::atomic<std::uint64_t> timers_fired{0};
   std::atomic<std::uint64_t> time_triggers_fired{0}; ///< among them
   std::atomic<std::uint64_t> failures{0};
+  std::atomic<std::uint64_t> transient_failures{0}; ///< among them: rows not readable, or late
   std::atomic<std::uint64_t> idle_dropped{0}; ///< entities that left memory as nothing happened
   std::atomic<std::int64_t> active{0};
   std::atomic<std::int64_t> serving{0};

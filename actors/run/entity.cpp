@@ -11,6 +11,7 @@
 #include <atomic>
 #include <deque>
 #include <exception>
+#include <new>
 #include <optional>
 #include <utility>
 
@@ -23,6 +24,18 @@ using engine::message;
 using engine::outcome;
 using engine::surroundings;
 
+/// Failures in a row that clients wait for: about a second, with the keeper's pauses.
+constexpr int client_failures_max = 10;
+
+/// Whether later messages wait behind one that has failed so often. What may never pass must not
+/// stop the entity.
+bool is_worth_waiting(ec why, int failures) {
+  constexpr int doubtful_failures_max = 3;
+  if (why == ec::io || why == ec::unavailable)
+    return true;
+  return (why == ec::corrupt || why == ec::overloaded) && failures <= doubtful_failures_max;
+}
+
 /// What an entity decides with: its memory, and all that rules may ask. The entity and the slow
 /// lane use it in turns.
 template <class Kind>
@@ -32,8 +45,24 @@ struct mind {
       id(std::move(whose)),
       own(*deps.rows) {}
 
-  /// Exceptions end here: a rule that throws is a bug that must not take the node down.
+  /// A decision during which a read failed is void: its rule may have taken the row for absent, or
+  /// blamed the user's expression.
   result<outcome> ask(const wire::deliver& x, const params::expression_evaluator* language) {
+    auto todo = load_and_decide(x, language);
+    if (auto failed = own.take_failure())
+      return error{failed->code == ec::corrupt ? ec::corrupt : ec::io, std::move(failed->message)};
+    return todo;
+  }
+
+  const entity_deps deps;
+  const entity_id id;
+  own_rows own;
+  std::optional<typename Kind::memory> memory;
+
+private:
+  /// Exceptions end here: a rule that throws is a bug that must not take the node down.
+  result<outcome> load_and_decide(const wire::deliver& x,
+                                  const params::expression_evaluator* language) {
     try {
       if (!memory) {
         auto loaded = Kind::load(id, *x.what, own);
@@ -45,18 +74,14 @@ struct mind {
       if (deps.protocol)
         around.protocol = &deps.protocol;
       return Kind::ask(*memory, *x.what, around);
+    } catch (const std::bad_alloc&) {
+      return error{ec::overloaded, "this node is out of memory"};
     } catch (const std::exception& what) {
       return error{ec::internal, "entity " + engine::to_string(id) + " failed on "
                                    + std::string{name_of(*x.what)} + ": " + what.what()};
     }
   }
 
-  const entity_deps deps;
-  const entity_id id;
-  own_rows own;
-  std::optional<typename Kind::memory> memory;
-
-private:
   /// Nothing is left of the entity, or nothing is there yet.
   result<outcome> ask_nobody([[maybe_unused]] const message& what, const error& why) const {
     if constexpr (requires { Kind::ask_nobody(id, what); })
@@ -125,21 +150,42 @@ public:
   }
 
 private:
+  bool holds_back() const { return thought_ || awaited_ != 0; }
+
   void on_deliver(const wire::deliver& x) {
-    if (thought_) {
+    if (!holds_back()) {
+      handle(x);
+    } else if (x.number == awaited_) {
+      // The keeper repeats a message only when all that was decided before it is applied.
+      awaited_ = 0;
+      ahead_of_rows_ = false;
+      handle(x);
+      handle_held();
+    } else if (x.client != 0 && refusal_) {
+      say_failed(x, *refusal_);
+    } else {
       held_.push_back(x);
-      return;
     }
+  }
+
+  void handle_held() {
+    while (!holds_back() && !held_.empty()) {
+      const auto next = std::move(held_.front());
+      held_.pop_front();
+      handle(next);
+    }
+  }
+
+  void handle(const wire::deliver& x) {
     mind_->own.forget(x.commits_applied);
-    // Memory that was given up would come back without what is not applied yet.
-    const auto too_early = !mind_->memory && !reads_own_rows(mind_->id.kind)
-                           && x.commits_applied < commits_;
-    if (too_early || !is_next(x)) {
-      say_again(x);
+    // Memory that was given up would come back without what is not applied yet. That includes rows
+    // of others: a run notes the end of a step without writing anything.
+    if (!mind_->memory && ahead_of_rows_ && !reads_own_rows(mind_->id.kind)) {
+      await_again(x, std::nullopt);
       return;
     }
     const auto& deps = mind_->deps;
-    if (std::exchange(slow_, 0) == x.number) {
+    if (std::exchange(slow_, false)) {
       think(x);
       return;
     }
@@ -155,22 +201,13 @@ private:
     }
     // Nothing of it counts. Its memory is half changed: the slow lane needs it as it was before.
     mind_->memory.reset();
-    slow_ = x.number;
-    overtaken_ = 0;
-    on_deliver(x);
-  }
-
-  /// A message that waits for the slow lane stays in front of later ones. Should the keeper have
-  /// given it up, they go on without it.
-  bool is_next(const wire::deliver& x) {
-    constexpr auto overtaken_max = 100;
-    if (slow_ != 0 && slow_ != x.number && ++overtaken_ > overtaken_max)
-      slow_ = 0;
-    return slow_ == 0 || slow_ == x.number;
+    slow_ = true;
+    handle(x);
   }
 
   /// Lets a thread decide that serves nobody else. Until it has, other messages wait here.
   void think(const wire::deliver& x) {
+    send(keeper_, wire::deciding_slowly{epoch_, slot_, x.number});
     const auto lane = mind_->deps.slow;
     thought_ = std::make_shared<thought<Kind>>(x, *std::move(mind_));
     mind_.reset();
@@ -191,26 +228,56 @@ private:
     const auto done = std::exchange(thought_, nullptr);
     mind_.emplace(std::move(done->with));
     conclude(done->asked, std::move(*done->answer));
-    for (const auto& x : std::exchange(held_, {}))
-      on_deliver(x);
+    handle_held();
   }
 
   void conclude(const wire::deliver& x, result<outcome> todo) {
-    if (todo && todo->not_yet) {
-      say_again(x);
-      return;
-    }
     if (!todo)
-      mind_->memory.reset();
-    if (!todo && todo.error().code == ec::unavailable) {
+      on_failure(x, todo.error());
+    else if (todo->not_yet)
       say_again(x);
-      return;
-    }
-    auto answer = answer_to(x);
-    if (!todo)
-      answer.failure = todo.error();
     else
-      answer.todo = std::move(*todo);
+      say_decided(x, std::move(*todo));
+    if (awaited_ == 0) {
+      failures_ = 0;
+      refusal_.reset();
+    }
+  }
+
+  void on_failure(const wire::deliver& x, const error& why) {
+    // What a rule misses, or who asks a step that is not there yet, may need a later message first.
+    const auto lets_pass = mind_->memory || std::holds_alternative<engine::ask_values>(*x.what);
+    const auto rows_missing = why.code == ec::unavailable;
+    mind_->memory.reset();
+    if (rows_missing && lets_pass) {
+      say_again(x);
+      return;
+    }
+    if (!is_worth_waiting(why.code, ++failures_)) {
+      say_failed(x, why);
+      return;
+    }
+    if (failures_ > client_failures_max)
+      refuse_clients(why);
+    if (x.client != 0 && refusal_)
+      say_failed(x, *refusal_);
+    else
+      await_again(x, rows_missing ? std::nullopt : std::optional{why});
+  }
+
+  void refuse_clients(const error& why) {
+    refusal_ = error{ec::unavailable, "cannot read the rows of " + engine::to_string(mind_->id)
+                                        + ": " + why.message + "; nothing was changed, try again"};
+    for (const auto& x : held_)
+      if (x.client != 0)
+        say_failed(x, *refusal_);
+    std::erase_if(held_, [](const auto& x) { return x.client != 0; });
+  }
+
+  void say_decided(const wire::deliver& x, outcome&& todo) {
+    auto answer = answer_to(x);
+    answer.todo = std::move(todo);
+    ahead_of_rows_ = true;
     if (!answer.todo.rows.empty()) {
       ++commits_;
       if (reads_own_rows(mind_->id.kind))
@@ -222,6 +289,22 @@ private:
   void say_again(const wire::deliver& x) {
     auto answer = answer_to(x);
     answer.again = true;
+    send(keeper_, std::move(answer));
+  }
+
+  /// Like `say_again`, and no later message overtakes this one.
+  void await_again(const wire::deliver& x, std::optional<error> failure) {
+    awaited_ = x.number;
+    auto answer = answer_to(x);
+    answer.again = true;
+    answer.keeps_order = true;
+    answer.failure = std::move(failure);
+    send(keeper_, std::move(answer));
+  }
+
+  void say_failed(const wire::deliver& x, const error& why) {
+    auto answer = answer_to(x);
+    answer.failure = why;
     send(keeper_, std::move(answer));
   }
 
@@ -240,9 +323,12 @@ private:
   std::optional<mind<Kind>> mind_; ///< or `thought_` has it
   std::uint64_t commits_ = 0;
   std::shared_ptr<thought<Kind>> thought_;
-  std::deque<wire::deliver> held_; ///< came while there was a `thought_`
-  std::uint64_t slow_ = 0;         ///< the delivery that goes to the slow lane when it comes again
-  int overtaken_ = 0;
+  std::deque<wire::deliver> held_; ///< wait behind `thought_` or `awaited_`
+  std::uint64_t awaited_ = 0;      ///< the delivery that must come again first; 0 = none
+  bool slow_ = false;              ///< it goes to the slow lane then
+  int failures_ = 0;               ///< of that delivery
+  std::optional<error> refusal_;   ///< for clients, once it has failed too often
+  bool ahead_of_rows_ = false;     ///< something was decided that may not be applied yet
 };
 
 } // namespace

@@ -14,7 +14,10 @@ void own_rows::forget(std::uint64_t number) {
 result<std::optional<std::string>> own_rows::get(std::string_view key) const {
   if (auto i = rows_.find(key); i != rows_.end())
     return i->second.value;
-  return applied_.get(key);
+  auto row = applied_.get(key);
+  if (!row)
+    failure_ = row.error();
+  return row;
 }
 
 namespace {
@@ -69,6 +72,8 @@ status own_rows::scan(std::string_view from, std::string_view to,
                           [&](std::string_view k, std::string_view v) { return m.applied(k, v); });
   if (ok)
     m.rest();
+  else
+    failure_ = ok.error();
   return ok;
 }
 
@@ -83,6 +88,8 @@ own_rows::scan_back(std::string_view from, std::string_view to,
   });
   if (ok)
     m.rest();
+  else
+    failure_ = ok.error();
   return ok;
 }
 

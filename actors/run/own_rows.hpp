@@ -34,6 +34,9 @@ public:
   /// Commits up to `number` are applied now.
   void forget(std::uint64_t number);
 
+  /// Why a read has failed since the last call, whatever its caller made of that.
+  std::optional<error> take_failure() { return std::exchange(failure_, std::nullopt); }
+
   result<std::optional<std::string>> get(std::string_view key) const override;
 
   status scan(std::string_view from, std::string_view to,
@@ -51,6 +54,7 @@ private:
 
   const engine::row_reader& applied_;
   std::map<std::string, entry, std::less<>> rows_;
+  mutable std::optional<error> failure_;
 };
 
 } // namespace tutti::actors

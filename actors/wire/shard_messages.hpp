@@ -45,8 +45,23 @@ struct commit {
   engine::outcome todo;
   /// Rows that are still on their way are needed: deliver again after the next commit.
   bool again = false;
-  /// The entity cannot trust its memory; it is dropped, and made anew by the next message.
+  /// With `again`: the entity holds all later messages back until this one has come again.
+  bool keeps_order = false;
+  /// Nothing was decided. Without `again` the entity goes on with its other messages.
   std::optional<error> failure;
+};
+
+/// An entity has taken a message to the slow lane: nothing will come of it soon.
+struct deciding_slowly {
+  std::uint64_t epoch = 0;
+  std::uint64_t slot = 0;
+  std::uint64_t number = 0; ///< of the delivery
+};
+
+/// INTERNAL to a keeper: the pause of a message that could not be handled is over.
+struct retry_due {
+  std::uint64_t epoch = 0;
+  std::uint64_t number = 0; ///< of the delivery
 };
 
 /// INTERNAL to an entity: what it decides in the slow lane is decided.
@@ -423,8 +438,10 @@ using shard_keeper_actor = caf::typed_actor<
   caf::reacts_to<begin>,
   // A client or executor wants something of an entity of this shard.
   caf::reacts_to<request>,
-  // An entity decided.
-  caf::reacts_to<commit>,
+  // An entity decided, or will need long for that.
+  caf::reacts_to<commit>, caf::reacts_to<deciding_slowly>,
+  // INTERNAL
+  caf::reacts_to<retry_due>,
   // The log answers.
   caf::reacts_to<committed>, caf::reacts_to<not_committed>,
   // Consensus says who leads.
@@ -461,6 +478,8 @@ using log_actor = caf::typed_actor<
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::deliver)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::commit)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::thought_over)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::deciding_slowly)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::retry_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::proposal)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::committed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::not_committed)

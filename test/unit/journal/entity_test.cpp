@@ -35,9 +35,12 @@ TEST_CASE("memory that was given up is not made from rows that are older than it
   auto entity = spawn_entity(system, deps, engine::template_entity("etl"), 1, 1, keeper);
   std::uint64_t number = 0;
   auto ask = [&](engine::message_ptr what, std::uint64_t applied) -> const wire::commit& {
-    caf::anon_send(entity, wire::deliver{++number, 0, std::move(what), applied});
+    const auto before = told.commits.size();
+    if (before == 0 || !told.commits.back().again)
+      ++number;
+    caf::anon_send(entity, wire::deliver{number, 0, std::move(what), applied});
     dynamic_cast<caf::scheduler::test_coordinator&>(system.scheduler()).run();
-    REQUIRE(told.commits.size() == number);
+    REQUIRE(told.commits.size() == before + 1);
     return told.commits.back();
   };
   engine::put_job_template put;

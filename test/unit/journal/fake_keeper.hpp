@@ -26,6 +26,8 @@ inline wire::shard_keeper_actor::behavior_type fake_keeper(wire::shard_keeper_ac
     [](const wire::begin&) {},
     [](const wire::request&) {},
     [into](const wire::commit& x) { into->commits.push_back(x); },
+    [](const wire::deciding_slowly&) {},
+    [](const wire::retry_due&) {},
     [into](const wire::committed& x) { into->committed.insert(x.batch); },
     [into](const wire::not_committed& x) { into->refused.insert(x.batch); },
     [into](const wire::lead& x) { into->term = x.term; },
