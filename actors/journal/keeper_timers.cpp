@@ -49,8 +49,16 @@ void shard_keeper::plan_tick() {
 void shard_keeper::give_back_memory(std::uint64_t dropped) {
   constexpr std::uint64_t worth_it = 2'000;
   const auto before = deps_.counters->idle_dropped.fetch_add(dropped);
-  if (before / worth_it != (before + dropped) / worth_it)
-    malloc_trim(0);
+  if (before / worth_it == (before + dropped) / worth_it || !deps_.entity.slow
+      || deps_.counters->trim_queued.exchange(true))
+    return;
+  // It can take hundreds of milliseconds, which a thread of the scheduler does not have.
+  deps_.entity.slow->run({[counters = deps_.counters](const params::hourglass&) {
+                            counters->trim_queued = false;
+                            malloc_trim(0);
+                            return true;
+                          },
+                          [] {}});
 }
 
 void shard_keeper::on_sweep() {

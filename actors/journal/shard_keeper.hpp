@@ -43,6 +43,8 @@ struct keeper_counters {
   std::atomic<std::uint64_t> idle_dropped{0}; ///< entities that left memory as nothing happened
   std::atomic<std::int64_t> active{0};
   std::atomic<std::int64_t> serving{0};
+  /// No total: a keeper has asked the slow lane to give freed memory back to the system.
+  std::atomic<bool> trim_queued{false};
 };
 
 /// What can be broken on purpose, so that tests prove that they would see it. Never set outside
