@@ -36,6 +36,16 @@ constexpr auto leads_pause = std::chrono::milliseconds{5'000};
 /// with such a shard.
 constexpr std::uint64_t removal_protocol = 2;
 
+/// Whoever gets a larger frame closes the link, and all else that is on its way is lost.
+status check_frame_size(std::string_view what, std::size_t bytes) {
+  static const auto bytes_max = link::hub_options{}.frame_max;
+  if (bytes <= bytes_max)
+    return unit{};
+  return error{ec::too_large, std::string{what} + " has " + std::to_string(bytes)
+                                + " bytes, at most " + std::to_string(bytes_max)
+                                + " go from one node to another"};
+}
+
 /// A frame that cannot be read comes from a newer program, or is damaged; it counts as lost.
 template <class T, class Use>
 void with(std::string_view payload, const char* what, Use use) {
@@ -380,6 +390,12 @@ cluster::node_no node_links::elsewhere(engine::shard_no shard) const {
 
 bool node_links::send(cluster::node_no to, link::lane on, link::frame_kind kind,
                       std::string_view payload) {
+  if (auto ok = check_frame_size("a frame", payload.size()); !ok) {
+    log::error("frame-too-large", {{"node", std::to_string(to)},
+                                   {"kind", std::to_string(kind)},
+                                   {"why", ok.error().message}});
+    return false;
+  }
   std::shared_ptr<link::transport> hub;
   {
     const std::lock_guard guard{lock_};
@@ -395,8 +411,12 @@ void node_links::send_all(shard_word what, std::string_view payload) {
 
 bool node_links::carry(cluster::node_no to, std::uint64_t number, const engine::entity_id& entity,
                        const engine::message_ptr& what, std::int64_t patience_ms) {
-  return send(to, link::lane::normal, kind_of(shard_word::request),
-              model::encode(request_carried{number, {entity, what}, patience_ms}));
+  const auto bytes = model::encode(request_carried{number, {entity, what}, patience_ms});
+  if (auto ok = check_frame_size("the request", bytes.size()); !ok) {
+    take_answer({number, {}, carried(ok.error()), false});
+    return true;
+  }
+  return send(to, link::lane::normal, kind_of(shard_word::request), bytes);
 }
 
 bool node_links::answer(cluster::node_no to, std::uint64_t number, const wire::reply& what) {
@@ -405,7 +425,10 @@ bool node_links::answer(cluster::node_no to, std::uint64_t number, const wire::r
     word.good = *what.good;
   if (what.bad)
     word.bad = carried(*what.bad);
-  return send(to, link::lane::normal, kind_of(shard_word::answer), model::encode(word));
+  auto bytes = model::encode(word);
+  if (auto ok = check_frame_size("the request was handled, but its answer", bytes.size()); !ok)
+    bytes = model::encode(answer_carried{number, {}, carried(ok.error()), false});
+  return send(to, link::lane::normal, kind_of(shard_word::answer), bytes);
 }
 
 bool node_links::news(cluster::node_no to, const engine::entity_id& entity,
@@ -521,7 +544,7 @@ void node_links::on_frame(cluster::node_no from, link::frame_kind kind, std::str
       return;
     case shard_word::letters:
       with<letters_carried>(payload, "letters",
-                            [&](letters_carried x) { take_letters(std::move(x)); });
+                            [&](letters_carried x) { take_letters(std::move(x), payload.size()); });
       return;
     case shard_word::confirmed:
       with<letters_confirmed>(payload, "confirmed", [&](const letters_confirmed& x) {
@@ -571,7 +594,7 @@ void node_links::on_frame(cluster::node_no from, link::frame_kind kind, std::str
   }
 }
 
-void node_links::take_letters(letters_carried what) {
+void node_links::take_letters(letters_carried what, std::size_t bytes) {
   const auto to = targets();
   if (!to || what.to >= shards_ || what.from >= shards_)
     return;
@@ -581,7 +604,7 @@ void node_links::take_letters(letters_carried what) {
       return;
     items->push_back({x.seq, std::move(x.letter)});
   }
-  caf::anon_send(to->keepers->keeper(what.to), wire::letters{what.from, std::move(items)});
+  caf::anon_send(to->keepers->keeper(what.to), wire::letters{what.from, std::move(items), bytes});
 }
 
 void node_links::take_request(cluster::node_no from, request_carried what) {

@@ -204,7 +204,7 @@ private:
   void on_up(cluster::node_no peer);
   void on_down(cluster::node_no peer);
   void learn(cluster::node_no node, engine::shard_no shard, std::uint64_t term);
-  void take_letters(letters_carried what);
+  void take_letters(letters_carried what, std::size_t bytes);
   void take_request(cluster::node_no from, request_carried what);
   void take_answer(answer_carried what);
   void take_members(std::string_view payload);

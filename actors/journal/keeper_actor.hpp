@@ -67,7 +67,7 @@ struct slot {
 struct batch {
   std::uint64_t number = 0;
   std::vector<storage::row_op> rows;
-  std::vector<std::pair<shard_no, wire::numbered_envelope>> letters;
+  std::vector<std::pair<shard_no, std::uint64_t>> letters; ///< receiver, number
   std::vector<std::pair<entity_id, engine::effect>> work;
   std::vector<wire::reply> replies;
   std::vector<std::pair<std::string, rows::stored_timer>> armed;
@@ -198,6 +198,7 @@ private:
   void on_letters(const wire::letters& x);
   void on_letters_received(const wire::letters_received& x);
   void resend(shard_no to);
+  void send_next_letters(shard_no to);
   void send_letters(shard_no to, wire::letters what);
   void confirm_letters(shard_no to, std::uint64_t seq);
   void plan_post_check();
@@ -221,8 +222,7 @@ private:
   bool lingers_ = false;            ///< the open batch waits for them
   bool sweep_planned_ = false;
   bool post_check_planned_ = false;
-  /// Shards that were sent again as many letters as go at a time: the last one's number.
-  std::map<shard_no, std::uint64_t> more_behind_;
+  int outbox_failures_ = 0; ///< reads of letters that have failed in this term
   /// In a cluster, shards that were sent letters: what they had confirmed then.
   std::map<shard_no, std::uint64_t> on_their_way_;
 

@@ -8,6 +8,9 @@ namespace tutti::actors::keeper {
 
 namespace {
 
+/// Rows of confirmed letters that one batch erases.
+constexpr std::size_t erased_letters_max = 8192;
+
 /// The newest that passes, of the last `max`; else the end.
 template <class T, class Test>
 auto find_newest(std::vector<T>& in, std::size_t max, Test test) {
@@ -144,10 +147,10 @@ void shard_keeper::post(envelope letter) {
     return;
   }
   auto seq = book_.next_seq(to);
-  open_.rows.push_back(storage::put_row(rows::outbox(to, seq), engine::encode_envelope(letter)));
-  wire::numbered_envelope numbered{seq, std::move(letter)};
-  book_.sent(to, numbered);
-  open_.letters.emplace_back(to, std::move(numbered));
+  auto stored = engine::encode_envelope(letter);
+  book_.add(to, {seq, std::move(letter)}, stored.size());
+  open_.rows.push_back(storage::put_row(rows::outbox(to, seq), std::move(stored)));
+  open_.letters.emplace_back(to, seq);
   ++deps_.counters->letters;
 }
 
@@ -229,7 +232,7 @@ void shard_keeper::propose() {
     repeat_when_applied(std::exchange(open_.again, {}));
     return;
   }
-  book_.write_confirmed(open_.rows);
+  book_.write_confirmed(open_.rows, erased_letters_max);
   // What a run of quick steps changes again and again goes to all disks once.
   storage::keep_last_changes(open_.rows);
   open_.number = ++last_batch_;
@@ -270,15 +273,12 @@ void shard_keeper::release_words(batch& gone) {
 
 void shard_keeper::release(batch& gone) {
   release_words(gone);
-  std::stable_sort(gone.letters.begin(), gone.letters.end(),
-                   [](auto& a, auto& b) { return a.first < b.first; });
-  for (auto i = gone.letters.begin(); i != gone.letters.end();) {
-    auto to = i->first;
-    auto items = std::make_shared<std::vector<wire::numbered_envelope>>();
-    for (; i != gone.letters.end() && i->first == to; ++i)
-      items->push_back(std::move(i->second));
-    send_letters(to, {deps_.shard, std::move(items)});
-  }
+  std::sort(gone.letters.begin(), gone.letters.end());
+  for (auto i = gone.letters.begin(); i != gone.letters.end(); ++i)
+    if (auto next = std::next(i); next == gone.letters.end() || next->first != i->first) {
+      book_.release(i->first, i->second);
+      send_next_letters(i->first);
+    }
   for (auto [from, seq] : book_.committed_inbox(gone.number))
     confirm_letters(from, seq);
   for (auto [number, seen] : gone.commits)

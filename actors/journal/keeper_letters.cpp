@@ -1,4 +1,5 @@
 #include "actors/journal/keeper_actor.hpp"
+#include "runtime/base/log.hpp"
 
 #include <chrono>
 #include <memory>
@@ -24,32 +25,31 @@ void shard_keeper::on_letters_received(const wire::letters_received& x) {
   if (!serving_)
     return;
   book_.confirm(x.by, x.seq);
-  if (auto i = more_behind_.find(x.by); i != more_behind_.end() && i->second <= x.seq) {
-    more_behind_.erase(i);
-    resend(x.by);
-  }
+  send_next_letters(x.by);
 }
 
 void shard_keeper::resend(shard_no to) {
   if (!serving_)
     return;
-  // Only what is committed may leave: letters of batches on their way go with those.
-  auto items = book_.unconfirmed(to, [this](std::uint64_t seq, shard_no peer) {
-    for (auto* b : {&open_})
-      for (auto& [shard, letter] : b->letters)
-        if (shard == peer && letter.seq == seq)
-          return false;
-    for (auto& b : in_flight_)
-      for (auto& [shard, letter] : b.letters)
-        if (shard == peer && letter.seq == seq)
-          return false;
-    return true;
-  });
-  if (items->empty())
-    return;
-  if (items->size() == shard_book::resend_max)
-    more_behind_[to] = items->back().seq;
-  send_letters(to, {deps_.shard, std::move(items)});
+  book_.rewind(to);
+  send_next_letters(to);
+}
+
+void shard_keeper::send_next_letters(shard_no to) {
+  std::vector<wire::numbered_envelope> items;
+  const auto bytes = book_.take_next(to, deps_.limits.letters_bytes, *deps_.entity.rows, items);
+  if (!bytes) {
+    // A row is gone if a later leader has erased it, and this keeper is about to hear of that.
+    if (bytes.error().code != ec::not_found && is_worth_logging(++outbox_failures_))
+      log::error("outbox-not-readable",
+                 {{"shard", std::to_string(deps_.shard)}, {"why", bytes.error().message}});
+    on_their_way_[to] = book_.confirmed_by(to);
+    plan_post_check();
+  } else if (!items.empty()) {
+    send_letters(
+      to, {deps_.shard,
+           std::make_shared<const std::vector<wire::numbered_envelope>>(std::move(items)), *bytes});
+  }
 }
 
 void shard_keeper::send_letters(shard_no to, wire::letters what) {

@@ -56,14 +56,13 @@ status shard_book::load_outbox(const engine::row_reader& reader) {
       return unit{};
     const auto to = rows::outbox_shard(newest->first);
     auto& out = out_[to];
-    out.last = rows::number_of(newest->first);
+    out.released = out.last = rows::number_of(newest->first);
     auto seq = out.last;
     std::optional<std::string> value = std::move(newest->second);
     while (value) {
       auto letter = engine::decode_envelope(*value);
       if (!letter)
         return letter.error();
-      out.waiting.push_front({seq, std::move(*letter)});
       auto below = reader.get(rows::outbox(to, --seq));
       if (!below)
         return below.error();
@@ -87,13 +86,27 @@ status shard_book::load(const engine::row_reader& reader) {
   });
 }
 
+void shard_book::add(engine::shard_no to, wire::numbered_envelope letter, std::size_t bytes) {
+  constexpr std::size_t cached_bytes_max = std::size_t{1} << 20U;
+  auto& box = out_[to];
+  if (box.cached_bytes >= cached_bytes_max || box.cached.size() >= 2 * window_letters)
+    return;
+  box.cached_bytes += bytes;
+  box.cached.push_back({std::move(letter), bytes});
+}
+
 void shard_book::confirm(engine::shard_no to, std::uint64_t seq) {
   auto& out = out_[to];
   if (seq <= out.confirmed)
     return;
-  out.confirmed = std::min(seq, out.last);
-  while (!out.waiting.empty() && out.waiting.front().seq <= out.confirmed)
-    out.waiting.pop_front();
+  seq = std::min(seq, out.last);
+  for (; out.confirmed < seq && !out.sent.empty(); ++out.confirmed) {
+    out.sent_bytes -= out.sent.front();
+    out.sent.pop_front();
+  }
+  out.confirmed = seq;
+  for (; !out.cached.empty() && out.cached.front().letter.seq <= seq; out.cached.pop_front())
+    out.cached_bytes -= out.cached.front().bytes;
 }
 
 std::uint64_t shard_book::confirmed_by(engine::shard_no to) const {
@@ -103,32 +116,68 @@ std::uint64_t shard_book::confirmed_by(engine::shard_no to) const {
 
 bool shard_book::waits_for(engine::shard_no to) const {
   auto i = out_.find(to);
-  return i != out_.end() && !i->second.waiting.empty();
+  return i != out_.end() && i->second.confirmed < i->second.last;
 }
 
-void shard_book::write_confirmed(std::vector<storage::row_op>& ops) {
+void shard_book::write_confirmed(std::vector<storage::row_op>& ops, std::size_t count_max) {
   for (auto& [to, out] : out_) {
     auto end = std::min(out.confirmed, out.last - 1);
     if (out.last == 0)
       continue;
-    for (; out.deleted < end; ++out.deleted)
+    for (; out.deleted < end && count_max > 0; ++out.deleted, --count_max)
       ops.push_back(storage::erase_row(rows::outbox(to, out.deleted + 1)));
   }
 }
 
-std::shared_ptr<const std::vector<wire::numbered_envelope>> shard_book::unconfirmed(
-  engine::shard_no to,
-  const std::function<bool(std::uint64_t, engine::shard_no)>& may_leave) const {
-  auto items = std::make_shared<std::vector<wire::numbered_envelope>>();
+status shard_book::fetch(outgoing& box, engine::shard_no to, std::uint64_t seq,
+                         const engine::row_reader& reader) {
+  if (!box.cached.empty() && box.cached.front().letter.seq == seq)
+    return unit{};
+  auto row = reader.get(rows::outbox(to, seq));
+  if (!row)
+    return row.error();
+  if (!*row)
+    return error{ec::not_found, "the outbox has no row " + std::to_string(seq)};
+  auto letter = engine::decode_envelope(**row);
+  if (!letter)
+    return letter.error();
+  box.cached_bytes += (*row)->size();
+  box.cached.push_front({{seq, std::move(*letter)}, (*row)->size()});
+  return unit{};
+}
+
+result<std::size_t> shard_book::take_next(engine::shard_no to, std::size_t window_bytes,
+                                          const engine::row_reader& reader,
+                                          std::vector<wire::numbered_envelope>& out) {
+  std::size_t bytes = 0;
   auto i = out_.find(to);
   if (i == out_.end())
-    return items;
-  for (auto& letter : i->second.waiting) {
-    if (items->size() == resend_max || !may_leave(letter.seq, to))
+    return bytes;
+  auto& box = i->second;
+  while (box.confirmed + box.sent.size() < box.released && box.sent.size() < window_letters) {
+    if (auto ok = fetch(box, to, box.confirmed + box.sent.size() + 1, reader); !ok) {
+      if (bytes == 0)
+        return ok.error();
       break;
-    items->push_back(letter);
+    }
+    auto& next = box.cached.front();
+    if (!box.sent.empty() && box.sent_bytes + next.bytes > window_bytes)
+      break;
+    bytes += next.bytes;
+    box.sent.push_back(next.bytes);
+    box.sent_bytes += next.bytes;
+    box.cached_bytes -= next.bytes;
+    out.push_back(std::move(next.letter));
+    box.cached.pop_front();
   }
-  return items;
+  return bytes;
+}
+
+void shard_book::rewind(engine::shard_no to) {
+  if (auto i = out_.find(to); i != out_.end()) {
+    i->second.sent.clear();
+    i->second.sent_bytes = 0;
+  }
 }
 
 bool shard_book::accept(engine::shard_no from, std::uint64_t seq, std::uint64_t batch) {

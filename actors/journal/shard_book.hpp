@@ -28,9 +28,12 @@ public:
 
   std::uint64_t next_seq(engine::shard_no to) { return ++out_[to].last; }
 
-  void sent(engine::shard_no to, const wire::numbered_envelope& letter) {
-    out_[to].waiting.push_back(letter);
-  }
+  /// A letter whose row of `bytes` bytes is in the open batch. It stays in memory until it is sent,
+  /// unless much waits for its receiver already.
+  void add(engine::shard_no to, wire::numbered_envelope letter, std::size_t bytes);
+
+  /// The rows of letters up to `seq` are committed and applied: these may leave.
+  void release(engine::shard_no to, std::uint64_t seq) { out_[to].released = seq; }
 
   /// The receiver has committed everything up to `seq`.
   void confirm(engine::shard_no to, std::uint64_t seq);
@@ -41,15 +44,22 @@ public:
   /// Letters are not confirmed.
   bool waits_for(engine::shard_no to) const;
 
-  /// Rows of confirmed letters go with the next batch; they are no reason for one.
-  void write_confirmed(std::vector<storage::row_op>& rows);
+  /// Rows of confirmed letters go with the next batches, at most `count_max` with this one; they
+  /// are no reason for one.
+  void write_confirmed(std::vector<storage::row_op>& rows, std::size_t count_max);
 
-  static constexpr std::size_t resend_max = 1000;
+  /// Letters that are on their way to one receiver at a time.
+  static constexpr std::size_t window_letters = 1000;
 
-  /// Letters that `may_leave` and are not confirmed, in order, at most `resend_max`.
-  std::shared_ptr<const std::vector<wire::numbered_envelope>>
-  unconfirmed(engine::shard_no to,
-              const std::function<bool(std::uint64_t, engine::shard_no)>& may_leave) const;
+  /// Appends the next released letters to `out`, and gives their size; they count as sent. With
+  /// those that are not confirmed they fit into `window_bytes`; a larger letter goes alone. Fails
+  /// only if the first of them cannot be read.
+  result<std::size_t> take_next(engine::shard_no to, std::size_t window_bytes,
+                                const engine::row_reader& rows,
+                                std::vector<wire::numbered_envelope>& out);
+
+  /// What is not confirmed counts as not sent.
+  void rewind(engine::shard_no to);
 
   // -- receiver -----------------------------------------------------------------------------------
 
@@ -68,12 +78,25 @@ public:
 private:
   status load_outbox(const engine::row_reader& rows);
 
+  struct sized_letter {
+    wire::numbered_envelope letter;
+    std::size_t bytes = 0;
+  };
+
   struct outgoing {
     std::uint64_t last = 0;
+    std::uint64_t released = 0;
     std::uint64_t confirmed = 0;
     std::uint64_t deleted = 0; ///< rows up to this one are gone
-    std::deque<wire::numbered_envelope> waiting;
+    std::deque<std::size_t> sent; ///< sizes of the letters behind `confirmed` that are on their way
+    std::size_t sent_bytes = 0;
+    std::deque<sized_letter> cached; ///< some of those that are not sent, in order
+    std::size_t cached_bytes = 0;
   };
+
+  /// Puts letter `seq` at the front of the cache, from its row if it is not there.
+  static status fetch(outgoing& box, engine::shard_no to, std::uint64_t seq,
+                      const engine::row_reader& rows);
 
   struct incoming {
     std::uint64_t taken = 0;

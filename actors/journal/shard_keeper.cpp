@@ -91,7 +91,7 @@ void shard_keeper::stop_serving(const error& why) {
   sweep_planned_ = false;
   post_check_planned_ = false;
   on_their_way_.clear();
-  more_behind_.clear();
+  outbox_failures_ = 0;
   book_ = {};
   clock_ = shard_clock{deps_.limits.timer_window};
   ++tick_generation_;

@@ -24,6 +24,8 @@ struct keeper_limits {
   std::int64_t passivate_after_ms = 10'000;
   /// Letters to another node that are not confirmed after this pause are sent again.
   std::int64_t letters_patience_ms = 2'000;
+  /// Bytes of letters that are on their way to one shard at a time; a larger letter goes alone.
+  std::size_t letters_bytes = std::size_t{1} << 20U;
   /// Proposals that wait for the log at a time.
   std::size_t window = 2;
 };

@@ -225,6 +225,7 @@ struct numbered_envelope {
 struct letters {
   engine::shard_no from = 0;
   std::shared_ptr<const std::vector<numbered_envelope>> items;
+  std::size_t bytes = 0; ///< of their stored forms, or a little more
 };
 
 /// Everything up to `seq` is committed at shard `by`: the sender may delete it.
