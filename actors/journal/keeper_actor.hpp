@@ -75,6 +75,7 @@ struct batch {
   std::vector<std::uint64_t> leaving;                           ///< slots at rest
   std::vector<std::uint64_t> again;                             ///< deliveries to repeat
   std::size_t outcomes = 0;
+  std::size_t bytes = 0; ///< of its rows, with those that its messages may still become
 
   bool says_nothing() const { return letters.empty() && work.empty() && replies.empty(); }
 };
@@ -165,9 +166,9 @@ private:
   void on_deciding_slowly(const wire::deciding_slowly& x);
   void set_held_by(slot& who, std::uint64_t number);
   void settle(std::uint64_t number);
-  void take(slot& who, std::uint64_t slot_number, std::uint64_t client, engine::outcome& todo);
+  void take(slot& who, wire::commit& x);
   void take_timers(const entity_id& who, const std::vector<engine::timer_change>& timers);
-  void post(envelope letter);
+  void post(envelope letter, std::string stored);
   void answer(std::uint64_t client, engine::outcome& todo);
   void refuse(std::uint64_t client, error why, bool not_taken = false);
 
@@ -188,6 +189,9 @@ private:
   void on_flush(const wire::flush& x);
   void propose_soon();
   void propose();
+  void make_room(std::size_t bytes);
+  void close_batch();
+  void propose_closed();
   void on_committed(const wire::committed& x);
   void on_not_committed(const wire::not_committed& x);
   void release(batch& gone);
@@ -216,7 +220,9 @@ private:
   std::uint64_t last_batch_ = 0;
   std::uint64_t applied_batch_ = 0;
   batch open_;
-  std::deque<batch> in_flight_;
+  std::deque<batch> in_flight_;   ///< closed and not committed
+  std::size_t proposed_ = 0;      ///< so many of them are with the log
+  std::size_t backlog_bytes_ = 0; ///< of all of them
   bool flush_sent_ = false;
   std::size_t letters_at_work_ = 0; ///< messages inside the shard that entities handle now
   bool lingers_ = false;            ///< the open batch waits for them

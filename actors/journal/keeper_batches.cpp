@@ -8,7 +8,7 @@ namespace tutti::actors::keeper {
 
 namespace {
 
-/// Rows of confirmed letters that one batch erases.
+/// Rows of confirmed letters that one batch erases; `outcome_limit` leaves room for them.
 constexpr std::size_t erased_letters_max = 8192;
 
 /// The newest that passes, of the last `max`; else the end.
@@ -61,8 +61,9 @@ void shard_keeper::on_commit(wire::commit& x) {
   } else if (x.failure) {
     set_aside(x.number, t->second, *x.failure);
   } else {
+    make_room(x.bytes);
     settle(x.number);
-    take(who, x.slot, x.client, x.todo);
+    take(who, x);
   }
   want_flush();
 }
@@ -94,13 +95,13 @@ void shard_keeper::settle(std::uint64_t number) {
   underway_.erase(i);
 }
 
-void shard_keeper::take(slot& who, std::uint64_t slot_number, std::uint64_t client,
-                        engine::outcome& todo) {
+void shard_keeper::take(slot& who, wire::commit& x) {
+  auto& todo = x.todo;
   ++open_.outcomes;
   if (!todo.rows.empty()) {
     ++who.commits_seen;
     if (reads_own_rows(who.id.kind))
-      open_.commits.emplace_back(slot_number, who.commits_seen);
+      open_.commits.emplace_back(x.slot, who.commits_seen);
     for (auto& row : todo.rows)
       open_.rows.push_back(row.value ? storage::put_row(std::move(row.key), std::move(*row.value))
                                      : storage::erase_row(std::move(row.key)));
@@ -111,12 +112,13 @@ void shard_keeper::take(slot& who, std::uint64_t slot_number, std::uint64_t clie
   take_timers(who.id, todo.timers);
   for (auto& effect : todo.effects)
     open_.work.emplace_back(who.id, std::move(effect));
-  answer(client, todo);
+  answer(x.client, todo);
   if (todo.at_rest)
-    open_.leaving.push_back(slot_number);
+    open_.leaving.push_back(x.slot);
   // Last: it may make new slots, which moves `who`.
-  for (auto& letter : todo.sends)
-    post(std::move(letter));
+  for (std::size_t i = 0; i < todo.sends.size(); ++i)
+    post(std::move(todo.sends[i]),
+         x.stored_sends.empty() ? std::string{} : std::move(x.stored_sends[i]));
   if (deps_.sabotage.release_early)
     release_words(open_);
 }
@@ -139,15 +141,19 @@ void shard_keeper::take_timers(const entity_id& who,
   }
 }
 
-/// Inside the shard at once, to other shards through the outbox.
-void shard_keeper::post(envelope letter) {
+/// Inside the shard at once, to other shards through the outbox. `stored` is its stored form if
+/// that is made and counted already, else empty.
+void shard_keeper::post(envelope letter, std::string stored) {
   auto to = engine::shard_of(letter.to, deps_.entity.options->shards);
   if (to == deps_.shard) {
     deliver(std::move(letter), origin::letter, 0, {});
     return;
   }
   auto seq = book_.next_seq(to);
-  auto stored = engine::encode_envelope(letter);
+  if (stored.empty()) {
+    stored = engine::encode_envelope(letter);
+    open_.bytes += stored.size();
+  }
   book_.add(to, {seq, std::move(letter)}, stored.size());
   open_.rows.push_back(storage::put_row(rows::outbox(to, seq), std::move(stored)));
   open_.letters.emplace_back(to, seq);
@@ -215,6 +221,19 @@ void shard_keeper::propose_soon() {
 void shard_keeper::propose() {
   if (!serving_ || in_flight_.size() >= deps_.limits.window)
     return;
+  close_batch();
+  repeat_when_applied(std::exchange(open_.again, {}));
+}
+
+/// Counts what is about to enter the open batch, which is closed first if it would get too large.
+void shard_keeper::make_room(std::size_t bytes) {
+  if (open_.bytes > 0 && open_.bytes + bytes > deps_.limits.batch_bytes)
+    close_batch();
+  open_.bytes += bytes;
+}
+
+/// A batch that has nothing to commit stays open.
+void shard_keeper::close_batch() {
   // What was delivered and is not handled yet must survive with its cause.
   for (auto number : fresh_) {
     auto i = underway_.find(number);
@@ -229,7 +248,7 @@ void shard_keeper::propose() {
   if (!deps_.sabotage.forget_inbox)
     book_.write_inbox(open_.rows);
   if (open_.rows.empty() && open_.says_nothing() && open_.leaving.empty()) {
-    repeat_when_applied(std::exchange(open_.again, {}));
+    open_.bytes = 0;
     return;
   }
   book_.write_confirmed(open_.rows, erased_letters_max);
@@ -238,21 +257,32 @@ void shard_keeper::propose() {
   open_.number = ++last_batch_;
   ++deps_.counters->proposals;
   deps_.counters->rows += open_.rows.size();
-  send(deps_.log, wire::proposal{epoch_, open_.number, deps_.shard, std::move(open_.rows)},
-       self_handle());
+  backlog_bytes_ += open_.bytes;
   in_flight_.push_back(std::move(open_));
   open_ = {};
+  propose_closed();
+}
+
+void shard_keeper::propose_closed() {
+  for (; proposed_ < std::min(in_flight_.size(), deps_.limits.window); ++proposed_) {
+    auto& next = in_flight_[proposed_];
+    send(deps_.log, wire::proposal{epoch_, next.number, deps_.shard, std::move(next.rows)},
+         self_handle());
+  }
 }
 
 void shard_keeper::on_committed(const wire::committed& x) {
   if (x.epoch != epoch_)
     return;
-  while (!in_flight_.empty() && in_flight_.front().number <= x.batch) {
+  while (proposed_ > 0 && in_flight_.front().number <= x.batch) {
     auto first = std::move(in_flight_.front());
     in_flight_.pop_front();
+    --proposed_;
+    backlog_bytes_ -= first.bytes;
     applied_batch_ = first.number;
     release(first);
   }
+  propose_closed();
   propose_soon();
 }
 

@@ -1,4 +1,5 @@
 #include "actors/journal/keeper_actor.hpp"
+#include "actors/run/outcome_size.hpp"
 #include "runtime/base/log.hpp"
 
 #include <chrono>
@@ -10,11 +11,19 @@ void shard_keeper::on_letters(const wire::letters& x) {
   if (!serving_)
     return; // They are asked for again once we serve.
   auto repeated = true;
-  for (const auto& item : *x.items)
+  // Each of them may become a pending row. Earlier releases send more at once than a batch takes.
+  const auto bytes = x.bytes + x.items->size() * message_row_overhead;
+  const auto one_by_one = bytes > deps_.limits.batch_bytes;
+  if (!one_by_one)
+    make_room(bytes);
+  for (const auto& item : *x.items) {
+    if (one_by_one)
+      make_room(engine::encode_envelope(item.letter).size() + message_row_overhead);
     if (book_.accept(x.from, item.seq, last_batch_ + 1)) {
       repeated = false;
       deliver(item.letter, origin::letter, 0, {});
     }
+  }
   if (!repeated)
     want_flush();
   else if (auto seq = book_.confirmed_for(x.from); seq != 0)

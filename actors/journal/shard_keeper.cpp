@@ -84,6 +84,8 @@ void shard_keeper::stop_serving(const error& why) {
   underway_.clear();
   fresh_.clear();
   in_flight_.clear();
+  proposed_ = 0;
+  backlog_bytes_ = 0;
   open_ = {};
   flush_sent_ = false;
   letters_at_work_ = 0;
@@ -116,6 +118,12 @@ void shard_keeper::on_request(wire::request& x) {
     refuse(x.client, {ec::overloaded, "shard " + std::to_string(deps_.shard) + " has "
                                         + std::to_string(underway_.size())
                                         + " messages under way, the most it takes; slow down"});
+    return;
+  }
+  if (x.client != 0 && backlog_bytes_ > deps_.limits.backlog_bytes_max) {
+    refuse(x.client, {ec::overloaded, "shard " + std::to_string(deps_.shard) + " has "
+                                        + std::to_string(backlog_bytes_)
+                                        + " bytes that wait for the disk; slow down"});
     return;
   }
   deliver({std::move(x.to), std::move(x.what)}, origin::request, x.client, {});

@@ -28,6 +28,10 @@ struct keeper_limits {
   std::size_t letters_bytes = std::size_t{1} << 20U;
   /// Proposals that wait for the log at a time.
   std::size_t window = 2;
+  /// A batch is closed before it gets larger; a larger outcome is a batch of its own.
+  std::size_t batch_bytes = std::size_t{4} << 20U;
+  /// Bytes of closed batches that are not committed; over it requests of clients are refused.
+  std::size_t backlog_bytes_max = std::size_t{256} << 20U;
 };
 
 /// Totals of all keepers of a node; only ever added to.

@@ -14,6 +14,7 @@
 #include "actors/run/shard_rows.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/units.hpp"
+#include "storage/raft/membership.hpp"
 #include "storage/rocks/rocks_store.hpp"
 
 #include <caf/actor_cast.hpp>
@@ -56,6 +57,18 @@ group_settings groups_of(const config::node_options& options, raft::node_no node
     = static_cast<std::uint32_t>(options.raft_election_timeout_ms / options.raft_heartbeat_ms);
   out.log_keep = static_cast<storage::log_index>(options.raft_log_entries);
   return out;
+}
+
+/// The only replica of a shard writes its rows beside the log, whatever their size.
+std::shared_ptr<const outcome_limit>
+outcome_limit_of(std::shared_ptr<const storage::read_view> store, engine::shard_no shard) {
+  auto limit = std::make_shared<outcome_limit>();
+  limit->applies = [store = std::move(store), shard] {
+    const auto at = store->position(shard);
+    const auto members = at ? raft::members_of(at->conf_state) : at.error();
+    return !members || members->size() > 1;
+  };
+  return limit;
 }
 
 /// A shard gets its share of the entities in memory, but never too few to work.
@@ -215,6 +228,8 @@ status node::spawn() {
     deps.entity.language = language;
     deps.entity.slow = slow_.lane();
     deps.entity.rows = std::make_shared<shard_rows>(store_, shard);
+    if (cluster_)
+      deps.entity.limit = outcome_limit_of(store_, shard);
     deps.log = log_;
     deps.executor = executor_;
     deps.gateway = gateway_;

@@ -1,6 +1,7 @@
 #include "actors/run/entity.hpp"
 
 #include "actors/run/entity_kinds.hpp"
+#include "actors/run/outcome_size.hpp"
 #include "actors/run/own_rows.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/params/timed_evaluator.hpp"
@@ -277,6 +278,10 @@ private:
   void say_decided(const wire::deliver& x, outcome&& todo) {
     auto answer = answer_to(x);
     answer.todo = std::move(todo);
+    if (auto fits = measure(*x.what, answer); !fits) {
+      on_failure(x, fits.error());
+      return;
+    }
     ahead_of_rows_ = true;
     if (!answer.todo.rows.empty()) {
       ++commits_;
@@ -284,6 +289,27 @@ private:
         mind_->own.wrote(answer.todo.rows, commits_);
     }
     send(keeper_, std::move(answer));
+  }
+
+  /// Notes the size of an outcome. One that is too large fails here and not at the keeper, before
+  /// the next decision builds on it.
+  status measure(const message& cause, wire::commit& x) const {
+    const auto& limit = mind_->deps.limit;
+    if (limit) {
+      x.stored_sends.reserve(x.todo.sends.size());
+      for (const auto& letter : x.todo.sends)
+        x.stored_sends.push_back(engine::encode_envelope(letter));
+    }
+    x.bytes = outcome_bytes(mind_->id, x.todo, x.stored_sends);
+    if (!limit || x.bytes <= limit->bytes_max)
+      return unit{};
+    x.bytes -= overwritten_bytes(x.todo);
+    if (x.bytes <= limit->bytes_max || !limit->applies())
+      return unit{};
+    return error{ec::too_large, std::string{name_of(cause)} + " to " + engine::to_string(mind_->id)
+                                  + " would write " + std::to_string(x.bytes)
+                                  + " bytes at once, a cluster takes at most "
+                                  + std::to_string(limit->bytes_max) + "; nothing was changed"};
   }
 
   void say_again(const wire::deliver& x) {

@@ -14,6 +14,15 @@
 
 namespace tutti::actors {
 
+/// An outcome is written whole, so it must fit into one entry of a log that is replicated.
+struct outcome_limit {
+  /// Whether the shard has other replicas now. From any thread; asked only about an outcome that
+  /// is too large.
+  std::function<bool()> applies;
+  /// An entry has 32 MiB; the rest is for the keeper's rows of inbox and outbox.
+  std::size_t bytes_max = (std::size_t{32} << 20U) - (std::size_t{384} << 10U);
+};
+
 /// What every entity of a shard shares.
 struct entity_deps {
   /// Wall clock in ms; tests pass a simulated one.
@@ -26,6 +35,8 @@ struct entity_deps {
   std::shared_ptr<const params::slow_lane> slow{};
   /// The protocol that all nodes speak. Absent on a node alone: the newest.
   std::function<std::uint64_t()> protocol{};
+  /// Absent on a node alone.
+  std::shared_ptr<const outcome_limit> limit{};
 };
 
 /// Spawns the actor of an entity: the thin skin around its core. It loads its memory from rows

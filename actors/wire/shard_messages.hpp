@@ -43,6 +43,9 @@ struct commit {
   std::uint64_t number = 0; ///< of the delivery
   std::uint64_t client = 0; ///< of the delivery
   engine::outcome todo;
+  /// The stored forms of `todo.sends`, where entries of the log have a limit; else empty.
+  std::vector<std::string> stored_sends;
+  std::size_t bytes = 0; ///< of both in a batch, at most
   /// Rows that are still on their way are needed: deliver again after the next commit.
   bool again = false;
   /// With `again`: the entity holds all later messages back until this one has come again.
