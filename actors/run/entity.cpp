@@ -233,6 +233,10 @@ private:
   }
 
   void conclude(const wire::deliver& x, result<outcome> todo) {
+    // A run catches up with its rows before it looks at the message. If that is dropped with the
+    // outcome, its memory must not say that it was done.
+    if (todo && todo->not_yet && !(todo->rows.empty() && todo->sends.empty()))
+      mind_->memory.reset();
     if (!todo)
       on_failure(x, todo.error());
     else if (todo->not_yet)

@@ -23,6 +23,7 @@ constexpr std::int64_t default_timeout_ms = 10LL * 24 * 3600 * 1000;
 
 status instance_judge::handle(const message& what) {
   catch_up();
+  mem_.from_rows = false;
   auto ok = dispatch(what);
   if (ok && broken_)
     return *broken_;
@@ -148,7 +149,6 @@ void instance_judge::start_all_ready() {
 void instance_judge::catch_up() {
   if (!mem_.from_rows)
     return;
-  mem_.from_rows = false;
   if (!mem_.run || !mem_.state.launched || over())
     return;
   auto& steps = mem_.run->workflow->workflow.steps;
@@ -173,7 +173,8 @@ void instance_judge::start_ready(std::size_t at) {
   order.ending = mem_.state.ending;
   order.run = mem_.run;
   order.upstream = mem_.params;
-  order.fresh = true;
+  // The memory before this one may have given the same order, and the step has rows by now.
+  order.fresh = !mem_.from_rows;
   out_.sends.push_back({step_entity(spec.workflow_id, spec.instance_id, spec.run_id,
                                     mem_.run->workflow->workflow.steps[at].id),
                         make_message(std::move(order))});
