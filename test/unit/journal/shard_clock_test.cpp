@@ -96,3 +96,19 @@ TEST_CASE("a timer that fires before its commit fires once") {
   clock.settle(key, what);
   CHECK(popped(clock, disk, 100).empty());
 }
+
+TEST_CASE("a timer that is armed among those of a window that was read in part fires in time") {
+  some_rows disk;
+  for (const auto due : {10, 20, 30, 90})
+    disk.content[timer_at(due).first] = actors::encode_timer(timer_at(due).second);
+  disk.content[timer_at(5).first] = actors::encode_timer(timer_at(5).second);
+  disk.content[timer_at(95).first] = "damaged";
+  shard_clock clock{3};
+  REQUIRE(clock.load(disk));
+  for (auto i = 0; i < 3; ++i)
+    REQUIRE(clock.pop(20));
+  REQUIRE_FALSE(clock.refill(disk));
+  REQUIRE(clock.pop(30));
+  clock.arm(timer_at(40).first, timer_at(40).second);
+  CHECK(clock.next_due() == 40);
+}
