@@ -20,18 +20,31 @@ std::uint64_t first_violation(std::uint64_t count, const actors::keeper_sabotage
   return 0;
 }
 
+/// Seeds 1 to `count` keep all laws. Ends after a few that do not, since each of those takes long.
+void check_seeds(std::uint64_t count, sim::world_options options, const std::string& how) {
+  constexpr auto broken_max = 2;
+  auto broken = 0;
+  for (options.seed = 1; options.seed <= count && broken < broken_max; ++options.seed) {
+    const auto found = sim::simulate(options);
+    broken += found.violations.empty() ? 0 : 1;
+    for (const auto& violation : found.violations)
+      FAIL_CHECK(how << " --seeds " << options.seed << ".." << options.seed << ": " << violation);
+  }
+}
+
+sim::world_options three_nodes(sim::fault_mix faults) {
+  sim::world_options options;
+  options.nodes = 3;
+  options.faults = faults;
+  return options;
+}
+
 } // namespace
 
 TEST_CASE("random work under crashes and lost leaderships keeps all laws") {
   // Each seed runs real actors through crashes at random moments. `tutti-sim --seeds A..B` runs
   // more of them and prints how to repeat one.
-  for (std::uint64_t seed = 1; seed <= 150; ++seed) {
-    sim::world_options options;
-    options.seed = seed;
-    auto found = sim::simulate(options);
-    for (auto& violation : found.violations)
-      FAIL_CHECK("tutti-sim --seeds " << seed << ".." << seed << ": " << violation);
-  }
+  check_seeds(150, {}, "tutti-sim");
 }
 
 TEST_CASE("a crash in any write of the disk breaks no law") {
@@ -47,6 +60,7 @@ TEST_CASE("a crash in any write of the disk breaks no law") {
     CHECK(found.lives > static_cast<int>(found.writes));
     for (auto& violation : found.violations)
       FAIL_CHECK("seed " << seed << ": " << violation);
+    REQUIRE(found.violations.empty());
   }
   MESSAGE(writes << " writes");
 }
@@ -80,14 +94,15 @@ TEST_CASE("timers that are lost in a restart are caught") {
 }
 
 TEST_CASE("a cluster under cut links, dead and stopped nodes, full disks and jumping clocks") {
-  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
-    sim::world_options options;
-    options.seed = seed;
-    options.nodes = 3;
-    auto found = sim::simulate(options);
-    for (auto& violation : found.violations)
-      FAIL_CHECK("tutti-sim --nodes 3 --seeds " << seed << ".." << seed << ": " << violation);
-  }
+  check_seeds(40, three_nodes(sim::fault_mix::all), "tutti-sim --nodes 3");
+}
+
+TEST_CASE("no attempt runs twice while nodes are drained under short jobs") {
+  check_seeds(4, three_nodes(sim::fault_mix::drains), "tutti-sim --nodes 3 --only drains");
+}
+
+TEST_CASE("a disk that stands still for some seconds costs no shard its leader") {
+  check_seeds(4, three_nodes(sim::fault_mix::slow_disks), "tutti-sim --nodes 3 --only slow-disks");
 }
 
 TEST_CASE("the same seed does the same to a cluster") {
@@ -127,14 +142,9 @@ TEST_CASE("a job that is started without asking who has it is caught") {
 }
 
 TEST_CASE("a node that is lost for ever is replaced: the others make its copies anew") {
-  for (std::uint64_t seed = 1; seed <= 6; ++seed) {
-    sim::world_options options;
-    options.seed = seed;
-    options.nodes = 4;
-    options.faults_max = 0;
-    options.lose_node = true;
-    auto found = sim::simulate(options);
-    for (auto& violation : found.violations)
-      FAIL_CHECK("seed " << seed << " of four nodes: " << violation);
-  }
+  sim::world_options options;
+  options.nodes = 4;
+  options.faults_max = 0;
+  options.lose_node = true;
+  check_seeds(6, options, "four nodes, one of them lost,");
 }

@@ -8,6 +8,7 @@
 #include "runtime/engine/views.hpp"
 #include "tools/sim/all_rows.hpp"
 #include "tools/sim/definitions.hpp"
+#include "tools/sim/handed_values.hpp"
 #include "tools/sim/timed.hpp"
 
 #include <algorithm>
@@ -25,6 +26,8 @@ clients::clients(const client_options& options, front& server, std::mt19937_64& 
     violations_(violations),
     definitions_(random_definitions(random, options.workflows)),
     tagged_(server, random, definitions_) {
+  add_handed_values(random, definitions_);
+  pads_starts_ = dice(5) == 0;
   add_time_triggers(random, definitions_, server.now());
   for (auto i = 0; i < options.starts; ++i)
     wishes_.push_back({definitions_[dice(definitions_.size())].workflow.id, server.make_uuid()});
@@ -72,6 +75,8 @@ bool clients::act() {
   if (breaks_ && (resume_one() || remove_old_breakpoint()))
     return true;
   if (announcers_.act())
+    return true;
+  if (repairs_left_ > 0 && server_.now() >= repair_again_ && repair_one())
     return true;
   if (dice(40) != 0)
     return false;
@@ -122,6 +127,11 @@ void clients::start(std::size_t i) {
   engine::start_run order;
   order.version = "latest";
   order.uuid = w.uuid;
+  if (pads_starts_) {
+    model::param pad;
+    pad.literal = model::value{std::string(dice(30'000), 'x')};
+    order.request.run_params = model::param_map{{"pad", std::move(pad)}};
+  }
   order.request.initiator.user = model::user{"sim", {}, false};
   server_.ask(engine::workflow_entity(w.workflow_id), engine::make_message(std::move(order)),
               [this, i](result<engine::answer> x) { on_started(i, x); });
@@ -303,6 +313,21 @@ bool clients::restart_below() {
   return clients::restart(std::move(wanted), from_inline_root);
 }
 
+/// Somebody restarts a step that has failed, while its run goes on.
+bool clients::repair_one() {
+  repair_again_ = server_.now() + pause_ms;
+  const auto failed = steps_to_repair(server_.rows(), options_.shards);
+  if (failed.empty())
+    return false;
+  --repairs_left_;
+  const auto& step = failed[dice(failed.size())];
+  model::restart_config wanted;
+  wanted.restart_path.push_back({step.workflow_id, step.instance_id, step.step_id});
+  wanted.restart_policy = model::run_policy::restart_from_specific;
+  wanted.downstream_policy = random_policy();
+  return restart(std::move(wanted), false);
+}
+
 /// Whoever finds everything at rest runs again what has failed; false if there is nothing.
 bool clients::restart_some() {
   auto any = false;
@@ -403,6 +428,7 @@ int clients::check() {
     if (n > 1)
       say("request " + uuid + " made " + std::to_string(n) + " runs");
   check_timed(by_uuid);
+  check_handed_values(server_.rows(), options_.shards, violations_);
   check_signals(server_.rows(), options_.shards, violations_);
   // Only a deletion takes runs away.
   auto wrong = [&](const std::string& workflow, const std::string& uuid) {

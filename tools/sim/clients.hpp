@@ -86,6 +86,7 @@ private:
   bool restart(model::restart_config wanted, bool from_inline_root);
   void on_restarted(const engine::started& x, const std::string& uuid);
   bool restart_below();
+  bool repair_one();
   bool act_on_one();
   bool skip(model::restart_config wanted);
   bool break_one();
@@ -117,6 +118,9 @@ private:
   int deletions_left_ = 4;
   int restarts_left_ = 6;
   int steps_left_ = 10;
+  int repairs_left_ = 5;
+  time_ms repair_again_ = 0; ///< not before
+  bool pads_starts_ = false; ///< they have large params
   int actions_left_ = 8;
   int breakpoints_left_ = 2;
   bool breaks_ = false;      ///< a breakpoint was asked for

@@ -157,7 +157,12 @@ verdict cluster_world::run() {
   next_speaks_ = options_.seed % 3 == 0 ? cluster::spoken.max - 1 : cluster::spoken.max;
   net_.watch = [this](node_no to, link::frame_kind kind, std::string_view payload) {
     check_words(to, kind, payload);
+    check_size(kind, payload);
   };
+  if (options_.faults != fault_mix::all) {
+    faults_left_ = 3 * options_.faults_max;
+    next_speaks_ = cluster::spoken.max;
+  }
   if (options_.lose_node) {
     settings_.dead_after_ms = 20'000;
     ++unhealed_;
@@ -170,6 +175,8 @@ verdict cluster_world::run() {
   founder.shards = options_.shards;
   founder.founder = true;
   make_node(std::move(founder));
+  if (options_.faults != fault_mix::all)
+    settle_down();
   // Sometimes work begins before the others are there.
   const auto alone = dice(3) == 0;
   auto rested = false;

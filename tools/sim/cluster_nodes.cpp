@@ -111,6 +111,7 @@ void cluster_world::begin_process(sim_node& n) {
                                                   std::move(world));
   life_options how;
   how.shards = options_.shards;
+  how.limits = keeper_limits_of(options_.seed);
   how.sabotage = options_.sabotage;
   how.groups.node = n.number;
   how.groups.voters.clear();

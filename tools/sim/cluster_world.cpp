@@ -85,7 +85,9 @@ void cluster_world::act() {
     if (n->now->busy())
       busy.push_back(n);
   if (!busy.empty()) {
-    busy[dice(busy.size())]->now->step();
+    auto& next = *busy[dice(busy.size())];
+    next.now->step();
+    crash_if_torn(next);
     ++found_.events;
     // Work takes time too.
     if (dice(40) == 0)
@@ -140,6 +142,23 @@ void cluster_world::pass_to(time_ms time) {
     }
     x.call();
   }
+}
+
+/// Params and batches are far smaller here than in a real cluster, and so is the bound of a frame.
+void cluster_world::check_size(link::frame_kind kind, std::string_view payload) {
+  constexpr std::size_t frame_bytes_max = 400'000;
+  constexpr std::size_t framing = 16; // of each letter
+  const auto limits = keeper_limits_of(options_.seed);
+  if (limits.batch_bytes < frame_bytes_max && payload.size() > frame_bytes_max)
+    say("a frame of kind " + std::to_string(kind) + " has " + std::to_string(payload.size())
+        + " bytes");
+  if (kind != kind_of(actors::shard_word::letters) || payload.size() <= limits.letters_bytes)
+    return;
+  const auto letters = model::decode<actors::letters_carried>(payload);
+  const auto count = letters ? letters->items.size() : 0;
+  if (count != 1 && payload.size() > limits.letters_bytes + count * framing)
+    say(std::to_string(count) + " letters go in one frame of " + std::to_string(payload.size())
+        + " bytes");
 }
 
 void cluster_world::read_one() {
@@ -206,12 +225,18 @@ void cluster_world::on_start(const sim_node& n, const std::string& uuid) {
   ++found_.jobs;
   log::debug("sim-job", {{"node", std::to_string(n.number)}, {"job", uuid}});
   // A few outlast any fault; of many the others would wait too long.
-  const auto takes_long = long_jobs_left_ > 0 && dice(5) == 0;
+  const auto is_short = options_.faults == fault_mix::drains || dice(4) == 0;
+  const auto takes_long = !is_short && long_jobs_left_ > 0 && dice(5) == 0;
   long_jobs_left_ -= takes_long ? 1 : 0;
-  later(0, 0, static_cast<time_ms>(dice(takes_long ? 120'000 : 2'000)),
+  later(0, 0,
+        static_cast<time_ms>(dice(takes_long ? 120'000
+                                  : is_short ? 60
+                                             : 2'000)),
         [this, jobs = n.jobs, uuid] {
           jobs->end(uuid, dice(20) == 0 ? -1 : dice(4) == 0 ? 1 : 0);
         });
+  if (!begun_.insert(uuid).second)
+    say("job " + uuid + " begins on node " + std::to_string(n.number) + " a second time");
   if (forgotten_.contains(uuid))
     say("job " + uuid + " begins on node " + std::to_string(n.number)
         + " after its end was recorded");

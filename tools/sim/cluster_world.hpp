@@ -36,6 +36,7 @@ struct sim_node {
   std::weak_ptr<carrier> pictures;
   std::uint64_t life_no = 0;
   std::uint64_t speaks = 0; ///< the newest protocol of its program
+  bool tears = false;       ///< the power may fail in one of its next writes
   bool paused = false;
   bool gone = false;  ///< left the cluster for ever, or was lost
   time_ms missed = 0; ///< while paused
@@ -65,8 +66,9 @@ private:
 /// Runs one seed of a cluster: nodes found it and join, and under random work their links are cut,
 /// they die, stand still, have full disks and wrong clocks, join and leave. When all that is over,
 /// everything comes to rest, and what `simulate` promises must hold, and more: a read sees what was
-/// acknowledged before it and never less than an earlier one, no job runs twice at a time or again
-/// after its end was recorded, and all replicas of a shard have the same rows.
+/// acknowledged before it and never less than an earlier one, no job runs twice or
+/// after its end was recorded, frames stay within their bounds, and all replicas of a shard have
+/// the same rows.
 class cluster_world : public front {
 public:
   explicit cluster_world(const world_options& options)
@@ -176,6 +178,14 @@ private:
   // -- faults -------------------------------------------------------------------------------------
 
   void break_something();
+  void drain(node_no node);
+  void take_back(node_no node);
+  void fill_disk(sim_node& n);
+  void stall_disk(sim_node& n);
+  void tear_write(sim_node& n);
+  void crash_if_torn(sim_node& n);
+  void settle_down();
+  std::string terms_text() const;
   void cut_some();
   void pause_one();
   void stop_pause(sim_node& n);
@@ -198,6 +208,7 @@ private:
   void pass_to(time_ms time);
   time_ms next_time();
   bool clients_act();
+  void check_size(link::frame_kind kind, std::string_view payload);
   void read_one();
   void on_work(const sim_node& n, const wire::work& x);
   void on_start(const sim_node& n, const std::string& uuid);
@@ -227,6 +238,7 @@ private:
   std::map<std::uint64_t, open_ask> asks_;
   std::uint64_t last_ask_ = 0;
   std::map<std::string, engine::entity_id> steps_of_jobs_;
+  std::set<std::string> begun_;     ///< jobs that ever had a process
   std::set<std::string> forgotten_; ///< jobs whose end is recorded
   std::map<storage::shard_id, storage::log_index> read_floor_;
   bool dying_ = false;

@@ -4,6 +4,7 @@
 #include "actors/run/gateway.hpp"
 #include "actors/run/shard_rows.hpp"
 #include "tools/sim/announcers.hpp"
+#include "tools/sim/flaky_rows.hpp"
 #include "tools/sim/machine.hpp"
 
 #include <caf/send.hpp>
@@ -76,6 +77,28 @@ std::shared_ptr<const params::slow_lane> slow_lane_by(std::mt19937_64& random) {
                       }});
 }
 
+actors::keeper_limits keeper_limits_of(std::uint64_t seed) {
+  actors::keeper_limits limits;
+  limits.timer_window = 3;
+  if (seed % 5 != 1) {
+    limits.active_max = 6;
+    limits.passivate_after_ms = 500;
+  }
+  if (seed % 7 < 4) {
+    limits.batch_bytes = 8'000;
+    limits.letters_bytes = 600;
+  }
+  return limits;
+}
+
+bool life::read_fails() {
+  if (world_.reads_to_fail == 0 || world_.random() % 3 != 0)
+    return false;
+  --world_.reads_to_fail;
+  a_read_failed_ = true;
+  return true;
+}
+
 void life::spawn() {
   auto peer = [map = map_](shard_no x) { return map->keeper(x); };
   auto now = [world = &world_] { return world->now; };
@@ -109,15 +132,16 @@ void life::spawn() {
     deps.entity.options = options;
     deps.entity.language = world_.language;
     deps.entity.slow = world_.slow;
-    deps.entity.rows = std::make_shared<actors::shard_rows>(store_, shard);
+    deps.entity.rows = std::make_shared<flaky_rows>(
+      std::make_shared<actors::shard_rows>(store_, shard), [this] { return read_fails(); });
+    if (options_.cluster)
+      deps.entity.limit
+        = std::make_shared<actors::outcome_limit>(actors::outcome_limit{[] { return true; }});
     deps.log = log_;
     deps.executor = executor_;
     deps.gateway = gateway_;
     deps.peer = peer;
-    // Small bounds, so that leaving memory and reading windows happen all the time.
-    deps.limits.active_max = 6;
-    deps.limits.timer_window = 3;
-    deps.limits.passivate_after_ms = 500;
+    deps.limits = options_.limits;
     deps.counters = counters_;
     deps.sabotage = options_.sabotage;
     if (options_.cluster)
@@ -178,12 +202,25 @@ life::~life() {
   scheduler_.run();
 }
 
+bool life::is_stalled(caf::resumable* job) const {
+  const auto* actor = world_.disk_stalls ? dynamic_cast<caf::scheduled_actor*>(job) : nullptr;
+  return actor && std::string_view{actor->name()} == "disk_writer";
+}
+
+bool life::busy() const {
+  const auto& jobs = scheduler_.jobs;
+  return !jobs.empty()
+         && !std::all_of(jobs.begin(), jobs.end(), [this](auto* x) { return is_stalled(x); });
+}
+
 bool life::step() {
-  auto& jobs = scheduler_.jobs;
-  if (jobs.empty())
+  if (!busy())
     return false;
-  auto pick = static_cast<std::ptrdiff_t>(world_.random() % jobs.size());
-  std::rotate(jobs.begin(), jobs.begin() + pick, jobs.end());
+  auto& jobs = scheduler_.jobs;
+  do {
+    auto pick = static_cast<std::ptrdiff_t>(world_.random() % jobs.size());
+    std::rotate(jobs.begin(), jobs.begin() + pick, jobs.end());
+  } while (is_stalled(jobs.front()));
   scheduler_.run_once();
   return true;
 }

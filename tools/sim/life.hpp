@@ -30,6 +30,10 @@ struct outside {
   time_ms now = 1'800'000'000'000;
   std::mt19937_64 random;
   std::uint64_t lives = 0; ///< that began so far
+  /// So many reads of keepers and entities are still to fail, about each third one.
+  int reads_to_fail = 0;
+  /// A disk that works beside the log writes nothing now.
+  bool disk_stalls = false;
   /// An order reached the executor.
   std::function<void(const wire::work&)> on_work;
   /// Makes uuids; the same seed makes the same ones.
@@ -45,6 +49,10 @@ struct outside {
 /// among the other messages.
 std::shared_ptr<const params::slow_lane> slow_lane_by(std::mt19937_64& random);
 
+/// Mostly small bounds, so that leaving memory, reading windows of timers, closing batches and
+/// holding letters back happen all the time. Some mistakes only show in memory that stays.
+actors::keeper_limits keeper_limits_of(std::uint64_t seed);
+
 struct life_options {
   shard_no shards = 3;
   actors::keeper_sabotage sabotage{};
@@ -58,6 +66,7 @@ struct life_options {
   std::function<std::uint64_t()> job_count{};
   bool skip_fence = false;
   bool kubernetes = false; ///< `outside::on_work` has pods run
+  actors::keeper_limits limits = keeper_limits_of(0);
 };
 
 /// One process life of a node on top of a disk that outlives it: the real actors, on one thread,
@@ -103,9 +112,12 @@ public:
   bool serving() const { return counters_->serving.load() == options_.shards; }
 
   /// Somebody has something to do.
-  bool busy() const { return !scheduler_.jobs.empty(); }
+  bool busy() const;
 
-  std::uint64_t failures() const { return counters_->failures.load(); }
+  /// Messages that could not be handled, but for those that a failed read explains.
+  std::uint64_t failures() const {
+    return counters_->failures - (a_read_failed_ ? counters_->transient_failures.load() : 0);
+  }
 
   const storage::node_store& store() const { return *store_; }
 
@@ -116,6 +128,8 @@ private:
     config();
   };
 
+  bool is_stalled(caf::resumable* job) const;
+  bool read_fails();
   void spawn();
   void spawn_executor(const std::function<wire::shard_keeper_actor(shard_no)>& peer);
 
@@ -126,6 +140,7 @@ private:
   caf::actor_system system_;
   caf::scheduler::test_coordinator& scheduler_;
   std::shared_ptr<actors::keeper_counters> counters_;
+  bool a_read_failed_ = false;
   bool disk_takes_nothing_ = false;
   std::shared_ptr<actors::shard_map> map_;
   wire::gateway_actor gateway_;

@@ -1,5 +1,7 @@
 #include "tools/sim/machine.hpp"
 
+#include "tools/sim/handed_values.hpp"
+
 #include <algorithm>
 #include <csignal>
 
@@ -91,6 +93,7 @@ void machine::end(const std::string& uuid, int exit_code) {
   worker::job_result how;
   how.how = exit_code < 0 ? outcome::lost : outcome::exited;
   how.exit_code = exit_code < 0 ? 0 : exit_code;
+  how.outputs_json = outputs_of_job(uuid);
   finish(uuid, at->second, how);
 }
 

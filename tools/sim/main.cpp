@@ -13,10 +13,11 @@ using namespace tutti;
 
 constexpr auto usage_text
   = "tutti-sim --seeds A..B [--nodes N] [--break early-effects|no-inbox|no-timers|no-fence] [-v]\n"
-    "          [--trace] [--sweep]\n"
+    "          [--trace] [--sweep] [--only drains|slow-disks]\n"
     "  Runs a simulated node, or a cluster of N, for each seed and checks the laws. A seed that\n"
     "  fails prints what is wrong and the command that repeats it; exit code 1.\n"
     "  --sweep runs a seed of a single node once for each write of its disk, with a crash there.\n"
+    "  --only gives a cluster many faults of one kind, and no others.\n"
     "  --break makes a fault on purpose: the laws must catch it.\n";
 
 /// Every delivery and change of leadership, for reading what a seed does.
@@ -49,12 +50,20 @@ bool set_break(const std::string& name, sim::world_options& options) {
          || what.forget_timers;
 }
 
+bool set_faults(const std::string& name, sim::world_options& options) {
+  if (name.empty())
+    return true;
+  options.faults = name == "drains" ? sim::fault_mix::drains : sim::fault_mix::slow_disks;
+  return options.nodes >= 3 && (name == "drains" || name == "slow-disks");
+}
+
 int run(int argc, char** argv) {
   cxxopts::Options flags{"tutti-sim", "Deterministic simulation"};
   auto add = flags.add_options();
   add("seeds", "", cxxopts::value<std::string>()->default_value("1..100"));
   add("nodes", "", cxxopts::value<int>()->default_value("1"));
   add("break", "", cxxopts::value<std::string>()->default_value(""));
+  add("only", "", cxxopts::value<std::string>()->default_value(""));
   add("v,verbose", "");
   add("trace", "");
   add("sweep", "");
@@ -64,12 +73,14 @@ int run(int argc, char** argv) {
   std::uint64_t first = 0;
   std::uint64_t last = 0;
   auto broken = given["break"].as<std::string>();
+  const auto only = given["only"].as<std::string>();
+  const auto only_flag = only.empty() ? "" : " --only " + only;
   constexpr auto nodes_max = 9;
   options.nodes = given["nodes"].as<int>();
   if (given.count("help") > 0 || options.nodes < 1 || options.nodes > nodes_max
       || (options.nodes > 1 && given.count("sweep") > 0)
-      || !parse_seeds(given["seeds"].as<std::string>(), first, last)
-      || !set_break(broken, options)) {
+      || !parse_seeds(given["seeds"].as<std::string>(), first, last) || !set_break(broken, options)
+      || !set_faults(only, options)) {
     std::cout << usage_text;
     return given.count("help") > 0 ? 0 : 2;
   }
@@ -100,7 +111,7 @@ int run(int argc, char** argv) {
     std::cout << "  repeat: tutti-sim --seeds " << seed << ".." << seed
               << (options.nodes == 1 ? "" : " --nodes " + std::to_string(options.nodes))
               << (sweeps ? " --sweep" : "") << (broken.empty() ? "" : " --break " + broken)
-              << " -v\n";
+              << only_flag << " -v\n";
   }
   std::cout << last - first + 1 << " seeds, " << events << " events, " << lives << " lives, "
             << faults << " faults, " << runs << " runs, " << failed << " failed\n";

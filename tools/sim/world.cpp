@@ -12,6 +12,7 @@
 #include "tools/sim/checks.hpp"
 #include "tools/sim/clients.hpp"
 #include "tools/sim/cluster_world.hpp"
+#include "tools/sim/handed_values.hpp"
 #include "tools/sim/pods.hpp"
 
 #include <algorithm>
@@ -112,6 +113,7 @@ private:
     life_options how;
     how.shards = options_.shards;
     how.sabotage = options_.sabotage;
+    how.limits = keeper_limits_of(options_.seed);
     how.kubernetes = true;
     how.mode = options_.seed % 2 == 0 ? actors::disk_mode::beside : actors::disk_mode::inside;
     life_.emplace(outside_, disk_, std::move(how));
@@ -157,6 +159,22 @@ private:
     crash();
   }
 
+  /// Reads fail, the disk stands still, or the power will fail in one of the next writes.
+  void trouble_disk() {
+    --troubles_left_;
+    ++found_.faults;
+    const auto kind = dice(4);
+    if (kind <= 1) {
+      outside_.reads_to_fail += 1 + static_cast<int>(dice(30));
+    } else if (kind == 2) {
+      stall_end_ = outside_.now + static_cast<time_ms>(dice(5'000));
+    } else if (crashes_left_ > 0 && crash_at_ == 0) {
+      crash_at_ = disk_->write_count() + 1 + dice(4);
+      options_.crash_keeps_write = dice(2) == 0;
+      set_faults();
+    }
+  }
+
   /// One thing happens: mostly a message, sometimes somebody outside acts.
   void act() {
     if (crashes_left_ > 0 && dice(400) == 0) {
@@ -169,6 +187,9 @@ private:
     }
     if (full_ ? dice(100) == 0 : fulls_left_ > 0 && dice(1500) == 0)
       fill_disk(!full_);
+    if (troubles_left_ > 0 && dice(400) == 0)
+      trouble_disk();
+    outside_.disk_stalls = outside_.now < stall_end_;
     if (dice(12) == 0)
       clients_act();
     if (dice(15) == 0)
@@ -183,6 +204,8 @@ private:
       return;
     auto wait = life_->until_next_timer();
     auto span = wait < 0 ? 1000 : std::max<std::int64_t>(1, wait);
+    if (outside_.disk_stalls)
+      span = std::min(span, stall_end_ - outside_.now);
     outside_.now += span;
     life_->pass(std::chrono::milliseconds{span});
     ++rests_;
@@ -269,6 +292,7 @@ private:
     j.result.phase = dice(20) == 0 ? engine::job_update::phase_type::lost
                                    : engine::job_update::phase_type::ended;
     j.result.exit_code = signal == 0 && dice(4) == 0 ? 1 : 0;
+    j.result.outputs_json = outputs_of_job(uuid);
     j.result.signal = signal;
     news_.push_back(uuid);
   }
@@ -326,8 +350,8 @@ private:
   // ------------------------------------------------------------------------------------------
 
   bool calm() {
-    if (!life_->serving() || !news_.empty() || !calls_.empty() || !pods_.calm() || !asks_.empty()
-        || !clients_->content())
+    if (outside_.disk_stalls || !life_->serving() || !news_.empty() || !calls_.empty()
+        || !pods_.calm() || !asks_.empty() || !clients_->content())
       return false;
     // Forgetting is lost in a crash: it only saves disk. A job that runs is another matter.
     for (auto& [uuid, j] : jobs_)
@@ -347,6 +371,7 @@ private:
   }
 
   void finish() {
+    outside_.reads_to_fail = 0;
     while (life_->step())
       ++found_.events;
     if (!found_.violations.empty())
@@ -384,6 +409,8 @@ private:
   std::uint64_t crash_at_ = 0;
   int deposes_left_ = 4;
   int fulls_left_ = 2;
+  int troubles_left_ = 6;
+  time_ms stall_end_ = 0;
   bool full_ = false;
   int rests_ = 0;
   std::uint64_t looks_ = 0;

@@ -10,6 +10,15 @@
 
 namespace tutti::sim {
 
+/// What befalls a cluster.
+enum class fault_mix : std::uint8_t {
+  all,
+  /// Nodes are drained and taken back, while all jobs are short.
+  drains,
+  /// One disk at a time stands still for up to three seconds; no shard may lose its leader.
+  slow_disks,
+};
+
 struct world_options {
   std::uint64_t seed = 1;
   /// 1: a node alone.
@@ -19,8 +28,10 @@ struct world_options {
   int starts = 8;
   int crashes_max = 4;
   /// Of a cluster: cut links, stopped processes, dead nodes, full disks, clocks that jump, leads
-  /// and members that change.
+  /// and members that change, drains, slow disks, failed reads, power cuts in the middle of a
+  /// write.
   int faults_max = 8;
+  fault_mix faults = fault_mix::all;
   actors::keeper_sabotage sabotage;
   /// A job is started again without asking who has it.
   bool skip_fence = false;
@@ -52,8 +63,9 @@ struct verdict {
 /// steps, changes of properties and deletions, crashes and lost leaderships and full disks at
 /// random moments; then lets everything come to rest and checks what must hold: acknowledged starts
 /// end, none is doubled, only a deletion takes a run away, no effect came before its cause was
-/// durable, each iteration counts once, counters agree with rows, nothing is left over, and of a
-/// deleted workflow nothing but the numbers of its instances.
+/// durable, each iteration counts once, steps get the values of the attempts that count, counters
+/// agree with rows, nothing is left over, and of a deleted workflow nothing but the numbers of its
+/// instances.
 verdict simulate(const world_options& options);
 
 /// Runs one seed of a node alone without a crash, and then once for each write of that run and each
