@@ -1,5 +1,6 @@
 #include "runtime/engine/asked_values.hpp"
 
+#include "runtime/engine/earlier_runs.hpp"
 #include "runtime/engine/instance_core.hpp"
 #include "runtime/engine/rows.hpp"
 #include "runtime/engine/step_core.hpp"
@@ -36,24 +37,49 @@ result<latest_run> latest_of(const std::string& inline_id, std::int64_t iteratio
   return out;
 }
 
+/// The run whose attempt of the step counts in the run of `step`; 0 = none does. What a restart has
+/// set out to repeat never counts, even if the repetition has not come as far.
+result<std::int64_t> run_with_values(const entity_id& step, const row_reader& reader) {
+  constexpr std::int64_t none = 0;
+  if (step.run_id <= 1)
+    return step.run_id;
+  auto state = load_latest_attempt(step, reader);
+  if (!state)
+    return state.error();
+  if (state->attempt != 0)
+    return step.run_id;
+  auto spec = load_run_spec(step, reader);
+  if (!spec)
+    return spec.error();
+  const auto* carried = *spec ? find_carried(**spec, step.step_id) : nullptr;
+  if (!carried)
+    return none;
+  auto run = load_context(**spec, reader);
+  if (!run)
+    return run.error();
+  return model::is_complete(carried->status) && is_in_dag(**run, step.step_id) ? none
+                                                                               : carried->run_id;
+}
+
 } // namespace
 
 result<model::param> value_of_step(const entity_id& run, const std::string& step_id,
                                    const std::string& name, const row_reader& reader) {
   model::param out;
-  for (auto id = step_entity(run.workflow_id, run.instance_id, run.run_id, step_id); id.run_id > 0;
-       --id.run_id) {
-    auto params = load_step_params(id, reader);
-    if (!params)
-      return params.error();
-    auto* own = params->find(name);
-    auto found = own ? std::optional{std::move(*own)} : added_param(id, name, reader);
-    if (!found || !found->evaluated_result)
-      continue;
-    // Type and value are all that anybody asks for.
-    out.type = found->type;
-    out.evaluated_result = std::move(found->evaluated_result);
-    break;
+  auto id = step_entity(run.workflow_id, run.instance_id, run.run_id, step_id);
+  auto run_id = run_with_values(id, reader);
+  if (!run_id)
+    return run_id.error();
+  if (*run_id == 0)
+    return out;
+  id.run_id = *run_id;
+  auto found = load_step_param(id, name, reader);
+  if (!found)
+    return found.error();
+  // Type and value are all that anybody asks for.
+  if (*found) {
+    out.type = (*found)->type;
+    out.evaluated_result = std::move((*found)->evaluated_result);
   }
   return out;
 }

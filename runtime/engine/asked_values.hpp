@@ -10,8 +10,8 @@
 /// (spec 02 §8: `getFromForeach`, `getFromSubworkflow`).
 namespace tutti::engine {
 
-/// The evaluated parameter of a step in the latest run of an instance that has the step, up to
-/// `run.run_id`; without a result if there is none.
+/// The evaluated parameter of a step in `run`, or in the earlier run that `run` took it over from;
+/// without a result if there is none.
 result<model::param> value_of_step(const entity_id& run, const std::string& step_id,
                                    const std::string& name, const row_reader& rows);
 

@@ -131,7 +131,7 @@ std::vector<std::uint32_t> client_order(const compiled_workflow& of,
 namespace {
 
 /// Whether a text may ask for what is no param of a step's own: `params.getFrom…`, and what the
-/// engine adds to every step, as in `step1__step_id`.
+/// engine adds to every step, as in `step1__step_id` and `${step_id@step1}`.
 bool asks(std::string_view text) {
   constexpr auto none = std::string_view::npos;
   for (auto at = text.find("__"); at != none; at = text.find("__", at + 1)) {
@@ -140,6 +140,13 @@ bool asks(std::string_view text) {
     if (name.starts_with(params::satisfied_param)
         || std::any_of(added.begin(), added.end(),
                        [&](auto& x) { return name.starts_with(x.name); }))
+      return true;
+  }
+  for (auto at = text.find('@'); at != none; at = text.find('@', at + 1)) {
+    const auto name = text.substr(0, at);
+    const auto added = params::step_defaults();
+    if (name.ends_with(params::satisfied_param)
+        || std::any_of(added.begin(), added.end(), [&](auto& x) { return name.ends_with(x.name); }))
       return true;
   }
   return text.find("getFrom") != none;

@@ -192,7 +192,9 @@ status instance_judge::on_step_ended(const step_ended& x) {
   step.brief = {x.status, x.attempt, x.start_time, x.end_time};
   --mem_.running;
   mem_.leaves.add(x.leaves);
-  if ((x.params && !x.params->empty()) || mem_.run->workflow->asks_of_steps) {
+  // Only a complete step is final: any other may be restarted in this run, with other values.
+  if (is_complete(x.status)
+      && ((x.params && !x.params->empty()) || mem_.run->workflow->asks_of_steps)) {
     // Steps that were started hold the old list, so a new one is made.
     auto next = mem_.params ? std::make_shared<step_params>(*mem_.params)
                             : std::make_shared<step_params>();

@@ -1,5 +1,6 @@
 #include "runtime/engine/loop_seed.hpp"
 
+#include "runtime/engine/earlier_runs.hpp"
 #include "runtime/engine/param_rules.hpp"
 #include "runtime/engine/rows.hpp"
 #include "runtime/engine/stored_rows.hpp"
@@ -148,14 +149,10 @@ result<std::optional<step_state>> loop_before(const step_memory& mem, const row_
       return step.error();
     if (has_begun(step->state))
       return std::optional{std::move(step->state)};
-    auto row = reader.get(rows::run_spec(id.workflow_id, id.instance_id, id.run_id));
-    if (!row)
-      return row.error();
-    auto run = *row ? model::decode<run_spec>(**row) : result<run_spec>{run_spec{}};
+    auto run = load_run_spec(id, reader);
     if (!run)
-      return error{ec::corrupt,
-                   "spec of run " + to_string(run_of(id)) + ": " + run.error().message};
-    if (!run->partial)
+      return run.error();
+    if (*run && !find_carried(**run, id.step_id))
       break;
   }
   return std::optional<step_state>{};

@@ -511,6 +511,8 @@ struct values_told {
   std::int64_t instance_id = 0; ///< 0 = a loop
   std::int64_t run_id = 0;
   std::int64_t total = 0; ///< values
+  /// Iterations at the end of the loop that never began. Rows of theirs are from before a restart.
+  std::int64_t unreached = 0;
 
   template <class self = values_told>
   static constexpr auto fields() {
@@ -520,7 +522,8 @@ struct values_told {
                       field(4, "values", &self::values), field(5, "found", &self::found),
                       field(6, "workflow_id", &self::workflow_id),
                       field(7, "instance_id", &self::instance_id),
-                      field(8, "run_id", &self::run_id), field(9, "total", &self::total));
+                      field(8, "run_id", &self::run_id), field(9, "total", &self::total),
+                      field(10, "unreached", &self::unreached));
   }
 };
 

@@ -2,6 +2,7 @@
 
 #include "runtime/base/overload.hpp"
 #include "runtime/engine/build_run.hpp"
+#include "runtime/engine/earlier_runs.hpp"
 #include "runtime/engine/instance_core.hpp"
 #include "runtime/engine/restart_path.hpp"
 #include "runtime/engine/rows.hpp"
@@ -44,7 +45,8 @@ namespace {
 /// A parameter of a completed step, until the next call. What came after the last rows were applied
 /// is in `known`.
 const model::param* find_upstream(const step_params* known, const row_reader& reader,
-                                  const entity_id& id, std::string_view name) {
+                                  const entity_id& id, std::string_view name,
+                                  std::optional<error>& failure) {
   thread_local std::optional<model::param> made;
   if (known)
     for (auto& x : *known)
@@ -52,12 +54,16 @@ const model::param* find_upstream(const step_params* known, const row_reader& re
         if (auto* found = x.params ? x.params->find(name) : nullptr)
           return found;
         made = added_param(id, x.attempt, x.step_uuid, x.status, name);
-        return made ? &*made : nullptr;
+        if (made || x.params)
+          return made ? &*made : nullptr;
       }
-  // Not carried along: the step is on disk (see foreach and restart), its latest attempt counts.
-  auto read = load_step_params(id, reader);
-  auto* found = read ? read->find(name) : nullptr;
-  made = found ? std::optional{std::move(*found)} : added_param(id, name, reader);
+  // Not carried along: the step is on disk (see foreach and restart).
+  auto read = load_step_param(id, name, reader);
+  if (!read) {
+    failure = read.error();
+    return nullptr;
+  }
+  made = std::move(*read);
   return made ? &*made : nullptr;
 }
 
@@ -115,7 +121,7 @@ step_scope step_judge::scope() const {
   auto context = mem_.run;
   return {mem_.run.get(),
           &mem_.definition(),
-          [upstream, reader, run, context](std::string_view step, std::string_view name) {
+          [this, upstream, reader, run, context](std::string_view step, std::string_view name) {
             // A step that a restarted run does not repeat lies in the run that did it.
             auto from = run;
             for (auto& x : context->spec.carried)
@@ -125,7 +131,7 @@ step_scope step_judge::scope() const {
             return find_upstream(upstream.get(), *reader,
                                  step_entity(from.workflow_id, from.instance_id, from.run_id,
                                              std::string{step}),
-                                 name);
+                                 name, failed_lookup_);
           },
           mem_.state.attempt,
           &mem_.state.step_uuid,
@@ -186,19 +192,18 @@ std::optional<model::param> added_param(const entity_id& step, std::int64_t atte
   return out;
 }
 
-std::optional<model::param> added_param(const entity_id& step, std::string_view name,
-                                        const row_reader& reader) {
+result<std::optional<model::param>> load_step_param(const entity_id& step, std::string_view name,
+                                                    const row_reader& reader) {
+  auto params = load_step_params(step, reader);
+  if (!params)
+    return params.error();
+  if (auto* own = params->find(name))
+    return std::optional{std::move(*own)};
   if (!is_added_param(name))
-    return std::nullopt;
-  std::optional<step_state> state;
-  auto [from, to] = rows::range_of_prefix(rows::attempts_prefix(step));
-  auto ok = reader.scan_back(from, to, [&](std::string_view, std::string_view value) {
-    if (auto read = model::decode<step_state>(value))
-      state = std::move(*read);
-    return false;
-  });
-  if (!ok || !state)
-    return std::nullopt;
+    return std::optional<model::param>{};
+  auto state = load_latest_attempt(step, reader);
+  if (!state)
+    return state.error();
   return added_param(step, state->attempt, state->step_uuid, state->state.status, name);
 }
 
@@ -247,20 +252,10 @@ result<step_memory> load_step(const entity_id& id, run_ptr run, const row_reader
   mem.run = std::move(run);
   if (mem.run && mem.run->workflow->position(id.step_id) == compiled_workflow::npos)
     return error{ec::corrupt, "step " + to_string(id) + " is not in the definition of its run"};
-  std::optional<error> broken;
-  auto [from, to] = rows::range_of_prefix(rows::attempts_prefix(id));
-  auto ok = reader.scan_back(from, to, [&](std::string_view, std::string_view value) {
-    auto state = model::decode<step_state>(value);
-    if (state)
-      mem.state = std::move(*state);
-    else
-      broken = error{ec::corrupt, "row of step " + to_string(id) + ": " + state.error().message};
-    return false;
-  });
-  if (!ok)
-    return ok.error();
-  if (broken)
-    return *broken;
+  auto state = load_latest_attempt(id, reader);
+  if (!state)
+    return state.error();
+  mem.state = std::move(*state);
   if (!mem.state.questions.empty())
     if (auto answers = load_answers(mem, reader); !answers)
       return answers.error();

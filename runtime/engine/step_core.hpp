@@ -147,6 +147,7 @@ struct step_question {
   std::int64_t asked = 0;
   std::int64_t told = 0;
   std::int64_t size = 0; ///< characters of the texts so far
+  std::int64_t unreached = 0; ///< as in `values_told`
 
   bool operator==(const step_question&) const = default;
 
@@ -159,7 +160,8 @@ struct step_question {
                       field(6, "instance_id", &self::instance_id),
                       field(7, "run_id", &self::run_id), field(8, "total", &self::total),
                       field(9, "parts", &self::parts), field(10, "asked", &self::asked),
-                      field(11, "told", &self::told), field(12, "size", &self::size));
+                      field(11, "told", &self::told), field(12, "size", &self::size),
+                      field(13, "unreached", &self::unreached));
   }
 };
 
@@ -322,7 +324,7 @@ result<run_ptr> load_run(const entity_id& run, const row_reader& rows);
 /// there yet: it is on its way with an earlier message, so the caller tries again a little later.
 result<run_ptr> load_context(const run_spec& spec, const row_reader& rows);
 
-/// The evaluated parameters of the latest attempt of a step; empty if it has none.
+/// The evaluated parameters of the latest attempt of a step that has any; else empty.
 result<model::param_map> load_step_params(const entity_id& step, const row_reader& rows);
 
 /// Whether the engine adds a param of this name to every step (spec 02 §7.7, §12.2).
@@ -333,9 +335,9 @@ std::optional<model::param> added_param(const entity_id& step, std::int64_t atte
                                         const std::string& uuid, model::step_status status,
                                         std::string_view name);
 
-/// The same, of the latest attempt that is on disk.
-std::optional<model::param> added_param(const entity_id& step, std::string_view name,
-                                        const row_reader& rows);
+/// A param of a step from its rows: one of its own, or one that the engine adds.
+result<std::optional<model::param>> load_step_param(const entity_id& step, std::string_view name,
+                                                    const row_reader& reader);
 
 /// A loop of this shard, from rows; same error.
 result<loop_ptr> load_loop(const std::string& inline_id, std::int64_t run, const row_reader& rows);

@@ -22,7 +22,7 @@ public:
   bool params_changed() const { return params_changed_; }
 
   /// Rows could not be read; what was decided does not count.
-  const std::optional<error>& broken() const { return broken_; }
+  const std::optional<error>& broken() const { return broken_ ? broken_ : failed_lookup_; }
 
 private:
   bool over() const { return model::is_terminal(mem_.state.state.status); }
@@ -180,6 +180,8 @@ private:
   bool changed_ = false;
   bool params_changed_ = false;
   std::optional<error> broken_;
+  /// A param of another step could not be read, which is not the same as a missing one.
+  mutable std::optional<error> failed_lookup_;
   std::vector<model::param> dynamic_outputs_; ///< signals that the job asked for when it ended
 };
 

@@ -1,5 +1,6 @@
 #include "runtime/engine/step_questions.hpp"
 
+#include "runtime/engine/earlier_runs.hpp"
 #include "runtime/engine/instance_core.hpp"
 #include "runtime/params/kinds.hpp"
 
@@ -26,8 +27,10 @@ std::vector<const model::param*> all_answers(const step_memory& mem, std::int64_
     auto part = mem.answers.find({number, chunk});
     if (part == mem.answers.end())
       continue;
-    for (auto& x : part->second)
-      out.push_back(x.evaluated_result ? &x : nullptr);
+    for (auto& x : part->second) {
+      const auto reached = std::ssize(out) < question.total - question.unreached;
+      out.push_back(reached && x.evaluated_result ? &x : nullptr);
+    }
   }
   return out;
 }
@@ -98,11 +101,8 @@ std::optional<step_functions::ended_step> step_functions::ended(std::string_view
     for (auto& x : *mem_.upstream)
       if (x.step_id == step && model::is_complete(x.status))
         return ended_step{x.status, x.end_time, mem_.id.run_id};
-  for (auto& x : mem_.run->spec.carried)
-    if (x.step_id == step && x.run_id != 0 && model::is_complete(x.status)) {
-      auto again = ended_in_rows(std::string{step});
-      return again ? again : ended_step{x.status, x.end_time, x.run_id};
-    }
+  if (const auto* x = find_carried(mem_.run->spec, step); x && !is_in_dag(*mem_.run, step))
+    return ended_step{x->status, x->end_time, x->run_id};
   return ended_in_rows(std::string{step});
 }
 
@@ -169,6 +169,8 @@ values_told place_of_values(const step_memory& mem, const ask_values& what) {
     out.workflow_id = loop->inline_id;
     out.run_id = loop->inline_run;
     out.total = loop->total;
+    out.unreached = loop->total
+                    - std::min(loop->total, std::max(loop->next, loop->ancestor_iterations));
   } else if (auto& child = mem.state.child;
              child && child->instance_id != 0 && what.function == from_subworkflow) {
     out.found = true;
@@ -220,6 +222,7 @@ void take_place(step_question& question, const values_told& x) {
   question.instance_id = x.instance_id;
   question.run_id = x.run_id;
   question.total = x.total;
+  question.unreached = x.unreached;
   question.parts = x.instance_id != 0 ? 1 : chunks_of(x.total);
 }
 

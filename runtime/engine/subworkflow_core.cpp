@@ -1,5 +1,6 @@
 #include "runtime/engine/subworkflow_core.hpp"
 
+#include "runtime/engine/earlier_runs.hpp"
 #include "runtime/engine/param_rules.hpp"
 #include "runtime/engine/restart_path.hpp"
 #include "runtime/engine/rows.hpp"
@@ -72,28 +73,55 @@ child_order order_of(const step_memory& mem, bool explicit_params) {
   return out;
 }
 
-/// The latest child of an earlier attempt or run.
-result<std::optional<child_state>> child_before(const step_memory& mem, const row_reader& reader) {
+struct earlier_child {
+  std::optional<child_state> child;
+  /// A restart since then has set the step back, so that nothing that the child did counts.
+  bool outdated = false;
+};
+
+/// The latest child of a step in one run.
+result<std::optional<child_state>> child_in_run(const entity_id& id, const row_reader& reader) {
   std::optional<child_state> found;
-  if (!mem.state.again && model::is_fresh(mem.run->policy()))
-    return found;
   std::optional<error> broken;
-  for (auto id = mem.id; id.run_id > 0 && !found; --id.run_id) {
-    auto [from, to] = rows::range_of_prefix(rows::attempts_prefix(id));
-    auto ok = reader.scan_back(from, to, [&](std::string_view, std::string_view value) {
-      auto state = model::decode<step_state>(value);
-      if (!state)
-        broken = error{ec::corrupt, "row of step " + to_string(id) + ": " + state.error().message};
-      else if (state->child && state->child->instance_id != 0)
-        found = std::move(state->child);
-      return !found && !broken;
-    });
-    if (!ok)
-      return ok.error();
-    if (broken)
-      return *broken;
-  }
+  auto [from, to] = rows::range_of_prefix(rows::attempts_prefix(id));
+  auto ok = reader.scan_back(from, to, [&](std::string_view, std::string_view value) {
+    auto state = model::decode<step_state>(value);
+    if (!state)
+      broken = error{ec::corrupt, "row of step " + to_string(id) + ": " + state.error().message};
+    else if (state->child && state->child->instance_id != 0)
+      found = std::move(state->child);
+    return !found && !broken;
+  });
+  if (!ok)
+    return ok.error();
+  if (broken)
+    return *broken;
   return found;
+}
+
+/// The latest child of an earlier attempt or run.
+result<earlier_child> child_before(const step_memory& mem, const row_reader& reader) {
+  earlier_child out;
+  if (!mem.state.again && model::is_fresh(mem.run->policy()))
+    return out;
+  for (auto id = mem.id; id.run_id > 0;) {
+    auto found = child_in_run(id, reader);
+    if (!found)
+      return found.error();
+    out.child = std::move(*found);
+    if (out.child)
+      break;
+    auto spec = load_run_spec(id, reader);
+    if (!spec)
+      return spec.error();
+    // Only the step's own run may not have reached the rows yet.
+    out.outdated = out.outdated || !find_carried(*spec ? **spec : mem.run->spec, id.step_id);
+    auto previous = previous_run_id(id, reader);
+    if (!previous)
+      return previous.error();
+    id.run_id = *previous;
+  }
+  return out;
 }
 
 /// Whether the restart asks for another child than the step has.
@@ -139,7 +167,7 @@ result<child_state> order_subworkflow(const step_memory& mem, const surroundings
   if (!before)
     return before.error();
   auto below = restart_below_step(*mem.run, mem.state.again, mem.id.step_id);
-  if (goes_elsewhere(below, *before))
+  if (goes_elsewhere(below, before->child))
     return error{ec::bad_request,
                  "the restart asks for another child than that of step " + to_string(mem.id)};
   static const model::param_map none;
@@ -151,17 +179,18 @@ result<child_state> order_subworkflow(const step_memory& mem, const surroundings
   child.request = order.request;
   child.workflow_id = to->workflow_id;
   child.sync = sync;
-  if (!*before) {
+  if (!before->child) {
     out.sends.push_back({workflow_entity(to->workflow_id),
                          make_message(fresh_start(*to, std::move(order), std::move(initiator),
                                                   std::move(params), around.now))});
     return child;
   }
   // Id and version of the old run are kept, whatever the parameters say now.
-  auto& old = **before;
+  auto& old = *before->child;
   child.workflow_id = old.workflow_id;
   restart_instance again;
-  again.policy = below.policy;
+  again.policy = before->outdated && !below.restart ? model::run_policy::restart_from_beginning
+                                                    : below.policy;
   again.restart = std::move(below.restart);
   again.run_params = std::move(params);
   again.uuid = order.request;

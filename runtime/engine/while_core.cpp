@@ -212,7 +212,7 @@ result<model::value_map> values_after(const instance_memory& mem, const row_read
     return values;
   auto& steps = mem.run->workflow->workflow.steps;
   for (auto at : order_of_steps(mem.run->workflow->dag)) {
-    if (!steps[at].params)
+    if (!steps[at].params && !steps[at].sub_type)
       continue;
     auto params = params_of_step(mem, steps[at].id, reader);
     if (!params)

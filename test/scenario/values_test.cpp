@@ -1,0 +1,139 @@
+#include "test/scenario/support/world.hpp"
+
+/// What steps see of other steps after retries, restarts and skips.
+using namespace tutti;
+using namespace tutti::engine;
+using namespace tutti::scenario;
+
+namespace {
+
+/// `b` has the param `seen` and follows `a`; `slow` keeps the run going.
+std::string reader_behind_a(const std::string& seen) {
+  return R"(
+    jobs:
+      - job: {id: a, type: shell, command: work, who: old, transition: [b]}
+      - job: {id: slow, type: shell, command: work}
+      - job: {id: b, type: noop, seen: ")"
+         + seen + "\"}";
+}
+
+const std::string reader_behind_loop = R"~(
+    dag: sequential
+    jobs:
+      - foreach:
+          id: f
+          concurrency: 1
+          failure_mode: IGNORE_FAILURE
+          loop_params: {i: [1, 2, 3]}
+          jobs: [job: {id: s, type: shell, command: work}]
+      - job: {id: b, type: noop, "!all<array<long>>": "params.getFromForeach('f', 's', 'n')"})~";
+
+const std::string reader_behind_child = R"~(
+    dag: sequential
+    jobs:
+      - job: {id: first, type: shell, command: work}
+      - subworkflow: {id: s, workflow_id: child}
+      - job: {id: b, type: noop, "!n<long>": "params.getFromSubworkflow('s', 'a', 'n')"})~";
+
+void succeed_with_child(world& w) {
+  w.push(one_job(), {.workflow = "child"});
+  w.push(reader_behind_child);
+  w.start();
+  w.done("first");
+  w.done("a", {1, 0, "child"}, R"({"n": 1})");
+  REQUIRE(w.step_param("b", "n") == "1");
+}
+
+} // namespace
+
+TEST_CASE("behind a step that was restarted in place, others see its last attempt") {
+  world w;
+  w.push(reader_behind_a("${who@a} ${n@a} ${step_attempt_id@a}"));
+  w.start();
+  w.kill_step("a");
+  w.restart_step("a", {}, run_policy::restart_from_incomplete,
+                 R"({"who": {"type": "STRING", "value": "new"}})");
+  w.done("a", {}, R"({"n": 7})");
+  CHECK(w.step_param("b", "seen") == R"("new 7 2")");
+}
+
+TEST_CASE("a step that is skipped between attempts hands on the params that it was given") {
+  world w;
+  w.push(reader_behind_a("${who@a} ${a__step_attempt_id}"));
+  w.start();
+  w.user_error("a");
+  w.skip("a");
+  CHECK(w.step_param("b", "seen") == R"("old 2")");
+}
+
+TEST_CASE("a while goes on with the values of a step that was restarted in place") {
+  world w;
+  w.push(R"(
+    jobs:
+      - while:
+          id: l
+          loop_params: {page: 1}
+          condition: page < 5
+          jobs:
+            - job: {id: a, type: shell, command: work, page: 1}
+            - job: {id: slow, type: shell, command: work})");
+  w.start();
+  const run_at round{
+    1, 1, std::string{w.artifact("l", "maestro_while").at("loop_workflow_id").as_string()}};
+  w.kill_step("a", round);
+  w.restart_step("a", round);
+  w.done("a", round, R"({"page": 5})");
+  w.done("slow", round);
+  CHECK(w.run() == "SUCCEEDED");
+}
+
+TEST_CASE("iterations that fail or never begin after a restart have no values of the run before") {
+  world w;
+  w.push(reader_behind_loop);
+  w.start();
+  for (auto i : {1, 2, 3})
+    w.done("s", w.iteration("f", i), R"({"n": 1})");
+  w.restart(run_policy::restart_from_beginning);
+  w.done("s", w.iteration("f", 1), R"({"n": 2})");
+  w.kill_step("s", w.iteration("f", 2));
+  CHECK(w.step_param("b", "all") == "[2,0,0]");
+}
+
+TEST_CASE("a restarted iteration keeps the values of steps that it does not repeat") {
+  world w;
+  w.push(R"~(
+    dag: sequential
+    jobs:
+      - foreach:
+          id: f
+          loop_params: {i: [1]}
+          dag: sequential
+          jobs: [job: {id: s, type: noop, n: 4}, job: {id: t, type: shell, command: work}]
+      - job: {id: b, type: noop, "!all<array<long>>": "params.getFromForeach('f', 's', 'n')"})~");
+  w.start();
+  w.kill();
+  w.restart();
+  w.done("t", w.iteration("f", 1));
+  CHECK(w.step_param("b", "all") == "[4]");
+}
+
+TEST_CASE("an output that a restarted child does not report again is missing") {
+  world w;
+  succeed_with_child(w);
+  w.restart(run_policy::restart_from_beginning);
+  w.done("first");
+  w.done("a", {1, 0, "child"});
+  CHECK(w.attempts("b") == "#1 INTERNALLY_FAILED");
+}
+
+TEST_CASE("a restart from the beginning that is interrupted still repeats the child") {
+  world w;
+  succeed_with_child(w);
+  w.restart(run_policy::restart_from_beginning);
+  w.kill();
+  w.restart();
+  w.done("first");
+  REQUIRE(w.run({1, 2, "child"}) == "IN_PROGRESS");
+  w.done("a", {1, 0, "child"}, R"({"n": 2})");
+  CHECK(w.step_param("b", "n") == "2");
+}
