@@ -164,12 +164,17 @@ void instance_judge::start_ready(std::size_t at) {
   auto& step = mem_.steps[at];
   if (step.started)
     return;
+  auto selected = is_selected(mem_, at, *around_.rows);
+  if (!selected) {
+    broken_ = selected.error();
+    return;
+  }
   step.started = true;
   step.brief.status = step_status::created;
   ++mem_.running;
   auto& spec = mem_.run->spec;
   start_step order;
-  order.satisfied = step.selected;
+  order.satisfied = *selected;
   order.ending = mem_.state.ending;
   order.run = mem_.run;
   order.upstream = mem_.params;

@@ -1,3 +1,4 @@
+#include "runtime/engine/earlier_runs.hpp"
 #include "runtime/engine/instance_progress.hpp"
 #include "runtime/engine/restart_path.hpp"
 #include "runtime/engine/rows.hpp"
@@ -35,6 +36,42 @@ void set_up_steps(instance_memory& mem) {
         ++step.parents_left;
     step.selected = step.parents_left == 0;
   }
+}
+
+result<bool> is_selected(const instance_memory& memory, std::size_t at, const row_reader& reader) {
+  const auto& spec = memory.run->spec;
+  const auto& parents = memory.run->workflow->dag.parents[at];
+  if (!spec.partial || parents.empty())
+    return memory.steps[at].selected;
+  const auto& steps = memory.run->workflow->workflow.steps;
+  const auto& id = steps[at].id;
+  const auto repeated = [&](auto parent) { return memory.steps[parent].in_dag; };
+  const auto is_root = std::none_of(parents.begin(), parents.end(), repeated);
+  const auto* named = restarted_step(spec);
+  if ((named && *named == id) || (!is_root && memory.steps[at].selected))
+    return true;
+  const auto load = [&](const carried_step& x) {
+    return load_latest_attempt(step_entity(spec.workflow_id, spec.instance_id, x.run_id, x.step_id),
+                               reader);
+  };
+  // Its own attempt also knows whether an earlier restart had named it.
+  if (const auto* own = is_root ? find_carried(spec, id) : nullptr) {
+    auto before = load(*own);
+    if (!before)
+      return before.error();
+    return before->satisfied;
+  }
+  for (auto parent : parents) {
+    const auto* carried = find_carried(spec, steps[parent].id);
+    if (!carried || repeated(parent))
+      continue;
+    auto before = load(*carried);
+    if (!before)
+      return before.error();
+    if (const auto* chosen = before->conditions.find(id); chosen && *chosen)
+      return true;
+  }
+  return false;
 }
 
 bool is_to_begin_again(const instance_memory& mem, std::string_view step_id, std::int64_t attempt) {

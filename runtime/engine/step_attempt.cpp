@@ -41,7 +41,8 @@ void step_judge::on_start(const start_step& x) {
   mem_.state.again = x.again;
   auto at = mem_.run->workflow->position(mem_.id.step_id);
   mem_.state.step_instance_id = static_cast<std::int64_t>(at) + 3;
-  if (x.ending) {
+  // A step that nobody chose has nothing to stop, and no restart must take it for incomplete.
+  if (x.ending && x.satisfied) {
     mem_.state.step_uuid = around_.make_uuid();
     move(step_status::created);
     end_by(*x.ending);

@@ -177,3 +177,54 @@ TEST_CASE("D17: parameters of steps that are not run again are seen from the run
   CHECK(w.steps() == "b#1 SUCCEEDED, d#1 SUCCEEDED");
   CHECK(w.step_param("d", "q") == R"("got 7")");
 }
+
+TEST_CASE("a restart remembers that a completed step has chosen a join") {
+  world w;
+  w.push(R"(
+    jobs:
+      - job: {id: b, type: noop, transition: [d, "IF 1 > 2 THEN e"]}
+      - job: {id: c, type: shell, command: work, transition: ["IF 1 > 2 THEN d", "IF 1 > 2 THEN e"]}
+      - job: {id: d, type: noop}
+      - job: {id: e, type: noop})");
+  w.start();
+  for (int i = 0; i < 2; ++i) {
+    w.kill();
+    w.restart();
+  }
+  w.done("c");
+  CHECK(w.attempts("d") == "#1 SUCCEEDED");
+  CHECK(w.attempts("e") == "#1 UNSATISFIED");
+}
+
+TEST_CASE("a branch that was not chosen while its run was ending does not run after a restart") {
+  world w;
+  w.push(R"(
+    nap: never
+    jobs:
+      - job: {id: x, type: sleep, sleep_seconds: "$nap", failure_mode: FAIL_IMMEDIATELY}
+      - job: {id: a, type: noop, transition: [keep, "IF 1 > 2 THEN wipe"]}
+      - job: {id: keep, type: noop}
+      - job: {id: wipe, type: shell, command: work})");
+  w.start();
+  CHECK(w.attempts("keep") == "#1 STOPPED");
+  CHECK(w.attempts("wipe") == "#1 UNSATISFIED");
+  w.restart(run_policy::restart_from_incomplete, {},
+            R"({"nap": {"type": "STRING", "value": "1"}})");
+  w.pass(1);
+  CHECK(w.run() == "SUCCEEDED");
+  CHECK(w.jobs.empty());
+}
+
+TEST_CASE("a step that nobody chose runs when it is named, and in restarts after that") {
+  world w;
+  w.push(R"(
+    jobs:
+      - job: {id: a, type: noop, transition: ["IF 1 > 2 THEN b"]}
+      - job: {id: b, type: shell, command: work})");
+  w.start();
+  w.restart_step("b");
+  CHECK(w.has_job("b"));
+  w.kill();
+  w.restart();
+  CHECK(w.has_job("b"));
+}
