@@ -121,15 +121,18 @@ result<bool> instance_judge::end_is_applied() const {
 
 /// Of a run that goes on, what its steps have by now.
 status instance_judge::on_ask(const ask_values& x) {
-  if (!mem_.run)
-    return not_here_yet();
+  // Deleted with its workflow, or not made yet: either way it has no values.
+  if (!mem_.run) {
+    out_.sends.push_back(told(x, {model::param{}}));
+    out_.at_rest = mem_.waiters.empty();
+    return unit{};
+  }
   auto applied = over() ? end_is_applied() : result<bool>{true};
   if (!applied)
     return applied.error();
-  if (!*applied) {
-    out_.not_yet = true;
-    return unit{};
-  }
+  // An error drops the memory, so the next try finds out if the rows were deleted meanwhile.
+  if (!*applied)
+    return error{ec::unavailable, "the end of run " + to_string(mem_.id) + " is not on disk yet"};
   auto value = value_of_step(mem_.id, x.step_id, x.param, *around_.rows);
   if (!value)
     return value.error();

@@ -217,7 +217,11 @@ void step_judge::on_while_iteration(const iterations_ended& x) {
 void step_judge::begin_child() {
   move(step_status::running);
   arm_timeout();
-  auto child = order_subworkflow(mem_, around_, out_);
+  order_child(false);
+}
+
+void step_judge::order_child(bool replacement) {
+  auto child = order_subworkflow(mem_, around_, out_, replacement);
   if (child) {
     mem_.state.child = std::move(*child);
     return;
@@ -264,6 +268,17 @@ void step_judge::on_child_refused(const child_news& x) {
   mem_.state.child.reset();
   if (mem_.state.ending) {
     end_as_asked();
+    return;
+  }
+  auto deleted = old_child_is_deleted(mem_, x, *around_.rows);
+  if (!deleted) {
+    broken_ = deleted.error();
+    return;
+  }
+  if (*deleted) {
+    note(model::log_level::info,
+         "The earlier subworkflow instance was deleted: starting a new one");
+    order_child(true);
     return;
   }
   error why{ec::bad_request, x.why, x.details};

@@ -281,6 +281,9 @@ std::optional<outcome> decide_without_step(const entity_id& id, const message& w
       || std::holds_alternative<pod_update>(what) || std::holds_alternative<output_data_told>(what)
       || std::holds_alternative<http_answered>(what))
     return outcome{};
+  if (std::holds_alternative<child_news>(what) || std::holds_alternative<values_told>(what)
+      || std::holds_alternative<iterations_ended>(what))
+    return outcome{};
   if (auto* given = std::get_if<permits_given>(&what)) {
     outcome out;
     out.sends.push_back({permits_entity(), make_message(return_permits{{id, given->attempt}})});

@@ -137,6 +137,7 @@ private:
   // -- children (step_children) -------------------------------------------------------------------
 
   void begin_child();
+  void order_child(bool replacement);
   void on_child_refused(const child_news& x);
   void on_child_ended();
   void begin_while();

@@ -132,6 +132,12 @@ result<model::value> step_functions::call_below(std::string_view function,
     return kind::refuse(kind::validation, "The function params." + std::string{function}
                                             + " cannot be called in a condition; let a param of "
                                               "the step call it");
+  // A step that the definition does not have would never answer.
+  if (mem_.run->workflow->position(args[0]) == compiled_workflow::npos) {
+    answers_.in_foreach = nullptr;
+    answers_.in_subworkflow = nullptr;
+    return functions_.call(function, args);
+  }
   // An evaluation waits for one thing at a time.
   step_question next;
   next.function = function;

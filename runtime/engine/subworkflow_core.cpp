@@ -54,12 +54,18 @@ model::initiator initiator_of(const step_memory& mem, bool sync) {
   return out;
 }
 
-child_order order_of(const step_memory& mem, bool explicit_params) {
+/// An attempt sends a second order only to replace a child that was deleted.
+std::string child_request_id(const step_memory& mem, bool replacement) {
+  return model::subworkflow_request_id(
+    model::run_identity(mem.id.workflow_id, mem.id.instance_id, mem.id.run_id),
+    model::step_identity(mem.id.step_id, mem.state.attempt, mem.state.step_uuid)
+      + (replacement ? "[replacement]" : ""));
+}
+
+child_order order_of(const step_memory& mem, bool explicit_params, bool replacement) {
   auto& run = *mem.run;
   child_order out;
-  out.request = model::subworkflow_request_id(
-    model::run_identity(mem.id.workflow_id, mem.id.instance_id, mem.id.run_id),
-    model::step_identity(mem.id.step_id, mem.state.attempt, mem.state.step_uuid));
+  out.request = child_request_id(mem, replacement);
   out.correlation_id = run.correlation_id();
   out.group_info = run.group_info();
   out.run_ts = run.run_ts();
@@ -149,7 +155,7 @@ start_run fresh_start(const target& to, child_order order, model::initiator init
 } // namespace
 
 result<child_state> order_subworkflow(const step_memory& mem, const surroundings& around,
-                                      outcome& out) {
+                                      outcome& out, bool replacement) {
   auto& definition = mem.definition();
   auto is_template = definition.type == model::step_type::template_;
   auto sync = is_template || definition.sync.value_or(true);
@@ -174,12 +180,12 @@ result<child_state> order_subworkflow(const step_memory& mem, const surroundings
   auto params = child_params(mem.run->params(), mem.params ? *mem.params : none, definition,
                              explicit_params, around.options->default_params.get());
   params.erase("template_version");
-  auto order = order_of(mem, explicit_params);
+  auto order = order_of(mem, explicit_params, replacement);
   child_state child;
   child.request = order.request;
   child.workflow_id = to->workflow_id;
   child.sync = sync;
-  if (!before->child) {
+  if (!before->child || replacement) {
     out.sends.push_back({workflow_entity(to->workflow_id),
                          make_message(fresh_start(*to, std::move(order), std::move(initiator),
                                                   std::move(params), around.now))});
@@ -200,6 +206,17 @@ result<child_state> order_subworkflow(const step_memory& mem, const surroundings
   out.sends.push_back({instance_entity(old.workflow_id, old.instance_id, old.run_id),
                        make_message(std::move(again))});
   return child;
+}
+
+result<bool> old_child_is_deleted(const step_memory& memory, const child_news& refusal,
+                                  const row_reader& reader) {
+  if (refusal.why_kind != "MaestroNotFoundException"
+      || refusal.request != child_request_id(memory, false))
+    return false;
+  auto before = child_before(memory, reader);
+  if (!before)
+    return before.error();
+  return before->child.has_value();
 }
 
 void terminate_subworkflow(const child_state& child, const terminate_run& how, outcome& out) {

@@ -12,8 +12,14 @@ namespace tutti::engine {
 
 /// Orders the child: a new instance, or, in a restarted run, the next run of the child that the
 /// step had in its latest earlier run. Errors: bad_request (no target, too deep); corrupt.
+/// With `replacement` it starts a new instance in any case.
 result<child_state> order_subworkflow(const step_memory& memory, const surroundings& around,
-                                      outcome& out);
+                                      outcome& out, bool replacement);
+
+/// Whether a refusal says that the child which the attempt wanted to restart does not exist any
+/// more.
+result<bool> old_child_is_deleted(const step_memory& memory, const child_news& refusal,
+                                  const row_reader& reader);
 
 /// Tells the child to end, wherever it is on its way. An asynchronous one is left alone.
 void terminate_subworkflow(const child_state& child, const terminate_run& how, outcome& out);

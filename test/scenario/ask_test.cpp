@@ -230,3 +230,15 @@ TEST_CASE("a stop ends a step that waits for values") {
   CHECK(w.attempts("a") == "#1 STOPPED");
   CHECK(w.run() == "STOPPED");
 }
+
+TEST_CASE("a question about a step that does not exist fails at once") {
+  world w;
+  w.push(R"~(
+    jobs:
+      - job: {id: a, type: noop, "!x": "params.getFromSubworkflow('typo', 'k', 'p')"}
+      - job: {id: b, type: noop, "!x<array<long>>": "params.getFromForeach('typo', 'k', 'p')"})~");
+  w.start();
+  CHECK(w.step_tells("a", "[typo]"));
+  CHECK(w.step_tells("b", "[typo]"));
+  CHECK(w.run() == "FAILED");
+}

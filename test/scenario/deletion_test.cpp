@@ -169,4 +169,48 @@ TEST_CASE("the folders of the processes of deleted steps go too") {
   CHECK(w.erased_jobs.size() == 1);
 }
 
+TEST_CASE("a step that asks for a value of a deleted child fails") {
+  world w;
+  push_other(w, one_noop("v: 1"));
+  w.push(R"~(
+    dag: sequential
+    jobs:
+      - subworkflow: {id: s, workflow_id: wf2}
+      - job: {id: slow, type: shell, command: work}
+      - job: {id: use, type: noop, "!x": "params.getFromSubworkflow('s', 'a', 'v')"})~");
+  w.start();
+  // Where memory is kept, this keeps the child there while its rows go.
+  CHECK(w.ask(instance_entity("wf2", 1, 1), await_end{}));
+  CHECK(remove(w, "wf2") == "deleted");
+  finish(w);
+  w.done("slow");
+  CHECK(w.step_tells("use", "or was deleted"));
+  CHECK(w.attempts("s") == "#1 SUCCEEDED");
+  CHECK(w.run() == "FAILED");
+}
+
+TEST_CASE("a restart replaces a child that was deleted, once its workflow is there again") {
+  world w;
+  push_other(w, one_job());
+  w.push("jobs: [subworkflow: {id: s, workflow_id: wf2}]");
+  w.start();
+  w.stop();
+  CHECK(remove(w, "wf2") == "deleted");
+  finish(w);
+  w.restart();
+  CHECK(w.run() == "FAILED");
+  CHECK(w.step_tells("s", "has been deleted"));
+  push_other(w, one_noop());
+  w.restart();
+  CHECK(w.run() == "SUCCEEDED");
+  CHECK(w.run({2, 1, "wf2"}) == "SUCCEEDED");
+}
+
+TEST_CASE("late news from below for a deleted step are dropped") {
+  const auto step = step_entity("wf", 1, 1, "s");
+  for (const auto& news :
+       {make_message(child_news{}), make_message(values_told{}), make_message(iterations_ended{})})
+    CHECK(decide_without_step(step, *news).has_value());
+}
+
 } // namespace tutti::scenario
