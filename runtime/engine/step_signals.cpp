@@ -1,3 +1,4 @@
+#include "runtime/engine/earlier_runs.hpp"
 #include "runtime/engine/message_protocol.hpp"
 #include "runtime/engine/signal_match.hpp"
 #include "runtime/engine/step_judge.hpp"
@@ -47,43 +48,56 @@ model::param literal(std::string text) {
 /// The name goes with the params, so one that is called `name` is lost (spec 06 §3.2).
 constexpr std::string_view name_key = "name";
 
+/// The newest attempt of an earlier run that has dependencies; an empty one if there is none.
+result<step_state> attempt_with_dependencies(entity_id step, const row_reader& reader) {
+  for (;;) {
+    auto previous = previous_run_id(step, reader);
+    if (!previous)
+      return previous.error();
+    if (*previous == 0)
+      return step_state{};
+    step.run_id = *previous;
+    auto state = load_latest_attempt(step, reader);
+    if (!state || state->dependencies)
+      return state;
+  }
+}
+
 } // namespace
 
 // -- dependencies ---------------------------------------------------------------------------------
 
-/// Evaluated once for a step of an instance: later attempts take them over with what they matched,
-/// and so does the next run. False if the step failed.
+/// Evaluated once for a step of a run: later attempts take them over. Later runs keep those that
+/// were matched or bypassed, and evaluate the others with their own params. False if the step
+/// failed.
 bool step_judge::take_dependencies() {
   auto& definition = mem_.definition();
   auto& state = mem_.state;
   if (!definition.signal_dependencies || state.dependencies)
     return true;
-  if (mem_.id.run_id > 1) {
-    auto id = mem_.id;
-    --id.run_id;
-    auto before = load_step(id, mem_.run, *around_.rows);
-    if (!before) {
-      broken_ = before.error();
-      return false;
-    }
-    state.dependencies = std::move(before->state.dependencies);
-    state.matched = std::move(before->state.matched);
-    if (state.dependencies)
-      return true;
+  auto before = attempt_with_dependencies(mem_.id, *around_.rows);
+  if (!before) {
+    broken_ = before.error();
+    return false;
   }
-  model::signal_dependencies next;
-  next.dependencies.emplace();
-  for (auto& x : *definition.signal_dependencies) {
-    auto made = evaluate_dependency(x);
+  auto next = before->dependencies.value_or(model::signal_dependencies{});
+  auto& all = next.dependencies ? *next.dependencies : next.dependencies.emplace();
+  const auto known = all.size();
+  all.resize(definition.signal_dependencies->size());
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    if (i < known && is_done(all[i]))
+      continue;
+    auto made = evaluate_dependency((*definition.signal_dependencies)[i]);
     if (!made) {
       if (!broken_)
         internal_failure(made.error());
       return false;
     }
-    next.dependencies->push_back(std::move(*made));
+    all[i] = std::move(*made);
   }
   state.dependencies = std::move(next);
-  state.matched.assign(definition.signal_dependencies->size(), {});
+  state.matched = std::move(before->matched);
+  state.matched.resize(definition.signal_dependencies->size());
   return true;
 }
 

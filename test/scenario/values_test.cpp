@@ -137,3 +137,33 @@ TEST_CASE("a restart from the beginning that is interrupted still repeats the ch
   w.done("a", {1, 0, "child"}, R"({"n": 2})");
   CHECK(w.step_param("b", "n") == "2");
 }
+
+TEST_CASE("a matched or bypassed signal stays so over restarts of other steps") {
+  world w;
+  w.push(R"~(
+    jobs:
+      - job: {id: a, type: shell, command: work, "!n<long>": "params.getFromSignalDependency('0', 'n')"}
+      - job: {id: z, type: shell, command: work})~",
+         {.dependencies = {{"a", R"([{"name": "s"}, {"name": "never"}])"}}});
+  w.start();
+  w.announce("s", R"({"n": 1})");
+  w.bypass("a");
+  w.kill();
+  w.announce("s", R"({"n": 2})");
+  w.restart_step("z");
+  w.done("z");
+  w.restart();
+  REQUIRE(w.has_job("a"));
+  CHECK(w.step_param("a", "n") == "1");
+}
+
+TEST_CASE("a restart waits for a missing signal by its own params") {
+  world w;
+  w.push("table: typo\n" + one_noop(), {.dependencies = {{"a", R"([{"name": "${table}"}])"}}});
+  w.start();
+  w.stop();
+  w.restart(run_policy::restart_from_incomplete, {},
+            R"({"table": {"type": "STRING", "value": "sales"}})");
+  w.announce("sales");
+  CHECK(w.run() == "SUCCEEDED");
+}
