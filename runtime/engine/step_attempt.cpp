@@ -15,6 +15,8 @@ using model::step_status;
 namespace {
 
 constexpr std::int64_t default_sleep_s = 3;
+/// Longer than any run may last, and short enough for arithmetic with clocks.
+constexpr std::int64_t sleep_s_max = 100LL * 365 * 24 * 3600;
 constexpr std::int64_t default_timeout_ms = 10LL * 24 * 3600 * 1000;
 
 void count_retry(model::step_retry& retry, step_status failure) {
@@ -186,7 +188,7 @@ void step_judge::begin_sleep() {
     }
     seconds = *read;
   }
-  mem_.state.wake_due = around_.now + std::max<std::int64_t>(0, seconds) * 1000;
+  mem_.state.wake_due = around_.now + std::clamp<std::int64_t>(seconds, 0, sleep_s_max) * 1000;
   arm(timer_kind::sleep, mem_.state.wake_due);
   arm_timeout();
   out_.at_rest = true;

@@ -108,3 +108,11 @@ TEST_CASE("B16: the timeout of a run counts from its begin, not from its place i
   w.pass(1);
   CHECK(w.run(2) == "TIMED_OUT");
 }
+
+TEST_CASE("the longest sleep lasts until its timeout") {
+  world w;
+  w.push("jobs: [job: {id: a, type: sleep, sleep_seconds: 9223372036854775807, timeout: 60}]");
+  w.start();
+  w.pass(61);
+  CHECK(w.run() == "TIMED_OUT");
+}
