@@ -45,6 +45,7 @@ params::step_inputs inputs_of(const step_scope& in) {
     out.step.sub_type = *in.definition->sub_type;
   out.definition = in.definition->params ? &*in.definition->params : nullptr;
   out.workflow_params = &in.run->params();
+  out.while_values = &in.run->spec.loop_values;
   out.upstream = in.upstream;
   // What the engine adds to every step is derived when it is read, not stored a million times.
   out.with_defaults = false;

@@ -33,6 +33,7 @@ struct step_inputs {
   const model::param_map* run_params = nullptr;
   const model::param_map* restart_params = nullptr;
   const model::param_map* workflow_params = nullptr; ///< evaluated
+  const model::value_map* while_values = nullptr;    ///< of an iteration of a while
   upstream_lookup upstream;                          ///< parameters of completed steps
   /// Adds the parameters of 12.2. Without, they are derived when something mentions them.
   bool with_defaults = true;

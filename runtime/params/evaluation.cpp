@@ -5,6 +5,7 @@
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/interpolate.hpp"
 #include "runtime/params/kinds.hpp"
+#include "runtime/params/shadowing.hpp"
 
 #include <algorithm>
 
@@ -91,6 +92,7 @@ status evaluation::evaluate_all() {
   for (auto& [name, x] : *writable_) {
     if (x.evaluated_time)
       continue;
+    postponed_.clear();
     auto good = evaluate(name, x);
     if (!good)
       return good;
@@ -99,8 +101,10 @@ status evaluation::evaluate_all() {
 }
 
 status evaluation::evaluate(std::string_view name, param& x) {
-  if (std::find(chain_.begin(), chain_.end(), name) != chain_.end())
+  if (std::find(chain_.begin(), chain_.end(), name) != chain_.end()) {
+    met_cycle_ = true;
     return cyclic(name);
+  }
   if (chain_.size() >= chain_max)
     return kind::refuse(kind::illegal_argument, "Param " + quoted(name)
                                                   + " is at the end of a chain of more than "
@@ -117,6 +121,22 @@ status evaluation::evaluate(std::string_view name, param& x) {
   x.evaluated_result = *std::move(typed);
   x.evaluated_time = around_.now;
   add_note(x, note);
+  return unit{};
+}
+
+/// Evaluates a param of the map before its turn, unless it depends on what is being evaluated.
+status evaluation::evaluate_ahead(std::string_view name) {
+  auto* x = writable_ ? writable_->find(name) : nullptr;
+  if (!x || x->evaluated_time
+      || std::find(postponed_.begin(), postponed_.end(), x) != postponed_.end())
+    return unit{};
+  met_cycle_ = false;
+  auto good = evaluate(name, *x);
+  if (good || !met_cycle_)
+    return good;
+  met_cycle_ = false;
+  // Trying it again for each reference could take exponential time.
+  postponed_.push_back(x);
   return unit{};
 }
 
@@ -299,10 +319,23 @@ result<value> evaluation::resolve_in_workflow(std::string_view name) {
                         + quoted(name) + " in workflow " + quoted(around_.instance->workflow_id));
 }
 
+bool evaluation::hides_workflow_param(std::string_view name, const param& own) const {
+  // In a while, a step's param with the name of a loop param is the value of the next iteration.
+  if (around_.while_values && around_.while_values->contains(name))
+    return false;
+  return own_param_wins(around_.step->type, name)
+         && own.source != model::param_source::system_default
+         && ((around_.workflow_params && around_.workflow_params->contains(name))
+             || find_default(system_defaults(), name) != nullptr);
+}
+
 result<value> evaluation::resolve_in_step(std::string_view name) {
   if (name.find(separator) != std::string_view::npos)
     return across_steps(name);
   const auto* own = own_ ? own_->find(name) : nullptr;
+  if (own && !own->evaluated_time && hides_workflow_param(name, *own))
+    if (auto good = evaluate_ahead(name); !good)
+      return good.error();
   if (own && own->evaluated_time)
     return own_value(name, *own);
   if (const auto* known = own ? nullptr : find_default(step_defaults(), name))

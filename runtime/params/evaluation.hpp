@@ -24,6 +24,7 @@ struct surroundings {
   host_functions* host = nullptr;                    ///< may be null
   const expression_evaluator* evaluator = nullptr;
   std::int64_t now = 0;
+  const model::value_map* while_values = nullptr; ///< of an iteration of a while; may be null
 };
 
 /// One evaluation of one map. The map must not change its shape meanwhile.
@@ -59,6 +60,8 @@ public:
 
 private:
   status evaluate(std::string_view name, model::param& x);
+  status evaluate_ahead(std::string_view name);
+  bool hides_workflow_param(std::string_view name, const model::param& own) const;
   error cyclic(std::string_view name) const;
   result<model::value> run_expression(std::string_view name, std::string_view expression);
   result<model::value> raw_result(std::string_view name, const model::param& x);
@@ -82,6 +85,8 @@ private:
   model::param_map* writable_ = nullptr;
   const surroundings& around_;
   std::vector<std::string_view> chain_; ///< what is being evaluated, outermost first
+  bool met_cycle_ = false;              ///< the failure that is on its way up is a cycle
+  std::vector<const model::param*> postponed_; ///< could not be evaluated ahead of their turn
 };
 
 } // namespace tutti::params

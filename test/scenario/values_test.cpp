@@ -167,3 +167,30 @@ TEST_CASE("a restart waits for a missing signal by its own params") {
   w.announce("sales");
   CHECK(w.run() == "SUCCEEDED");
 }
+
+TEST_CASE("calls and pods get the step's own param, not the workflow's of that name") {
+  world w;
+  w.options().kubernetes = true;
+  w.push(R"(
+    table: prod
+    jobs:
+      - job: {id: a, type: http, http: {url: "http://example.test/$table"}, table: scratch}
+      - job: {id: b, type: kubernetes, table: scratch, kubernetes: {image: x, env: {T: "/$table"}}})");
+  w.start();
+  CHECK(w.step_param("a", "http").find("/scratch") != std::string::npos);
+  CHECK(w.step_param("b", "kubernetes").find("/scratch") != std::string::npos);
+}
+
+TEST_CASE("a script in a while gets the loop value, not the next one that is written below") {
+  world w;
+  w.push(R"(
+    jobs:
+      - while:
+          id: l
+          loop_params: {page: 1}
+          condition: page < 5
+          jobs: [job: {id: a, type: shell, script: "fetch $page", "!page<long>": page + 1}])");
+  w.start();
+  REQUIRE(w.jobs.size() == 1);
+  CHECK(w.jobs.begin()->second.script == "fetch 1");
+}

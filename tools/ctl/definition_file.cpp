@@ -7,6 +7,7 @@
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/dsl/places.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/params/shadowing.hpp"
 #include "tools/ctl/unknown_names.hpp"
 #include "tools/ctl/verb.hpp"
 
@@ -68,6 +69,9 @@ std::vector<std::string> hint_texts(const result<model::workflow_create_request>
   if (!request)
     return texts;
   for (auto& x : unknown_names(request->workflow, *actors::process_language(), dsl::mistake_limit))
+    texts.push_back(std::move(x));
+  for (auto& x :
+       params::shadowing_hints(request->workflow, *actors::process_language(), dsl::mistake_limit))
     texts.push_back(std::move(x));
   // The answer of a server does not name the reason: Maestro's does not (spec 05 §1.6).
   const auto size = model::json_text(*request).size();

@@ -1,4 +1,5 @@
 #include "runtime/params/evaluate.hpp"
+#include "runtime/params/shadowing.hpp"
 #include "test/unit/params/builders.hpp"
 
 #include <doctest/doctest.h>
@@ -230,4 +231,40 @@ TEST_CASE("a condition that is no boolean is refused") {
 TEST_CASE("what has no parameters stays empty") {
   world w{{}};
   CHECK(w.evaluate().empty());
+}
+
+TEST_CASE("in a shell step its own parameter wins wherever it is written") {
+  world w{{{"script", literal(text("drop $x in $env"))},
+           {"x", literal(text("${x}_tmp"))},
+           {"env", literal(value{model::string_map{{"X", "$x"}}})}},
+          {{"x", evaluated(text("sales"))}, {"env", evaluated(text("prod"))}}};
+  w.in.step.type = model::step_type::shell;
+  CHECK(result_of(w.evaluate(), "script") == text("drop sales_tmp in prod"));
+}
+
+TEST_CASE("what a step's own parameter is made of sees the workflow's") {
+  world w{{{"base", literal(text("$x"))},
+           {"script", literal(text("$x"))},
+           {"x", literal(text("${base}!"))}},
+          {{"x", evaluated(text("v"))}}};
+  w.in.step.type = model::step_type::shell;
+  auto out = w.evaluate();
+  CHECK(result_of(out, "base") == text("v"));
+  CHECK(result_of(out, "script") == text("v!"));
+}
+
+TEST_CASE("a reference that only the order gives to the workflow gets a hint") {
+  model::workflow definition;
+  definition.params = param_map{{"x", literal(text("workflow"))}};
+  auto& step = definition.steps.emplace_back();
+  step.id = "s";
+  step.type = model::step_type::noop;
+  step.params = param_map{{"before", literal(text("$x"))},
+                          {"x", literal(text("$x!"))},
+                          {"after", literal(text("$x"))}};
+  const auto hints = shadowing_hints(definition, basic_evaluator(), 10);
+  REQUIRE(hints.size() == 1);
+  CHECK(contains(hints[0], "step [s], param [before]: [x] is the workflow's"));
+  step.type = model::step_type::shell;
+  CHECK(shadowing_hints(definition, basic_evaluator(), 10).empty());
 }
