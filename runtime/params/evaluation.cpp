@@ -8,6 +8,7 @@
 #include "runtime/params/shadowing.hpp"
 
 #include <algorithm>
+#include <cctype>
 
 namespace tutti::params {
 
@@ -73,6 +74,29 @@ error failed_expression(std::string_view what, std::string_view name, std::strin
                             + " throws an exception for expr=" + quoted(expression));
   out.details.push_back("Param " + quoted(name) + ": " + cause.message);
   out.details.insert(out.details.end(), cause.details.begin(), cause.details.end());
+  return out;
+}
+
+/// The names in `params['n']`, `params.get('n')`, `params.containsKey('n')` and `params.n`.
+std::vector<std::string_view> literal_param_keys(std::string_view text) {
+  constexpr std::string_view word = "params";
+  const auto take = [&](std::string_view token) {
+    text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
+    const auto found = text.starts_with(token);
+    text.remove_prefix(found ? token.size() : 0);
+    return found;
+  };
+  const auto in_name = [](unsigned char c) { return c == '_' || std::isalnum(c) != 0; };
+  std::vector<std::string_view> out;
+  for (auto at = text.find(word); at != std::string_view::npos; at = text.find(word)) {
+    text.remove_prefix(at + word.size());
+    if (take("[") || take(".get(") || take(".containsKey(")) {
+      if (take("'") || take("\""))
+        out.push_back(text.substr(0, text.find_first_of("'\"")));
+    } else if (take(".")) {
+      out.emplace_back(text.begin(), std::find_if_not(text.begin(), text.end(), in_name));
+    }
+  }
   return out;
 }
 
@@ -176,12 +200,30 @@ result<value> evaluation::evaluate_expression(std::string_view name, std::string
   return out;
 }
 
+/// At workflow level `params` holds only `names`, so those that it is asked for are added.
+status evaluation::add_param_keys(std::string_view expression, std::vector<std::string>& names) {
+  for (auto key : literal_param_keys(expression)) {
+    if (auto good = evaluate_ahead(key); !good)
+      return good;
+    const auto* own = own_ ? own_->find(key) : nullptr;
+    const auto known = own ? own->evaluated_time.has_value()
+                           : find_default(system_defaults(), key) != nullptr;
+    if (known && std::find(names.begin(), names.end(), key) == names.end())
+      names.emplace_back(key);
+  }
+  return unit{};
+}
+
 result<value> evaluation::run_expression(std::string_view name, std::string_view expression) {
   auto mentioned = around_.evaluator->references(expression);
   if (!mentioned)
     return mentioned.error().kind.empty()
              ? failed_expression("validator", name, expression, mentioned.error())
              : mentioned.error();
+  if (!around_.step
+      && std::find(mentioned->begin(), mentioned->end(), "params") != mentioned->end())
+    if (auto good = add_param_keys(expression, *mentioned); !good)
+      return good.error();
   supplied names{*this};
   for (auto& x : *mentioned) {
     if (x == "params")

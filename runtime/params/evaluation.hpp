@@ -62,6 +62,7 @@ private:
   status evaluate(std::string_view name, model::param& x);
   status evaluate_ahead(std::string_view name);
   bool hides_workflow_param(std::string_view name, const model::param& own) const;
+  status add_param_keys(std::string_view expression, std::vector<std::string>& names);
   error cyclic(std::string_view name) const;
   result<model::value> run_expression(std::string_view name, std::string_view expression);
   result<model::value> raw_result(std::string_view name, const model::param& x);

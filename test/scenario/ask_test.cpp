@@ -242,3 +242,16 @@ TEST_CASE("a question about a step that does not exist fails at once") {
   CHECK(w.step_tells("b", "[typo]"));
   CHECK(w.run() == "FAILED");
 }
+
+TEST_CASE("params of the workflow find each other in params") {
+  world w;
+  w.push(R"~(
+    "!sum": "params['my-n'] + params.get('m') + params.k"
+    "!lacks": "params.containsKey('nope') || params.containsKey('lacks') ? 'no' : 'yes'"
+    my-n: 5
+    m: 2
+    k: 1
+    jobs: [job: {id: a, type: noop, seen: "$sum $lacks"}])~");
+  w.start();
+  CHECK(w.step_param("a", "seen") == R"("8 yes")");
+}
