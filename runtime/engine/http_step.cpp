@@ -141,7 +141,8 @@ result<judged_call> judge_call(const http_answered& x, const model::param_map& p
   outputs.append("status_code",
                  output(model::param_type::integer, model::value{x.status_code}, in.now));
   outputs.append("response_body", output(model::param_type::text, model::value{x.body}, in.now));
-  auto merged = params::merge_outputs(params, outputs, in.definition->id, in.now);
+  auto merged = params::merge_outputs(params, outputs, in.definition->id, in.now,
+                                      {.size_max = static_cast<std::size_t>(in.params_max_chars)});
   if (!merged)
     return merged.error();
   auto verdict = verdict_of(*merged, in);

@@ -142,11 +142,13 @@ std::int64_t backoff_ms(const model::step_retry& retry, model::step_status failu
 }
 
 result<model::param_map> merge_outputs(model::param_map own, const std::string& outputs_json,
-                                       const std::string& step_id, time_ms now) {
-  auto reported = params::outputs_from_json(outputs_json, now, &own);
+                                       const step_scope& in) {
+  const params::output_rules rules{true, static_cast<std::size_t>(in.params_max_chars),
+                                   &in.run->spec.loop_values};
+  auto reported = params::outputs_from_json(outputs_json, in.now, &own, rules);
   if (!reported)
     return reported.error();
-  return params::merge_outputs(std::move(own), *reported, step_id, now, {true});
+  return params::merge_outputs(std::move(own), *reported, in.definition->id, in.now, rules);
 }
 
 result<model::value_map> loop_values_of(const model::param_map& evaluated,

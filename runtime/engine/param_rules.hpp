@@ -78,7 +78,7 @@ std::int64_t backoff_ms(const model::step_retry& retry, model::step_status failu
 
 /// Merges what a job reported into the step's parameters (spec 02 §11).
 result<model::param_map> merge_outputs(model::param_map own, const std::string& outputs_json,
-                                       const std::string& step_id, time_ms now);
+                                       const step_scope& in);
 
 /// Evaluated loop parameters: name to array (spec 02 §6.4). Refuses scalars.
 result<model::value_map> loop_values_of(const model::param_map& evaluated,

@@ -146,10 +146,10 @@ void step_judge::on_output_data(const output_data_told& x) {
     take_artifacts(*outputs);
   if (!pod->succeeded)
     return fail_by_job(pod->message.empty() ? "Its pod has failed" : pod->message);
-  for (auto* outputs : {&uploaded, &printed})
-    if (!take_outputs(*outputs))
-      return;
-  succeed();
+  if (x.what.params && !x.what.params->empty() && !take_outputs(uploaded))
+    return;
+  if (take_outputs(printed))
+    succeed();
 }
 
 // -- reports of jobs ------------------------------------------------------------------------------
@@ -159,7 +159,7 @@ bool step_judge::take_outputs(const std::string& outputs_json) {
   if (outputs_json.empty())
     return true;
   auto merged = merge_outputs(mem_.params ? *mem_.params : model::param_map{}, outputs_json,
-                              mem_.id.step_id, around_.now);
+                              scope());
   if (!merged) {
     move(step_status::finishing);
     internal_failure(merged.error());

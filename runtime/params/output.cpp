@@ -123,7 +123,7 @@ result<param_map> merge_outputs(param_map own, const param_map& reported, std::s
     }
   }
   if (!reported.empty()) {
-    auto good = check_size(own, "step", step);
+    auto good = check_size(own, "step", step, rules.size_max);
     if (!good)
       return good.error();
   }

@@ -1,3 +1,5 @@
+#include "runtime/model/artifact.hpp"
+#include "runtime/model/decimals.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/limits.hpp"
@@ -8,6 +10,7 @@
 #include <boost/json/value.hpp>
 
 #include <algorithm>
+#include <cmath>
 
 /// The JSON that jobs report.
 namespace tutti::params {
@@ -141,55 +144,98 @@ result<param> read_typed(std::string_view name, const json::value& x, std::int64
   return out;
 }
 
-/// A job that has failed may report that it must not be tried again, and nothing else.
-bool has_only_artifacts(const json::object& all) {
-  const auto* artifacts = all.size() == 1 ? all.if_contains("artifacts") : nullptr;
-  const auto* members = artifacts ? artifacts->if_object() : nullptr;
-  return members && std::all_of(members->begin(), members->end(), [](const auto& x) {
-           return x.value().is_object();
-         });
+bool is_typed_param(const json::key_value_pair& x) {
+  if (!has_type(x.value()))
+    return false;
+  const auto& members = x.value().get_object();
+  return members.contains("value") || members.contains("evaluated_result")
+         || members.contains("expression");
 }
 
-/// The parameters of Maestro's form, or null.
-const json::object* wrapped_params(const json::object& all) {
-  const auto* params = all.if_contains("params");
-  const auto* members = params ? params->if_object() : nullptr;
-  if (!members)
-    return nullptr;
-  for (const auto& member : all)
-    if (member.key() != "params" && member.key() != "artifacts")
-      return nullptr;
-  return members;
+bool is_typed_artifact(const json::key_value_pair& x) {
+  const auto read = model::from_json<model::artifact>(x.value(), model::json_rules{});
+  return read && !std::holds_alternative<model::default_artifact>(read->v);
+}
+
+const json::object* object_member(const json::object& all, json::string_view name) {
+  const auto* found = all.if_contains(name);
+  return found ? found->if_object() : nullptr;
+}
+
+/// Whether a report has Maestro's form. The names `params` and `artifacts` alone do not say so:
+/// they are ordinary names of outputs.
+bool is_envelope(const json::object& all) {
+  const auto* params = object_member(all, "params");
+  const auto* artifacts = object_member(all, "artifacts");
+  if (all.size() != all.count("artifacts") + (params ? 1U : 0U))
+    return false;
+  if (artifacts && std::any_of(artifacts->begin(), artifacts->end(), is_typed_artifact))
+    return true;
+  // Free artifacts may hold what no param can.
+  if (!params)
+    return artifacts && !read_value("artifacts", all.at("artifacts"))
+           && std::all_of(artifacts->begin(), artifacts->end(),
+                          [](const auto& x) { return x.value().is_object(); });
+  if (all.size() == 1)
+    return !params->empty() && std::all_of(params->begin(), params->end(), is_typed_param);
+  return params->empty() || std::any_of(params->begin(), params->end(), is_typed_param);
+}
+
+/// `5.0` becomes `5`, also in a list, as far as a double tells whole numbers apart.
+json::value narrowed(json::value x) {
+  constexpr double exact_max = 0x1p53;
+  if (auto* items = x.if_array())
+    for (auto& item : *items)
+      item = narrowed(std::move(item));
+  const auto digits = model::exact_digits(x);
+  if (!x.is_double() && digits.empty())
+    return x;
+  const auto number = x.is_double() ? x.get_double()
+                                    : model::to_double(model::decimal{std::string{digits}});
+  if (std::abs(number) < exact_max && std::trunc(number) == number)
+    x = static_cast<std::int64_t>(number);
+  return x;
+}
+
+result<param> read_for(const param* own, std::string_view name, const json::value& x,
+                       std::int64_t now) {
+  if (!own)
+    return read_plain(name, x, {}, now);
+  if (own->type == param_type::integer || own->type == param_type::long_array)
+    return read_plain(name, narrowed(x), own->type, now);
+  return read_plain(name, x, own->type, now);
 }
 
 } // namespace
 
 result<param_map> outputs_from_json(std::string_view text, std::int64_t now,
-                                    const param_map* declared) {
+                                    const param_map* declared, const output_rules& rules) {
   auto parsed = model::parse_text(text);
   if (!parsed)
     return error{parsed.error().code, "Output parameters: " + parsed.error().message};
   const auto* all = parsed->if_object();
   if (!all)
     return error{ec::bad_request, "Output parameters: expected a JSON object of names and values"};
-  if (has_only_artifacts(*all))
+  const auto wrapped = is_envelope(*all);
+  if (wrapped && !all->contains("params"))
     return param_map{};
-  const auto* wrapped = wrapped_params(*all);
-  const auto& members = wrapped ? *wrapped : *all;
+  const auto& members = wrapped ? *object_member(*all, "params") : *all;
   param_map out;
   out.reserve(members.size());
   for (const auto& member : members) {
     auto name = view(member.key());
     const auto* own = declared ? declared->find(name) : nullptr;
-    auto read = wrapped && has_type(member.value())
-                  ? read_typed(name, member.value(), now)
-                  : read_plain(name, member.value(), own ? maybe_type{own->type} : maybe_type{},
-                               now);
+    // A null is no output. It is refused where an older value would silently stand in for it.
+    if (member.value().is_null() && !own
+        && !(rules.while_values && rules.while_values->contains(name)))
+      continue;
+    auto read = wrapped && has_type(member.value()) ? read_typed(name, member.value(), now)
+                                                    : read_for(own, name, member.value(), now);
     if (!read)
       return read.error();
     out.append(std::string{name}, *std::move(read));
   }
-  auto good = check_size(out, "output", "params");
+  auto good = check_size(out, "output", "params", rules.size_max);
   if (!good)
     return good.error();
   return out;

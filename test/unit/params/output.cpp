@@ -97,7 +97,8 @@ TEST_CASE("the wrapped form has its own types, results and times") {
 TEST_CASE("broken reports name the parameter") {
   CHECK(!outputs_from_json("{", now));
   CHECK(!outputs_from_json("[1]", now));
-  auto null = outputs_from_json(R"({"x": null})", now);
+  const param_map declared{{"x", evaluated(number(1))}};
+  auto null = outputs_from_json(R"({"x": null})", now, &declared);
   REQUIRE(!null);
   CHECK(contains(null.error().message, "Output parameter [x]: found null"));
   auto mixed = outputs_from_json(R"({"x": [1, "a"]})", now);
@@ -172,4 +173,36 @@ TEST_CASE("literal maps are merged key by key with their results") {
   CHECK(out.find("m")->evaluated_result
         == value{model::value_map{{"a", text("1")}, {"b", number(3)}, {"c", number(4)}}});
   CHECK(out.find("s")->evaluated_result == value{model::string_map{{"k", "1"}, {"l", "2"}}});
+}
+
+TEST_CASE("outputs may be called params and artifacts") {
+  const param_map own{{"lr", evaluated(value{0.5})}};
+  auto out = merged(own, read(R"({"params": {"lr": 0.1, "depth": 3}})"), {true});
+  CHECK(out.find("lr")->evaluated_result == value{0.5});
+  CHECK(out.contains("params"));
+  CHECK(read(R"({"params": {}})").contains("params"));
+  CHECK(read(R"({"params": {"column": {"type": "STRING"}}})").contains("params"));
+  CHECK(read(R"({"artifacts": {"model": {"type": "forest"}}})").contains("artifacts"));
+  CHECK(read(R"({"params": {"lr": 1}, "artifacts": {"model": {"at": "x"}}})").size() == 2);
+  CHECK(read(R"({"params": {"lr": {"type": "LONG", "value": 1}}})").contains("lr"));
+}
+
+TEST_CASE("a whole number with a point is taken where a LONG is declared") {
+  const param_map own{{"n", evaluated(number(3))}, {"ns", evaluated(numbers({1}))}};
+  auto out = merged(own, read(R"({"n": 5.0, "ns": [1, 20000000.0]})", &own));
+  CHECK(out.find("n")->evaluated_result == number(5));
+  CHECK(out.find("ns")->evaluated_result == numbers({1, 20'000'000}));
+  CHECK(contains(refusal(own, read(R"({"n": 5.5})", &own)), "[n]"));
+  CHECK(contains(refusal(own, read(R"({"n": 1e30})", &own)), "[n]"));
+}
+
+TEST_CASE("a null is no output, unless a while would repeat its old value") {
+  CHECK(read(R"({"x": null, "n": 2})").size() == 1);
+  const model::value_map loop{{"x", number(1)}};
+  CHECK(!outputs_from_json(R"({"x": null})", now, nullptr, {.while_values = &loop}));
+}
+
+TEST_CASE("outputs obey the limit that the operator has set") {
+  const auto reported = read(R"({"t": ")" + std::string(2000, 'x') + "\"}");
+  CHECK(contains(refusal({}, reported, {true, 1000}), "at most 1000"));
 }
