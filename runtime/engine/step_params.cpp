@@ -3,6 +3,7 @@
 #include "runtime/engine/step_questions.hpp"
 #include "runtime/engine/stored_rows.hpp"
 #include "runtime/params/defaults.hpp"
+#include "runtime/params/json_size.hpp"
 
 namespace tutti::engine {
 
@@ -73,9 +74,8 @@ namespace {
 std::int64_t size_of(const std::vector<model::param>& values) {
   std::int64_t n = 0;
   for (auto& x : values)
-    if (x.evaluated_result)
-      if (auto* text = x.evaluated_result->as<std::string>())
-        n += static_cast<std::int64_t>(text->size());
+    if (x.evaluated_result && x.evaluated_result->as<std::string>())
+      n += static_cast<std::int64_t>(params::json_size(*x.evaluated_result));
   return n;
 }
 

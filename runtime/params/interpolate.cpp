@@ -94,13 +94,22 @@ public:
       auto done = token();
       if (!done)
         return done.error();
-      if (out_.size() > size_max)
+      if (out_.size() > size_max && characters() > size_max)
         return too_large(text_);
     }
     return std::move(out_);
   }
 
 private:
+  /// Of the result so far; each byte is looked at once.
+  std::size_t characters() {
+    for (; counted_bytes_ < out_.size(); ++counted_bytes_)
+      if ((static_cast<unsigned char>(out_[counted_bytes_]) & 0xC0U) != 0x80U)
+        ++characters_;
+    // Bytes that are no UTF-8 are bounded too.
+    return std::max(characters_, out_.size() / 4);
+  }
+
   status token() {
     auto open = unescaped(text_, at_);
     auto found = open ? variable_at(text_, at_) : variable{};
@@ -143,6 +152,8 @@ private:
   scope& names_;
   std::string out_;
   std::size_t at_ = 0;
+  std::size_t counted_bytes_ = 0;
+  std::size_t characters_ = 0;
 };
 
 } // namespace

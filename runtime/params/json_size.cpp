@@ -3,6 +3,7 @@
 #include "runtime/base/overload.hpp"
 #include "runtime/model/decimals.hpp"
 
+#include <algorithm>
 #include <string_view>
 
 namespace tutti::params {
@@ -107,10 +108,22 @@ std::size_t size_of(const model::tag& x) {
   return n;
 }
 
+/// Without the types of the entries of a MAP, which its result does not have either.
+std::size_t literal_size(const model::value& x) {
+  const auto* entries = x.as<model::param_map>();
+  if (!entries)
+    return size_of(x);
+  std::size_t n = 0;
+  for (const auto& [name, entry] : *entries)
+    n += size_of(name) + (entry.literal ? literal_size(*entry.literal) : 0)
+         + (entry.expression ? size_of(*entry.expression) : 0);
+  return n;
+}
+
 std::size_t size_of(const model::param& x) {
   auto n = frame(0) - 1; // There is a comma less than members.
   auto member = [&](std::string_view name, std::size_t size) { n += key_size(name) + size; };
-  if (x.literal)
+  if (x.literal && !x.evaluated_result)
     member("value", size_of(*x.literal));
   if (x.expression)
     member("expression", size_of(*x.expression));
@@ -122,7 +135,8 @@ std::size_t size_of(const model::param& x) {
   if (x.mode)
     member("mode", size_of(model::to_string(*x.mode)));
   if (x.evaluated_result)
-    member("evaluated_result", size_of(*x.evaluated_result));
+    member("evaluated_result",
+           std::max(size_of(*x.evaluated_result), x.literal ? literal_size(*x.literal) : 0));
   if (x.evaluated_time)
     member("evaluated_time", size_of(*x.evaluated_time));
   if (x.internal_mode)

@@ -194,3 +194,15 @@ TEST_CASE("a script in a while gets the loop value, not the next one that is wri
   REQUIRE(w.jobs.size() == 1);
   CHECK(w.jobs.begin()->second.script == "fetch 1");
 }
+
+TEST_CASE("an output of nearly as many characters as the limit reaches the next step") {
+  world w;
+  w.push(reader_behind_a("${t@a}"));
+  w.start();
+  std::string text;
+  for (int i = 0; i < 740'000; ++i)
+    text += "ä";
+  w.done("a", {}, R"({"t": ")" + text + "\"}");
+  w.done("slow");
+  CHECK(w.run() == "SUCCEEDED");
+}

@@ -307,7 +307,7 @@ TEST_CASE("what has no parameters stays empty") {
 }
 
 TEST_CASE("large parameters are refused, large ranges are not") {
-  CHECK(contains(refusal({{"p", literal(text(std::string(400'000, 'x')))}}), "750000"));
+  CHECK(contains(refusal({{"p", literal(text(std::string(750'000, 'x')))}}), "750000"));
   auto range = of({{"p", expression(param_type::long_array, "Util.intsBetween(0, 1000000, 1)")}});
   CHECK(result_of(range, "p").as<model::int_seq>()->compact());
 }
