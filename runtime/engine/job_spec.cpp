@@ -1,5 +1,6 @@
 #include "runtime/engine/job_spec.hpp"
 
+#include "runtime/engine/job_variables.hpp"
 #include "runtime/engine/notebook_step.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/params/coerce.hpp"
@@ -30,13 +31,11 @@ bool is_env_name(std::string_view name) {
   });
 }
 
-/// Longer texts reach the process in the JSON file only: the environment has a limit of its own.
-constexpr std::size_t env_value_max = 32'768;
-/// A range of more numbers is too long for the environment, and is written out when its job begins.
-constexpr std::uint64_t short_range_max = env_value_max / 2;
 /// Linux takes no longer argument or variable, and not much more of them together.
 constexpr std::size_t argument_max_bytes = 131'071;
 constexpr std::size_t arguments_max_bytes = std::size_t{1} << 20U;
+/// A range that is estimated at more is surely no variable, and is written out when its job begins.
+constexpr std::size_t short_range_max_bytes = argument_max_bytes * 3 / 2;
 /// A job must fit into a frame between nodes.
 constexpr std::size_t job_files_max_bytes = std::size_t{32} << 20U;
 
@@ -84,6 +83,8 @@ struct builder {
   const step_memory& mem;
   launch_job job;
   boost::json::object all;
+  environment_budget budget{};
+  std::vector<std::string> too_long{};
 
   error bad(const std::string& what) const {
     return {ec::bad_request, "step " + to_string(mem.id) + ": " + what};
@@ -181,35 +182,40 @@ struct builder {
   bool defer(const std::string& name, const model::value& x) {
     job.long_ranges.erase(name);
     const auto* range = x.as<model::int_seq>();
-    if (!range || !range->compact() || range->size() <= short_range_max)
+    if (!range || !range->compact() || range->size() < 2
+        || written_size(*range) <= short_range_max_bytes)
       return false;
     job.long_ranges.set(name, *range);
-    job.env.erase(name);
     all.erase(name);
     return true;
   }
 
-  void hand_on(const model::param_map& from) {
+  void hand_on(const model::param_map& from, const model::param_map* hidden_by = nullptr) {
     for (auto& [name, p] : from) {
-      if (is_own(name) || !p.evaluated_result || defer(name, *p.evaluated_result))
+      if (!p.evaluated_result || (is_own(name) && mem.params && mem.params->contains(name)))
         continue;
-      all[name] = model::to_json(*p.evaluated_result);
-      if (!is_env_name(name))
+      const auto deferred = defer(name, *p.evaluated_result);
+      if (!deferred)
+        all[name] = model::to_json(*p.evaluated_result);
+      if (!is_env_name(name) || (hidden_by && result_of(*hidden_by, name)))
         continue;
-      auto text = params::to_text(*p.evaluated_result);
-      if (text.size() <= env_value_max)
+      auto text = deferred ? std::string{} : params::to_text(*p.evaluated_result);
+      if (!deferred && budget.take(name, text))
         job.env.set(name, std::move(text));
+      else
+        too_long.push_back(name);
     }
   }
 };
 
 } // namespace
 
-result<launch_job> make_job(const step_memory& mem, const engine_options& options) {
+result<launch_job> make_job(const step_memory& mem, const engine_options& options,
+                            std::vector<std::string>* unset) {
   builder b{mem, {}, {}};
   b.job.step_uuid = mem.state.step_uuid;
   b.job.attempt = mem.state.attempt;
-  b.hand_on(mem.run->params());
+  b.hand_on(mem.run->params(), mem.params.get());
   if (mem.params)
     b.hand_on(*mem.params);
   auto is_notebook = mem.definition().type == model::step_type::notebook;
@@ -220,6 +226,10 @@ result<launch_job> make_job(const step_memory& mem, const engine_options& option
       return ok.error();
   if (auto fits = check_job_size(b.job); !fits)
     return fits.error();
+  if (unset && !is_notebook) {
+    std::erase_if(b.too_long, [&](const auto& name) { return b.job.env.contains(name); });
+    *unset = std::move(b.too_long);
+  }
   return std::move(b.job);
 }
 

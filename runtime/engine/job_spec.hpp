@@ -12,7 +12,9 @@ namespace tutti::engine {
 /// allows it) and as a JSON file. A notebook step runs `papermill` in place of a command. Error:
 /// bad_request when neither or both of command and script are there, or a type is wrong; too_large
 /// when no process can be given so much.
-result<launch_job> make_job(const step_memory& memory, const engine_options& options);
+/// `unset` gets the names of the params that are too long for the environment.
+result<launch_job> make_job(const step_memory& memory, const engine_options& options,
+                            std::vector<std::string>* unset = nullptr);
 
 /// The content of `$TUTTI_PARAMS`: `params_json` with the long ranges written out.
 std::string all_params_json(const launch_job& job);

@@ -129,7 +129,8 @@ bool is_python_name(std::string_view name) {
 
 void add(json::object& out, std::string_view name, const model::value& x) {
   auto* text = x.as<std::string>();
-  if (x.is_null() || (text && text->empty()) || !is_python_name(name)
+  // An empty text is left out, unless that would uncover the value that it replaces.
+  if (x.is_null() || (text && text->empty() && !out.contains(name)) || !is_python_name(name)
       || std::find(left_out.begin(), left_out.end(), name) != left_out.end())
     return;
   out[name] = model::to_json(x);

@@ -1,4 +1,5 @@
 #include "runtime/engine/job_spec.hpp"
+#include "runtime/engine/job_variables.hpp"
 #include "runtime/engine/step_judge.hpp"
 
 #include <algorithm>
@@ -25,12 +26,19 @@ void step_judge::begin_job() {
 }
 
 void step_judge::send_launch(bool again) {
-  auto job = make_job(mem_, *around_.options);
+  // A process that may be running already is not refused any more.
+  std::vector<std::string> unset;
+  auto job = make_job(mem_, *around_.options, again ? nullptr : &unset);
   if (!job && job.error().code == ec::too_large)
     return fail_at_once(job.error().message);
   if (!job) {
     internal_failure(job.error());
     return;
+  }
+  for (const auto& name : unset) {
+    if (reads_variable(*job, name))
+      return fail_at_once(unset_variable_note(name));
+    note(model::log_level::warn, unset_variable_note(name));
   }
   job->again = again;
   job->find_only = mem_.state.state.status != step_status::starting || mem_.state.ending;

@@ -206,3 +206,69 @@ TEST_CASE("an output of nearly as many characters as the limit reaches the next 
   w.done("slow");
   CHECK(w.run() == "SUCCEEDED");
 }
+
+namespace {
+
+/// Runs up to `b`, whose param `files` has so many bytes and hides one of the workflow.
+void hand_on_files(world& w, std::size_t bytes, const std::string& script) {
+  w.push(R"(
+    files: everything
+    env: prod
+    dag: sequential
+    jobs:
+      - job: {id: a, type: shell, command: work}
+      - job: {id: b, type: shell, files: "${files@a}", script: ')"
+         + script + "'}");
+  w.start();
+  w.done("a", {}, R"({"files": ")" + std::string(bytes, 'x') + "\"}");
+}
+
+const launch_job& job_of_b(const world& w) {
+  return w.jobs.at(to_string(step_entity("wf", 1, 1, "b")));
+}
+
+} // namespace
+
+TEST_CASE("a long param is a variable as far as Linux allows") {
+  world w;
+  hand_on_files(w, 131'000, "echo $$files");
+  const auto* files = job_of_b(w).env.find("files");
+  REQUIRE(files);
+  CHECK(files->size() == 131'000);
+  CHECK(job_of_b(w).env.contains("env"));
+}
+
+TEST_CASE("a script that reads a variable that is too long fails before it runs") {
+  world w;
+  hand_on_files(w, 131'070, "echo $${files}");
+  CHECK(w.attempts("b") == "#1 FATALLY_FAILED");
+  CHECK(w.step_tells("b", "Param [files] is too long"));
+  CHECK(w.jobs.size() == 1);
+}
+
+TEST_CASE("a param that is too long for a variable is in the file and uncovers no other value") {
+  world w;
+  hand_on_files(w, 200'000, "files=$$(jq .files $$TUTTI_PARAMS); echo $$files");
+  CHECK(!job_of_b(w).env.contains("files"));
+  CHECK(job_of_b(w).params_json.size() > 200'000);
+  CHECK(w.step_tells("b", "Param [files] is too long"));
+}
+
+TEST_CASE("a script that reads a long range as a variable fails before it runs") {
+  world w;
+  w.push(R"~(
+    "!ids<array<long>>": "Util.intsBetween(1000000000, 1000020000, 1)"
+    jobs: [job: {id: b, type: shell, script: "echo $$ids"}])~");
+  w.start();
+  CHECK(w.attempts("b") == "#1 FATALLY_FAILED");
+  CHECK(w.step_tells("b", "Param [ids] is too long"));
+}
+
+TEST_CASE("an empty param of a notebook step hides that of the workflow") {
+  world w;
+  w.push(R"(
+    table: prod
+    jobs: [job: {id: b, type: notebook, table: "", notebook: {input_path: n.ipynb}}])");
+  w.start();
+  CHECK(job_of_b(w).params_json.find(R"("table":"")") != std::string::npos);
+}
