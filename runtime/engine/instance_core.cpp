@@ -135,6 +135,12 @@ void instance_judge::begin() {
                              + (spec.timeout_ms > 0 ? spec.timeout_ms : default_timeout_ms);
     out_.timers.push_back({true, timer_kind::run_timeout, mem_.state.timeout_due, 0});
   }
+  if (spec.partial && spec.start_steps.empty())
+    model::append_timeline(
+      mem_.state.timeline,
+      model::log_event(
+        around_.now, model::log_level::info,
+        "All steps are complete, so none runs again. Restart a step, or from the beginning."));
   start_all_ready();
 }
 

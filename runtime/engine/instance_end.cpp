@@ -19,7 +19,8 @@ void instance_judge::finish_if_done() {
   }
 }
 
-/// FAILED before TIMED_OUT before STOPPED before SUCCEEDED; nothing at all = FAILED (04a §7.2).
+/// FAILED before TIMED_OUT before STOPPED before SUCCEEDED (04a §7.2). A restart that found all
+/// steps complete has succeeded; a run that has steps and could begin none has failed.
 run_status instance_judge::own_result() const {
   auto any = false;
   auto timed_out = false;
@@ -34,7 +35,8 @@ run_status instance_judge::own_result() const {
     timed_out = timed_out || step.brief.status == step_status::timed_out;
     stopped = stopped || step.brief.status == step_status::stopped;
   }
-  if (!any)
+  const auto& spec = mem_.run->spec;
+  if (!any && !(spec.partial && spec.start_steps.empty()))
     return run_status::failed;
   if (timed_out)
     return run_status::timed_out;

@@ -71,12 +71,13 @@ TEST_CASE("D2: a restart from the beginning runs all steps again, with attempts 
   CHECK(w.leaf_count() == 4);
 }
 
-TEST_CASE("D3: a restart from incomplete of a complete instance ends FAILED") {
+TEST_CASE("D3: a restart from incomplete of a complete instance runs nothing and succeeds") {
   world w;
   w.push(one_noop());
   w.start();
   CHECK(w.restart(run_policy::restart_from_incomplete) == "CREATED");
-  CHECK(w.run({1, 2}) == "FAILED");
+  CHECK(w.run({1, 2}) == "SUCCEEDED");
+  CHECK(w.tells("All steps are complete"));
   CHECK(w.steps() == "");
   CHECK(w.leaf_count() == 0);
 }
@@ -227,4 +228,38 @@ TEST_CASE("a step that nobody chose runs when it is named, and in restarts after
   w.kill();
   w.restart();
   CHECK(w.has_job("b"));
+}
+
+TEST_CASE("no restart of what has succeeded fails it or blocks the queue") {
+  world w;
+  w.push(one_noop(), {.workflow = "child"});
+  w.push(R"(
+    run_strategy: strict_sequential
+    dag: sequential
+    jobs:
+      - job: {id: ignored, type: sleep, sleep_seconds: never, failure_mode: IGNORE_FAILURE}
+      - subworkflow: {id: s, workflow_id: child}
+      - foreach: {id: f, loop_params: {i: [1, 2]}, jobs: [job: {id: x, type: noop}]}
+      - while:
+          id: l
+          loop_params: {k: 1}
+          condition: k < 3
+          jobs: [job: {id: y, type: noop, "!k<long>": k + 1}])");
+  w.start();
+  const run_at child{1, 0, "child"};
+  const auto iteration = w.iteration("f", 1);
+  const run_at round{
+    1, 0, std::string{w.artifact("l", "maestro_while").at("loop_workflow_id").as_string()}};
+  const auto outcome_of = [&](const std::string& answer) { return answer + " " + w.run(); };
+  for (auto policy : {run_policy::restart_from_incomplete, run_policy::restart_from_beginning}) {
+    for (const auto& run : {run_at{}, run_at{}, child, iteration, round})
+      CHECK(outcome_of(w.restart(policy, run)) == "CREATED SUCCEEDED");
+    for (const auto* step : {"ignored", "s", "f", "l"})
+      CHECK(outcome_of(w.restart_step(step, {}, policy)) == "CREATED SUCCEEDED");
+    CHECK(outcome_of(w.restart_step("a", child, policy)) == "CREATED SUCCEEDED");
+    CHECK(outcome_of(w.restart_step("x", iteration, policy)) == "CREATED SUCCEEDED");
+    CHECK(outcome_of(w.restart_step("y", round, policy)) == "CREATED SUCCEEDED");
+    CHECK(outcome_of(w.restart_inline_root("x", iteration, policy)) == "CREATED SUCCEEDED");
+  }
+  CHECK(w.run(w.start()) == "SUCCEEDED");
 }
