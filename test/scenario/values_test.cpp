@@ -272,3 +272,25 @@ TEST_CASE("an empty param of a notebook step hides that of the workflow") {
   w.start();
   CHECK(job_of_b(w).params_json.find(R"("table":"")") != std::string::npos);
 }
+
+TEST_CASE("a param of another step that cannot be read for a moment does not fail the step") {
+  struct unreadable_rows : test::map_rows {
+    status
+    scan_back(std::string_view, std::string_view,
+              const std::function<bool(std::string_view, std::string_view)>&) const override {
+      return error{ec::unavailable, "no read"};
+    }
+  };
+
+  const unreadable_rows unreadable{};
+  const engine_options options;
+  const surroundings around{1, [] { return std::string{"u"}; }, &options, &unreadable, 0, nullptr};
+  auto compiled = compile(definition(reader_behind_a("${who@a}")).workflow);
+  REQUIRE(compiled);
+  step_memory step;
+  step.id = step_entity("wf", 1, 1, "b");
+  step.run = std::make_shared<const run_context>(run_spec{}, *compiled, nullptr);
+  const auto out = decide(step, *make_message(start_step{}), around);
+  REQUIRE(!out);
+  CHECK(out.error().message == "no read");
+}
