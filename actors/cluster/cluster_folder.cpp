@@ -1,12 +1,10 @@
 #include "actors/cluster/cluster_folder.hpp"
 
+#include "actors/cluster/durable_file.hpp"
 #include "actors/link/join.hpp"
 #include "config/options/node_options.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/model/stored.hpp"
-
-#include <fcntl.h>
-#include <unistd.h>
 
 #include <chrono>
 #include <fstream>
@@ -156,39 +154,13 @@ result<std::optional<cluster_seat>> take_seat(const config::node_options& option
   auto made = options.join.empty() ? found(options, now_s) : join(options, version, speaks);
   if (!made)
     return made.error();
-  std::error_code why;
-  std::filesystem::create_directories(data, why);
-  if (why)
-    return error{ec::io, "cannot make the data folder " + options.data + ": " + why.message()};
   if (auto ok = save_seat(data, *made); !ok)
     return ok.error();
   return std::optional{std::move(*made)};
 }
 
 status save_seat(const std::filesystem::path& data, const cluster_seat& what) {
-  auto fresh = file_of(data);
-  fresh += ".new";
-  auto failed = [&] {
-    return error{ec::io, "cannot write " + fresh.string() + "; is the disk full?"};
-  };
-  constexpr auto owner_only = 0600;
-  auto fd = ::open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, owner_only);
-  if (fd < 0)
-    return failed();
-  auto bytes = model::encode(what);
-  std::size_t done = 0;
-  while (done < bytes.size()) {
-    auto n = ::write(fd, bytes.data() + done, bytes.size() - done);
-    if (n <= 0)
-      break;
-    done += static_cast<std::size_t>(n);
-  }
-  auto good = done == bytes.size() && ::fsync(fd) == 0;
-  good = ::close(fd) == 0 && good;
-  std::error_code why;
-  if (good)
-    std::filesystem::rename(fresh, file_of(data), why);
-  return good && !why ? status{unit{}} : failed();
+  return write_durable_file(file_of(data), model::encode(what));
 }
 
 std::optional<link::node_identity> identity_of(const cluster_seat& what) {

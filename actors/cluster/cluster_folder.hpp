@@ -69,6 +69,7 @@ inline constexpr std::int64_t authority_certificate_days = 7300;
 
 /// The seat of a node: as its folder says, or made now because the options ask to begin a cluster
 /// or to join one; none for a node that is alone. `now_s` is Unix time. Errors say what to do.
+/// @pre the data folder exists
 result<std::optional<cluster_seat>> take_seat(const config::node_options& options,
                                               const std::string& version,
                                               const cluster::protocol_range& speaks,

@@ -1,7 +1,12 @@
 #include "actors/node/data_folder.hpp"
 
+#include "actors/cluster/durable_file.hpp"
 #include "config/options/node_options.hpp"
+#include "runtime/base/log.hpp"
 
+#include <unistd.h>
+
+#include <cerrno>
 #include <fstream>
 
 namespace tutti::actors {
@@ -21,7 +26,7 @@ result<format> read_format(const std::filesystem::path& file) {
   format f;
   std::string key;
   while (in >> key) {
-    if (key == "version")
+    if (key == "version" || key == "\xEF\xBB\xBFversion")
       in >> f.version;
     else if (key == "shards")
       in >> f.shards;
@@ -42,49 +47,131 @@ result<format> read_format(const std::filesystem::path& file) {
   return f;
 }
 
+/// Missing, or empty or all zeros as a power cut leaves a file that was not synced.
+bool is_format_lost(const std::filesystem::path& file) {
+  std::error_code why;
+  const auto size = std::filesystem::file_size(file, why);
+  if (why)
+    return why == std::errc::no_such_file_or_directory;
+  std::ifstream in{file, std::ios::binary};
+  std::uintmax_t zeros = 0;
+  while (in.get() == 0)
+    ++zeros;
+  return zeros == size;
+}
+
+status write_format(const std::filesystem::path& file, const std::filesystem::path& store,
+                    folder_numbers numbers, const numbers_source& recover) {
+  std::error_code ignored;
+  if (recover && !std::filesystem::is_empty(store, ignored)) {
+    const auto known = recover(store);
+    if (!known)
+      return known.error();
+    numbers = known->value_or(numbers);
+    log::warning("format-restored", {{"file", file.string()},
+                                     {"shards", std::to_string(numbers.shards)},
+                                     {"node", std::to_string(numbers.node_id)}});
+  }
+  return write_durable_file(file, "version " + std::to_string(layout_version) + "\nshards "
+                                    + std::to_string(numbers.shards) + "\nnode "
+                                    + std::to_string(numbers.node_id) + "\n");
+}
+
+error unusable_folder(const std::filesystem::path& folder, const std::string& why) {
+  return {ec::io, "cannot make the data folder " + folder.string() + ": " + why
+                    + "; choose another with --data"};
+}
+
+/// A failure is no reason not to start: the volume of a container may belong to another user.
+void close_to_others(const std::filesystem::path& entry) {
+  using std::filesystem::perms;
+  constexpr auto others = perms::group_all | perms::others_all;
+  std::error_code why;
+  const auto mode = std::filesystem::status(entry, why).permissions();
+  // A sticky folder, such as /tmp, is meant to be shared.
+  if (why || (mode & others) == perms::none || (mode & perms::sticky_bit) != perms::none)
+    return;
+  std::filesystem::permissions(entry, mode & ~others, why);
+  if (why)
+    log::warning("data-not-private", {{"path", entry.string()}, {"why", why.message()}});
+}
+
 } // namespace
 
-result<data_folder> open_data_folder(const std::filesystem::path& folder, std::int64_t shards,
-                                     std::int64_t node_id) {
-  data_folder found{folder / "store", folder / "runs", 0, 0};
+status prepare_data_folder(const std::filesystem::path& folder) {
+  if (auto ok = make_durable_folder(folder); !ok)
+    return unusable_folder(folder, ok.error().message);
+  if (::access(folder.c_str(), W_OK | X_OK) != 0)
+    return unusable_folder(folder, std::generic_category().message(errno));
   std::error_code why;
-  std::filesystem::create_directories(found.store, why);
-  if (!why)
-    std::filesystem::create_directories(found.runs, why);
-  if (why)
-    return error{ec::io, "cannot make the data folder " + folder.string() + ": " + why.message()
-                           + "; choose another with --data"};
-  auto file = folder / "format";
-  if (std::filesystem::exists(file)) {
-    auto f = read_format(file);
-    if (!f)
-      return f.error();
-    if (f->shards != shards && shards != config::node_options{}.shards)
-      return error{ec::precondition_failed,
-                   "data folder " + folder.string() + " was made with " + std::to_string(f->shards)
-                     + " shards, which cannot change; leave out --shards or say "
-                     + std::to_string(f->shards)};
-    if (f->node != node_id && node_id != config::node_options{}.node_id)
-      return error{ec::precondition_failed, "data folder " + folder.string() + " was made for node "
-                                              + std::to_string(f->node)
-                                              + ", which cannot change; leave out --node-id or say "
-                                              + std::to_string(f->node)};
-    found.shards = static_cast<engine::shard_no>(f->shards);
-    found.node_id = f->node;
-    return found;
+  if (!std::filesystem::equivalent(folder, "/", why))
+    close_to_others(folder);
+  // One level is enough: the folders of attempts are private from their beginning.
+  for (const auto* name :
+       {"format", "cluster", "store", "runs", "ended", "pictures", "tuttid.log"}) {
+    close_to_others(folder / name);
+    for (std::filesystem::directory_iterator at{folder / name, why}, end; at != end;
+         at.increment(why))
+      if (!at->is_symlink(why))
+        close_to_others(at->path());
   }
-  auto fresh = folder / "format.new";
-  {
-    std::ofstream out{fresh};
-    out << "version " << layout_version << "\nshards " << shards << "\nnode " << node_id << "\n";
-    if (!out.flush())
-      return error{ec::io, "cannot write " + fresh.string() + "; is the disk full?"};
+  return unit{};
+}
+
+result<std::optional<folder_numbers>> numbers_in_store(const storage::node_store& store) {
+  const auto shards = store.shards();
+  if (!shards)
+    return shards.error();
+  folder_numbers found;
+  auto has_rows = false;
+  for (const auto shard : *shards) {
+    const auto position = store.position(shard);
+    if (!position)
+      return position.error();
+    found.shards = static_cast<std::int64_t>(shard) + 1;
+    if (position->hard.vote != 0)
+      found.node_id = static_cast<std::int64_t>(position->hard.vote);
+    const auto scanned = store.scan(shard, {}, {}, [&](std::string_view, std::string_view) {
+      has_rows = true;
+      return false;
+    });
+    if (!scanned)
+      return scanned.error();
   }
-  std::filesystem::rename(fresh, file, why);
-  if (why)
-    return error{ec::io, "cannot write " + file.string() + ": " + why.message()};
-  found.shards = static_cast<engine::shard_no>(shards);
-  found.node_id = node_id;
+  if (found.node_id != 0 && found.shards == std::ssize(*shards))
+    return std::optional{found};
+  if (!has_rows)
+    return std::optional<folder_numbers>{};
+  return error{ec::corrupt,
+               "the file 'format' of the data folder is empty or missing, and the store does not "
+               "tell the number of shards; restore the file from a backup"};
+}
+
+result<data_folder> open_data_folder(const std::filesystem::path& folder, std::int64_t shards,
+                                     std::int64_t node_id, const numbers_source& recover) {
+  data_folder found{folder / "store", folder / "runs", 0, 0};
+  for (const auto& part : {found.store, found.runs})
+    if (auto ok = make_durable_folder(part); !ok)
+      return unusable_folder(folder, ok.error().message);
+  const auto file = folder / "format";
+  if (is_format_lost(file))
+    if (auto ok = write_format(file, found.store, {shards, node_id}, recover); !ok)
+      return ok.error();
+  auto f = read_format(file);
+  if (!f)
+    return f.error();
+  if (f->shards != shards && shards != config::node_options{}.shards)
+    return error{ec::precondition_failed,
+                 "data folder " + folder.string() + " was made with " + std::to_string(f->shards)
+                   + " shards, which cannot change; leave out --shards or say "
+                   + std::to_string(f->shards)};
+  if (f->node != node_id && node_id != config::node_options{}.node_id)
+    return error{ec::precondition_failed, "data folder " + folder.string() + " was made for node "
+                                            + std::to_string(f->node)
+                                            + ", which cannot change; leave out --node-id or say "
+                                            + std::to_string(f->node)};
+  found.shards = static_cast<engine::shard_no>(f->shards);
+  found.node_id = f->node;
   return found;
 }
 

@@ -71,6 +71,18 @@ outcome_limit_of(std::shared_ptr<const storage::read_view> store, engine::shard_
   return limit;
 }
 
+/// A member of a cluster need not have all shards in its store, but its seat has the numbers.
+numbers_source recovery_of(const std::optional<cluster_seat>& seat) {
+  return [&seat](const std::filesystem::path& folder) -> result<std::optional<folder_numbers>> {
+    if (seat && (!seat->founder || seat->members.size() > 1))
+      return std::optional{folder_numbers{seat->shards, static_cast<std::int64_t>(seat->node)}};
+    const auto store = storage::open_rocks_store(folder);
+    if (!store)
+      return store.error();
+    return numbers_in_store(**store);
+  };
+}
+
 /// A shard gets its share of the entities in memory, but never too few to work.
 constexpr std::size_t active_min = 128;
 
@@ -112,6 +124,8 @@ status node::open(const store_tuner& tune) {
       return read.error();
     default_params_ = std::move(*read);
   }
+  if (auto ok = prepare_data_folder(options_.data); !ok)
+    return ok;
   auto seat = take_seat(options_, program_version, spoken_by(options_), wall_ms() / ms_per_s);
   if (!seat)
     return seat.error();
@@ -119,7 +133,8 @@ status node::open(const store_tuner& tune) {
     options_.shards = (*seat)->shards;
     options_.node_id = static_cast<std::int64_t>((*seat)->node);
   }
-  auto folder = open_data_folder(options_.data, options_.shards, options_.node_id);
+  auto folder = open_data_folder(options_.data, options_.shards, options_.node_id,
+                                 recovery_of(*seat));
   if (!folder)
     return folder.error();
   shards_ = folder->shards;

@@ -1,5 +1,6 @@
 #include "tools/ctl/embedded_node.hpp"
 
+#include "actors/cluster/durable_file.hpp"
 #include "tools/ctl/text.hpp"
 
 #include <fcntl.h>
@@ -104,10 +105,8 @@ status embedded_node::start(const std::string& program, const std::string& data_
     data_folder_ = *made;
     temporary_ = true;
   }
-  std::error_code why;
-  std::filesystem::create_directories(data_folder_, why);
-  if (why)
-    return error{ec::io, "data folder '" + data_folder_ + "': " + why.message()};
+  if (auto ok = actors::make_durable_folder(data_folder_); !ok)
+    return error{ec::io, "data folder '" + data_folder_ + "': " + ok.error().message};
   if (auto ok = launch(program, more); !ok)
     return ok;
   auto line = first_line(timeout_ms);
