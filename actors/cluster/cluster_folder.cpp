@@ -42,6 +42,14 @@ result<cluster_seat> read_seat(const std::filesystem::path& file) {
   return seat;
 }
 
+/// An address is tried before the folder or the cluster remembers it.
+status try_listen(const config::node_options& options, bool in_clear) {
+  const auto where = config::read_endpoint(options.listen);
+  if (!where)
+    return where.error();
+  return link::check_listen(where->host, where->port, in_clear);
+}
+
 result<cluster_seat> found(const config::node_options& options, std::int64_t now_s) {
   cluster_seat out;
   out.cluster = options.cluster_name;
@@ -70,9 +78,14 @@ result<cluster_seat> found(const config::node_options& options, std::int64_t now
 result<link::joined> ask_for_seat(const config::node_options& options, const link::newcomer& self) {
   std::optional<link::join_token> token;
   if (!options.insecure) {
-    auto read = link::parse_token(options.token);
+    const auto text = config::token_of(options);
+    if (!text)
+      return text.error();
+    auto read = link::parse_token(*text);
     if (!read)
-      return error{ec::bad_request, "--token: " + read.error().message};
+      return error{ec::bad_request,
+                   (options.token_file.empty() ? "--token" : "--token-file " + options.token_file)
+                     + ": " + read.error().message};
     token = std::move(*read);
   }
   const auto until = std::chrono::steady_clock::now() + join_again_for;
@@ -139,6 +152,8 @@ result<std::optional<cluster_seat>> take_seat(const config::node_options& option
                      + std::to_string(seat->protocol) + ", this program speaks no newer one than "
                      + std::to_string(speaks.max) + "; install the release of the other nodes"};
     if (!options.listen.empty() && options.listen != seat->address) {
+      if (auto ok = try_listen(options, seat->certificate.empty()); !ok)
+        return ok.error();
       seat->address = options.listen;
       if (auto ok = save_seat(data, *seat); !ok)
         return ok.error();
@@ -151,6 +166,8 @@ result<std::optional<cluster_seat>> take_seat(const config::node_options& option
                  "with --listen where others reach it, or leave it out"};
   if (options.listen.empty())
     return std::optional<cluster_seat>{};
+  if (auto ok = try_listen(options, options.insecure); !ok)
+    return ok.error();
   auto made = options.join.empty() ? found(options, now_s) : join(options, version, speaks);
   if (!made)
     return made.error();

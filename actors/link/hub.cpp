@@ -1,5 +1,6 @@
 #include "actors/link/hub.hpp"
 
+#include "actors/link/address.hpp"
 #include "actors/link/session.hpp"
 #include "actors/link/tls.hpp"
 #include "runtime/base/log.hpp"
@@ -22,17 +23,6 @@ using boost::system::error_code;
 namespace {
 
 constexpr std::chrono::milliseconds accept_pause{50};
-
-/// `host:port`, the host in brackets if it is an IPv6 address.
-std::pair<std::string, std::string> split_address(const std::string& address) {
-  const auto colon = address.rfind(':');
-  if (colon == std::string::npos)
-    return {address, ""};
-  auto host = address.substr(0, colon);
-  if (host.size() > 2 && host.front() == '[' && host.back() == ']')
-    host = host.substr(1, host.size() - 2);
-  return {host, address.substr(colon + 1)};
-}
 
 status check(const hub_options& x) {
   error_code why;

@@ -1,5 +1,6 @@
 #include "actors/link/join.hpp"
 
+#include "actors/link/address.hpp"
 #include "actors/link/frame.hpp"
 #include "actors/link/openssl.hpp"
 #include "actors/link/tls.hpp"
@@ -37,19 +38,19 @@ public:
       until_(until) {}
 
   status connect() {
-    const auto colon = address_.rfind(':');
-    if (colon == std::string::npos)
+    const auto place = split_address(address_);
+    if (place.second.empty())
       return error{ec::bad_request, "'" + address_ + "' is no address, expected HOST:PORT"};
     tcp::resolver resolver{context_};
     tcp::resolver::results_type found;
     if (auto ok = wait("find",
                        [&](auto done) {
-                         resolver.async_resolve(
-                           address_.substr(0, colon), address_.substr(colon + 1),
-                           [&found, done](error_code x, tcp::resolver::results_type all) {
-                             found = std::move(all);
-                             done(x);
-                           });
+                         resolver.async_resolve(place.first, place.second,
+                                                [&found, done](error_code x,
+                                                               tcp::resolver::results_type all) {
+                                                  found = std::move(all);
+                                                  done(x);
+                                                });
                        });
         !ok)
       return ok;
@@ -203,6 +204,28 @@ result<join_answer> ask(caller& there, const std::string& address, const join_re
 }
 
 } // namespace
+
+status check_listen(const std::string& host, std::uint16_t port, bool in_clear) {
+  error_code why;
+  const tcp::endpoint place{asio::ip::make_address(host, why), port};
+  if (!why && in_clear && !place.address().is_loopback())
+    return error{ec::bad_request, "links without certificates are for one machine only: '" + host
+                                    + "' can be reached by others"};
+  asio::io_context context{1};
+  tcp::acceptor probe{context};
+  if (!why)
+    probe.open(place.protocol(), why);
+  if (!why)
+    probe.set_option(tcp::acceptor::reuse_address{true}, why);
+  if (!why)
+    probe.bind(place, why);
+  if (why)
+    return error{
+      ec::unavailable,
+      "cannot listen for links on " + host + ":" + std::to_string(port) + ": " + why.message()
+        + "; stop the program that listens there, or choose another address with --listen"};
+  return unit{};
+}
 
 result<joined> join_in_clear(const std::string& address, const newcomer& self,
                              std::chrono::milliseconds patience) {

@@ -76,6 +76,9 @@ public:
 
   const node_counters& counters() const { return counters_; }
 
+  /// Its number in a cluster.
+  std::uint64_t id() const { return groups_.node; }
+
   engine::shard_no shards() const { return shards_; }
 
   worker::process_runner& runner() const { return *runner_; }

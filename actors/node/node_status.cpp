@@ -52,6 +52,7 @@ boost::json::object node_status(const node& of, const std::string& data, const s
   };
   boost::json::object out{
     {"version", program_version},
+    {"node", of.id()},
     {"http", address},
     {"data", data},
     {"shards", of.shards()},

@@ -51,7 +51,7 @@ public:
     if (!listening)
       return listening.error();
     server_ = std::move(*listening);
-    address_ = options_.http.host + ":" + std::to_string(server_->port());
+    address_ = ::tutti::config::print_endpoint({options_.http.host, server_->port()});
     if (auto* cluster = node_->cluster())
       cluster->announce(address_);
     return unit{};

@@ -2,6 +2,8 @@
 
 #include "config/load/manual.hpp"
 
+#include <algorithm>
+
 namespace tutti::config {
 
 result<loaded<node_options>> load_node_options(int argc, const char* const* argv,
@@ -33,7 +35,21 @@ std::string node_manual() {
 }
 
 std::string node_config_file(const node_options& options) {
-  return "# Configuration of tuttid.\n\n" + config_file(printed(node_table(), options));
+  auto shown = options;
+  shown.token.clear();
+  const std::string note = options.token.empty() ? "" : "# The token is a secret and left out.\n";
+  return "# Configuration of tuttid.\n" + note + "\n" + config_file(printed(node_table(), shown));
+}
+
+void hide_token(int argc, char** argv) {
+  constexpr std::string_view with_value = "--token=";
+  for (auto i = 1; i < argc; ++i) {
+    const std::string_view argument = argv[i];
+    if (std::string_view{argv[i - 1]} == "--token")
+      std::fill_n(argv[i], argument.size(), '*');
+    else if (argument.starts_with(with_value))
+      std::fill(argv[i] + with_value.size(), argv[i] + argument.size(), '*');
+  }
 }
 
 } // namespace tutti::config

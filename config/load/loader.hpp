@@ -69,7 +69,10 @@ result<loaded<node_options>> load_node_options(int argc, const char* const* argv
 /// What `tuttid --help` prints.
 std::string node_manual();
 
-/// What `tuttid --print-config` prints.
+/// What `tuttid --print-config` prints: all but the token.
 std::string node_config_file(const node_options& options);
+
+/// Overwrites the value of `--token` in the arguments of `main`, which every user sees in `ps`.
+void hide_token(int argc, char** argv);
 
 } // namespace tutti::config

@@ -1,8 +1,12 @@
 #include "config/options/node_options.hpp"
 
+#include "runtime/base/text.hpp"
+
+#include <arpa/inet.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <fstream>
 #include <thread>
 
 namespace tutti::config {
@@ -169,11 +173,13 @@ lines cluster_lines() {
             "Number of this node, its own for ever. Fixed once the data folder exists; who joins a "
             "cluster gets one."),
     text("listen", &self::listen, 300,
-         "HOST:PORT where other nodes reach this one. With it the node begins a cluster, or joins "
+         "IP:PORT where other nodes reach this one. With it the node begins a cluster, or joins "
          "one; a data folder remembers it. Empty: the node is alone."),
     text("join", &self::join, 300,
          "HOST:PORT where a member of the cluster listens for nodes; needed once, with 'token'."),
     text("token", &self::token, 200, "What lets this node join; 'tutti node token' makes one."),
+    path("token-file", &self::token_file,
+         "File with the token, in place of 'token'; read only to join."),
     text("cluster-name", &self::cluster_name, 64,
          "Name of the cluster that this node begins: letters, digits and '-'."),
     text("labels", &self::labels, 2000,
@@ -238,6 +244,27 @@ bool is_wildcard(std::string_view host) {
   return host == "0.0.0.0" || host == "::" || host == "*";
 }
 
+/// What would fail only after the node has joined.
+status validate_listen(const node_options& options) {
+  const auto where = read_endpoint(options.listen);
+  if (!where)
+    return unit{};
+  const auto host = where->host.substr(0, where->host.find('%'));
+  in6_addr parsed{};
+  if (::inet_pton(AF_INET, host.c_str(), &parsed) != 1
+      && ::inet_pton(AF_INET6, host.c_str(), &parsed) != 1)
+    return error{ec::bad_request,
+                 "listen is '" + options.listen
+                   + "': expected an IP address of this host, such as 10.0.0.1:7070, not a name"};
+  const auto& api = options.http;
+  if (api.port == where->port
+      && (api.host == host || is_wildcard(api.host)
+          || (api.host == "localhost" && host == "127.0.0.1")))
+    return error{ec::bad_request, "listen is '" + options.listen
+                                    + "', where 'http' listens, too; they need a port each"};
+  return unit{};
+}
+
 /// `*`, `*.example.com`, a name, or an address.
 bool is_host(std::string_view text) {
   if (text == "*")
@@ -262,6 +289,21 @@ std::vector<std::string> http_step_hosts_of(const node_options& options) {
     for (auto& c : host)
       c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
   return out;
+}
+
+result<std::string> token_of(const node_options& options) {
+  if (options.token_file.empty())
+    return options.token;
+  std::ifstream in{options.token_file, std::ios::binary};
+  std::string content(kb, '\0');
+  in.read(content.data(), kb);
+  if (!in.eof())
+    return error{ec::bad_request, "--token-file " + options.token_file
+                                    + (in ? " is too long for a token" : " cannot be read")};
+  content.resize(static_cast<std::size_t>(in.gcount()));
+  if (constexpr std::string_view bom = "\xEF\xBB\xBF"; content.starts_with(bom))
+    content.erase(0, bom.size());
+  return std::string{trimmed(content)};
 }
 
 const std::vector<option<node_options>>& node_table() {
@@ -296,13 +338,17 @@ status validate(const node_options& options) {
     return error{ec::bad_request, "listen is '" + options.listen
                                     + "', which no other node can dial: name the address at which "
                                       "they reach this one"};
+  if (auto ok = validate_listen(options); !ok)
+    return ok;
   if (!options.join.empty() && !is_place(options.join))
     return error{ec::bad_request, "join is '" + options.join
                                     + "', it must be HOST:PORT of a member of the cluster, as its "
                                       "'listen' says"};
   if (!options.join.empty() && options.listen.empty())
     return error{ec::bad_request, "join needs 'listen', so that the members can reach this node"};
-  if (!options.token.empty() && options.join.empty())
+  if (!options.token.empty() && !options.token_file.empty())
+    return error{ec::bad_request, "token and token-file are both set; leave one out"};
+  if (!(options.token.empty() && options.token_file.empty()) && options.join.empty())
     return error{ec::bad_request, "a token lets this node join a cluster: name a member of it with "
                                   "'join', or leave the token out to begin a new one"};
   const auto labels = labels_of(options);

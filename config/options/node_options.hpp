@@ -82,6 +82,7 @@ struct node_options {
   /// `HOST:PORT` of the links of a member.
   std::string join;
   std::string token;
+  std::string token_file;
   std::string cluster_name = "tutti";
   /// `key=value`, separated by commas.
   std::string labels;
@@ -109,6 +110,9 @@ std::vector<std::string> labels_of(const node_options& options);
 
 /// `http_step_hosts` as a list, in lower case.
 std::vector<std::string> http_step_hosts_of(const node_options& options);
+
+/// `token`, or what `token_file` holds. Only a node that joins asks, so the file may go afterwards.
+result<std::string> token_of(const node_options& options);
 
 /// Checks what no single option can check.
 status validate(const node_options& options);

@@ -1,3 +1,4 @@
+#include "actors/cluster/durable_file.hpp"
 #include "config/options/values.hpp"
 #include "tools/ctl/embedded_node.hpp"
 #include "tools/ctl/exit_code.hpp"
@@ -112,6 +113,8 @@ public:
   }
 
 private:
+  std::string token_file() const { return nodes_.front()->data_folder() + "/join-token"; }
+
   status add() {
     auto port = free_port();
     if (!port)
@@ -126,7 +129,9 @@ private:
         auto token = link().send_again("POST", "/api/v3/cluster/tokens", {}, {});
         if (!token)
           return token.error();
-        more.insert(more.end(), {"--token", text_of(*token, "token")});
+        if (auto ok = actors::write_durable_file(token_file(), text_of(*token, "token")); !ok)
+          return ok;
+        more.insert(more.end(), {"--token-file", token_file()});
       }
     } else
       first_place_ = place;
@@ -136,6 +141,8 @@ private:
     nodes_.push_back(std::move(node));
     auto ok = nodes_.back()->start(call_.around.program_folder + "/tuttid", folder,
                                    start_timeout_ms, more);
+    std::error_code ignored;
+    std::filesystem::remove(token_file(), ignored);
     if (ok)
       call_.err() << "tutti: node " << nodes_.size() << " of " << count_ << ": "
                   << nodes_.back()->url() << ", process " << nodes_.back()->process()

@@ -9,10 +9,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
 #include <iostream>
+#include <memory>
 #include <thread>
 
 namespace {
@@ -29,43 +31,74 @@ int fail(int code, const error& why) {
   return code;
 }
 
+/// What the main thread shares with the one that waits for signals.
+struct stop_request {
+  std::atomic<bool> listening{false};
+  std::atomic<int> signal{0};
+};
+
 /// The first SIGTERM or SIGINT drains, the second one ends at once: what is committed is safe.
+/// Until the API listens there is nothing to drain, and joining or recovery may take long.
+void watch_signals(const sigset_t& signals, const std::shared_ptr<stop_request>& stop) {
+  auto number = 0;
+  siginfo_t sender{};
+  while (number <= 0)
+    number = ::sigwaitinfo(&signals, &sender);
+  // A node that was removed signals itself, and `serve` has to say why it ends.
+  if (!stop->listening && sender.si_pid != ::getpid()) {
+    log::info("stopped", {{"signal", std::to_string(number)}});
+    ::_exit(0);
+  }
+  stop->signal = number;
+  stop->signal.notify_one();
+  ::sigwait(&signals, &number);
+  ::_exit(128 + number);
+}
+
+/// False if the time is up before the node serves or is told to stop.
+bool serves_or_stops(const actors::node& node, const stop_request& stop,
+                     std::chrono::seconds patience) {
+  const auto until = std::chrono::steady_clock::now() + patience;
+  while (stop.signal == 0 && !node.wait_until_serving(std::chrono::milliseconds{20}))
+    if (std::chrono::steady_clock::now() > until)
+      return false;
+  return true;
+}
+
 int serve(const config::node_options& options, const sigset_t& signals) {
+  const auto stop = std::make_shared<stop_request>();
+  std::thread{watch_signals, signals, stop}.detach();
   auto service = actors::service::start(options);
   if (!service)
     return fail(cannot_start, service.error());
+  stop->listening = true;
   auto& node = (*service)->nucleus();
   if (node.cluster()) {
     // Alone it may have to wait for others, and others for it: it serves as soon as it can, and
     // /readyz says since when.
-    const auto serves = node.wait_until_serving(std::chrono::seconds{5});
-    if (auto ok = node.cluster()->confirm_membership(std::chrono::seconds{serves ? 5 : 0}); !ok) {
+    const auto serves = serves_or_stops(node, *stop, std::chrono::seconds{5});
+    const std::chrono::seconds patience{serves && stop->signal == 0 ? 5 : 0};
+    if (auto ok = node.cluster()->confirm_membership(patience); !ok) {
       // The signal comes when the folder has recorded the removal.
-      auto signal = 0;
-      ::sigwait(&signals, &signal);
+      stop->signal.wait(0);
       return fail(cannot_start, ok.error());
     }
     if (!serves)
       log::warning("waiting-for-nodes",
                    {{"why", "some shards have no leader that this node knows of"}});
-  } else if (!node.wait_until_serving(std::chrono::seconds{60}))
+  } else if (!serves_or_stops(node, *stop, std::chrono::seconds{60}))
     return fail(cannot_start, {ec::unavailable, "the shards of " + options.data
                                                   + " cannot be read; see the log lines above"});
   // It may have been told to end meanwhile, as a node that is no member any more.
-  sigset_t asked;
-  ::sigpending(&asked);
-  if (::sigismember(&asked, SIGTERM) == 0)
+  if (stop->signal == 0) {
+    log::info("ready", {{"http", (*service)->address()},
+                        {"data", options.data},
+                        {"node", std::to_string(node.id())}});
     std::cout << "ready http=" << (*service)->address()
               << " data=" << std::filesystem::absolute(options.data).string() << std::endl;
-  log::info("ready", {{"http", (*service)->address()}, {"data", options.data}});
-  auto number = 0;
-  ::sigwait(&signals, &number);
-  log::info("draining", {{"signal", std::to_string(number)}});
-  std::thread{[signals] {
-    auto second = 0;
-    ::sigwait(&signals, &second);
-    ::_exit(128 + second);
-  }}.detach();
+  }
+  stop->signal.wait(0);
+  log::info("draining", {{"signal", std::to_string(stop->signal)}});
   (*service)->drain();
   service->reset();
   log::info("stopped");
@@ -86,6 +119,7 @@ int run(int argc, char** argv) {
   const auto inherited_umask = ::umask(077);
   const auto inherited_open_files = raise_open_file_limit();
   auto loaded = config::load_node_options(argc, argv);
+  config::hide_token(argc, argv);
   if (!loaded)
     return fail(bad_options, loaded.error());
   switch (loaded->what) {

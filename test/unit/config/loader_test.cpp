@@ -218,3 +218,32 @@ TEST_CASE("a boolean flag without a value means true") {
   const char* explicit_no[] = {"tool", "--quiet=no"};
   CHECK_FALSE(load(switch_table(), 2, explicit_no, from({{"TUTTI_QUIET", "1"}}))->options.quiet);
 }
+
+TEST_CASE("listen is an IP address with a port of its own") {
+  CHECK(contains(refusal({"--data", "d", "--listen", "localhost:7070"}), "IP address"));
+  CHECK(contains(refusal({"--data", "d", "--listen", "127.0.0.1:8080"}), "a port each"));
+  CHECK(load_with({"--data", "d", "--listen", "[::1]:7070"}).has_value());
+}
+
+TEST_CASE("the token shows neither in the printed configuration nor in the arguments") {
+  node_options options;
+  options.token = "sesame";
+  CHECK_FALSE(contains(node_config_file(options), "sesame"));
+  std::vector<std::string> words{"tuttid", "--token", "ab", "--token=cd", "--token-file=f"};
+  std::vector<char*> argv;
+  argv.reserve(words.size());
+  for (auto& word : words)
+    argv.push_back(word.data());
+  hide_token(static_cast<int>(argv.size()), argv.data());
+  CHECK(words
+        == std::vector<std::string>{"tuttid", "--token", "**", "--token=**", "--token-file=f"});
+}
+
+TEST_CASE("a token file may have a BOM and CRLF, and a missing one is named") {
+  scratch_file file{"\xEF\xBB\xBFsesame\r\n"};
+  node_options options;
+  options.token_file = file.name();
+  CHECK(*token_of(options) == "sesame");
+  options.token_file = "no-such-file";
+  CHECK(token_of(options).error().message == "--token-file no-such-file cannot be read");
+}
