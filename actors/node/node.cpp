@@ -12,6 +12,7 @@
 #include "actors/run/job_words.hpp"
 #include "actors/run/process_language.hpp"
 #include "actors/run/shard_rows.hpp"
+#include "config/options/machine.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/units.hpp"
 #include "storage/raft/membership.hpp"
@@ -97,7 +98,8 @@ node::config::config(const ::tutti::config::node_options& options) {
   set("scheduler.max-throughput", std::size_t{200});
   auto threads = options.workers > 0
                    ? static_cast<std::size_t>(options.workers)
-                   : std::max<std::size_t>(2, std::thread::hardware_concurrency());
+                   : std::max<std::size_t>(2, static_cast<std::size_t>(
+                                                ::tutti::config::own_machine_share().cores));
   set("scheduler.max-threads", threads);
 }
 

@@ -1,13 +1,12 @@
 #include "config/options/node_options.hpp"
 
+#include "config/options/machine.hpp"
 #include "runtime/base/text.hpp"
 
 #include <arpa/inet.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <fstream>
-#include <thread>
 
 namespace tutti::config {
 
@@ -218,12 +217,12 @@ lines storage_lines() {
 } // namespace
 
 std::int64_t process_slots_of_machine() {
-  const auto cores = static_cast<std::int64_t>(std::thread::hardware_concurrency());
+  const auto cores = own_machine_share().cores;
   return std::clamp(2 * cores, process_slots_bounds.min, process_slots_bounds.max);
 }
 
 std::int64_t memory_of_machine() {
-  return static_cast<std::int64_t>(sysconf(_SC_PHYS_PAGES)) * sysconf(_SC_PAGESIZE);
+  return own_machine_share().memory_bytes;
 }
 
 namespace {

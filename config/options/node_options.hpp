@@ -10,7 +10,7 @@ namespace tutti::config {
 
 /// Two for each processor core of this machine, within the bounds of `process-slots`.
 std::int64_t process_slots_of_machine();
-/// All memory of the machine.
+/// All memory of the machine, or of the container.
 std::int64_t memory_of_machine();
 
 /// What an operator can set for one node, the program `tuttid`. Components get their own

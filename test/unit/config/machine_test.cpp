@@ -1,0 +1,48 @@
+#include "config/options/machine.hpp"
+
+#include <doctest/doctest.h>
+
+#include <unistd.h>
+
+#include <fstream>
+#include <map>
+
+using tutti::config::machine_share;
+
+namespace {
+
+/// What is left of 64 cores and 1,000 bytes under these files of cgroups.
+machine_share share_under(const std::string& groups,
+                          const std::map<std::string, std::string>& files) {
+  const auto root = std::filesystem::temp_directory_path()
+                    / ("tutti_cgroup_" + std::to_string(::getpid()));
+  const auto write = [&](const std::string& name, const std::string& text) {
+    std::filesystem::create_directories((root / name).parent_path());
+    std::ofstream{root / name} << text << "\n";
+  };
+  write("proc/self/cgroup", groups);
+  for (const auto& [name, text] : files)
+    write("sys/fs/cgroup/" + name, text);
+  const auto share = tutti::config::within_cgroups({64, 1000}, root);
+  std::filesystem::remove_all(root);
+  return share;
+}
+
+} // namespace
+
+TEST_CASE("cores and memory are the least that a cgroup or one above it allows") {
+  CHECK(share_under("0::/a/b", {{"a/cpu.max", "150000 100000"},
+                                {"a/b/cpu.max", "max 100000"},
+                                {"a/b/memory.max", "400"}})
+        == machine_share{2, 400});
+  CHECK(share_under("2:memory:/docker/x\n1:cpu,cpuacct:/docker/x",
+                    {{"memory/memory.limit_in_bytes", "300"},
+                     {"cpu,cpuacct/cpu.cfs_quota_us", "500"},
+                     {"cpu,cpuacct/cpu.cfs_period_us", "1000"}})
+        == machine_share{1, 300});
+}
+
+TEST_CASE("cgroups without limits leave the whole machine") {
+  CHECK(share_under("0::/", {{"memory.max", "max"}}) == machine_share{64, 1000});
+  CHECK(share_under("", {}) == machine_share{64, 1000});
+}
