@@ -1,10 +1,13 @@
 #include "actors/node/log_sink.hpp"
 
+#include "actors/http/utf8.hpp"
 #include "runtime/base/log.hpp"
 
 #include <spdlog/sinks/basic_file_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
+
+#include <algorithm>
 
 namespace tutti::actors {
 
@@ -32,28 +35,37 @@ log::level to_level(const std::string& name) {
   return name == "error" ? log::level::error : log::level::info;
 }
 
-/// Values with blanks are quoted, line breaks become blanks: a line stays a line.
-void append_field(std::string& line, std::string_view name, const std::string& value) {
-  line += ' ';
-  line += name;
-  line += '=';
-  auto quote = value.empty() || value.find_first_of(" \"\n=") != std::string::npos;
-  if (quote)
-    line += '"';
-  for (auto c : value)
-    line += c == '\n' ? ' ' : c == '"' ? '\'' : c;
-  if (quote)
-    line += '"';
+/// Whether a character of UTF-8 is a control character or a line separator.
+bool is_control_character(std::string_view one) {
+  return one < " " || (one >= "\x7F" && one <= "\u009F") || one == "\u2028" || one == "\u2029";
 }
 
 void write_line(log::level at, std::string_view event, log::fields what) {
   std::string line{event};
   for (const auto& [name, value] : what)
-    append_field(line, name, value);
+    line.append(" ").append(name).append("=").append(log_value(value));
   spdlog::log(to_spdlog(at), "{}", line);
 }
 
 } // namespace
+
+std::string log_value(std::string_view text) {
+  std::string out;
+  while (!text.empty()) {
+    const auto size = http::utf8_char_size(text, 0);
+    if (size == 0)
+      out += '?';
+    else if (is_control_character(text.substr(0, size)))
+      out += ' ';
+    else
+      out += text.substr(0, size);
+    text.remove_prefix(std::max<std::size_t>(size, 1));
+  }
+  if (!out.empty() && out.find_first_of(" \"=") == std::string::npos)
+    return out;
+  std::replace(out.begin(), out.end(), '"', '\'');
+  return '"' + out + '"';
+}
 
 status start_log(const std::string& level, const std::string& file) {
   try {
