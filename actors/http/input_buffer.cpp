@@ -12,11 +12,12 @@ constexpr std::size_t read_size_min = std::size_t{4} << 10U;
 
 void input_buffer::consume(std::size_t n) {
   begin_ += n;
-  if (begin_ == end_)
-    begin_ = end_ = 0;
 }
 
 std::span<char> input_buffer::prepare() {
+  // Not in `consume`: a read into the room behind `end_` may be under way then.
+  if (begin_ == end_)
+    begin_ = end_ = 0;
   if (data_.size() - end_ < read_size_min) {
     std::copy(data_.data() + begin_, data_.data() + end_, data_.data());
     end_ -= begin_;

@@ -33,7 +33,6 @@ std::string_view plain(beast::string_view text) {
 class request_parser::grammar final : public beast::http::basic_parser<true> {
 public:
   grammar(std::size_t header_max, std::size_t body_max) {
-    eager(true);
     header_limit(static_cast<std::uint32_t>(std::min<std::size_t>(header_max, UINT32_MAX)));
     body_limit(body_max);
   }
@@ -141,8 +140,16 @@ request_parser::state request_parser::feed(std::string_view bytes, std::size_t& 
   used = 0;
   auto& ec = grammar_->failure;
   while (used < bytes.size() && !grammar_->is_done()) {
+    // The grammar limits only what it has not understood yet. It stops behind the header, so that
+    // the whole of it is measured here, in whatever pieces it comes.
+    const auto in_header = !grammar_->header_read;
+    grammar_->eager(!in_header);
     const auto n = grammar_->put({bytes.data() + used, bytes.size() - used}, ec);
     used += n;
+    if (in_header)
+      grammar_->header_size += n;
+    if (grammar_->header_size > header_max_)
+      ec = beast::http::error::header_limit;
     if (ec == beast::http::error::need_more) {
       ec = {};
       break;
@@ -152,18 +159,13 @@ request_parser::state request_parser::feed(std::string_view bytes, std::size_t& 
     if (n == 0)
       break;
   }
-  // The grammar limits what is not yet understood; a header that trickles in field by field
-  // has to be measured here.
-  if (!grammar_->header_read) {
-    grammar_->header_size += used;
-    if (grammar_->header_size > header_max_) {
-      ec = beast::http::error::header_limit;
-      return state::failed;
-    }
-  }
   if (grammar_->is_done())
     return state::done;
   return grammar_->header_read ? state::in_body : state::in_header;
+}
+
+std::size_t request_parser::body_size() const {
+  return grammar_->message.body.size();
 }
 
 request request_parser::take() {

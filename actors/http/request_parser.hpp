@@ -30,6 +30,9 @@ public:
   /// follows, has to be fed again. @pre not `done` or `failed` since the last `restart`
   state feed(std::string_view bytes, std::size_t& used);
 
+  /// Bytes of the body so far.
+  std::size_t body_size() const;
+
   /// The request, once. @pre `done`
   request take();
 

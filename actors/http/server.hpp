@@ -77,6 +77,7 @@ struct server_options {
   std::size_t stream_buffer_max = std::size_t{1} << 20U;
   /// From the first byte of a header, or from the start of a connection, to its end.
   std::chrono::milliseconds header_timeout{10'000};
+  /// The longest silence in a body, and the time that each 256 KB of it may take.
   std::chrono::milliseconds body_timeout{30'000};
   /// Between two requests.
   std::chrono::milliseconds idle_timeout{60'000};

@@ -19,6 +19,7 @@ namespace {
 constexpr std::size_t read_ahead_max = std::size_t{64} << 10U;
 /// With more output than this waiting, no further request is begun.
 constexpr std::size_t output_mark = std::size_t{256} << 10U;
+constexpr std::int64_t bytes_per_body_timeout = std::int64_t{256} << 10U;
 constexpr std::chrono::milliseconds linger_time{2000};
 /// A comment is sent to a silent stream this often, so that a broken one is noticed.
 constexpr std::chrono::seconds stream_beat{15};
@@ -84,8 +85,10 @@ void session::tick(clock::time_point now) {
       reject(to_response(
         {ec::timeout,
          std::string{"the request "} + (header ? "header" : "body") + " was not complete after "
-           + std::to_string(
-             (header ? host_.options->header_timeout : host_.options->body_timeout).count())
+           + std::to_string((header
+                               ? host_.options->header_timeout
+                               : std::chrono::duration_cast<std::chrono::milliseconds>(body_time_))
+                              .count())
            + " ms"}));
       return settle();
     }
@@ -162,6 +165,7 @@ bool session::read_request() {
   if (phase_ == phase::idle)
     enter(phase::header);
   std::size_t used = 0;
+  const auto body_before = parser_.body_size();
   const auto state = parser_.feed(in_.bytes(), used);
   in_.consume(used);
   if (state == request_parser::state::done) {
@@ -175,12 +179,24 @@ bool session::read_request() {
                  : parser_.refusal());
     return false;
   }
+  if (phase_ == phase::body)
+    extend_body_time(parser_.body_size() - body_before);
   if (state == request_parser::state::in_body && phase_ == phase::header) {
     enter(phase::body);
+    body_time_ = host_.options->body_timeout;
     if (parser_.wants_continue())
       out_ += "HTTP/1.1 100 Continue\r\n\r\n";
   }
   return false;
+}
+
+/// A large body on a slow line arrives; one that trickles does not hold its connection for ever.
+void session::extend_body_time(std::size_t bytes) {
+  const clock::duration timeout = host_.options->body_timeout;
+  const auto earned = std::min(timeout / bytes_per_body_timeout * static_cast<std::int64_t>(bytes),
+                               clock::now() + timeout - deadline_);
+  deadline_ += earned;
+  body_time_ += earned;
 }
 
 void session::run_request() {

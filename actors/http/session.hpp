@@ -80,6 +80,7 @@ private:
   void enter(phase next);
   void process();
   bool read_request();
+  void extend_body_time(std::size_t bytes);
   void run_request();
   void call_handler(request&& message);
   void reject(const response& with);
@@ -104,6 +105,8 @@ private:
   /// A new connection is idle too, with less patience.
   phase phase_ = phase::idle;
   clock::time_point deadline_;
+  /// All the time that the present body was given.
+  clock::duration body_time_{};
   clock::time_point write_deadline_;
   std::uint64_t request_number_ = 0;
   std::weak_ptr<reply_token> token_;

@@ -1,3 +1,4 @@
+#include "actors/http/request_parser.hpp"
 #include "actors/http/server.hpp"
 #include "test/unit/http/parking_lot.hpp"
 #include "test/unit/http/raw_client.hpp"
@@ -265,4 +266,51 @@ TEST_CASE("requests over their limit get 503 and keep their connection") {
   parked.take()({});
   CHECK(status_of(two.read_response()) == 200);
   CHECK(server->stats().refused_total == 1);
+}
+
+TEST_CASE("the limit of a header is exact, in whatever pieces it comes") {
+  const std::string header = "POST / HTTP/1.1\r\nHost: h\r\nx: y\r\nContent-Length: 2\r\n\r\n";
+  const auto all = header + "ab";
+  using state = http::request_parser::state;
+  for (const auto limit : {header.size() - 1, header.size()})
+    for (std::size_t cut = 0; cut < header.size(); ++cut) {
+      http::request_parser parser{limit, 10};
+      std::size_t used = 0;
+      auto reached = parser.feed(all.substr(0, cut), used);
+      if (reached != state::failed)
+        reached = parser.feed(all.substr(used), used);
+      CHECK(reached == (limit == header.size() ? state::done : state::failed));
+    }
+}
+
+TEST_CASE("a body that keeps coming may take longer than the timeout, unless it trickles") {
+  http::server_options options;
+  options.body_timeout = 500ms;
+  options.body_max = std::size_t{16} << 20U;
+  auto server = start(options);
+  for (const std::size_t piece : {200'000U, 1U}) {
+    constexpr std::size_t pieces = 50;
+    raw_client client{server->port()};
+    client.send("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: " + std::to_string(piece * pieces)
+                + "\r\n\r\n");
+    for (std::size_t i = 0; i < pieces && !client.readable_within(20ms); ++i)
+      client.send(std::string(piece, 'x'));
+    CHECK(status_of(client.read_response()) == (piece == 1 ? 408 : 200));
+  }
+}
+
+TEST_CASE("a request behind pipelined ones is not taken for the first of them") {
+  parking_lot parked;
+  auto server = start({}, [park = parked.handler()](http::request asked, http::responder answer) {
+    if (asked.path == "/a")
+      return park(std::move(asked), std::move(answer));
+    answer({200, "text/plain", asked.path, {}, {}});
+  });
+  raw_client client{server->port()};
+  client.send("GET /a HTTP/1.1\r\nHost: h\r\n\r\nGET /b HTTP/1.1\r\nHost: h\r\n\r\n");
+  parked.take()({});
+  client.read_response();
+  CHECK(body_of(client.read_response()) == "/b");
+  client.send("GET /c HTTP/1.1\r\nHost: h\r\n\r\n");
+  CHECK(body_of(client.read_response()) == "/c");
 }
