@@ -30,6 +30,12 @@ struct request {
   std::string body;
   /// The decoded segments in the place of a route's placeholders; filled by the route table.
   name_values path_vars;
+  /// `Host`, and what browsers say of the page that asks: `Origin`, `Sec-Fetch-Site` and
+  /// `Sec-Fetch-Mode`. In lower case; empty when absent.
+  std::string host;
+  std::string origin;
+  std::string fetch_site;
+  std::string fetch_mode;
 };
 
 struct response {

@@ -3,6 +3,7 @@
 #include "actors/http/errors.hpp"
 #include "actors/http/target.hpp"
 #include "actors/http/utf8.hpp"
+#include "runtime/base/text.hpp"
 
 #include <boost/beast/core/string.hpp>
 #include <boost/beast/http/basic_parser.hpp>
@@ -73,6 +74,10 @@ private:
         break;
       case field::host:
         ++host_count_;
+        message.host = lower(header_text(plain(value)));
+        break;
+      case field::origin:
+        message.origin = lower(header_text(plain(value)));
         break;
       case field::expect:
         expects_continue = beast::iequals(value, "100-continue");
@@ -86,7 +91,10 @@ private:
         if (beast::iequals(name_text, "user") && !message.has_user) {
           message.has_user = true;
           message.user = header_text(plain(value));
-        }
+        } else if (beast::iequals(name_text, "sec-fetch-site"))
+          message.fetch_site = lower(header_text(plain(value)));
+        else if (beast::iequals(name_text, "sec-fetch-mode"))
+          message.fetch_mode = lower(header_text(plain(value)));
     }
   }
 

@@ -1,8 +1,10 @@
 #include "actors/http/server.hpp"
 
 #include "actors/http/worker.hpp"
+#include "runtime/base/text.hpp"
 
 #include <boost/asio/ip/address.hpp>
+#include <boost/asio/ip/host_name.hpp>
 #include <boost/asio/post.hpp>
 
 #include <unistd.h>
@@ -125,6 +127,10 @@ status server::impl::listen() {
     return place.error();
   protocol_ = place->protocol();
   error_code ec;
+  for (auto& one : workers_)
+    one->sites = {{lower(options_.address), lower(asio::ip::host_name(ec))},
+                  options_.allowed_hosts,
+                  place->address().is_loopback()};
   acceptor_->open(protocol_, ec);
   if (!ec)
     acceptor_->set_option(tcp::acceptor::reuse_address{true}, ec);

@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace tutti::http {
 
@@ -67,6 +68,8 @@ struct server_options {
   std::string address = "127.0.0.1";
   /// 0: any free port.
   std::uint16_t port = 8080;
+  /// Names by which clients reach it; see `site_guard`.
+  std::vector<std::string> allowed_hosts;
   unsigned threads = 1;
   std::size_t body_max = std::size_t{1} << 20U;
   std::size_t header_max = std::size_t{16} << 10U;

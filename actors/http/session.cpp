@@ -208,6 +208,8 @@ void session::run_request() {
   is_head_ = message.method == "HEAD";
   ++request_number_;
   ++host_.count->requests_total;
+  if (auto refused = site_refusal(host_.sites, message))
+    return answer(request_number_, std::move(*refused));
   if (++host_.count->in_flight > host_.options->in_flight_max) {
     --host_.count->in_flight;
     ++host_.count->refused_total;

@@ -4,6 +4,7 @@
 #include "actors/http/reply.hpp"
 #include "actors/http/request_parser.hpp"
 #include "actors/http/server.hpp"
+#include "actors/http/site_guard.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
 
@@ -27,6 +28,7 @@ struct session_host {
 
   const server_options* options = nullptr;
   const handler* on_request = nullptr;
+  site_guard sites;
   std::shared_ptr<mailbox> box;
   std::shared_ptr<counters> count;
   /// Set once: every answer from now on is the last of its connection.

@@ -42,6 +42,7 @@ public:
     http::server_options server;
     server.address = options_.http.host;
     server.port = static_cast<std::uint16_t>(options_.http.port);
+    server.allowed_hosts = ::tutti::config::http_allowed_hosts_of(options_);
     server.threads = static_cast<unsigned>(options_.http_threads);
     if (node_->cluster())
       waiting_calls_.emplace(request_threads_in_cluster);

@@ -43,6 +43,9 @@ lines log_lines() {
 
 lines server_lines() {
   return {
+    text("http-allowed-hosts", &self::http_allowed_hosts, 10'000,
+         "Host names by which clients and browsers reach the API, separated by commas; "
+         "'*.example.com' for all below one, '*' for all. Addresses and 'localhost' always work."),
     integer("http-threads", &self::http_threads, {1, 64}, "Threads that serve the API."),
     bytes("request-body-max", &self::request_body_max, {64 * kb, gb},
           "Largest request body that is read; a larger one is refused."),
@@ -278,6 +281,13 @@ bool is_host(std::string_view text) {
 
 } // namespace
 
+std::vector<std::string> http_allowed_hosts_of(const node_options& options) {
+  auto out = split(options.http_allowed_hosts);
+  for (auto& host : out)
+    host = lower(trimmed(host));
+  return out;
+}
+
 std::vector<std::string> labels_of(const node_options& options) {
   return split(options.labels);
 }
@@ -360,6 +370,11 @@ status validate(const node_options& options) {
       return error{ec::bad_request, "labels has '" + label.substr(0, label_chars_max)
                                       + "…', a label has at most " + std::to_string(label_chars_max)
                                       + " characters"};
+  for (auto& host : http_allowed_hosts_of(options))
+    if (!is_host(host))
+      return error{ec::bad_request, "http-allowed-hosts has '" + host
+                                      + "', it must name hosts without scheme, port and path: "
+                                        "tutti.example.com, *.example.com or *"};
   for (auto& host : http_step_hosts_of(options))
     if (!is_host(host))
       return error{ec::bad_request, "http-step-hosts has '" + host

@@ -23,6 +23,8 @@ struct node_options {
   std::string log_level = "info";
   std::string log_file;
 
+  /// Names, `*.example.com` or `*`, separated by commas.
+  std::string http_allowed_hosts;
   std::int64_t http_threads = 2;
   std::int64_t request_body_max = 4LL << 20;
   std::int64_t in_flight_requests_max = 4096;
@@ -104,6 +106,9 @@ struct node_options {
 
 /// Every option of a node, once.
 const std::vector<option<node_options>>& node_table();
+
+/// `http_allowed_hosts` as a list, in lower case.
+std::vector<std::string> http_allowed_hosts_of(const node_options& options);
 
 /// `labels` as a list.
 std::vector<std::string> labels_of(const node_options& options);

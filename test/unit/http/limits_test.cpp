@@ -1,5 +1,6 @@
 #include "actors/http/request_parser.hpp"
 #include "actors/http/server.hpp"
+#include "actors/http/site_guard.hpp"
 #include "test/unit/http/parking_lot.hpp"
 #include "test/unit/http/raw_client.hpp"
 
@@ -313,4 +314,50 @@ TEST_CASE("a request behind pipelined ones is not taken for the first of them") 
   CHECK(body_of(client.read_response()) == "/b");
   client.send("GET /c HTTP/1.1\r\nHost: h\r\n\r\n");
   CHECK(body_of(client.read_response()) == "/c");
+}
+
+TEST_CASE("pages of other sites are refused; scripts, links and the server's own pages are not") {
+  auto server = start({});
+  raw_client client{server->port()};
+  const auto ask = [&](const std::string& method, const std::string& headers) {
+    client.send(method + " / HTTP/1.1\r\nHost: LocalHost:80\r\n" + headers + "\r\n\r\n");
+    return status_of(client.read_response());
+  };
+  for (const auto* foreign :
+       {"Origin: http://other.example", "Origin: null", "Origin: http://localhost:81",
+        "Sec-Fetch-Site: cross-site", "Sec-Fetch-Site: same-site"})
+    for (const auto* method : {"GET", "POST"})
+      CHECK_MESSAGE(ask(method, foreign) == 403, foreign);
+  CHECK(ask("POST", "Accept: */*") == 200);
+  CHECK(ask("POST", "Origin: http://localhost:80") == 200);
+  CHECK(ask("POST", "Origin: https://proxy.example\r\nSec-Fetch-Site: same-origin") == 200);
+  const auto* link = "Sec-Fetch-Site: cross-site\r\nSec-Fetch-Mode: navigate";
+  CHECK(ask("GET", link) == 200);
+  CHECK(ask("POST", link) == 403);
+  client.send("GET / HTTP/1.1\r\nHost: other.example\r\n\r\n");
+  CHECK(status_of(client.read_response()) == 403);
+}
+
+TEST_CASE(
+  "an unknown host name is refused on loopback, from browsers, and where names are listed") {
+  http::site_guard guard;
+  const auto serves = [&](const std::string& host, bool browser) {
+    http::request asked;
+    asked.host = host;
+    asked.origin = browser ? "http://" + host : "";
+    return !http::site_refusal(guard, asked);
+  };
+  for (const auto* own : {"127.0.0.1:8080", "[::1]:8080", "[::1]", "localhost."})
+    CHECK_MESSAGE(serves(own, true), own);
+  for (const auto* foreign : {"a.example:8080", "127.0.0.1.example", "localhost.example", "a."})
+    CHECK_MESSAGE(!serves(foreign, false), foreign);
+  CHECK(serves("tutti", false));
+  CHECK_FALSE(serves("tutti", true));
+  guard.loopback = false;
+  CHECK(serves("a.example", false));
+  CHECK_FALSE(serves("a.example", true));
+  guard.allowed_names = {"a.example", "*.b.example"};
+  CHECK(serves("a.example:8080", true));
+  CHECK(serves("x.b.example", true));
+  CHECK_FALSE(serves("xb.example", false));
 }

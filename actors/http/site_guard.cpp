@@ -1,0 +1,74 @@
+#include "actors/http/site_guard.hpp"
+
+#include "actors/http/errors.hpp"
+
+#include <algorithm>
+#include <string_view>
+
+namespace tutti::http {
+
+namespace {
+
+std::string_view without_port(std::string_view host) {
+  const auto last = host.find_last_not_of("0123456789");
+  return last != std::string_view::npos && host[last] == ':' ? host.substr(0, last) : host;
+}
+
+/// Browsers do not ask DNS for these.
+bool is_fixed_host(std::string_view name) {
+  return name.find_first_not_of("0123456789.") == std::string_view::npos
+         || (name.starts_with('[') && name.ends_with(']')) || name == "localhost"
+         || name.ends_with(".localhost");
+}
+
+bool is_listed_host(const std::vector<std::string>& list, std::string_view name) {
+  return std::any_of(list.begin(), list.end(), [&](std::string_view entry) {
+    return entry.starts_with('*') ? name.ends_with(entry.substr(1)) : name == entry;
+  });
+}
+
+bool serves_host(const site_guard& guard, const request& asked) {
+  auto name = without_port(asked.host);
+  // Nobody can register a name without a dot.
+  const auto may_be_public = name.find('.') != std::string_view::npos;
+  if (name.ends_with('.'))
+    name.remove_suffix(1);
+  if (is_fixed_host(name) || is_listed_host(guard.own_names, name)
+      || is_listed_host(guard.allowed_names, name))
+    return true;
+  if (!guard.allowed_names.empty() || !asked.origin.empty() || !asked.fetch_site.empty())
+    return false;
+  // Over plain HTTP a page reads from its own origin without either header, just as a script does.
+  // On loopback scripts have no need for a public name; elsewhere they do.
+  return !(guard.loopback && may_be_public);
+}
+
+bool is_cross_site(const request& asked) {
+  // The browser knows best: a proxy on the way may have changed `Host`.
+  if (asked.fetch_site == "same-origin")
+    return false;
+  if (!asked.origin.empty() && asked.origin != "http://" + asked.host
+      && asked.origin != "https://" + asked.host)
+    return true;
+  const auto follows_link = asked.method == "GET" && asked.fetch_mode == "navigate";
+  return !asked.fetch_site.empty() && asked.fetch_site != "none" && !follows_link;
+}
+
+} // namespace
+
+std::optional<response> site_refusal(const site_guard& guard, const request& asked) {
+  if (!serves_host(guard, asked))
+    return details(403, "FORBIDDEN",
+                   "the header Host is '" + asked.host
+                     + "', which is no name of this server; use its address, or add the name to "
+                       "the option http-allowed-hosts");
+  if (is_cross_site(asked))
+    return details(403, "FORBIDDEN",
+                   "pages of other sites may not use this API ("
+                     + (asked.origin.empty() ? "Sec-Fetch-Site: " + asked.fetch_site
+                                             : "Origin: " + asked.origin)
+                     + ")");
+  return std::nullopt;
+}
+
+} // namespace tutti::http
