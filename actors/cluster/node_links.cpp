@@ -106,6 +106,7 @@ status node_links::open(link_targets targets) {
   options.address = settings_.address;
   options.port = settings_.port;
   options.identity = settings_.identity;
+  options.connections_max = settings_.accepted_max;
   options.silence_max = settings_.silence_max;
   options.ping_every = settings_.silence_max / 4;
   options.self.protocol_min = settings_.speaks.min;

@@ -44,6 +44,7 @@ struct link_settings {
   std::uint64_t incarnation = 0; ///< another one at each start
   /// A peer that is silent for so long counts as gone.
   std::chrono::milliseconds silence_max{2'000};
+  std::size_t accepted_max = 256;
   transport_maker connect = over_sockets;
   /// Term and count of the last word about members that this node has heard.
   std::pair<std::uint64_t, std::uint64_t> members_version{};

@@ -140,8 +140,6 @@ json_result log_json(log_text piece, bool over) {
 }
 
 void read_log(std::shared_ptr<log_wait> x) {
-  if (x->to.client_gone())
-    return;
   // The status first: what an ended attempt wrote is all there.
   auto attempt = views::attempt(x->deps->rows, x->name, x->step_id, x->attempt);
   if (!attempt)
@@ -158,6 +156,8 @@ void read_log(std::shared_ptr<log_wait> x) {
   auto over = model::is_terminal(attempt->status);
   if (!piece->text.empty() || over || x->left_ms <= 0 || x->deps->ending())
     return reply(x->to, log_json(std::move(*piece), over));
+  if (!x->to.begin_wait())
+    return;
   auto pause = std::min(log_pause_ms, x->left_ms);
   x->left_ms -= pause;
   auto& later = x->deps->later;

@@ -65,7 +65,7 @@ void look(std::shared_ptr<run_wait> x) {
 }
 
 void wait_for_end(std::shared_ptr<run_wait> x) {
-  if (answer_if_due(*x))
+  if (answer_if_due(*x) || !x->to.begin_wait())
     return;
   x->deps->ask(engine::instance_entity(x->name.workflow_id, x->name.instance_id, x->name.run_id),
                engine::make_message(engine::await_end{}), [x](const result<engine::answer>& got) {

@@ -13,6 +13,13 @@ struct counters {
   std::atomic<std::uint64_t> connections{0};
   std::atomic<std::uint64_t> in_flight{0};
   std::atomic<std::uint64_t> streams{0};
+  std::atomic<std::uint64_t> waiting{0};
+  /// Those of `connections` that are not spare ones.
+  std::atomic<std::uint64_t> regular_connections{0};
+  /// Requests that run on spare connections.
+  std::atomic<std::uint64_t> spare_requests{0};
+  /// Of large bodies that are being read or whose requests are not answered yet.
+  std::atomic<std::uint64_t> body_bytes{0};
   std::atomic<std::uint64_t> connections_total{0};
   std::atomic<std::uint64_t> requests_total{0};
   std::atomic<std::uint64_t> refused_total{0};
@@ -20,6 +27,12 @@ struct counters {
   std::atomic<std::uint64_t> broken_total{0};
   std::atomic<std::uint64_t> slow_streams_total{0};
   std::atomic<std::uint64_t> unanswered_total{0};
+
+  void end_connection(bool spare) {
+    if (!spare)
+      --regular_connections;
+    --connections;
+  }
 };
 
 /// The way into one server thread from any other. Responders keep it alive, so it may

@@ -38,6 +38,15 @@ struct request {
   std::string fetch_mode;
 };
 
+/// Which limit of the server a request counts against.
+enum class request_class {
+  ordinary,
+  /// Mostly waits for something to happen. Bounded by the connections.
+  waiting,
+  /// A health check: answered at once, and never refused for load.
+  health,
+};
+
 struct response {
   unsigned status = 200;
   /// Not sent when the body is empty.

@@ -5,16 +5,22 @@
 
 namespace tutti::http {
 
+response no_room_for_connection() {
+  return to_response({ec::unavailable, "the server has all the connections that it takes (option "
+                                       "http-connections-max), try again later"});
+}
+
 // -- reply_token ----
 
 reply_token::reply_token(std::shared_ptr<mailbox> box, std::shared_ptr<counters> count,
                          std::weak_ptr<connection> to, std::uint64_t request_number,
-                         std::size_t stream_buffer_max)
+                         std::size_t stream_buffer_max, admission held)
   : box_(std::move(box)),
     count_(std::move(count)),
     to_(std::move(to)),
     request_number_(request_number),
-    stream_buffer_max_(stream_buffer_max) {}
+    stream_buffer_max_(stream_buffer_max),
+    held_(held) {}
 
 reply_token::~reply_token() {
   if (answered_)
@@ -26,8 +32,34 @@ reply_token::~reply_token() {
 bool reply_token::take_duty() {
   if (answered_.exchange(true))
     return false;
-  --count_->in_flight;
+  --(held_.in_flight ? count_->in_flight : count_->waiting);
+  if (held_.spare)
+    --count_->spare_requests;
+  if (held_.body_bytes > 0)
+    count_->body_bytes -= held_.body_bytes;
   return true;
+}
+
+bool reply_token::begin_wait() {
+  if (held_.spare) {
+    ++count_->refused_total;
+    answer(no_room_for_connection());
+  }
+  waits_ = true;
+  end_abandoned_wait();
+  return !answered_;
+}
+
+void reply_token::set_gone() {
+  gone_ = true;
+  end_abandoned_wait();
+}
+
+/// The answer frees the connection. A client that closed only its sending side still reads it.
+void reply_token::end_abandoned_wait() {
+  if (waits_ && gone_ && !answered_)
+    answer(to_response(
+      {ec::timeout, "the wait has ended because the client closed its side of the connection"}));
 }
 
 void reply_token::answer(response with) {
@@ -46,7 +78,7 @@ void reply_token::answer(response with) {
 
 std::shared_ptr<stream_handle> reply_token::open_stream() {
   auto state = std::make_shared<stream_state>(stream_buffer_max_);
-  if (take_duty()) {
+  if (begin_wait() && take_duty()) {
     // Always by mail, also from the connection's own thread: events must not overtake.
     box_->post([to = to_, number = request_number_, state] {
       if (auto peer = to.lock())
@@ -140,6 +172,10 @@ responder responder::adding(std::function<void(response&)> what) const {
   auto out = *this;
   out.add_ = std::move(what);
   return out;
+}
+
+bool responder::begin_wait() const {
+  return to_->begin_wait();
 }
 
 stream responder::open_stream() const {

@@ -37,12 +37,24 @@ public:
   virtual void drop_slow_stream() = 0;
 };
 
+/// What a request holds of the server's limits until it is answered.
+struct admission {
+  /// Counted in `in_flight`, else in `waiting`.
+  bool in_flight = true;
+  /// On a spare connection, and counted in `spare_requests`.
+  bool spare = false;
+  std::size_t body_bytes = 0;
+};
+
+/// The answer to a client for whose connection there is no room.
+response no_room_for_connection();
+
 /// The duty to answer one request. Its end without an answer is an answer too.
 class reply_token {
 public:
   reply_token(std::shared_ptr<mailbox> box, std::shared_ptr<counters> count,
               std::weak_ptr<connection> to, std::uint64_t request_number,
-              std::size_t stream_buffer_max);
+              std::size_t stream_buffer_max, admission held = {});
 
   reply_token(const reply_token&) = delete;
   reply_token& operator=(const reply_token&) = delete;
@@ -53,7 +65,9 @@ public:
 
   std::shared_ptr<stream_handle> open_stream();
 
-  void set_gone() { gone_ = true; }
+  bool begin_wait();
+
+  void set_gone();
 
   /// While the handler is called, its answer goes straight to the connection, which waits
   /// for it. In the connection's thread only.
@@ -64,12 +78,15 @@ public:
 private:
   /// True for the first caller only.
   bool take_duty();
+  void end_abandoned_wait();
 
   std::shared_ptr<mailbox> box_;
   std::shared_ptr<counters> count_;
   std::weak_ptr<connection> to_;
   std::uint64_t request_number_;
   std::size_t stream_buffer_max_;
+  admission held_;
+  std::atomic<bool> waits_{false};
   std::atomic<bool> answered_{false};
   std::atomic<bool> gone_{false};
   bool in_handler_ = false;

@@ -1,6 +1,7 @@
 #include "actors/http/server.hpp"
 
 #include "actors/http/worker.hpp"
+#include "runtime/base/log.hpp"
 #include "runtime/base/text.hpp"
 
 #include <boost/asio/ip/address.hpp>
@@ -21,8 +22,9 @@ using boost::system::error_code;
 
 namespace {
 
-/// Refused connections get an answer too, but not without limit.
-constexpr std::size_t refusals_max = 100;
+/// While all connections are taken, the server looks for room this often.
+constexpr std::chrono::milliseconds full_pause{5};
+constexpr std::chrono::minutes full_warning_pause{1};
 /// Without file descriptors accepting fails at once, again and again.
 constexpr std::chrono::milliseconds accept_pause{50};
 
@@ -105,8 +107,10 @@ public:
 private:
   status listen();
   void accept();
+  void accept_after(std::chrono::milliseconds pause);
+  void warn_full(std::string_view why);
   void on_accept(tcp::socket socket);
-  void hand_over(worker& to, tcp::socket socket, bool refuse);
+  void hand_over(worker& to, tcp::socket socket, bool spare);
   bool wait_for_end(std::chrono::steady_clock::time_point until);
 
   server_options options_;
@@ -119,6 +123,7 @@ private:
   tcp protocol_ = tcp::v4();
   std::uint16_t port_ = 0;
   std::size_t next_worker_ = 0;
+  std::chrono::steady_clock::time_point next_warning_;
 };
 
 status server::impl::listen() {
@@ -162,53 +167,71 @@ status server::impl::start() {
 }
 
 void server::impl::accept() {
+  if (count_->connections >= options_.connections_max + options_.spare_connections_max) {
+    for (auto& one : workers_)
+      one->box->post([&one] { one->make_room(); });
+    return accept_after(full_pause);
+  }
   acceptor_->async_accept([this](error_code ec, tcp::socket socket) {
     if (!acceptor_->is_open())
       return;
-    if (!ec) {
-      on_accept(std::move(socket));
-      return accept();
+    if (ec) {
+      warn_full(ec.message());
+      return accept_after(accept_pause);
     }
-    pause_->expires_after(accept_pause);
-    pause_->async_wait([this](error_code stopped) {
-      if (!stopped && acceptor_->is_open())
-        accept();
-    });
+    on_accept(std::move(socket));
+    accept();
+  });
+}
+
+void server::impl::accept_after(std::chrono::milliseconds pause) {
+  pause_->expires_after(pause);
+  pause_->async_wait([this](error_code stopped) {
+    if (!stopped && acceptor_->is_open())
+      accept();
   });
 }
 
 void server::impl::on_accept(tcp::socket socket) {
-  const auto open = ++count_->connections;
+  ++count_->connections;
   ++count_->connections_total;
-  const bool refuse = open > options_.connections_max;
-  if (refuse)
-    ++count_->refused_total;
-  if (open > options_.connections_max + refusals_max) {
-    --count_->connections;
-    return;
-  }
-  hand_over(*workers_[next_worker_++ % workers_.size()], std::move(socket), refuse);
+  // Only this thread adds to the count.
+  const bool spare = count_->regular_connections >= options_.connections_max;
+  if (spare)
+    warn_full("further clients cannot wait; see http-connections-max and the limit of open files");
+  else
+    ++count_->regular_connections;
+  hand_over(*workers_[next_worker_++ % workers_.size()], std::move(socket), spare);
 }
 
-void server::impl::hand_over(worker& to, tcp::socket socket, bool refuse) {
+void server::impl::warn_full(std::string_view why) {
+  const auto now = std::chrono::steady_clock::now();
+  if (now < next_warning_)
+    return;
+  next_warning_ = now + full_warning_pause;
+  log::warning("connections-full", {{"connections", std::to_string(count_->regular_connections)},
+                                    {"why", std::string{why}}});
+}
+
+void server::impl::hand_over(worker& to, tcp::socket socket, bool spare) {
   if (&to == workers_.front().get())
-    return to.adopt(std::move(socket), refuse);
+    return to.adopt(std::move(socket), spare);
   error_code ec;
   const auto moving = std::make_shared<moving_socket>(socket.release(ec));
   if (ec) {
-    --count_->connections;
+    count_->end_connection(spare);
     return;
   }
-  to.box->post([this, &to, moving, refuse] {
+  to.box->post([this, &to, moving, spare] {
     tcp::socket here{to.context()};
     error_code refused;
     here.assign(protocol_, moving->descriptor, refused);
     if (refused) {
-      --count_->connections;
+      count_->end_connection(spare);
       return;
     }
     moving->release();
-    to.adopt(std::move(here), refuse);
+    to.adopt(std::move(here), spare);
   });
 }
 

@@ -48,7 +48,11 @@ public:
   /// The same, with something that is done to the answer first, on the thread that answers.
   responder adding(std::function<void(response&)> what) const;
 
-  /// Answers with an endless stream of events instead.
+  /// Says that the answer may be long in coming: from now on the request ends as soon as its client
+  /// leaves. False if it is answered already: the client has left, or there is no room to wait.
+  bool begin_wait() const;
+
+  /// Answers with an endless stream of events instead; with 503 if there is no room to wait.
   stream open_stream() const;
 
   /// The connection broke, or the client closed its side. A hint: an answer may be dropped.
@@ -73,8 +77,16 @@ struct server_options {
   unsigned threads = 1;
   std::size_t body_max = std::size_t{1} << 20U;
   std::size_t header_max = std::size_t{16} << 10U;
+  /// Bytes of all large bodies together, from their arrival to their answer.
+  std::size_t bodies_max = std::size_t{512} << 20U;
+  /// Connections that may stay, and wait.
   std::size_t connections_max = 1000;
-  /// Requests given to the handler and not answered yet. Streams do not count.
+  /// Connections beyond those. Each serves one request that does not wait; a quarter of them only
+  /// health checks. Further clients stay in the kernel's backlog.
+  std::size_t spare_connections_max = 100;
+  /// Null: all requests are ordinary.
+  request_class (*classify)(const request&) = nullptr;
+  /// Ordinary requests given to the handler and not answered yet.
   std::size_t in_flight_max = 10'000;
   /// Bytes of events that wait for one client.
   std::size_t stream_buffer_max = std::size_t{1} << 20U;
@@ -95,7 +107,7 @@ struct server_stats {
   std::uint64_t streams = 0;
   std::uint64_t connections_total = 0;
   std::uint64_t requests_total = 0;
-  /// Connections over `connections_max` and requests over `in_flight_max`.
+  /// Connections and requests for which there was no room.
   std::uint64_t refused_total = 0;
   /// Connections ended by a timeout, idle ones not counted.
   std::uint64_t timeouts_total = 0;

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <exception>
+#include <utility>
 
 namespace tutti::http {
 
@@ -20,6 +21,12 @@ constexpr std::size_t read_ahead_max = std::size_t{64} << 10U;
 /// With more output than this waiting, no further request is begun.
 constexpr std::size_t output_mark = std::size_t{256} << 10U;
 constexpr std::int64_t bytes_per_body_timeout = std::int64_t{256} << 10U;
+/// Bodies up to this size are bounded by the number of connections alone.
+constexpr std::size_t uncounted_body_max = std::size_t{64} << 10U;
+/// While clients wait to be accepted, a spare connection has so long for its header, and for
+/// sending its body and reading its answer.
+constexpr std::chrono::milliseconds spare_header_time{50};
+constexpr std::chrono::milliseconds spare_transfer_time{250};
 constexpr std::chrono::milliseconds linger_time{2000};
 /// A comment is sent to a silent stream this often, so that a broken one is noticed.
 constexpr std::chrono::seconds stream_beat{15};
@@ -28,20 +35,32 @@ constexpr std::chrono::seconds stream_beat{15};
 
 // -- life ----
 
-session::session(asio::ip::tcp::socket socket, session_host& host)
+session::session(asio::ip::tcp::socket socket, session_host& host, bool spare)
   : socket_(std::move(socket)),
     host_(host),
     parser_(host.options->header_max, host.options->body_max),
     in_(host.options->header_max + read_ahead_max),
-    deadline_(clock::now() + host.options->header_timeout) {}
+    deadline_(clock::now() + host.options->header_timeout),
+    spare_(spare) {}
 
 void session::start() {
   read_on();
 }
 
-void session::refuse(response with) {
-  reject(with);
-  settle();
+void session::give_way(clock::time_point now) {
+  const auto transfers = phase_ == phase::body || phase_ == phase::leaving;
+  if (!spare_ || phase_ == phase::running
+      || now - spare_since_ < (transfers ? spare_transfer_time : spare_header_time))
+    return;
+  if (between_answers()) {
+    // With unread input it is the server that is slow.
+    if (error_code ignored; socket_.available(ignored) > 0)
+      return;
+    ++host_.count->refused_total;
+    reject(no_room_for_connection());
+    flush();
+  }
+  close();
 }
 
 void session::close() {
@@ -53,6 +72,7 @@ void session::close() {
   socket_.close(ignored);
   if (auto token = token_.lock())
     token->set_gone();
+  host_.count->body_bytes -= std::exchange(body_counted_, 0);
   leave_stream();
   host_.ended(*this);
 }
@@ -111,6 +131,8 @@ bool session::between_answers() const {
 
 void session::enter(phase next) {
   phase_ = next;
+  if (spare_)
+    spare_since_ = clock::now();
   const auto until = [&]() -> clock::duration {
     switch (next) {
       case phase::idle:
@@ -168,6 +190,13 @@ bool session::read_request() {
   const auto body_before = parser_.body_size();
   const auto state = parser_.feed(in_.bytes(), used);
   in_.consume(used);
+  if (!count_body()) {
+    ++host_.count->refused_total;
+    reject(
+      to_response({ec::unavailable, "the server holds " + std::to_string(host_.options->bodies_max)
+                                      + " bytes of request bodies, try again later"}));
+    return false;
+  }
   if (state == request_parser::state::done) {
     run_request();
     return true;
@@ -201,31 +230,63 @@ void session::extend_body_time(std::size_t bytes) {
 
 void session::run_request() {
   enter(phase::running);
-  keep_alive_ = parser_.keep_alive();
+  keep_alive_ = parser_.keep_alive() && !spare_;
   is_http_1_0_ = parser_.is_http_1_0();
   auto message = parser_.take();
   parser_.restart();
   is_head_ = message.method == "HEAD";
   ++request_number_;
   ++host_.count->requests_total;
-  if (auto refused = site_refusal(host_.sites, message))
-    return answer(request_number_, std::move(*refused));
-  if (++host_.count->in_flight > host_.options->in_flight_max) {
-    --host_.count->in_flight;
-    ++host_.count->refused_total;
-    answer(request_number_,
-           to_response({ec::unavailable, "the server is busy with "
-                                           + std::to_string(host_.options->in_flight_max)
-                                           + " requests, try again later"}));
-    return;
-  }
-  call_handler(std::move(message));
+  const auto classify = host_.options->classify;
+  const auto kind = classify ? classify(message) : request_class::ordinary;
+  const admission wanted{kind == request_class::ordinary, spare_, std::exchange(body_counted_, 0)};
+  auto refused = site_refusal(host_.sites, message);
+  if (!refused)
+    refused = admit(kind, wanted);
+  if (!refused)
+    return call_handler(std::move(message), wanted);
+  host_.count->body_bytes -= wanted.body_bytes;
+  answer(request_number_, std::move(*refused));
 }
 
-void session::call_handler(request&& message) {
+/// False if the body that is being read has no room among those of all connections.
+bool session::count_body() {
+  const auto size = parser_.body_size();
+  if (size <= uncounted_body_max)
+    return true;
+  const auto more = size - std::exchange(body_counted_, size);
+  return (host_.count->body_bytes += more) <= host_.options->bodies_max;
+}
+
+/// Counts a request, or gives its refusal.
+std::optional<response> session::admit(request_class kind, const admission& wanted) {
+  const auto& limits = *host_.options;
+  auto& count = *host_.count;
+  auto& running = wanted.in_flight ? count.in_flight : count.waiting;
+  // A waiting request can outlive its connection, until the handler gets to it.
+  const auto running_max = wanted.in_flight ? limits.in_flight_max
+                                            : limits.connections_max + limits.spare_connections_max;
+  const auto busy = ++running > running_max;
+  const auto full = wanted.spare && ++count.spare_requests > limits.spare_connections_max * 3 / 4;
+  if (kind == request_class::health || !(busy || full))
+    return std::nullopt;
+  --running;
+  if (wanted.spare)
+    --count.spare_requests;
+  ++count.refused_total;
+  if (full)
+    return no_room_for_connection();
+  return to_response({ec::unavailable, "the server is busy with " + std::to_string(running_max)
+                                         + " requests, try again later"});
+}
+
+void session::call_handler(request&& message, const admission& held) {
   auto token = std::make_shared<reply_token>(host_.box, host_.count, weak_from_this(),
-                                             request_number_, host_.options->stream_buffer_max);
+                                             request_number_, host_.options->stream_buffer_max,
+                                             held);
   token_ = token;
+  if (peer_ended_)
+    token->set_gone();
   token->set_in_handler(true);
   // A handler that throws is a bug in it; its client gets to know, the server goes on.
   try {
@@ -259,6 +320,8 @@ void session::reject(const response& with) {
   is_head_ = false;
   is_http_1_0_ = false;
   refused_ = true;
+  parser_.restart();
+  host_.count->body_bytes -= std::exchange(body_counted_, 0);
   append_response(with);
   enter(phase::leaving);
 }

@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -42,11 +43,11 @@ class session final : public connection, public std::enable_shared_from_this<ses
 public:
   using clock = std::chrono::steady_clock;
 
-  session(boost::asio::ip::tcp::socket socket, session_host& host);
+  session(boost::asio::ip::tcp::socket socket, session_host& host, bool spare);
 
   void start();
-  /// Answers without having read a request, and ends.
-  void refuse(response with);
+  /// Ends a spare connection whose client is slow to ask or to read: others need its place.
+  void give_way(clock::time_point now);
   void tick(clock::time_point now);
   /// Ends now, if idle or a stream, else after the running request.
   void drain();
@@ -58,6 +59,8 @@ public:
   void send_events(std::string_view events) override;
   void finish_stream() override;
   void drop_slow_stream() override;
+
+  bool is_spare() const { return spare_; }
 
   /// The place in the host's list; the host's own.
   std::size_t slot = 0;
@@ -84,7 +87,9 @@ private:
   bool read_request();
   void extend_body_time(std::size_t bytes);
   void run_request();
-  void call_handler(request&& message);
+  bool count_body();
+  std::optional<response> admit(request_class kind, const admission& wanted);
+  void call_handler(request&& message, const admission& held);
   void reject(const response& with);
   void append_response(const response& with);
   void end_answer();
@@ -107,6 +112,11 @@ private:
   /// A new connection is idle too, with less patience.
   phase phase_ = phase::idle;
   clock::time_point deadline_;
+  bool spare_;
+  /// When a spare connection entered its phase.
+  clock::time_point spare_since_ = clock::now();
+  /// What the body that is being read has of `counters::body_bytes`.
+  std::size_t body_counted_ = 0;
   /// All the time that the present body was given.
   clock::duration body_time_{};
   clock::time_point write_deadline_;

@@ -1,7 +1,5 @@
 #include "actors/http/worker.hpp"
 
-#include "actors/http/errors.hpp"
-
 #include <boost/asio/post.hpp>
 
 #include <algorithm>
@@ -67,23 +65,28 @@ void worker::stop() {
   box->close();
 }
 
-void worker::adopt(asio::ip::tcp::socket socket, bool refuse) {
+void worker::adopt(asio::ip::tcp::socket socket, bool spare) {
   error_code ignored;
   socket.non_blocking(true, ignored);
   socket.set_option(asio::ip::tcp::no_delay{true}, ignored);
   socket.set_option(asio::socket_base::keep_alive{true}, ignored);
-  auto one = std::make_shared<session>(std::move(socket), *this);
+  auto one = std::make_shared<session>(std::move(socket), *this, spare);
   one->slot = sessions_.size();
   sessions_.push_back(one);
   sweep_later();
-  if (refuse)
-    one->refuse(
-      to_response({ec::unavailable, "the server has " + std::to_string(options->connections_max)
-                                      + " connections and takes no more, try again later"}));
-  else
-    one->start();
+  one->start();
   if (draining)
     one->drain();
+}
+
+void worker::make_room() {
+  const auto now = session::clock::now();
+  // From the back: a session that ends is replaced by one that was seen already.
+  for (auto i = sessions_.size(); i-- > 0;)
+    if (sessions_[i]->is_spare())
+      std::shared_ptr {
+        sessions_[i]
+        } -> give_way(now);
 }
 
 void worker::drain() {
@@ -108,7 +111,7 @@ void worker::ended(session& one) {
     sessions_[one.slot] = std::move(last);
   }
   const std::lock_guard guard{end_.mutex};
-  --count->connections;
+  count->end_connection(one.is_spare());
   end_.changed.notify_all();
 }
 

@@ -34,7 +34,9 @@ public:
   /// Cuts all connections and ends the thread. No task runs afterwards.
   void stop();
 
-  void adopt(boost::asio::ip::tcp::socket socket, bool refuse);
+  void adopt(boost::asio::ip::tcp::socket socket, bool spare);
+  /// Ends spare connections that are slow.
+  void make_room();
   void drain();
   void close_all();
 

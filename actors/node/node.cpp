@@ -140,6 +140,10 @@ status node::open(const store_tuner& tune) {
   if (!folder)
     return folder.error();
   shards_ = folder->shards;
+  files_ = budget_of_process(options_, {seat->has_value(),
+                                        !kubernetes_of(options_, real_surroundings()).api.empty()});
+  options_.process_slots = static_cast<std::int64_t>(files_.process_slots);
+  options_.accepted_links_max = files_.accepted_links;
   groups_ = groups_of(options_, static_cast<raft::node_no>(folder->node_id),
                       *seat && !(*seat)->founder);
   if (*seat)
@@ -149,6 +153,7 @@ status node::open(const store_tuner& tune) {
   tuning.write_buffer_bytes = static_cast<std::uint64_t>(options_.write_buffer_bytes);
   tuning.block_cache_bytes = static_cast<std::uint64_t>(options_.block_cache_bytes);
   tuning.reserve_bytes = static_cast<std::uint64_t>(options_.reserve_disk_bytes);
+  tuning.open_files_max = static_cast<int>(files_.store_files);
   if (tune)
     tune(tuning);
   auto store = storage::open_rocks_store(folder->store, tuning);
@@ -194,6 +199,7 @@ status node::spawn() {
   doors.life = static_cast<std::uint64_t>(wall_ms() / shortest_life_ms);
   doors.shards = shards_;
   doors.peer = peer;
+  doors.end_waits_max = std::max(doors.end_waits_max, files_.connections);
   doors.waiting_max = static_cast<std::size_t>(options_.in_flight_requests_max);
   if (cluster_)
     cluster_->wire_up(doors);
@@ -335,7 +341,9 @@ void node::give_pods(executor_deps& work) {
     };
     return;
   }
-  deps.client = std::make_shared<remote::http_client>();
+  remote::http_limits limits;
+  limits.in_flight_max = limits.streams_max = files_.kubernetes_calls;
+  deps.client = std::make_shared<remote::http_client>(limits);
   deps.tell = tell;
   if (work.peers)
     deps.leads = work.peers->leads;
@@ -350,7 +358,7 @@ void node::give_calls(executor_deps& work) {
   calls.connect_timeout_ms = options_.http_step_connect_timeout_ms;
   calls.timeout_ms = options_.http_step_timeout_ms;
   calls.answer_max = static_cast<std::size_t>(options_.http_step_answer_max);
-  calls.limits.in_flight_max = static_cast<std::size_t>(options_.http_step_calls_max);
+  calls.limits.in_flight_max = files_.http_calls;
   calls.limits.per_host_max = static_cast<std::size_t>(options_.http_step_calls_per_host);
   calls.limits.queued_max = static_cast<std::size_t>(options_.http_step_queue_max);
   if (work.peers)

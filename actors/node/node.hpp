@@ -3,6 +3,7 @@
 #include "actors/journal/log_writer.hpp"
 #include "actors/journal/shard_keeper.hpp"
 #include "actors/node/clock_watch.hpp"
+#include "actors/node/file_budget.hpp"
 #include "actors/node/later.hpp"
 #include "actors/node/slow_threads.hpp"
 #include "actors/remote/http_caller.hpp"
@@ -81,6 +82,8 @@ public:
 
   engine::shard_no shards() const { return shards_; }
 
+  const file_budget& files() const { return files_; }
+
   worker::process_runner& runner() const { return *runner_; }
 
   /// For requests whose expressions take long. Drops all work when the node ends.
@@ -113,6 +116,7 @@ private:
   ::tutti::config::node_options options_;
   engine::shard_no shards_ = 0;
   group_settings groups_;
+  file_budget files_;
   node_counters counters_;
   std::shared_ptr<const params::operator_defaults> default_params_;
   std::shared_ptr<storage::node_store> store_;

@@ -1,12 +1,13 @@
 #include "actors/node/service.hpp"
 
 #include "actors/http/api.hpp"
-#include "actors/http/errors.hpp"
+#include "actors/http/request_cost.hpp"
 #include "actors/http/server.hpp"
 #include "actors/node/call_pool.hpp"
 #include "actors/node/cluster_part.hpp"
 #include "actors/node/later.hpp"
 #include "actors/node/node_status.hpp"
+#include "actors/node/request_threads.hpp"
 #include "actors/node/uuid.hpp"
 #include "actors/run/process_language.hpp"
 #include "actors/run/shard_rows.hpp"
@@ -16,7 +17,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <exception>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -44,11 +44,17 @@ public:
     server.port = static_cast<std::uint16_t>(options_.http.port);
     server.allowed_hosts = ::tutti::config::http_allowed_hosts_of(options_);
     server.threads = static_cast<unsigned>(options_.http_threads);
+    requests_.emplace(std::max(request_threads_in_cluster, std::size_t{4} * server.threads));
     if (node_->cluster())
       waiting_calls_.emplace(request_threads_in_cluster);
     server.body_max = static_cast<std::size_t>(options_.request_body_max);
     server.in_flight_max = static_cast<std::size_t>(options_.in_flight_requests_max);
-    auto listening = http::server::start(server, request_handler());
+    server.bodies_max = std::max(server.bodies_max, 2 * server.body_max);
+    server.connections_max = node_->files().connections;
+    server.spare_connections_max = node_->files().spare_connections;
+    server.classify = http::class_of;
+    auto listening = http::server::start(
+      server, on_request_threads(http::api{api_deps()}, *requests_, node_->cluster() != nullptr));
     if (!listening)
       return listening.error();
     server_ = std::move(*listening);
@@ -62,6 +68,11 @@ public:
     // Threads of the server may wait for other nodes.
     if (node_ && node_->cluster())
       node_->cluster()->stop_reads();
+    // Its calls use `later_`, which ends before it.
+    if (waiting_calls_) {
+      server_.reset();
+      waiting_calls_->stop();
+    }
   }
 
   std::string address() const override { return address_; }
@@ -86,23 +97,6 @@ private:
     where.port = static_cast<std::uint16_t>(options_.http.port);
     auto tried = http::server::start(where, [](const http::request&, const http::responder&) {});
     return tried ? status{unit{}} : status{tried.error()};
-  }
-
-  /// Reads in a cluster wait for other nodes; connections must not.
-  http::handler request_handler() {
-    http::handler serve = http::api{api_deps()};
-    if (!waiting_calls_)
-      return serve;
-    return [this, serve = std::move(serve)](http::request asked, http::responder answer) {
-      (*waiting_calls_)([&serve, asked = std::move(asked), answer = std::move(answer)]() mutable {
-        try {
-          serve(std::move(asked), answer);
-        } catch (const std::exception& why) {
-          answer(
-            http::to_response({ec::internal, std::string{"the handler failed: "} + why.what()}));
-        }
-      });
-    };
   }
 
   http::api_deps api_deps() {
@@ -199,8 +193,10 @@ private:
   std::atomic<bool> draining_{false};
   std::unique_ptr<node> node_;
   std::vector<std::unique_ptr<shard_rows>> rows_;
-  std::optional<call_pool> waiting_calls_; ///< in a cluster
+  /// In a cluster: reads for clients that wait, apart from new requests.
+  std::optional<call_pool> waiting_calls_;
   later later_;
+  std::optional<call_pool> requests_;
   // Last: it stops first, so that no request finds a part missing.
   std::unique_ptr<http::server> server_;
 };

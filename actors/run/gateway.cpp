@@ -76,6 +76,7 @@ private:
     cluster::node_no node = 0; ///< who was asked; 0 = the keeper here
     bool repeated = false;     ///< an earlier try may have been carried out
     const char* advice = "";
+    bool end_wait = false;
   };
 
   /// Deadlines must not move when somebody sets the wall clock.
@@ -86,8 +87,10 @@ private:
 
   void on_ask(wire::ask& x) {
     auto here_only = static_cast<bool>(x.done_reply);
-    if (waiting_.size() >= deps_.waiting_max) {
-      error full{ec::overloaded, "this node has " + std::to_string(waiting_.size())
+    const auto end_wait = std::holds_alternative<engine::await_end>(*x.what);
+    const auto under_way = end_wait ? end_waits_ : waiting_.size() - end_waits_;
+    if (under_way >= (end_wait ? deps_.end_waits_max : deps_.waiting_max)) {
+      error full{ec::overloaded, "this node has " + std::to_string(under_way)
                                    + " requests under way, the most it takes; slow down"};
       if (here_only)
         x.done_reply({0, nullptr, std::make_shared<const error>(std::move(full)), true});
@@ -111,6 +114,8 @@ private:
       one.what = x.what;
       one.retry_until = now + std::min(patience, deps_.leader_patience_ms);
     }
+    one.end_wait = end_wait;
+    end_waits_ += end_wait ? 1 : 0;
     auto& kept = waiting_.emplace(number, std::move(one)).first->second;
     if (kept.what)
       dispatch(number, kept);
@@ -183,6 +188,7 @@ private:
     if (i->second.done_reply) {
       auto tell = std::move(i->second.done_reply);
       late_.erase(i->second.late);
+      end_waits_ -= i->second.end_wait ? 1 : 0;
       waiting_.erase(i);
       note_members(x);
       tell(x);
@@ -261,6 +267,7 @@ private:
   void finish(std::unordered_map<std::uint64_t, waiting>::iterator i, result<engine::answer> what) {
     auto one = std::move(i->second);
     late_.erase(one.late);
+    end_waits_ -= one.end_wait ? 1 : 0;
     waiting_.erase(i);
     if (!one.done_reply)
       one.done(std::move(what));
@@ -271,6 +278,7 @@ private:
   gateway_deps deps_;
   std::unordered_map<std::uint64_t, waiting> waiting_;
   std::multimap<engine::time_ms, std::uint64_t> late_;
+  std::size_t end_waits_ = 0; ///< among `waiting_`
   std::uint64_t last_ = 0;
   bool planned_ = false;
   std::vector<std::uint64_t> held_;

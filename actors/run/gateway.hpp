@@ -37,6 +37,8 @@ struct gateway_deps {
   std::int64_t leader_patience_ms = 5'000;
   /// Questions that wait at a time; more are refused.
   std::size_t waiting_max = 10'000;
+  /// The same for waits for the end of a run, which last long and so are counted apart.
+  std::size_t end_waits_max = 10'000;
   /// After this pause a question is answered `timeout`; what it asked may still happen.
   std::int64_t patience_ms = 30'000;
 };

@@ -46,11 +46,17 @@ lines server_lines() {
     text("http-allowed-hosts", &self::http_allowed_hosts, 10'000,
          "Host names by which clients and browsers reach the API, separated by commas; "
          "'*.example.com' for all below one, '*' for all. Addresses and 'localhost' always work."),
-    integer("http-threads", &self::http_threads, {1, 64}, "Threads that serve the API."),
+    integer("http-threads", &self::http_threads, {1, 64},
+            "Threads for the connections of the API; four times as many, and at least 8, work on "
+            "requests."),
+    integer("http-connections-max", &self::http_connections_max, {1, 1'000'000},
+            "Connections that may stay open or wait; fewer if the limit of open files demands it. "
+            "Beyond them only health checks and short requests are served."),
     bytes("request-body-max", &self::request_body_max, {64 * kb, gb},
           "Largest request body that is read; a larger one is refused."),
     integer("in-flight-requests-max", &self::in_flight_requests_max, {1, 1'000'000},
-            "Requests worked on at a time; more are refused with 'try again'."),
+            "Requests worked on at a time, without health checks and clients that wait; more are "
+            "refused with 'try again'."),
     duration("drain-timeout", &self::drain_timeout_ms, {0, hour},
              "Time that requests get to end when the node stops. Processes of steps run on."),
   };

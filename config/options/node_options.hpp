@@ -26,6 +26,7 @@ struct node_options {
   /// Names, `*.example.com` or `*`, separated by commas.
   std::string http_allowed_hosts;
   std::int64_t http_threads = 2;
+  std::int64_t http_connections_max = 10'000;
   std::int64_t request_body_max = 4LL << 20;
   std::int64_t in_flight_requests_max = 4096;
   std::int64_t drain_timeout_ms = 30'000;
@@ -92,6 +93,8 @@ struct node_options {
   /// No option: a test program sets it, to speak no newer protocol, as an earlier release does. 0:
   /// as new as it can.
   std::uint64_t protocol_max = 0;
+  /// No option: the node lowers it to fit its limit of open files.
+  std::size_t accepted_links_max = 256;
   std::int64_t link_silence_ms = 2'000;
   std::int64_t replicas = 3;
   std::int64_t dead_after_ms = 600'000;

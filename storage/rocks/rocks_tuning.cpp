@@ -45,6 +45,9 @@ rocksdb::DBOptions database_options(const rocks_options& options) {
   out.max_total_wal_size = options.wal_bytes_max;
   out.max_background_jobs = options.background_jobs;
   out.max_open_files = options.open_files_max;
+  // Each of the 64 parts of the table cache rounds its share up, which would overrun a low limit.
+  if (options.open_files_max < rocks_options{}.open_files_max)
+    out.table_cache_numshardbits = 1;
   out.bytes_per_sync = rocks_options::mib;
   // After a failed fsync nobody knows which pages are on the disk: trying again proves nothing.
   out.max_bgerror_resume_count = 0;

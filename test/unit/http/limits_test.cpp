@@ -1,10 +1,15 @@
+#include "actors/http/request_cost.hpp"
 #include "actors/http/request_parser.hpp"
 #include "actors/http/server.hpp"
 #include "actors/http/site_guard.hpp"
+#include "actors/node/request_threads.hpp"
 #include "test/unit/http/parking_lot.hpp"
 #include "test/unit/http/raw_client.hpp"
 
 #include <doctest/doctest.h>
+
+#include <deque>
+#include <future>
 
 using namespace tutti;
 using namespace tutti::test;
@@ -219,32 +224,124 @@ TEST_CASE("a client that does not read its answer is cut by the deadline") {
   CHECK(eventually([&] { return server->stats().connections == 0; }));
 }
 
-TEST_CASE("connections over their limit get 503 and an end") {
-  http::server_options options;
-  options.connections_max = 2;
-  auto server = start(options);
-  {
-    raw_client one{server->port()};
-    raw_client two{server->port()};
-    REQUIRE(eventually([&] { return server->stats().connections == 2; }));
-    raw_client three{server->port()};
-    three.send(get);
-    bool ended = false;
-    const auto answer = three.read_to_end(&ended);
-    CHECK(ended);
-    CHECK(status_of(answer) == 503);
-    CHECK(answer.find("Retry-After: 2\r\n") != std::string::npos);
-    CHECK(
-      body_of(answer)
-      == R"({"status":"SERVICE_UNAVAILABLE","message":"the server has 2 connections and takes no more, try again later","retryable":true})");
-    one.send(get);
-    CHECK(status_of(one.read_response()) == 200);
+namespace {
+
+const std::string health = "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n";
+const std::string long_poll = "GET /?wait_ms=1 HTTP/1.1\r\nHost: h\r\n\r\n";
+
+/// A server whose only regular connection is taken by a client that waits.
+struct full_server {
+  full_server() {
+    waiter.send(long_poll);
+    REQUIRE(eventually([&] { return parked.size() == 1; }));
   }
-  REQUIRE(eventually([&] { return server->stats().connections == 0; }));
-  raw_client later{server->port()};
-  later.send(get);
-  CHECK(status_of(later.read_response()) == 200);
-  CHECK(server->stats().refused_total == 1);
+
+  static http::server_options options() {
+    http::server_options out;
+    out.connections_max = 1;
+    out.spare_connections_max = 4;
+    out.in_flight_max = 1;
+    out.header_timeout = 1h;
+    out.classify = http::class_of;
+    return out;
+  }
+
+  void serve(const http::request& asked, const http::responder& answer) {
+    if (asked.path == "/stream")
+      answer.open_stream();
+    else if (asked.path == "/slow" || (!asked.query.empty() && answer.begin_wait()))
+      parked.handler()(asked, answer);
+    else
+      answer({});
+  }
+
+  /// The status of the answer on a new connection, which has to end behind it.
+  int ask(const std::string& request) const {
+    raw_client client{server->port()};
+    client.send(request);
+    auto ended = false;
+    const auto answer = client.read_to_end(&ended);
+    CHECK(ended);
+    return status_of(answer);
+  }
+
+  parking_lot parked;
+  std::unique_ptr<http::server> server
+    = start(options(), [this](const auto& asked, const auto& answer) { serve(asked, answer); });
+  raw_client waiter{server->port()};
+};
+
+} // namespace
+
+TEST_CASE("beyond the limit of connections short requests are served and waits get 503") {
+  full_server full;
+  CHECK(full.ask(get) == 200);
+  CHECK(full.ask(long_poll) == 503);
+  CHECK(full.ask("GET /stream HTTP/1.1\r\nHost: h\r\n\r\n") == 503);
+  CHECK(full.server->stats().refused_total == 2);
+}
+
+TEST_CASE("health checks pass the limit of requests and a crowd of silent connections") {
+  full_server full;
+  raw_client slow{full.server->port()};
+  slow.send("GET /slow HTTP/1.1\r\nHost: h\r\n\r\n");
+  REQUIRE(eventually([&] { return full.parked.size() == 2; }));
+  CHECK(full.ask(get) == 503);
+  std::deque<raw_client> silent;
+  for (auto i = 0; i < 12; ++i)
+    silent.emplace_back(full.server->port());
+  CHECK(full.ask(health) == 200);
+  CHECK(full.server->stats().connections <= 5);
+  CHECK(status_of(silent.front().read_response()) == 503);
+}
+
+TEST_CASE("a waiting client that leaves frees its place without the handler") {
+  full_server full;
+  full.waiter.half_close();
+  REQUIRE(eventually([&] { return full.server->stats().connections == 0; }));
+  raw_client next{full.server->port()};
+  next.send(long_poll);
+  CHECK(eventually([&] { return full.parked.size() == 2; }));
+}
+
+TEST_CASE("health checks are answered while slow requests occupy all handlers") {
+  std::atomic<bool> occupied{false};
+  actors::call_pool pool{1};
+  std::promise<void> release;
+  const auto serve = [&, released = release.get_future().share()](const http::request& asked,
+                                                                  const http::responder& answer) {
+    if (asked.path == "/") {
+      occupied = true;
+      released.wait();
+    }
+    answer({});
+  };
+  auto server = start({}, actors::on_request_threads(serve, pool, false));
+  raw_client slow{server->port()};
+  slow.send(get);
+  CHECK(eventually([&] { return occupied.load(); }));
+  raw_client probe{server->port()};
+  probe.send(health);
+  CHECK(status_of(probe.read_response()) == 200);
+  release.set_value();
+  CHECK(status_of(slow.read_response()) == 200);
+}
+
+TEST_CASE("large bodies have a limit together, until they are answered") {
+  http::server_options options;
+  options.bodies_max = 150'000;
+  parking_lot parked;
+  auto server = start(options, parked.handler());
+  const auto large = "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 100000\r\n\r\n"
+                     + std::string(100'000, 'x');
+  raw_client client{server->port()};
+  for (auto round = 0; round < 2; ++round) {
+    client.send(large);
+    const auto answer = parked.take();
+    check_refused(*server, large, 503, R"({"status":"SERVICE_UNAVAILABLE")");
+    answer({});
+    CHECK(status_of(client.read_response()) == 200);
+  }
 }
 
 TEST_CASE("requests over their limit get 503 and keep their connection") {

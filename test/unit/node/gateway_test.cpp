@@ -31,6 +31,7 @@ struct gateway_world {
     actors::gateway_deps deps;
     deps.life = ++lives;
     deps.shards = 1;
+    deps.waiting_max = deps.end_waits_max = waiting_max;
     deps.peer = [](engine::shard_no) { return wire::shard_keeper_actor{}; };
     deps.node = node;
     deps.elsewhere = [](engine::shard_no) { return cluster::node_no{7}; };
@@ -77,10 +78,26 @@ struct gateway_world {
 
   std::vector<std::uint64_t> carried;
   bool reaches = true;
+  std::size_t waiting_max = actors::gateway_deps{}.waiting_max;
   std::uint64_t protocol = 1;
 };
 
 } // namespace
+
+TEST_CASE("waits for the end of a run have a limit of their own") {
+  gateway_world world;
+  world.waiting_max = 1;
+  world.begin(1);
+  const auto wait = engine::make_message(engine::await_end{});
+  world.ask(wait);
+  world.ask();
+  CHECK(world.answers.empty());
+  world.ask(wait);
+  CHECK(world.answers.size() == 1);
+  world.reply(world.carried.front());
+  world.ask(wait);
+  CHECK(world.carried.size() == 3);
+}
 
 TEST_CASE("clients of different nodes, and of two lives of one node, have different numbers") {
   gateway_world world;

@@ -1,0 +1,26 @@
+#include "actors/http/request_cost.hpp"
+
+namespace tutti::http {
+
+request_class class_of(const request& asked) {
+  if (asked.method != "GET" && asked.method != "HEAD")
+    return request_class::ordinary;
+  const std::string_view path = asked.path;
+  if (path == "/livez" || path == "/readyz" || path == "/actuator/health")
+    return request_class::health;
+  const auto* wait_ms = find_value(asked.query, "wait_ms");
+  const auto waits = (wait_ms && *wait_ms != "0") || path.ends_with("/progress/stream");
+  return waits ? request_class::waiting : request_class::ordinary;
+}
+
+bool is_quick(const request& asked) {
+  constexpr std::size_t body_max = std::size_t{8} << 10U;
+  if (asked.method == "POST")
+    return asked.body.size() <= body_max
+           && (asked.path.ends_with("/actions/start") || asked.path == "/api/v3/signals");
+  // /api/v3/workflows/W/instances/I/runs/R/status
+  const auto& parts = asked.segments;
+  return parts.size() == 9 && parts[6] == "runs" && parts[8] == "status";
+}
+
+} // namespace tutti::http
