@@ -38,11 +38,29 @@ bool is_plain(std::string_view x, bool flow) {
   return resolve(x).kind == scalar_kind::text;
 }
 
+/// The character at the start if it is outside ASCII and needs an escape, else 0: YAML forbids it,
+/// or readers of YAML 1.1 take it for a line break.
+unsigned wide_escape_at(std::string_view x) {
+  const auto byte = [&](std::size_t i) -> unsigned { return static_cast<unsigned char>(x[i]); };
+  if (x.size() >= 2 && byte(0) == 0xC2 && byte(1) >= 0x80 && byte(1) < 0xA0)
+    return byte(1);
+  if (x.size() < 3 || (byte(0) & 0xF0U) != 0xE0)
+    return 0;
+  const auto code = (byte(0) & 0xFU) << 12U | (byte(1) & 0x3FU) << 6U | (byte(2) & 0x3FU);
+  return code == 0x2028 || code == 0x2029 || code == 0xFEFF || code >= 0xFFFE ? code : 0;
+}
+
 std::string quoted_scalar(std::string_view x) {
   constexpr std::string_view hex = "0123456789ABCDEF";
   std::string out = "\"";
-  for (auto c : x) {
-    if (c == '"' || c == '\\')
+  for (std::size_t i = 0; i < x.size(); ++i) {
+    const auto c = x[i];
+    if (const auto code = wide_escape_at(x.substr(i)); code != 0) {
+      out += "\\u";
+      for (const auto shift : {12U, 8U, 4U, 0U})
+        out += hex[code >> shift & 15U];
+      i += code < 0x800 ? 1 : 2;
+    } else if (c == '"' || c == '\\')
       (out += '\\') += c;
     else if (c == '\n')
       out += "\\n";

@@ -144,3 +144,11 @@ TEST_CASE("generated definitions are the same after writing and reading document
     CHECK(model::json_text(read_good(out.yaml)) == model::json_text(made));
   }
 }
+
+TEST_CASE("characters that other readers of YAML fold or refuse are written as escapes") {
+  const auto out = written_json(R"({"properties":{"owner":"ann"},"workflow":{"id":"w",
+    "params":{"p":{"type":"STRING","value":"\u0085\u009b\u2028\ufeff\uffff\u00e9"}},
+    "steps":[{"step":{"id":"a","type":"NoOp"}}]}})");
+  CHECK(out.yaml.find(R"("\u0085\u009B\u2028\uFEFF\uFFFFé")") != std::string::npos);
+  CHECK(out.lost.empty());
+}
