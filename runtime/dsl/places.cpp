@@ -2,10 +2,12 @@
 
 #include "runtime/dsl/yaml_tree.hpp"
 
+#include <algorithm>
 #include <cctype>
 #include <charconv>
 #include <exception>
 #include <optional>
+#include <span>
 
 namespace tutti::dsl {
 
@@ -169,7 +171,9 @@ std::vector<std::string> with_places(std::string_view yaml, std::vector<std::str
     if (!document || document->entries.empty())
       return sentences;
     const finder all{document->entries.front().value};
-    for (auto& x : sentences)
+    // Each place is a search through the document, and nobody reads more than these.
+    constexpr std::size_t placed_max = 200;
+    for (auto& x : std::span{sentences}.first(std::min(sentences.size(), placed_max)))
       if (const auto at = all.find_place(x))
         x = "line " + std::to_string(at->line) + ", column " + std::to_string(at->column) + ": "
             + x;

@@ -11,6 +11,7 @@
 #include "runtime/params/run_functions.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace tutti::engine {
 
@@ -49,13 +50,14 @@ status check_params(const run_spec& spec, const surroundings& around) {
 status check_tags(const model::workflow& definition, const run_spec& spec) {
   if (!spec.runtime_tags)
     return unit{};
-  auto all = definition.tags.value_or(std::vector<model::tag>{});
-  for (auto& x : *spec.runtime_tags) {
-    if (std::any_of(all.begin(), all.end(), [&](auto& y) { return y.name == x.name; }))
+  std::set<std::string_view> names;
+  if (definition.tags)
+    for (auto& x : *definition.tags)
+      names.insert(x.name);
+  for (auto& x : *spec.runtime_tags)
+    if (!names.insert(x.name).second)
       return error{ec::bad_request,
                    "[tag list definition] cannot contain duplicate tag names: [" + x.name + "]"};
-    all.push_back(x);
-  }
   return unit{};
 }
 

@@ -8,6 +8,7 @@
 #include "runtime/params/pass_down.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace tutti::engine {
 
@@ -103,9 +104,12 @@ std::vector<model::tag> template_tags(const step_scope& in) {
   auto schema = template_of(*in.definition, &in.run->params(), templates_in(*in.rows));
   if (!schema || !*schema)
     return out;
-  auto own = in.definition->tags.value_or(std::vector<model::tag>{});
+  std::set<std::string_view> own;
+  if (in.definition->tags)
+    for (auto& tag : *in.definition->tags)
+      own.insert(tag.name);
   for (auto& tag : (*schema)->tags)
-    if (std::none_of(own.begin(), own.end(), [&](auto& x) { return x.name == tag.name; }))
+    if (!own.contains(tag.name))
       out.push_back(std::move(tag));
   return out;
 }

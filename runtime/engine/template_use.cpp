@@ -6,6 +6,7 @@
 #include "runtime/params/pass_down.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace tutti::engine {
 
@@ -15,6 +16,8 @@ using model::step_type;
 
 /// No chain of templates is meant to be longer.
 constexpr std::size_t inherit_max = 20;
+/// An ancestor is merged once for each path to it, and paths multiply with each level.
+constexpr std::size_t inherit_paths_max = 1000;
 
 std::string name_of(std::string_view job_type, std::string_view version) {
   return "[" + std::string{job_type} + "][" + std::string{version} + "]";
@@ -41,6 +44,9 @@ public:
         || above_.size() == inherit_max)
       return error{ec::bad_request, "job template " + above_.front()
                                       + " inherits from itself, or too deep: " + name};
+    if (++path_count_ > inherit_paths_max)
+      return error{ec::bad_request, "job template " + above_.front() + " inherits by more than "
+                                      + std::to_string(inherit_paths_max) + " paths"};
     above_.push_back(name);
     if (definition.inherit_from)
       for (auto& [job_type, version] : *definition.inherit_from) {
@@ -65,15 +71,17 @@ private:
         out_.params.set(name, param);
     if (!x.tags)
       return;
-    for (auto& tag : *x.tags) {
-      std::erase_if(out_.tags, [&](auto& y) { return y.name == tag.name; });
-      out_.tags.push_back(tag);
-    }
+    std::set<std::string_view> names;
+    for (auto& tag : *x.tags)
+      names.insert(tag.name);
+    std::erase_if(out_.tags, [&](auto& y) { return names.contains(y.name); });
+    out_.tags.insert(out_.tags.end(), x.tags->begin(), x.tags->end());
   }
 
   const template_reader& find_;
   template_schema& out_;
   std::vector<std::string> above_;
+  std::size_t path_count_ = 0;
 };
 
 /// Params of the workflow replace those of the schema by name.

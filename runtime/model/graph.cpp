@@ -81,7 +81,7 @@ const param_map* loop_params_of(const step& x) {
   return params->literal->as<param_map>();
 }
 
-flaw loop_flaw(const std::vector<step>& steps, std::vector<std::string_view>& outer) {
+flaw loop_flaw(const std::vector<step>& steps, id_set& outer) {
   for (const auto& x : steps) {
     if (!is_loop(x))
       continue;
@@ -91,15 +91,13 @@ flaw loop_flaw(const std::vector<step>& steps, std::vector<std::string_view>& ou
              + "] has no param loop_params of type MAP with a value";
     if (!x.steps)
       return "[workflow step definitions] loop step [" + x.id + "] has no steps";
-    auto depth = outer.size();
-    for (const auto& [name, definition] : *params) {
-      if (std::find(outer.begin(), outer.end(), name) != outer.end())
+    for (const auto& [name, definition] : *params)
+      if (!outer.insert(name).second)
         return "[workflow step definitions] contain duplicate loop param name [" + name + "]";
-      outer.push_back(name);
-    }
     if (auto inner = loop_flaw(*x.steps, outer))
       return inner;
-    outer.resize(depth);
+    for (const auto& [name, definition] : *params)
+      outer.erase(name);
   }
   return std::nullopt;
 }
@@ -199,7 +197,7 @@ std::optional<workflow_flaw> flaw_of(const workflow& x, const limits& bounds) {
     return workflow_flaw{"steps", std::move(*found)};
   if (auto found = tree_limit_flaw(x, bounds))
     return workflow_flaw{"instanceStepConcurrency", std::move(*found)};
-  std::vector<std::string_view> loop_names;
+  id_set loop_names;
   if (auto found = loop_flaw(x.steps, loop_names))
     return workflow_flaw{"steps", std::move(*found)};
   return std::nullopt;

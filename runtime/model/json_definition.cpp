@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <span>
+#include <unordered_set>
 
 namespace tutti::model {
 
@@ -125,10 +126,10 @@ bool read_tag_space(json_reader& in, const json_place& at, const json::value& x,
 }
 
 bool check_tag_names(json_reader& in, const json_place& at, const std::vector<tag>& tags) {
+  std::unordered_set<std::string_view> names;
   for (std::size_t i = 0; i < tags.size(); ++i)
-    for (std::size_t k = 0; k < i; ++k)
-      if (tags[k].name == tags[i].name)
-        return in.refuse(json_place{at, i}, "duplicate tag name [" + tags[i].name + "]");
+    if (!names.insert(tags[i].name).second)
+      return in.refuse(json_place{at, i}, "duplicate tag name [" + tags[i].name + "]");
   return true;
 }
 

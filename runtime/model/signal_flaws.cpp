@@ -1,6 +1,7 @@
 #include "runtime/model/signal_flaws.hpp"
 
 #include <algorithm>
+#include <unordered_set>
 
 namespace tutti::model {
 
@@ -62,13 +63,16 @@ std::optional<std::string> entry_flaw(const std::string& name, const signal_trig
     return found;
   if (!x.match_params)
     return std::nullopt;
+  std::unordered_set<std::string_view> join_keys;
+  if (x.join_keys)
+    join_keys.insert(x.join_keys->begin(), x.join_keys->end());
   for (auto& [param, wanted] : *x.match_params) {
     if (!wanted.value || !wanted.op)
       return "[signal-trigger] the match param [" + param + "] of signal [" + name
              + "] needs a value and an operator";
     if (auto found = value_flaw(param, *wanted.value))
       return "[signal-trigger] of signal [" + name + "], " + *found;
-    if (x.join_keys && std::count(x.join_keys->begin(), x.join_keys->end(), param) > 0)
+    if (join_keys.contains(param))
       return "[signal-trigger] the param [" + param + "] of signal [" + name
              + "] cannot be both a match param and a join key";
   }

@@ -2,6 +2,7 @@
 
 #include "runtime/model/durations.hpp"
 #include "runtime/model/ids.hpp"
+#include "runtime/model/json.hpp"
 #include "runtime/model/signal_flaws.hpp"
 
 #include <algorithm>
@@ -161,15 +162,14 @@ flaw backoff_flaw(const backoff& x, const limits& bounds) {
 // ----------------------------------------------------------------------------------------
 
 void check_signal_triggers(findings& out, const std::vector<signal_trigger>& all) {
+  std::unordered_set<std::string> seen;
   for (std::size_t i = 0; i < all.size(); ++i) {
     auto here = in_list("workflow", ".signalTriggers", i);
     // Told twice, as for time triggers: a surprise that clients know.
     auto found = trigger_flaw(all[i], out.bounds().signal_name_count_max);
     out.add(here, found);
     out.add(here, found);
-    out.add(here,
-            std::find(all.begin(), all.begin() + static_cast<std::ptrdiff_t>(i), all[i])
-              != all.begin() + static_cast<std::ptrdiff_t>(i),
+    out.add(here, !seen.insert(json_text(all[i])).second,
             "[signal-trigger] is the same as one before it");
   }
 }

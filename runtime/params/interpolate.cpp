@@ -3,6 +3,7 @@
 #include "runtime/params/coerce.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace tutti::params {
 
@@ -164,12 +165,13 @@ result<std::string> interpolate(std::string_view text, scope& names) {
 
 std::vector<std::string> references_in(std::string_view text) {
   std::vector<std::string> out;
+  std::set<std::string> seen;
   for (auto at = text.find('$'); at != std::string_view::npos; at = text.find('$', at + 1)) {
     auto found = unescaped(text, at) ? variable_at(text, at) : variable{};
     if (found.size == 0)
       continue;
     auto name = full_name(found);
-    if (std::find(out.begin(), out.end(), name) == out.end())
+    if (seen.insert(name).second)
       out.push_back(std::move(name));
   }
   return out;

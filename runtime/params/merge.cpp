@@ -4,6 +4,7 @@
 #include "runtime/params/kinds.hpp"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 
 namespace tutti::params {
@@ -130,12 +131,17 @@ status merge_value(std::string_view name, const param* baseline, const param& ad
 
 std::optional<std::vector<model::tag>> merge_tags(const param* baseline, const param& add) {
   std::vector<model::tag> out;
+  std::multimap<std::string_view, const model::tag*> by_name;
   auto join = [&](const std::optional<std::vector<model::tag>>& tags) {
     if (!tags)
       return;
-    for (const auto& x : *tags)
-      if (std::find(out.begin(), out.end(), x) == out.end())
-        out.push_back(x);
+    for (const auto& x : *tags) {
+      const auto [first, last] = by_name.equal_range(x.name);
+      if (std::any_of(first, last, [&](const auto& known) { return *known.second == x; }))
+        continue;
+      by_name.emplace(x.name, &x);
+      out.push_back(x);
+    }
   };
   if (baseline)
     join(baseline->tags);

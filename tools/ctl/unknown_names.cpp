@@ -4,7 +4,7 @@
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/interpolate.hpp"
 
-#include <algorithm>
+#include <set>
 
 namespace tutti::ctl {
 
@@ -15,9 +15,9 @@ class names_in_sight {
 public:
   explicit names_in_sight(const model::workflow& x) {
     for (auto& one : params::system_defaults())
-      names_.emplace_back(one.name);
+      add(std::string{one.name});
     for (auto& one : params::step_defaults())
-      names_.emplace_back(one.name);
+      add(std::string{one.name});
     add_all(params::workflow_default_params());
     if (x.params)
       add_all(*x.params);
@@ -26,31 +26,36 @@ public:
 
   void add_all(const model::param_map& params) {
     for (auto& [name, x] : params)
-      names_.push_back(name);
+      add(name);
   }
 
   std::size_t size() const { return names_.size(); }
 
-  void forget_after(std::size_t size) { names_.resize(size); }
+  void forget_after(std::size_t size) {
+    for (; names_.size() > size; names_.pop_back())
+      known_.erase(names_.back());
+  }
 
   /// Whether a reference can mean something; `step__name` only needs the step, or a signal.
   bool has(const std::string& name) const {
-    if (std::find(names_.begin(), names_.end(), name) != names_.end())
+    if (known_.contains(name))
       return true;
     auto split = name.find("__");
-    return split != std::string::npos && (waits_for_signals_ || has_step(name.substr(0, split)));
+    return split != std::string::npos
+           && (waits_for_signals_ || steps_.contains(name.substr(0, split)));
   }
 
   std::string guess(const std::string& name) const { return config::did_you_mean(name, names_); }
 
 private:
-  bool has_step(const std::string& id) const {
-    return std::find(steps_.begin(), steps_.end(), id) != steps_.end();
+  void add(const std::string& name) {
+    if (known_.insert(name).second)
+      names_.push_back(name);
   }
 
   void add_steps(const std::vector<model::step>& steps) {
     for (auto& x : steps) {
-      steps_.push_back(x.id);
+      steps_.insert(x.id);
       waits_for_signals_ = waits_for_signals_ || x.signal_dependencies.has_value();
       if (x.steps)
         add_steps(*x.steps);
@@ -58,7 +63,8 @@ private:
   }
 
   std::vector<std::string> names_;
-  std::vector<std::string> steps_;
+  std::set<std::string> known_; ///< the same names, for look-ups
+  std::set<std::string> steps_;
   bool waits_for_signals_ = false;
 };
 
