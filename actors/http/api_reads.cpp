@@ -98,6 +98,10 @@ void add_definition_routes(route_table& to, const deps_ptr& deps) {
   add_read(to, workflow_path + "/overview", [deps](param_reader& read) {
     return views::overview(deps->rows, read.required_text("workflowId"));
   });
+  add_read(to, workflow_path + "/requests/{requestId}", [deps](param_reader& read) {
+    return views::run_of_request(deps->rows, read.required_text("workflowId"),
+                                 read.required_text("requestId"));
+  });
   add_read(to, workflow_path + "/timeline", [deps](param_reader& read) {
     return views::workflow_timeline(deps->rows, read.required_text("workflowId"));
   });
@@ -140,7 +144,8 @@ void add_node_routes(route_table& to, const deps_ptr& deps) {
     auto first = list_size(read, 100);
     if (!first)
       return first.error();
-    return views::active_runs(deps->rows, *first);
+    auto* cursor = read.text("cursor");
+    return views::active_runs(deps->rows, *first, cursor ? *cursor : std::string{});
   });
 }
 

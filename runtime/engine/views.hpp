@@ -76,7 +76,8 @@ json_result workflow_timeline(const shard_reader& from, const std::string& workf
 json_result snapshot(const shard_reader& from, const std::string& workflow_id,
                      std::string_view snapshot_id);
 
-/// All workflows ordered by id, at most `first` of those behind the id `cursor`.
+/// All workflows ordered by id, at most `first` of those behind the id `cursor`. `total_count` and
+/// `start_index` are null where there are too many workflows to count for each page.
 json_result workflows(const shard_reader& from, std::int64_t first, std::string_view cursor);
 
 // -- job templates --------------------------------------------------------------------------------
@@ -88,8 +89,12 @@ template_reader templates_of(const shard_reader& from);
 json_result job_template(const shard_reader& from, const std::string& job_type,
                          const std::string& version);
 
-/// All templates that have such a version, by job type.
+/// All templates that have such a version, by job type. Refused if that is too large an answer.
 json_result job_templates(const shard_reader& from, const std::string& version);
+
+/// A page of them: at most `first` of those behind the job type `cursor`.
+json_result job_templates_page(const shard_reader& from, const std::string& version,
+                               std::int64_t first, std::string_view cursor);
 
 // -- signals --------------------------------------------------------------------------------------
 
@@ -126,8 +131,13 @@ json_result runs(const shard_reader& from, const std::string& workflow_id, std::
 json_result instances(const shard_reader& from, const std::string& workflow_id,
                       const page_request& page, bool aggregated);
 
-/// Runs that wait or run, of all workflows: at most `first`, those that run first.
-json_result active_runs(const shard_reader& from, std::int64_t first);
+/// Runs that wait or run, of all workflows: at most `first`, those that run first. `cursor` is the
+/// `end_cursor` of the page before.
+json_result active_runs(const shard_reader& from, std::int64_t first, std::string_view cursor = {});
+
+/// The ids and the status of the run that a start or restart with this request id made.
+json_result run_of_request(const shard_reader& from, const std::string& workflow_id,
+                           std::string_view request_id);
 
 /// The way from the closest run that is no iteration down to this iteration of a foreach.
 json_result inline_path(const shard_reader& from, const std::string& workflow_id,

@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <set>
 
 namespace tutti::engine::views {
 
@@ -67,6 +66,22 @@ json::object definition_json(const workflow_state& state, const model::workflow_
   return out;
 }
 
+/// The template that runs will take. None where only a run can tell its version.
+result<std::optional<template_schema>> template_in_force(const shard_reader& from,
+                                                         const model::step& step,
+                                                         const model::param_map& workflow_params) {
+  const auto* chosen = workflow_params.find("job_template_version");
+  const auto is_set = chosen && (chosen->literal || chosen->expression);
+  if (!is_set || step.sub_type_version || !takes_template(step))
+    return template_of(step, nullptr, templates_of(from));
+  const auto* version = chosen->literal ? chosen->literal->as<std::string>() : nullptr;
+  if (!version || version->find('$') != std::string::npos)
+    return std::optional<template_schema>{};
+  auto pinned = step;
+  pinned.sub_type_version = *version;
+  return template_of(pinned, nullptr, templates_of(from));
+}
+
 /// `WorkflowDefinitionExtras` (spec 02 §14.2).
 result<json::object> enriched_extras(const shard_reader& from, const workflow_state& state,
                                      const model::workflow_version& version, time_ms now,
@@ -77,8 +92,9 @@ result<json::object> enriched_extras(const shard_reader& from, const workflow_st
   if (!params)
     return params.error();
   json::object by_step;
+  value_budget budget{list_bytes_max};
   for (auto& step : workflow.steps) {
-    auto schema = template_of(step, nullptr, templates_of(from));
+    auto schema = template_in_force(from, step, *params);
     if (!schema)
       return schema.error();
     auto own = params::enriched_step_params(step.params ? &*step.params : nullptr,
@@ -86,7 +102,7 @@ result<json::object> enriched_extras(const shard_reader& from, const workflow_st
                                             params::overrides_of(default_params, step.type));
     if (!own)
       return own.error();
-    by_step[step.id] = model::to_json(*own);
+    by_step[step.id] = budget.params_json(std::move(*own));
   }
   json::object out{{"workflow_params", model::to_json(*params)},
                    {"step_params", std::move(by_step)}};
@@ -148,15 +164,13 @@ json_result versions(const shard_reader& from, const std::string& workflow_id,
   if (!state)
     return state.error();
   auto range = range_of(page, *state ? (*state)->latest_version : 0);
-  json::array elements;
-  if (!range.empty)
-    for (auto number = range.from; number >= range.to; --number) {
-      auto one = definition_of(from, **state, number);
-      if (!one)
-        return one.error();
-      elements.push_back(std::move(*one));
-    }
-  return json::value(page_json(range, std::move(elements)));
+  return read_page(page, range, page_order::newest_first,
+                   [&](std::int64_t number, page_budget&) -> json_result {
+                     auto one = definition_of(from, **state, number);
+                     if (!one)
+                       return one.error();
+                     return json::value(std::move(*one));
+                   });
 }
 
 json_result snapshot(const shard_reader& from, const std::string& workflow_id,
@@ -280,17 +294,46 @@ json_result overview(const shard_reader& from, const std::string& workflow_id) {
 
 namespace {
 
-/// All workflow ids of all shards, in order.
-result<std::set<std::string>> workflow_ids(const shard_reader& from) {
-  std::set<std::string> out;
+/// What counting the workflows may read for one page.
+constexpr std::int64_t workflows_counted_max = 10'000;
+constexpr std::size_t workflow_bytes_counted_max = std::size_t{8} << 20U;
+
+/// The one member of a stored `workflow_state` that tells a deleted workflow.
+struct workflow_presence {
+  std::int64_t latest_version = 0;
+
+  template <class self = workflow_presence>
+  static constexpr auto fields() {
+    return field_list(model::field(3, "latest_version", &self::latest_version));
+  }
+};
+
+/// A damaged row is listed, so that its page reports the damage.
+bool is_listed(std::string_view row) {
+  auto state = model::decode<workflow_presence>(row);
+  return !state || state->latest_version != 0;
+}
+
+struct workflow_count {
+  std::int64_t total = 0;
+  std::int64_t before = 0; ///< in front of the page
+  bool exact = true;
+};
+
+result<workflow_count> count_workflows(const shard_reader& from, std::string_view page_begin) {
+  workflow_count out;
+  std::int64_t row_count = 0;
+  std::size_t bytes = 0;
   auto [begin, end] = rows::table('W');
-  for (shard_no shard = 0; shard < from.shards; ++shard) {
+  for (shard_no shard = 0; shard < from.shards && out.exact; ++shard) {
     auto ok = from.rows(shard).scan(begin, end, [&](std::string_view key, std::string_view value) {
-      // Small rows: reading them is the price of not counting deleted workflows.
-      auto state = model::decode<workflow_state>(value);
-      if (!state || state->latest_version != 0)
-        out.insert(rows::workflow_of(key));
-      return true;
+      if (is_listed(value)) {
+        ++out.total;
+        out.before += key < page_begin ? 1 : 0;
+      }
+      bytes += value.size();
+      out.exact = ++row_count <= workflows_counted_max && bytes <= workflow_bytes_counted_max;
+      return out.exact;
     });
     if (!ok)
       return ok.error();
@@ -322,14 +365,23 @@ result<json::object> list_entry(const shard_reader& from, const workflow_state& 
 } // namespace
 
 json_result workflows(const shard_reader& from, std::int64_t first, std::string_view cursor) {
-  auto ids = workflow_ids(from);
-  if (!ids)
-    return ids.error();
-  auto begin = cursor.empty() ? ids->begin() : ids->upper_bound(std::string{cursor});
-  auto end = begin;
+  auto [begin, end] = rows::table('W');
+  if (!cursor.empty())
+    begin = rows::workflow(cursor) + '\0';
+  const auto most = static_cast<std::size_t>(first);
+  auto keys
+    = lowest_keys(from, begin, end, most + 1,
+                  [](shard_no, std::string_view, std::string_view row) { return is_listed(row); });
+  if (!keys)
+    return keys.error();
+  auto count = count_workflows(from, begin);
+  if (!count)
+    return count.error();
   json::array elements;
-  for (; end != ids->end() && static_cast<std::int64_t>(elements.size()) < first; ++end) {
-    auto state = read_workflow(from, *end);
+  page_budget budget;
+  auto next = keys->begin();
+  for (; next != keys->end() && elements.size() < most && !budget.full(); ++next) {
+    auto state = read_workflow(from, rows::workflow_of(*next));
     if (!state)
       return state.error();
     if (!*state)
@@ -338,6 +390,7 @@ json_result workflows(const shard_reader& from, std::int64_t first, std::string_
     if (!one)
       return one.error();
     elements.push_back(std::move(*one));
+    budget.add(elements.back());
   }
   json::object info{{"start_cursor", nullptr},
                     {"end_cursor", nullptr},
@@ -347,13 +400,15 @@ json_result workflows(const shard_reader& from, std::int64_t first, std::string_
   if (!elements.empty()) {
     info["start_cursor"] = elements.front().as_object()["workflow_id"];
     info["end_cursor"] = elements.back().as_object()["workflow_id"];
-    info["has_previous_page"] = begin != ids->begin();
-    info["has_next_page"] = end != ids->end();
-    info["start_index"] = std::distance(ids->begin(), begin) + 1;
+    info["has_previous_page"] = count->exact ? count->before > 0 : !cursor.empty();
+    info["has_next_page"] = next != keys->end() || keys->size() > most;
+    if (count->exact)
+      info["start_index"] = count->before + 1;
   }
-  return json::value(json::object{{"page_info", std::move(info)},
-                                  {"total_count", ids->size()},
-                                  {"elements", std::move(elements)}});
+  return json::value(
+    json::object{{"page_info", std::move(info)},
+                 {"total_count", count->exact ? json::value(count->total) : json::value{}},
+                 {"elements", std::move(elements)}});
 }
 
 } // namespace tutti::engine::views

@@ -81,27 +81,6 @@ json::object runtime_dag(const run_view& view) {
   return out;
 }
 
-// -- aggregate ----------------------------------------------------------------------------------
-
-json::object aggregated_info(const run_view& view, const std::vector<step_brief>& briefs) {
-  // Before it begins, a restarted run has only what was before it.
-  auto in_dag = view.in_dag;
-  if (!view.state.launched && view.run->spec.partial)
-    in_dag.assign(in_dag.size(), false);
-  json::object views;
-  for (auto& x : aggregated_view(*view.run, briefs, in_dag)) {
-    json::object one;
-    if (x.run_id != 0)
-      one["workflow_run_id"] = x.run_id;
-    one["status"] = text(model::to_string(x.status));
-    put_time(one, "start_time", x.start_time);
-    put_time(one, "end_time", x.end_time);
-    views[x.step_id] = std::move(one);
-  }
-  return {{"workflow_instance_status", text(model::to_string(view.state.status))},
-          {"step_aggregated_views", std::move(views)}};
-}
-
 // -- timeline -------------------------------------------------------------------------------------
 
 /// Iterations do not store what all of them have.
@@ -153,15 +132,18 @@ void put_names(json::object& out, const run_view& view) {
 
 void put_content(json::object& out, const run_view& view) {
   auto& run = *view.run;
+  // The evaluated params matter most, so they are the first to draw on the budget.
+  value_budget budget{element_bytes_max};
+  auto evaluated = view.pending ? json::value{} : params_json(view, budget);
   out["run_config"] = run_config(view);
-  out["run_params"] = run_params_json(view);
+  out["run_params"] = run_params_json(view, budget);
   out["run_properties"] = run_properties_json(run.properties());
   out["runtime_workflow"] = runtime_workflow(view);
   out["runtime_dag"] = runtime_dag(view);
   if (run.spec.explicit_timeout)
     out["timeout_in_millis"] = run.spec.timeout_ms;
   if (!view.pending) {
-    out["params"] = params_json(view);
+    out["params"] = std::move(evaluated);
     out["initiator"] = model::to_json(run.initiator());
   }
 }
@@ -169,7 +151,7 @@ void put_content(json::object& out, const run_view& view) {
 } // namespace
 
 result<json::object> instance_json(const shard_reader& from, const run_view& view,
-                                   const instance_options& options) {
+                                   const instance_options& options, page_budget* page) {
   json::object out;
   put_names(out, view);
   put_content(out, view);
@@ -184,6 +166,8 @@ result<json::object> instance_json(const shard_reader& from, const run_view& vie
   auto progress = progress_so_far(from, view);
   if (!progress)
     return progress.error();
+  if (page)
+    page->add_child_reads(progress->child_reads);
   if (view.state.launched)
     out["runtime_overview"] = runtime_overview(view, *progress);
   if (auto& artifacts = spec.artifacts; artifacts && !artifacts->empty())
@@ -194,6 +178,25 @@ result<json::object> instance_json(const shard_reader& from, const run_view& vie
   if (options.aggregated)
     out["aggregated_info"] = aggregated_info(view, progress->briefs);
   return out;
+}
+
+json::object aggregated_info(const run_view& view, const std::vector<step_brief>& briefs) {
+  // Before it begins, a restarted run has only what was before it.
+  auto in_dag = view.in_dag;
+  if (!view.state.launched && view.run->spec.partial)
+    in_dag.assign(in_dag.size(), false);
+  json::object views;
+  for (auto& x : aggregated_view(*view.run, briefs, in_dag)) {
+    json::object one;
+    if (x.run_id != 0)
+      one["workflow_run_id"] = x.run_id;
+    one["status"] = text(model::to_string(x.status));
+    put_time(one, "start_time", x.start_time);
+    put_time(one, "end_time", x.end_time);
+    views[x.step_id] = std::move(one);
+  }
+  return {{"workflow_instance_status", text(model::to_string(view.state.status))},
+          {"step_aggregated_views", std::move(views)}};
 }
 
 json_result instance(const shard_reader& from, const run_name& name,

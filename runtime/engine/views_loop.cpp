@@ -69,8 +69,9 @@ json::object overview_json(const foreach_state& loop, const progress_of_loop& be
   // Also of iterations without steps.
   if (!leaves.empty() || out.contains("stats"))
     out["rollup"] = rollup(leaves, below.failures);
-  if (!below.running.leaves.empty())
-    out["running_rollup"] = rollup(below.running.leaves, below.running.refs);
+  if (!below.running.leaves.empty() || below.running.incomplete)
+    out["running_rollup"] = rollup(below.running.leaves, below.running.refs,
+                                   below.running.incomplete);
   out["details"] = std::move(details);
   json::array again;
   for (auto& [first, last] : loop.again.intervals())

@@ -1,9 +1,11 @@
 #include "runtime/engine/carried_leaves.hpp"
+#include "runtime/engine/views_leaves.hpp"
 #include "runtime/engine/views_rows.hpp"
 #include "runtime/model/json.hpp"
 
 #include <algorithm>
 #include <bit>
+#include <utility>
 
 /// How far a run is: its steps, and the leaf steps of all that is below them (spec 04a §9).
 namespace tutti::engine::views {
@@ -12,12 +14,12 @@ using model::step_status;
 
 namespace {
 
-/// Children that one look at a run may read; the steps behind them count as they are.
+/// Children whose steps one look at a run names; the steps of further ones are only counted.
 constexpr int children_max = 1000;
 
 class reader_of_progress {
 public:
-  explicit reader_of_progress(const shard_reader& from) : from_(from) {}
+  explicit reader_of_progress(const shard_reader& from) : from_(from), unnamed_(from) {}
 
   result<progress_of_run> read(const run_view& view) {
     progress_of_run out;
@@ -53,15 +55,8 @@ public:
       for (auto i = first; i <= last; ++i) {
         if (told++ == told_max || looked_at_ == children_max)
           return unit{};
-        ++looked_at_;
-        // Those that began again have runs of their own numbers.
-        auto run = read_run(from_, {loop.inline_id, i, loop.last_run == 0 ? loop.inline_run : 0});
-        if (!run)
-          continue;
-        auto progress = read(*run);
-        if (!progress)
-          return progress.error();
-        merge(out, std::move(*progress), false);
+        if (auto ok = add_child(iteration_run(loop, i), false, out); !ok)
+          return ok.error();
       }
     return unit{};
   }
@@ -70,22 +65,42 @@ public:
   status add_running(const foreach_state& loop, progress_of_run& out) {
     for (auto& part : loop.running)
       for (auto bits = part.bits; bits != 0; bits &= bits - 1) {
-        if (looked_at_ == children_max)
-          return unit{};
-        ++looked_at_;
         const auto i = part.chunk * chunk_size + std::countr_zero(bits) + 1;
-        auto run = read_run(from_, {loop.inline_id, i, loop.last_run == 0 ? loop.inline_run : 0});
-        if (!run || !run->state.launched)
-          continue;
-        auto progress = read(*run);
-        if (!progress)
-          return progress.error();
-        merge(out, std::move(*progress), !loop.again.contains(i));
+        const auto counts = !loop.again.contains(i);
+        if (looked_at_ == children_max) {
+          if (counts && counting_)
+            unnamed_.add_run(iteration_run(loop, i));
+        } else if (auto ok = add_child(iteration_run(loop, i), counts, out); !ok)
+          return ok.error();
       }
     return unit{};
   }
 
+  /// Adds the counts of the children that were not named. The last call of a look.
+  void finish(progress_of_run& out) {
+    out.child_reads = looked_at_;
+    out.incomplete = incomplete_;
+    unnamed_.count_into(out);
+  }
+
 private:
+  /// Names the steps of a child, and counts them if `counts`. False if it has not begun.
+  result<bool> add_child(const run_name& name, bool counts, progress_of_run& out) {
+    ++looked_at_;
+    auto run = read_run(from_, name);
+    if (!run && run.error().code != ec::not_found && counts && counting_)
+      incomplete_ = true;
+    if (!run || !run->state.launched)
+      return false;
+    const auto outer = std::exchange(counting_, counting_ && counts);
+    auto progress = read(*run);
+    counting_ = outer;
+    if (!progress)
+      return progress.error();
+    merge(out, std::move(*progress), counts);
+    return true;
+  }
+
   static entity_id name_of(const run_view& view) {
     return instance_entity(view.name.workflow_id, view.name.instance_id, view.name.run_id);
   }
@@ -130,16 +145,9 @@ private:
   status name_below(const step_state& attempt, progress_of_run& out) {
     if (attempt.loop)
       return add_failures(*attempt.loop, out);
-    auto* below = run_below(attempt);
-    if (!below)
-      return unit{};
-    auto run = read_run(from_, *below);
-    if (!run)
-      return unit{};
-    auto progress = read(*run);
-    if (!progress)
-      return progress.error();
-    merge(out, std::move(*progress), false);
+    if (auto below = run_below(attempt); below && looked_at_ < children_max)
+      if (auto ok = add_child(*below, false, out); !ok)
+        return ok.error();
     return unit{};
   }
 
@@ -148,20 +156,11 @@ private:
     auto& brief = out.briefs[at];
     if (brief.status == step_status::not_created)
       return unit{};
-    if (auto* below = run_below(attempt)) {
-      auto run = read_run(from_, *below);
-      if (run && run->state.launched) {
-        auto progress = read(*run);
-        if (!progress)
-          return progress.error();
-        // What has ended was told and counted by the step.
-        auto runs = attempt.child ? !attempt.child->ended : attempt.repeat->running;
-        merge(out, std::move(*progress), !over && runs);
-        if (!over && !(attempt.child && runs))
-          add(out.leaves, loop_leaves(attempt));
-        return unit{};
-      }
-    }
+    auto below = add_run_below(attempt, over, out);
+    if (!below)
+      return below.error();
+    if (*below)
+      return unit{};
     if (!over)
       add(out.leaves, leaves_of(attempt));
     if (attempt.loop && attempt.loop->next > 0) {
@@ -176,18 +175,22 @@ private:
     return unit{};
   }
 
-  /// The run whose steps are named in place of the step; null if there is none, or enough was read.
-  const run_name* run_below(const step_state& attempt) {
-    if (looked_at_ == children_max)
-      return nullptr;
-    if (auto& child = attempt.child; child && child->sync && child->instance_id != 0)
-      below_ = {child->workflow_id, child->instance_id, child->run_id};
-    else if (auto& loop = attempt.repeat; loop && loop->last >= loop->first)
-      below_ = {loop->inline_id, loop->last, loop->inline_run};
-    else
-      return nullptr;
-    ++looked_at_;
-    return &below_;
+  /// Adds the run below a subworkflow or while in place of the step; false if there is none.
+  result<bool> add_run_below(const step_state& attempt, bool over, progress_of_run& out) {
+    const auto below = run_below(attempt);
+    if (!below)
+      return false;
+    // What has ended was told and counted by the step.
+    const auto runs = !over && (attempt.child ? !attempt.child->ended : attempt.repeat->running);
+    if (looked_at_ == children_max) {
+      if (runs && counting_)
+        unnamed_.add_step(attempt);
+      return runs;
+    }
+    auto begun = add_child(*below, runs, out);
+    if (begun && *begun && !over && !(attempt.child && runs))
+      add(out.leaves, loop_leaves(attempt));
+    return begun;
   }
 
   /// Of a while whose first iteration runs, nothing has ended yet.
@@ -206,7 +209,9 @@ private:
   }
 
   const shard_reader& from_;
-  run_name below_;
+  leaf_counter unnamed_;
+  bool counting_ = true; ///< false inside a child whose leaves its step has counted already
+  bool incomplete_ = false;
   int looked_at_ = 0;
 };
 
@@ -235,7 +240,11 @@ json::object step_overview(const run_view& view, const std::vector<step_brief>& 
 } // namespace
 
 result<progress_of_run> progress_so_far(const shard_reader& from, const run_view& view) {
-  return reader_of_progress{from}.read(view);
+  reader_of_progress reader{from};
+  auto out = reader.read(view);
+  if (out)
+    reader.finish(*out);
+  return out;
 }
 
 result<progress_of_loop> progress_below(const shard_reader& from, const foreach_state& loop) {
@@ -246,6 +255,7 @@ result<progress_of_loop> progress_below(const shard_reader& from, const foreach_
     return ok.error();
   if (auto ok = reader.add_running(loop, out.running); !ok)
     return ok.error();
+  reader.finish(out.running);
   out.failures = std::move(failed.refs);
   return out;
 }
@@ -253,7 +263,7 @@ result<progress_of_loop> progress_below(const shard_reader& from, const foreach_
 json::object runtime_overview(const run_view& view, const progress_of_run& progress) {
   json::object out{{"total_step_count", std::count(view.in_dag.begin(), view.in_dag.end(), true)}};
   out["step_overview"] = step_overview(view, progress.briefs);
-  out["rollup_overview"] = rollup(progress.leaves, progress.refs);
+  out["rollup_overview"] = rollup(progress.leaves, progress.refs, progress.incomplete);
   if (view.state.own_status)
     out["run_status"] = text(model::to_string(*view.state.own_status));
   return out;

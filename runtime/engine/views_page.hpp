@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/views.hpp"
+#include "runtime/engine/views_size.hpp"
 
 #include <boost/json.hpp>
 
@@ -18,7 +19,26 @@ struct page_range {
 /// `highest` 0 means that there is nothing at all; so does one below `lowest`.
 page_range range_of(const page_request& asked, std::int64_t highest, std::int64_t lowest = 1);
 
-/// `page_info`, `total_count` and `elements`.
-boost::json::object page_json(const page_range& range, boost::json::array elements);
+enum class page_order : std::uint8_t {
+  newest_first,
+  oldest_first
+};
+
+/// Makes the element with an id; null if there is none.
+using element_reader = std::function<json_result(std::int64_t id, page_budget& budget)>;
+
+/// `page_info`, `total_count` and `elements`. Reads away from the cursor, skips ids without an
+/// element, and ends early when the budget is used up; the cursors say where to go on.
+json_result read_page(const page_request& asked, page_range range, page_order order,
+                      const element_reader& element);
+
+/// Whether a row of a shard belongs to a list.
+using row_filter = std::function<bool(shard_no, std::string_view key, std::string_view value)>;
+
+/// The lowest `count` keys in [begin, end) over all shards, in order. Each shard is read up to its
+/// first `count` wanted rows at most. @pre `count > 0`
+result<std::vector<std::string>> lowest_keys(const shard_reader& from, const std::string& begin,
+                                             std::string end, std::size_t count,
+                                             const row_filter& wanted = {});
 
 } // namespace tutti::engine::views

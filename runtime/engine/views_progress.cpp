@@ -1,6 +1,8 @@
+#include "runtime/engine/views_page.hpp"
 #include "runtime/engine/views_rows.hpp"
 
 #include <algorithm>
+#include <charconv>
 
 namespace tutti::engine::views {
 
@@ -117,22 +119,52 @@ struct listed_run {
   std::int64_t place = 0; ///< in the queue; 0 = runs
 };
 
-/// At most `most` runs of a table of one shard, each with its place among those of its workflow.
-status list_runs(const row_reader& from, char table, std::int64_t most,
+/// `place:instance:run:workflow`. With the place in it, the next page need not count the queue.
+std::string cursor_of(const listed_run& x) {
+  return std::to_string(x.place) + ":" + std::to_string(x.name.instance_id) + ":"
+         + std::to_string(x.name.run_id) + ":" + x.name.workflow_id;
+}
+
+/// An empty cursor lies in front of all runs.
+result<listed_run> read_cursor(std::string_view cursor) {
+  constexpr std::int64_t number_max = std::int64_t{1} << 62U;
+  listed_run out;
+  if (cursor.empty())
+    return out;
+  const auto* at = cursor.data();
+  const auto* end = at + cursor.size();
+  for (auto* part : {&out.place, &out.name.instance_id, &out.name.run_id}) {
+    const auto read = std::from_chars(at, end, *part);
+    if (read.ec != std::errc{} || read.ptr == end || *read.ptr != ':' || *part < 0
+        || *part > number_max)
+      return error{ec::bad_request, "cursor [" + std::string{cursor}
+                                      + "] is not the end_cursor of a page of active runs"};
+    at = read.ptr + 1;
+  }
+  out.name.workflow_id.assign(at, end);
+  return out;
+}
+
+/// Fills `out` up to `count` with the queued or the running runs behind `last`.
+status list_runs(const shard_reader& from, bool queued, listed_run last, std::size_t count,
                  std::vector<listed_run>& out) {
-  auto [begin, end] = rows::table(table);
-  std::string workflow_id;
-  std::int64_t place = 0;
-  return from.scan(begin, end, [&](std::string_view key, std::string_view) {
-    auto parts = rows::parse_run_key(key);
-    if (!parts)
-      return true;
-    place = parts->workflow_id == workflow_id ? place + 1 : 1;
-    workflow_id = parts->workflow_id;
-    out.push_back({{std::move(parts->workflow_id), parts->instance_id, parts->run_id},
-                   table == 'Q' ? place : 0});
-    return --most > 0;
-  });
+  if (out.size() == count)
+    return unit{};
+  const auto key_of = queued ? rows::queued : rows::active;
+  auto keys
+    = lowest_keys(from,
+                  key_of(last.name.workflow_id, last.name.instance_id, last.name.run_id) + '\0',
+                  rows::table(queued ? 'Q' : 'A').second, count - out.size());
+  if (!keys)
+    return keys.error();
+  for (const auto& key : *keys)
+    if (auto parts = rows::parse_run_key(key)) {
+      const auto place = parts->workflow_id == last.name.workflow_id ? last.place + 1 : 1;
+      last = {{std::move(parts->workflow_id), parts->instance_id, parts->run_id},
+              queued ? place : 0};
+      out.push_back(last);
+    }
+  return unit{};
 }
 
 /// The status and times come from the run itself where it is known already.
@@ -165,27 +197,31 @@ result<json::object> active_json(const shard_reader& from, const listed_run& run
 
 } // namespace
 
-json_result active_runs(const shard_reader& from, std::int64_t first) {
+json_result active_runs(const shard_reader& from, std::int64_t first, std::string_view cursor) {
+  auto last = read_cursor(cursor);
+  if (!last)
+    return last.error();
+  const auto most = static_cast<std::size_t>(first);
+  const auto in_queue = last->place != 0;
+  std::vector<listed_run> found;
+  if (!in_queue)
+    if (auto ok = list_runs(from, false, *last, most + 1, found); !ok)
+      return ok.error();
+  if (auto ok = list_runs(from, true, in_queue ? *last : listed_run{}, most + 1, found); !ok)
+    return ok.error();
+  json::object info{{"end_cursor", nullptr}, {"has_next_page", found.size() > most}};
+  found.resize(std::min(found.size(), most));
+  if (!found.empty())
+    info["end_cursor"] = text(cursor_of(found.back()));
   json::array elements;
-  for (auto table : {'A', 'Q'}) {
-    std::vector<listed_run> found;
-    for (shard_no shard = 0; shard < from.shards; ++shard)
-      if (auto ok = list_runs(from.rows(shard), table, first, found); !ok)
-        return ok.error();
-    std::sort(found.begin(), found.end(), [](const auto& a, const auto& b) {
-      return std::tie(a.name.workflow_id, a.name.instance_id, a.name.run_id)
-             < std::tie(b.name.workflow_id, b.name.instance_id, b.name.run_id);
-    });
-    for (auto& run : found) {
-      if (static_cast<std::int64_t>(elements.size()) >= first)
-        break;
-      auto one = active_json(from, run);
-      if (!one)
-        return one.error();
-      elements.push_back(std::move(*one));
-    }
+  for (const auto& run : found) {
+    auto one = active_json(from, run);
+    if (!one)
+      return one.error();
+    elements.push_back(std::move(*one));
   }
-  return json::value(json::object{{"elements", std::move(elements)}});
+  return json::value(
+    json::object{{"page_info", std::move(info)}, {"elements", std::move(elements)}});
 }
 
 } // namespace tutti::engine::views

@@ -186,6 +186,19 @@ step_brief brief_of(const step_state& attempt) {
   return {state.status, attempt.attempt, state.start_time.value_or(0), state.end_time.value_or(0)};
 }
 
+run_name iteration_run(const foreach_state& loop, std::int64_t number) {
+  // Those that began again have runs of their own numbers.
+  return {loop.inline_id, number, loop.last_run == 0 ? loop.inline_run : 0};
+}
+
+std::optional<run_name> run_below(const step_state& attempt) {
+  if (auto& child = attempt.child; child && child->sync && child->instance_id != 0)
+    return run_name{child->workflow_id, child->instance_id, child->run_id};
+  if (auto& loop = attempt.repeat; loop && loop->last >= loop->first)
+    return run_name{loop->inline_id, loop->last, loop->inline_run};
+  return std::nullopt;
+}
+
 result<std::optional<loop_view>> read_loop_view(const shard_reader& from,
                                                 const std::string& inline_id) {
   // The first iteration's shard was given the loop first.
@@ -223,7 +236,7 @@ void add(status_counts& to, const leaf_counts& leaves) {
       to[*status] += n;
 }
 
-json::object rollup(const status_counts& counts, const step_refs& refs) {
+json::object rollup(const status_counts& counts, const step_refs& refs, bool incomplete) {
   json::object out;
   std::int64_t total = 0;
   json::object overview;
@@ -241,6 +254,8 @@ json::object rollup(const status_counts& counts, const step_refs& refs) {
   out["total_leaf_count"] = total;
   if (!overview.empty())
     out["overview"] = std::move(overview);
+  if (incomplete)
+    out["incomplete"] = true;
   return out;
 }
 

@@ -5,6 +5,7 @@
 #include "runtime/engine/step_core.hpp"
 #include "runtime/engine/stored_rows.hpp"
 #include "runtime/engine/views.hpp"
+#include "runtime/engine/views_size.hpp"
 #include "runtime/engine/workflow_core.hpp"
 
 #include <boost/json.hpp>
@@ -116,14 +117,17 @@ void add(status_counts& to, const leaf_counts& leaves);
 /// Step references by status and by the run that has the steps.
 using step_refs = std::map<model::step_status, std::map<std::string, json::array>>;
 
-/// `WorkflowRollupOverview`.
-json::object rollup(const status_counts& counts, const step_refs& refs = {});
+/// `WorkflowRollupOverview`. `incomplete` marks counts that are too low.
+json::object rollup(const status_counts& counts, const step_refs& refs = {},
+                    bool incomplete = false);
 
 /// How far a run is.
 struct progress_of_run {
   std::vector<step_brief> briefs; ///< by position
   status_counts leaves;           ///< of the whole tree, over all runs of the instance
   step_refs refs;
+  std::int64_t child_reads = 0; ///< iterations and subworkflow runs that were read
+  bool incomplete = false;      ///< some that run are missing from `leaves`
 };
 
 result<progress_of_run> progress_so_far(const shard_reader& from, const run_view& view);
@@ -143,8 +147,8 @@ json::object runtime_overview(const run_view& view, const progress_of_run& progr
 result<json::object> overview_of_run(const shard_reader& from, const run_name& name);
 
 /// `run_params` and `params` of a run.
-json::value run_params_json(const run_view& view);
-json::value params_json(const run_view& view);
+json::value run_params_json(const run_view& view, value_budget& budget);
+json::value params_json(const run_view& view, value_budget& budget);
 
 /// Statuses whose steps a rollup names.
 bool is_overview_status(model::step_status x);
@@ -166,13 +170,22 @@ std::string failure_message(const std::vector<model::timeline_event>& timeline);
 /// The same of an attempt: a loop tells how many of its iterations have failed.
 std::string failure_message(const step_state& attempt);
 
-/// Running iterations of a loop that wait for a retry of one of their steps.
+/// Running iterations of a loop that wait for a retry of one of their steps, or are held up.
 struct loop_waits {
   std::int64_t looked_at = 0;
   std::int64_t waiting = 0;
   time_ms next = 0;    ///< the first retry of all; 0 = none
   std::string example; ///< which step of which iteration, and why
+  /// Iterations with a step that waits for a tag, a signal or at a breakpoint, by its status.
+  std::map<model::step_status, std::vector<std::int64_t>> held;
+  std::vector<std::int64_t> others; ///< that have begun and do neither
 };
+
+/// The run of an iteration that belongs to this run of the loop.
+run_name iteration_run(const foreach_state& loop, std::int64_t number);
+
+/// The child that a subworkflow step waits for, or the latest iteration of a while.
+std::optional<run_name> run_below(const step_state& attempt);
 
 /// Looks at the oldest running iterations, `look_max` at most.
 loop_waits waits_of(const shard_reader& from, const foreach_state& loop, std::int64_t look_max);
@@ -180,9 +193,12 @@ loop_waits waits_of(const shard_reader& from, const foreach_state& loop, std::in
 /// Which step of the first failed iteration failed, and why; empty if none did.
 std::string first_failure(const shard_reader& from, const foreach_state& loop);
 
+/// The same for the failed run below a step of any kind.
+std::string failure_below(const shard_reader& from, const step_state& attempt);
+
 /// `StepInstance`.
 result<json::object> step_json(const shard_reader& from, const run_view& view, std::size_t at,
-                               const step_state& attempt, bool enriched);
+                               const step_state& attempt, bool enriched, value_budget& budget);
 
 /// How the artifact of a loop begins; `kind` is `foreach` or `loop`.
 json::object loop_artifact(std::string_view kind, const std::string& inline_id,
@@ -193,7 +209,7 @@ json::object loop_artifact(std::string_view kind, const std::string& inline_id,
 json::object foreach_artifact(const run_view& view, const entity_id& step,
                               const step_state& attempt, const progress_of_loop& below);
 
-/// `WhileArtifact`. Tells the newest thousand values of each loop parameter.
+/// `WhileArtifact`. Tells the newest values of each loop parameter.
 result<json::object> while_artifact(const shard_reader& from, const run_view& view,
                                     const entity_id& step, const step_state& attempt);
 
@@ -232,8 +248,11 @@ std::string permits_text(const shard_reader& from, const entity_id& step, std::i
 /// Iterations by status, in the order of the API's statuses; empty ones left out.
 std::vector<std::pair<model::run_status, std::int64_t>> iteration_counts(const foreach_state& loop);
 
-/// `WorkflowInstance`.
+/// `WorkflowInstance`. Its reads of child runs are charged to `page`, if there is one.
 result<json::object> instance_json(const shard_reader& from, const run_view& view,
-                                   const instance_options& options);
+                                   const instance_options& options, page_budget* page = nullptr);
+
+/// `WorkflowInstanceAggregatedInfo`: the sum over a run and those before it.
+json::object aggregated_info(const run_view& view, const std::vector<step_brief>& briefs);
 
 } // namespace tutti::engine::views

@@ -1,9 +1,8 @@
+#include "runtime/base/text.hpp"
 #include "runtime/engine/views_page.hpp"
 #include "runtime/engine/views_rows.hpp"
 
-#include <algorithm>
-
-/// Pages of the runs of an instance, and of the instances of a workflow or loop.
+/// Finding runs: of an instance, of a workflow or loop, and by request id.
 namespace tutti::engine::views {
 
 namespace {
@@ -31,41 +30,37 @@ result<id_range> instance_ids(const shard_reader& from, const std::string& workf
   return id_range{(*state)->deleted_instance_id + 1, (*state)->latest_instance_id};
 }
 
-/// Adds a run to a page; one that does not exist leaves a gap.
-status add_element(const shard_reader& from, const run_name& name, const instance_options& options,
-                   json::array& elements) {
+/// Null if there is no such run.
+json_result run_element(const shard_reader& from, const run_name& name, bool aggregated,
+                        page_budget& budget) {
   auto view = read_run(from, name);
   if (!view && view.error().code == ec::not_found)
-    return unit{};
+    return json::value{};
   if (!view)
     return view.error();
-  auto one = instance_json(from, *view, options);
+  auto one = instance_json(from, *view, {false, aggregated}, &budget);
   if (!one)
     return one.error();
-  elements.push_back(std::move(*one));
-  return unit{};
+  return json::value(std::move(*one));
 }
 
-/// A run, and the sum over it and the runs before it; both absent if there is no such run.
-struct summed_run {
-  std::optional<json::object> run;
-  std::optional<json::value> sum;
-};
-
-result<summed_run> run_with_sum(const shard_reader& from, const run_name& name) {
-  auto view = read_run(from, name);
-  if (!view && view.error().code == ec::not_found)
-    return summed_run{};
-  if (!view)
-    return view.error();
-  auto one = instance_json(from, *view, {false, true});
-  if (!one)
-    return one.error();
-  summed_run out;
-  out.sum = std::move((*one)["aggregated_info"]);
-  one->erase("aggregated_info"); // The last member: the order of the others stays.
-  out.run = std::move(*one);
-  return out;
+/// A restarted run tells what the runs before it had come to, not what it did itself (spec 04a
+/// §10).
+json_result run_with_sum_before(const shard_reader& from, const run_name& name,
+                                page_budget& budget) {
+  auto one = run_element(from, name, false, budget);
+  if (!one || one->is_null() || name.run_id == 1)
+    return one;
+  auto before = read_run(from, {name.workflow_id, name.instance_id, name.run_id - 1});
+  if (!before && before.error().code == ec::not_found)
+    return one;
+  if (!before)
+    return before.error();
+  auto progress = progress_so_far(from, *before);
+  if (!progress)
+    return progress.error();
+  one->as_object()["aggregated_info"] = aggregated_info(*before, progress->briefs);
+  return one;
 }
 
 } // namespace
@@ -75,26 +70,10 @@ json_result runs(const shard_reader& from, const std::string& workflow_id, std::
   auto latest = latest_run(from, workflow_id, instance_id);
   if (!latest)
     return latest.error();
-  auto range = range_of(page, *latest);
-  if (range.empty)
-    return json::value(page_json(range, json::array{}));
-  // A restarted run tells what the runs before it had come to, not what it did itself (spec 04a
-  // §10): each takes the sum of the one before, the first of the page of one that is not on it.
-  json::array elements;
-  std::optional<json::value> before;
-  for (auto run = std::max<std::int64_t>(1, range.to - 1); run <= range.from; ++run) {
-    auto one = run_with_sum(from, {workflow_id, instance_id, run});
-    if (!one)
-      return one.error();
-    if (run >= range.to && one->run) {
-      if (before)
-        (*one->run)["aggregated_info"] = std::move(*before);
-      elements.push_back(std::move(*one->run));
-    }
-    before = std::move(one->sum);
-  }
-  std::reverse(elements.begin(), elements.end());
-  return json::value(page_json(range, std::move(elements)));
+  return read_page(page, range_of(page, *latest), page_order::newest_first,
+                   [&](std::int64_t run, page_budget& budget) {
+                     return run_with_sum_before(from, {workflow_id, instance_id, run}, budget);
+                   });
 }
 
 json_result instances(const shard_reader& from, const std::string& workflow_id,
@@ -102,14 +81,38 @@ json_result instances(const shard_reader& from, const std::string& workflow_id,
   auto ids = instance_ids(from, workflow_id);
   if (!ids)
     return ids.error();
-  auto range = range_of(page, ids->highest, ids->lowest);
-  json::array elements;
   // The page is of the newest, but in the order of their numbers: so clients know it.
-  if (!range.empty)
-    for (auto id = range.to; id <= range.from; ++id)
-      if (auto ok = add_element(from, {workflow_id, id, 0}, {false, aggregated}, elements); !ok)
-        return ok.error();
-  return json::value(page_json(range, std::move(elements)));
+  return read_page(page, range_of(page, ids->highest, ids->lowest), page_order::oldest_first,
+                   [&](std::int64_t id, page_budget& budget) {
+                     return run_element(from, {workflow_id, id, 0}, aggregated, budget);
+                   });
+}
+
+json_result run_of_request(const shard_reader& from, const std::string& workflow_id,
+                           std::string_view request_id) {
+  const error unknown{ec::not_found, "no run of workflow [" + workflow_id + "] has the request id ["
+                                       + std::string{request_id} + "]"};
+  auto run = read_row<rows::run_reference>(from.of(workflow_entity(workflow_id)),
+                                           rows::request(workflow_id, lower(request_id)));
+  if (!run)
+    return run.error();
+  if (!*run)
+    return unknown;
+  const run_name name{workflow_id, (*run)->instance_id, (*run)->run_id};
+  auto summary = read_summary(from, name);
+  if (!summary)
+    return summary.error();
+  if (!*summary)
+    return unknown;
+  auto now = status_of_run(from, name);
+  if (!now)
+    return now.error();
+  return json::value(json::object{{"workflow_id", text(workflow_id)},
+                                  {"workflow_version_id", (*summary)->version_id},
+                                  {"workflow_instance_id", name.instance_id},
+                                  {"workflow_run_id", name.run_id},
+                                  {"workflow_uuid", text((*summary)->uuid)},
+                                  {"status", text(to_string(*now))}});
 }
 
 } // namespace tutti::engine::views

@@ -93,23 +93,23 @@ model::param_map given_params(const run_view& view, const model::param_map& eval
 
 } // namespace
 
-json::value run_params_json(const run_view& view) {
+json::value run_params_json(const run_view& view, value_budget& budget) {
   auto& spec = view.run->spec;
   if (view.run->loop)
-    return model::to_json(given_params(view, with_defaults(view, view.run->params())));
+    return budget.params_json(given_params(view, with_defaults(view, view.run->params())));
   if (is_handed_on(view))
-    return model::to_json(given_params(view, with_defaults(view, spec.run_params)));
+    return budget.params_json(given_params(view, with_defaults(view, spec.run_params)));
   // Those of a user's restart are in its configuration.
-  return model::is_fresh(spec.policy) || spec.is_child ? model::to_json(spec.run_params)
+  return model::is_fresh(spec.policy) || spec.is_child ? budget.params_json(spec.run_params)
                                                        : json::object{};
 }
 
-json::value params_json(const run_view& view) {
+json::value params_json(const run_view& view, value_budget& budget) {
   auto all = with_defaults(view, view.run->params());
   if (view.run->loop)
     for (auto& [name, x] : all)
       x.source = handed_on_by(view.run->initiator().type);
-  return model::to_json(all);
+  return budget.params_json(std::move(all));
 }
 
 } // namespace tutti::engine::views

@@ -42,16 +42,8 @@ json_result signals(const shard_reader& from, const std::string& name, const pag
   auto state = state_of(from, name);
   if (!state)
     return state.error();
-  auto range = range_of(page, state->latest, state->oldest);
-  json::array elements;
-  for (auto number = range.from; !range.empty && number >= range.to; --number) {
-    auto found = read_instance(from, name, number);
-    if (!found)
-      return found.error();
-    if (*found)
-      elements.push_back(model::to_json((*found)->what));
-  }
-  return json::value(page_json(range, std::move(elements)));
+  return read_page(page, range_of(page, state->latest, state->oldest), page_order::newest_first,
+                   [&](std::int64_t number, page_budget&) { return signal(from, name, number); });
 }
 
 result<run_signals> signals_of(const shard_reader& from, const model::initiator& by) {

@@ -6,6 +6,7 @@
 #include "runtime/params/fields.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace tutti::engine::views {
 
@@ -239,7 +240,7 @@ result<json::object> artifacts_json(const shard_reader& from, const run_view& vi
 } // namespace
 
 result<json::object> step_json(const shard_reader& from, const run_view& view, std::size_t at,
-                               const step_state& attempt, bool enriched) {
+                               const step_state& attempt, bool enriched, value_budget& budget) {
   auto& step = view.steps()[at];
   auto all = step_params_of(from, view, at, attempt);
   if (!all)
@@ -250,10 +251,10 @@ result<json::object> step_json(const shard_reader& from, const run_view& view, s
   tags.insert(tags.end(), attempt.template_tags.begin(), attempt.template_tags.end());
   out["tags"] = model::to_json(tags);
   if (attempt.again) {
-    out["step_run_params"] = model::to_json(attempt.again->run_params);
+    out["step_run_params"] = budget.params_json(attempt.again->run_params);
     out["restart_config"] = model::to_json(attempt.again->restart);
   }
-  out["params"] = model::to_json(*all);
+  out["params"] = budget.params_json(*all);
   out["transition"] = transition(view, at, attempt);
   out["step_retry"] = retry_json(attempt);
   if (attempt.timeout_ms != 0)
@@ -268,6 +269,7 @@ result<json::object> step_json(const shard_reader& from, const run_view& view, s
   auto artifacts = artifacts_json(from, view, at, attempt, *all);
   if (!artifacts)
     return artifacts.error();
+  budget.trim_artifacts(*artifacts);
   if (!artifacts->empty())
     out["artifacts"] = std::move(*artifacts);
   auto events = timeline(*view.run, step, attempt, enriched);
@@ -301,11 +303,8 @@ json_result as_value(result<json::object> x) {
 /// Steps found so far over the runs of an instance.
 struct found_steps {
   std::vector<std::pair<std::int64_t, json::object>> items; ///< by step_instance_id
-  std::vector<std::string> ids;
-
-  bool has(const std::string& id) const {
-    return std::find(ids.begin(), ids.end(), id) != ids.end();
-  }
+  std::set<std::string> ids;
+  value_budget budget{list_bytes_max};
 
   json::array sorted() {
     std::stable_sort(items.begin(), items.end(),
@@ -324,13 +323,13 @@ status add_steps(const shard_reader& from, const run_view& view, found_steps& fo
   for (std::size_t i = 0; i < attempts->size(); ++i) {
     auto& attempt = (*attempts)[i];
     auto& id = view.steps()[i].id;
-    if (attempt.attempt == 0 || found.has(id))
+    if (attempt.attempt == 0 || found.ids.contains(id))
       continue;
-    auto one = step_json(from, view, i, attempt, false);
+    auto one = step_json(from, view, i, attempt, false, found.budget);
     if (!one)
       return one.error();
     found.items.emplace_back(attempt.step_instance_id, std::move(*one));
-    found.ids.push_back(id);
+    found.ids.insert(id);
   }
   return unit{};
 }
@@ -352,7 +351,8 @@ json_result step(const shard_reader& from, const run_name& name, const std::stri
     return state.error();
   if (state->attempt == 0)
     return unknown_attempt(view->name, step_id, attempt);
-  return as_value(step_json(from, *view, at, *state, enriched));
+  value_budget budget{element_bytes_max};
+  return as_value(step_json(from, *view, at, *state, enriched, budget));
 }
 
 json_result latest_step(const shard_reader& from, const std::string& workflow_id,

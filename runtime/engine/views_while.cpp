@@ -11,6 +11,7 @@ namespace {
 
 /// A look at a loop reads one row for each value that it tells.
 constexpr std::int64_t values_told_max = 1000;
+constexpr std::size_t value_bytes_told_max = std::size_t{256} << 10U;
 
 /// The spec of an iteration in this run of the loop, or in the latest one before it.
 result<std::optional<run_spec>> spec_of_iteration(const shard_reader& from, const while_state& loop,
@@ -32,19 +33,39 @@ result<std::optional<run_spec>> spec_of_iteration(const shard_reader& from, cons
   return std::optional{std::move(**found)};
 }
 
-/// The values of each parameter, iteration by iteration; those of the next one are the last. Of a
-/// long loop only the newest.
-result<json::object> loop_param_values(const shard_reader& from, const while_state& loop) {
+/// The values of each iteration, and those of the next one last. Of a long loop, or one with large
+/// values, only the newest.
+struct recent_values {
   std::vector<model::value_map> all;
-  for (auto i = std::max<std::int64_t>(1, loop.last - values_told_max + 2); i <= loop.last; ++i) {
+  std::int64_t first_iteration = 1;
+};
+
+result<recent_values> read_recent_values(const shard_reader& from, const while_state& loop) {
+  recent_values out{{}, loop.last + 1};
+  std::size_t bytes = 0;
+  const auto take = [&](model::value_map values, std::int64_t iteration) {
+    for (const auto& [name, x] : values)
+      bytes += written_bytes(x);
+    if (bytes > (out.all.empty() ? element_bytes_max : value_bytes_told_max))
+      return;
+    out.all.push_back(std::move(values));
+    out.first_iteration = iteration;
+  };
+  if (loop.last == 0 || loop.last_status == model::run_status::succeeded)
+    take(loop.values, loop.last + 1);
+  const auto oldest = std::max<std::int64_t>(1, loop.last - values_told_max + 2);
+  for (auto i = loop.last; i >= oldest && bytes <= value_bytes_told_max; --i) {
     auto spec = spec_of_iteration(from, loop, i);
     if (!spec)
       return spec.error();
     if (*spec)
-      all.push_back(std::move((*spec)->loop_values));
+      take(std::move((*spec)->loop_values), i);
   }
-  if (loop.last == 0 || loop.last_status == model::run_status::succeeded)
-    all.push_back(loop.values);
+  std::reverse(out.all.begin(), out.all.end());
+  return out;
+}
+
+json::object loop_param_values(const while_state& loop, const std::vector<model::value_map>& all) {
   json::object out;
   for (auto& [name, latest] : loop.values) {
     json::array list;
@@ -89,10 +110,12 @@ result<json::object> while_artifact(const shard_reader& from, const run_view& vi
     }
   }
   out["rollup"] = rollup(leaves_before_last(loop, of_last));
-  auto values = loop_param_values(from, loop);
+  auto values = read_recent_values(from, loop);
   if (!values)
     return values.error();
-  out["loop_param_values"] = std::move(*values);
+  out["loop_param_values"] = loop_param_values(loop, values->all);
+  if (values->first_iteration > 1 && !values->all.empty())
+    out["loop_param_values_from"] = values->first_iteration;
   out["type"] = "WHILE";
   return out;
 }

@@ -62,6 +62,54 @@ TEST_CASE("params of the workflow go before those of the template, by name") {
   w.stop();
 }
 
+TEST_CASE("an enriched definition shows the version of the template that its runs take") {
+  world w;
+  put(w, "hello", greeting);
+  put(w, "hello", R"("version":"v2","params":{"who":{"type":"STRING","value":"two"}})");
+  auto who = [&](const std::string& params) {
+    push_step(w, R"("params":{})", R"("params":{)" + params + "},");
+    auto got = views::workflow_definition(w.reader(), "wf", "latest", true);
+    REQUIRE(got);
+    auto* x = got->at("enriched_extras").at("step_params").at("a").as_object().if_contains("who");
+    return x ? x->at("value") : boost::json::value{};
+  };
+  CHECK(who("") == "world");
+  CHECK(who(R"("job_template_version":{"type":"STRING","value":"v2"})") == "two");
+  CHECK(who(R"("job_template_version":{"type":"STRING","expression":"'v' + 2"})").is_null());
+}
+
+TEST_CASE("templates are listed in pages by job type") {
+  world w;
+  for (const auto* job_type : {"b", "ab", "a"})
+    put(w, job_type, greeting);
+  put(w, "c", R"("version":"v2")");
+  auto info = [&](const char* cursor) {
+    return model::to_text(
+      views::job_templates_page(w.reader(), "default", 2, cursor)->at("page_info"));
+  };
+  CHECK(info("") == R"({"end_cursor":"ab","has_next_page":true})");
+  CHECK(info("a") == R"({"end_cursor":"b","has_next_page":false})");
+  CHECK(views::job_templates(w.reader(), "default")->as_array().size() == 3);
+}
+
+TEST_CASE("templates whose paths of inheritance double with each level are refused") {
+  world w;
+  std::string parents;
+  auto members = [&] { return R"("version":"default","inherit_from":{)" + parents + "}"; };
+  for (auto level = 0; level < 11; ++level) {
+    const auto n = std::to_string(level);
+    put(w, "l" + n, members());
+    put(w, "r" + n, members());
+    parents = "\"l" + n + R"(":"default",)";
+    parents += "\"r" + n + R"(":"default")";
+  }
+  put(w, "hello", members());
+  push_step(w, R"("params":{})");
+  auto got = views::workflow_definition(w.reader(), "wf", "latest", true);
+  REQUIRE_FALSE(got);
+  CHECK(got.error().message.ends_with("inherits by more than 1000 paths"));
+}
+
 TEST_CASE("a changed template reaches the next step of every workflow") {
   world w;
   put(w, "hello", greeting);
