@@ -14,9 +14,8 @@ struct iteration_look {
   std::vector<step_state> attempts;
 };
 
-iteration_look look_at(const shard_reader& from, const foreach_state& loop, std::int64_t number) {
-  // Those that began again have runs of their own numbers.
-  auto view = read_run(from, {loop.inline_id, number, loop.last_run == 0 ? loop.inline_run : 0});
+iteration_look look_at(const shard_reader& from, const run_name& name) {
+  auto view = read_run(from, name);
   if (!view)
     return {};
   auto attempts = latest_attempts(from, *view);
@@ -25,28 +24,61 @@ iteration_look look_at(const shard_reader& from, const foreach_state& loop, std:
   return {std::move(*view), std::move(*attempts)};
 }
 
-std::string step_text(const iteration_look& look, std::size_t at, std::int64_t number) {
+std::string step_text(const iteration_look& look, std::size_t at) {
   auto& state = look.attempts[at];
-  auto out = "iteration " + std::to_string(number) + ", step [" + look.view->steps()[at].id
-             + "] is " + std::string{to_string(state.state.status)};
+  auto& run = look.view->name;
+  auto number = std::to_string(run.instance_id);
+  auto out = is_inline(run.workflow_id)
+               ? "iteration " + number
+               : "workflow instance [" + run.workflow_id + "][" + number + "]";
+  out += ", step [" + look.view->steps()[at].id + "] is "
+         + std::string{to_string(state.state.status)};
   auto why = failure_message(state);
   return why.empty() ? out : out + ": " + why;
 }
 
-void count_back_off(const shard_reader& from, const foreach_state& loop, std::int64_t number,
-                    loop_waits& out) {
-  auto look = look_at(from, loop, number);
+bool is_held(const step_state& attempt) {
+  using enum model::step_status;
+  const auto x = attempt.state.status;
+  return attempt.attempt != 0
+         && (x == paused || x == waiting_for_signals || x == waiting_for_permits);
+}
+
+void count_wait(const shard_reader& from, const foreach_state& loop, std::int64_t number,
+                loop_waits& out) {
+  auto look = look_at(from, iteration_run(loop, number));
   ++out.looked_at;
   for (std::size_t i = 0; i < look.attempts.size(); ++i) {
     auto& attempt = look.attempts[i];
     if (attempt.attempt == 0 || !model::is_retryable(attempt.state.status))
       continue;
     if (out.waiting++ == 0)
-      out.example = step_text(look, i, number);
+      out.example = step_text(look, i);
     if (attempt.wake_due != 0)
       out.next = out.next == 0 ? attempt.wake_due : std::min(out.next, attempt.wake_due);
     return;
   }
+  const auto held = std::find_if(look.attempts.begin(), look.attempts.end(), is_held);
+  if (held != look.attempts.end())
+    out.held[held->state.status].push_back(number);
+  else if (look.view)
+    out.others.push_back(number);
+}
+
+/// The first step by which a run has failed, and so on down to the leaf.
+std::string failure_in(const shard_reader& from, const run_name& name) {
+  auto look = look_at(from, name);
+  for (std::size_t i = 0; i < look.attempts.size(); ++i) {
+    auto& attempt = look.attempts[i];
+    auto status = attempt.state.status;
+    // A step that was stopped is no cause: another one, or a user, is.
+    if (attempt.attempt == 0 || !model::is_terminal(status) || model::is_complete(status)
+        || status == model::step_status::stopped)
+      continue;
+    auto deeper = failure_below(from, attempt);
+    return step_text(look, i) + (deeper.empty() ? "" : "; " + deeper);
+  }
+  return {};
 }
 
 } // namespace
@@ -57,7 +89,7 @@ loop_waits waits_of(const shard_reader& from, const foreach_state& loop, std::in
     for (auto bits = part.bits; bits != 0; bits &= bits - 1) {
       if (out.looked_at == look_max)
         return out;
-      count_back_off(from, loop, part.chunk * chunk_size + std::countr_zero(bits) + 1, out);
+      count_wait(from, loop, part.chunk * chunk_size + std::countr_zero(bits) + 1, out);
     }
   return out;
 }
@@ -65,15 +97,14 @@ loop_waits waits_of(const shard_reader& from, const foreach_state& loop, std::in
 std::string first_failure(const shard_reader& from, const foreach_state& loop) {
   if (loop.failed.empty())
     return {};
-  auto number = loop.failed.intervals().front().first;
-  auto look = look_at(from, loop, number);
-  for (std::size_t i = 0; i < look.attempts.size(); ++i) {
-    auto& attempt = look.attempts[i];
-    auto status = attempt.state.status;
-    if (attempt.attempt != 0 && model::is_terminal(status) && !model::is_complete(status))
-      return step_text(look, i, number);
-  }
-  return {};
+  return failure_in(from, iteration_run(loop, loop.failed.intervals().front().first));
+}
+
+std::string failure_below(const shard_reader& from, const step_state& attempt) {
+  if (attempt.loop)
+    return first_failure(from, *attempt.loop);
+  const auto below = run_below(attempt);
+  return below ? failure_in(from, *below) : std::string{};
 }
 
 } // namespace tutti::engine::views

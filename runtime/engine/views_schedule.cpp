@@ -35,6 +35,24 @@ std::string obstacle(const workflow_state& state) {
   return {};
 }
 
+/// What becomes of the next run that a trigger starts.
+std::string next_run_text(const workflow_state& state) {
+  if (state.paused)
+    return "the next run is queued; the workflow is paused, 'tutti resume " + state.workflow_id
+           + "' lets its runs begin";
+  const auto strategy = state.snapshot.properties.run_strategy.value_or(model::run_strategy{});
+  const auto rule = strategy.rule;
+  const auto by = "run strategy " + std::string{to_string(rule)};
+  if (rule == model::run_rule::strict_sequential && state.blocking_failures > 0)
+    return "the next run is queued; " + by
+           + " lets nothing begin before the failed runs are restarted or unblocked";
+  const auto limit = rule == model::run_rule::parallel ? strategy.workflow_concurrency : 1;
+  if (rule == model::run_rule::last_only || state.active_count + state.queued_count < limit)
+    return "the next run begins by itself";
+  return "the next run begins by itself if earlier runs have made room; else " + by
+         + (rule == model::run_rule::first_only ? " stops it" : " queues it");
+}
+
 json::object trigger_reason(const workflow_state& state, const time_trigger& trigger,
                             const schedule_state* schedule, std::size_t at) {
   json::object out{{"subject", "time trigger"}};
@@ -60,7 +78,7 @@ json::object trigger_reason(const workflow_state& state, const time_trigger& tri
   if (held)
     say("room", "a run is due and could not begin: " + schedule->held_up);
   else
-    say("time", "the next run begins by itself");
+    say("time", next_run_text(state));
   put_time(out, "since", x.last > schedule->subscribed ? x.last : 0);
   put_time(out, "until", held ? schedule->due : x.next);
   return out;

@@ -1,4 +1,5 @@
 #include "runtime/engine/foreach_core.hpp"
+#include "runtime/engine/restart_path.hpp"
 #include "runtime/engine/views_rows.hpp"
 #include "runtime/model/json.hpp"
 
@@ -13,6 +14,11 @@ namespace {
 
 /// What a look into a loop may cost: each iteration is a few reads.
 constexpr std::int64_t iterations_looked_at_max = 100;
+/// Runs below that one answer reads in search of causes, over all steps and levels.
+constexpr std::int64_t runs_below_max = 2000;
+/// Rows that are counted from each end of a queue, and what that costs in runs below.
+constexpr std::int64_t places_counted_max = 10'000;
+constexpr std::int64_t queue_cost = 100;
 
 struct reason {
   std::string_view subject = "step";
@@ -21,6 +27,8 @@ struct reason {
   std::string message;
   std::int64_t since = 0;
   std::int64_t until = 0;
+  /// It does more than work or sleep, so the steps above it repeat this reason.
+  bool held_up = false;
 };
 
 json::object reason_json(const reason& x) {
@@ -44,35 +52,43 @@ std::string with_detail(std::string sentence, const std::string& detail) {
 
 // -- queue ----------------------------------------------------------------------------------------
 
-/// The place of a run in the queue of its workflow, from 1; 0 = it does not wait there.
-result<std::int64_t> place_in_queue(const shard_reader& from, const run_name& name) {
+/// The place of a run from one end of its workflow's queue, from 1; 0 = too far from there.
+result<std::int64_t> place_in_queue(const shard_reader& from, const run_name& name,
+                                    bool from_back) {
   auto own = rows::queued(name.workflow_id, name.instance_id, name.run_id);
   auto [begin, end] = rows::range_of_prefix(rows::workflow_prefix('Q', name.workflow_id));
-  std::int64_t place = 0;
-  auto found = false;
-  auto ok = from.of(workflow_entity(name.workflow_id))
-              .scan(begin, end, [&](std::string_view key, std::string_view) {
-                ++place;
-                found = key == own;
-                return !found;
-              });
+  std::int64_t place = 1;
+  auto count = [&](std::string_view, std::string_view) { return ++place <= places_counted_max; };
+  auto& reader = from.of(workflow_entity(name.workflow_id));
+  auto ok = from_back ? reader.scan(own + '\0', end, count) : reader.scan(begin, own, count);
   if (!ok)
     return ok.error();
-  return found ? place : 0;
+  return place <= places_counted_max ? place : 0;
 }
 
-std::string queue_text(const workflow_state& state, std::int64_t place) {
+result<std::string> place_text(const shard_reader& from, const run_name& name,
+                               std::int64_t queued) {
+  for (const auto from_back : {false, true}) {
+    auto place = place_in_queue(from, name, from_back);
+    if (!place)
+      return place.error();
+    if (*place != 0)
+      return "place " + std::to_string(from_back ? queued + 1 - *place : *place);
+  }
+  return "a place behind the first " + std::to_string(places_counted_max);
+}
+
+std::string queue_text(const workflow_state& state, const std::string& place) {
   if (state.paused)
     return "the workflow is paused; 'tutti resume " + state.workflow_id
-           + "' lets its runs begin, and this one has place " + std::to_string(place) + " of "
+           + "' lets its runs begin, and this one has " + place + " of "
            + std::to_string(state.queued_count) + " in the queue";
   auto strategy = state.snapshot.properties.run_strategy.value_or(model::run_strategy{});
   auto limit = strategy.rule == model::run_rule::parallel ? strategy.workflow_concurrency : 1;
   auto out = "run strategy " + std::string{to_string(strategy.rule)} + " lets "
              + number(limit, "run", "runs") + " go on at a time; "
-             + number(state.active_count, "run is", "runs are")
-             + " running, and this one has place " + std::to_string(place) + " of "
-             + std::to_string(state.queued_count) + " in the queue";
+             + number(state.active_count, "run is", "runs are") + " running, and this one has "
+             + place + " of " + std::to_string(state.queued_count) + " in the queue";
   if (strategy.rule == model::run_rule::strict_sequential && state.blocking_failures > 0)
     out += "; nothing may begin before "
            + number(state.blocking_failures, "failed run is", "failed runs are")
@@ -82,29 +98,64 @@ std::string queue_text(const workflow_state& state, std::int64_t place) {
 
 result<reason> queue_reason(const shard_reader& from, const run_view& view) {
   reason out{"run", {}, "queue", {}, view.run->spec.create_time, 0};
-  auto place = place_in_queue(from, view.name);
-  if (!place)
-    return place.error();
-  if (*place == 0) {
+  auto& name = view.name;
+  auto queued = from.of(workflow_entity(name.workflow_id))
+                  .get(rows::queued(name.workflow_id, name.instance_id, name.run_id));
+  if (!queued)
+    return queued.error();
+  if (!*queued) {
     out.message = "its turn has come, and it is about to begin";
     return out;
   }
   auto state = read_workflow(from, view.name.workflow_id);
   if (!state)
     return state.error();
+  auto place = place_text(from, name, *state ? (*state)->queued_count : 0);
+  if (!place)
+    return place.error();
+  out.held_up = true;
   out.message = queue_text(state->value_or(workflow_state{}), *place);
   return out;
 }
 
 // -- steps ----------------------------------------------------------------------------------------
 
+/// For each step, the one that keeps it from running in this run, or `npos`: a step above it, or
+/// itself, that has failed for good or that a restart leaves alone.
+std::vector<std::size_t> blockers_of(const run_view& view,
+                                     const std::vector<step_state>& attempts) {
+  std::vector<std::size_t> out(attempts.size(), compiled_workflow::npos);
+  std::vector<std::size_t> open;
+  const auto dormant = dormant_roots(*view.run, view.in_dag);
+  for (std::size_t i = 0; i < attempts.size(); ++i) {
+    const auto x = attempts[i].state.status;
+    const auto failed = model::is_terminal(x) && !model::is_complete(x) && !model::is_retryable(x);
+    if (view.in_dag[i] && (attempts[i].attempt == 0 ? dormant[i] : failed)) {
+      out[i] = i;
+      open.push_back(i);
+    }
+  }
+  for (std::size_t i = 0; i < open.size(); ++i)
+    for (auto child : view.run->workflow->dag.children[open[i]])
+      if (view.in_dag[child] && out[child] == compiled_workflow::npos) {
+        out[child] = out[open[i]];
+        open.push_back(child);
+      }
+  return out;
+}
+
+/// What holds up a run below a step; empty if it just works. `reads_left` bounds the search.
+std::string cause_in(const shard_reader& from, const run_name& name, std::int64_t& reads_left);
+
 class step_reasons {
 public:
   step_reasons(const shard_reader& from, const run_view& view,
-               const std::vector<step_state>& attempts)
+               const std::vector<step_state>& attempts, std::int64_t& reads_left)
     : from_(from),
       view_(view),
-      attempts_(attempts) {}
+      attempts_(attempts),
+      blockers_(blockers_of(view, attempts)),
+      reads_left_(reads_left) {}
 
   reason of(std::size_t at) const {
     auto& attempt = attempts_[at];
@@ -112,6 +163,8 @@ public:
     out.step_id = view_.steps()[at].id;
     if (!view_.in_dag[at])
       outside(out);
+    else if (attempt.attempt == 0 && will_not_run(at))
+      blocked(out, at);
     else if (attempt.attempt == 0)
       not_created(out, at);
     else if (model::is_retryable(attempt.state.status))
@@ -122,10 +175,58 @@ public:
       ending(out, attempt);
     else
       active(out, at);
+    if (out.waits_for == "iterations" || out.waits_for == "subworkflow")
+      add_cause_below(out, attempt);
+    else
+      out.held_up = is_held_up(out, attempt);
     return out;
   }
 
 private:
+  static bool is_held_up(const reason& x, const step_state& attempt) {
+    if (x.waits_for == "process")
+      return attempt.wake_due != 0 || attempt.state.status == step_status::starting;
+    return attempt.attempt != 0 && x.waits_for != "nothing" && x.waits_for != "timer";
+  }
+
+  void add_cause_below(reason& out, const step_state& attempt) const {
+    if (const auto below = run_below(attempt))
+      add_cause(out, *below, "");
+  }
+
+  void add_cause(reason& out, const run_name& below, const std::string& label) const {
+    const auto cause = cause_in(from_, below, reads_left_);
+    if (cause.empty())
+      return;
+    out.message += "; " + label + cause;
+    out.held_up = true;
+  }
+
+  bool will_not_run(std::size_t at) const {
+    return view_.state.launched && !is_terminal(view_.state.status)
+           && (view_.state.ending || blockers_[at] != compiled_workflow::npos);
+  }
+
+  void blocked(reason& out, std::size_t at) const {
+    out.message = "it will not run: ";
+    const auto by = blockers_[at];
+    if (by == compiled_workflow::npos) {
+      out.message += "the run is being ended";
+      return;
+    }
+    auto& step = view_.steps()[by];
+    if (attempts_[by].attempt == 0) {
+      out.message += "this run restarts another step, and [" + step.id
+                     + "] needs a restart of its own";
+      return;
+    }
+    const auto usual = model::failure_mode::fail_after_running;
+    const auto in_place = !view_.state.ending && step.failure_mode.value_or(usual) == usual;
+    out.message += "[" + step.id + "] is " + std::string{to_string(attempts_[by].state.status)}
+                   + "; restart " + (in_place ? "that step while the run goes on, or " : "")
+                   + "the run when it has ended";
+  }
+
   void outside(reason& out) const {
     auto& all = view_.run->spec.carried;
     auto old = std::find_if(all.begin(), all.end(),
@@ -189,6 +290,9 @@ private:
                                 : failure_message(attempt));
     if (attempt.loop && !attempt.loop->failed.empty())
       out.message += failures_text(*attempt.loop);
+    else if (attempt.state.status != step_status::succeeded)
+      if (auto below = failure_below(from_, attempt); !below.empty())
+        out.message += "; " + below;
     out.since = attempt.state.end_time.value_or(0);
   }
 
@@ -240,7 +344,7 @@ private:
     } else if (attempt.loop) {
       out.waits_for = "iterations";
       out.message = loop_text(*attempt.loop);
-      add_retries(out, *attempt.loop);
+      add_waits(out, *attempt.loop);
     } else if (attempt.pod) {
       out.waits_for = "pod";
       out.message = pod_text(*attempt.pod);
@@ -299,7 +403,13 @@ private:
       auto plain = text.find_first_not_of("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
                                           "0123456789_-./=")
                    == std::string::npos;
-      return plain ? text : "\"" + text + "\"";
+      if (text.find_first_of("$`\"\\!") == std::string::npos)
+        return plain ? text : "\"" + text + "\"";
+      // A shell would expand these inside double quotes.
+      std::string quoted = "'";
+      for (const char c : text)
+        quoted += c == '\'' ? std::string{"'\\''"} : std::string(1, c);
+      return quoted + "'";
     };
     auto out = word(x.name);
     if (x.match_params)
@@ -330,18 +440,35 @@ private:
     return out;
   }
 
-  /// Iterations that wait for a retry, among those that run.
-  void add_retries(reason& out, const foreach_state& loop) const {
-    auto waits = waits_of(from_, loop, iterations_looked_at_max);
-    if (waits.waiting == 0)
-      return;
+  /// What the oldest running iterations wait for, with one example of each kind.
+  void add_waits(reason& out, const foreach_state& loop) const {
+    // Half of what is left, so that the levels below get a share.
+    auto waits = waits_of(from_, loop,
+                          std::clamp<std::int64_t>(reads_left_ / 2, 1, iterations_looked_at_max));
+    reads_left_ -= waits.looked_at;
     auto part = waits.looked_at < running_count(loop)
                   ? " of the first " + std::to_string(waits.looked_at) + " that run"
                   : std::string{};
-    out.message += "; " + number(waits.waiting, "iteration", "iterations") + part
-                   + (waits.waiting == 1 ? " waits" : " wait")
-                   + " for a retry, the next one at the time told; " + waits.example;
-    out.until = waits.next;
+    auto say = [&](std::int64_t n, const std::string& what) {
+      out.message += "; " + number(n, "iteration", "iterations") + part
+                     + (n == 1 ? " waits " : " wait ") + what;
+      out.held_up = true;
+    };
+    auto add_example = [&](std::int64_t i) {
+      add_cause(out, iteration_run(loop, i), "iteration " + std::to_string(i) + ", ");
+    };
+    if (waits.waiting > 0) {
+      say(waits.waiting, "for a retry, the next one at the time told; " + waits.example);
+      out.until = waits.next;
+    }
+    for (const auto& [held_as, numbers] : waits.held) {
+      say(std::ssize(numbers), held_as == step_status::paused                ? "at a breakpoint"
+                               : held_as == step_status::waiting_for_signals ? "for a signal"
+                                                                             : "for a tag");
+      add_example(numbers.front());
+    }
+    if (!out.held_up && !waits.others.empty())
+      add_example(waits.others.front());
   }
 
   /// `: 11-13, 20 of 30; iteration 11, step [a] is FATALLY_FAILED: …`
@@ -365,7 +492,34 @@ private:
   const shard_reader& from_;
   const run_view& view_;
   const std::vector<step_state>& attempts_;
+  std::vector<std::size_t> blockers_;
+  std::int64_t& reads_left_;
 };
+
+std::string cause_in(const shard_reader& from, const run_name& name, std::int64_t& reads_left) {
+  if (--reads_left < 0)
+    return {};
+  auto view = read_run(from, name);
+  if (!view || is_terminal(view->state.status))
+    return {};
+  if (!view->state.launched) {
+    reads_left -= queue_cost;
+    auto queue = queue_reason(from, *view);
+    return queue && queue->held_up ? "it has not begun: " + queue->message : std::string{};
+  }
+  auto attempts = latest_attempts(from, *view);
+  if (!attempts)
+    return {};
+  const step_reasons steps{from, *view, *attempts, reads_left};
+  for (std::size_t i = 0; i < attempts->size(); ++i) {
+    const auto x = (*attempts)[i].state.status;
+    if ((*attempts)[i].attempt == 0 || (model::is_terminal(x) && !model::is_retryable(x)))
+      continue;
+    if (auto one = steps.of(i); one.held_up)
+      return "step [" + one.step_id + "]: " + one.message;
+  }
+  return {};
+}
 
 // -- runs -----------------------------------------------------------------------------------------
 
@@ -445,7 +599,8 @@ result<std::vector<reason>> run_reasons(const shard_reader& from, const run_view
     out.push_back(std::move(*queue));
   } else if (view.state.ending)
     out.push_back(ending_run(view));
-  step_reasons steps{from, view, attempts};
+  auto reads_left = runs_below_max;
+  step_reasons steps{from, view, attempts, reads_left};
   for (std::size_t i = 0; i < attempts.size(); ++i)
     if (is_telling(view, i, attempts[i]))
       out.push_back(steps.of(i));
@@ -467,7 +622,8 @@ result<std::vector<reason>> reasons_of(const shard_reader& from, const run_view&
                                   + view.name.workflow_id + "]["
                                   + std::to_string(view.name.instance_id) + "]["
                                   + std::to_string(view.name.run_id) + "]"};
-  return std::vector<reason>{step_reasons{from, view, *attempts}.of(at)};
+  auto reads_left = runs_below_max;
+  return std::vector<reason>{step_reasons{from, view, *attempts, reads_left}.of(at)};
 }
 
 } // namespace

@@ -1,0 +1,109 @@
+#include "test/scenario/support/world.hpp"
+
+/// `why` names the cause, however far below it lies, and promises nothing that will not happen.
+namespace tutti::scenario {
+
+namespace {
+
+doctest::String first_message(const engine::views::json_result& answer) {
+  REQUIRE(answer);
+  return answer->at("reasons").at(0).at("message").as_string().c_str();
+}
+
+doctest::String why_step(const world& w, const std::string& step) {
+  return first_message(engine::views::why(w.reader(), {"wf", 1, 0}, step));
+}
+
+const std::string around_kid = R"(
+    jobs:
+      - foreach:
+          id: f
+          ranges: {i: {from: 0, to: 1}}
+          jobs: [subworkflow: {id: s, workflow_id: kid, version: latest}])";
+
+} // namespace
+
+TEST_CASE("why of a loop names the tag that its iterations wait for") {
+  world w;
+  engine::change_tag_permit order;
+  order.request.tag = "closed";
+  order.request.max_allowed = 0;
+  REQUIRE(w.ask(engine::permits_entity(), order));
+  w.push(R"(
+    jobs:
+      - foreach:
+          id: f
+          ranges: {i: {from: 0, to: 30}}
+          jobs: [job: {id: a, type: shell, command: work, tags: [closed]}]
+      - while:
+          id: w
+          condition: j < 2
+          loop_params: {j: 0}
+          jobs: [job: {id: b, type: shell, command: work, tags: [closed]}])");
+  w.start();
+  CHECK(
+    why_step(w, "f")
+    == doctest::Contains(
+      "20 iterations wait for a tag; iteration 1, step [a]: at most 0 steps with tag [closed]"));
+  CHECK(why_step(w, "w") == doctest::Contains("step [b]: at most 0 steps with tag [closed]"));
+}
+
+TEST_CASE("why follows a subworkflow in a loop to its pause, breakpoint and failure") {
+  world w;
+  w.push(one_job(), {.workflow = "kid"});
+  w.push(around_kid);
+  w.add_breakpoint("a", "kid");
+  REQUIRE(w.ask(engine::workflow_entity("kid"), engine::pause_workflow{true, "tester"}));
+  w.start();
+  CHECK(why_step(w, "f") == doctest::Contains("the workflow is paused; 'tutti resume kid'"));
+  REQUIRE(w.ask(engine::workflow_entity("kid"), engine::pause_workflow{false, "tester"}));
+  CHECK(why_step(w, "f") == doctest::Contains("step [a]: the breakpoint of"));
+  w.kill_step("a", {1, 0, "kid"});
+  CHECK(why_step(w, "f") == doctest::Contains("instance [kid][1], step [a] is FATALLY_FAILED"));
+}
+
+TEST_CASE("steps behind a failure will not run, until it is restarted") {
+  world w;
+  w.push(R"(
+    jobs:
+      - job: {id: a, type: shell, command: work, transition: [b]}
+      - job: {id: b, type: noop, transition: [d]}
+      - job: {id: c, type: shell, command: work, transition: [e]}
+      - job: {id: d, type: noop}
+      - job: {id: e, type: noop})");
+  w.start();
+  w.kill_step("a");
+  for (const auto* step : {"b", "d"})
+    CHECK(why_step(w, step) == doctest::Contains("it will not run: [a] is FATALLY_FAILED"));
+  w.restart_step("a");
+  CHECK(why_step(w, "d") == doctest::Contains("not complete yet"));
+  w.kill_step("a");
+  w.kill_step("c");
+  w.restart_step("a");
+  CHECK(why_step(w, "e") == doctest::Contains("[c] needs a restart of its own"));
+  w.jobs_obey = false;
+  w.stop();
+  CHECK(why_step(w, "d") == "it will not run: the run is being ended");
+}
+
+TEST_CASE("why of a time trigger tells what would keep its next run in the queue") {
+  world w;
+  w.push("run_strategy: strict_sequential\n" + one_job(),
+         {.time_triggers = R"([{"type":"CRON","cron":"0 5 * * *"}])"});
+  auto why = [&] { return first_message(engine::views::why_workflow(w.reader(), "wf")); };
+  w.start();
+  CHECK(why() == doctest::Contains("else run strategy STRICT_SEQUENTIAL queues it"));
+  w.kill();
+  CHECK(why() == doctest::Contains("before the failed runs are restarted or unblocked"));
+  REQUIRE(w.ask(engine::workflow_entity("wf"), engine::pause_workflow{true, "tester"}));
+  CHECK(why() == doctest::Contains("the next run is queued; the workflow is paused"));
+}
+
+TEST_CASE("the command that why offers for a signal runs nothing of its name") {
+  world w;
+  w.push(one_noop(), {.dependencies = {{"a", R"([{"name":"`date`"}])"}}});
+  w.start();
+  CHECK(why_step(w, "a") == doctest::Contains("tutti signal '`date`'"));
+}
+
+} // namespace tutti::scenario
