@@ -1,5 +1,7 @@
 #include "tools/ctl/json_view.hpp"
 
+#include "tools/ctl/text.hpp"
+
 #include <charconv>
 #include <cmath>
 
@@ -50,6 +52,24 @@ void append(std::string& page, const json_value& value, std::size_t depth, form 
     page += decimal_text(*number);
   else
     page += json::serialize(value);
+}
+
+/// JSON lets DEL and the C1 controls stand as they are, but terminals obey them.
+std::string with_escaped_controls(std::string_view text) {
+  constexpr std::string_view hex = "0123456789abcdef";
+  std::string out;
+  out.reserve(text.size());
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const auto length = text[i] == '\n' ? 0 : control_length(text.substr(i));
+    if (length == 0) {
+      out += text[i];
+      continue;
+    }
+    i += length - 1;
+    const auto code = static_cast<unsigned char>(text[i]);
+    out += {'\\', 'u', '0', '0', hex[code >> 4U], hex[code & 15U]};
+  }
+  return out;
 }
 
 } // namespace
@@ -106,7 +126,7 @@ const json::object& object_of(const json_value& object, std::string_view name) {
 std::string pretty(const json_value& value) {
   std::string page;
   append(page, value, 0, form::lines);
-  return page + "\n";
+  return with_escaped_controls(page) + "\n";
 }
 
 std::string indented(std::string_view compact_json) {
@@ -140,13 +160,13 @@ std::string indented(std::string_view compact_json) {
         out += ' ';
     }
   }
-  return out + '\n';
+  return with_escaped_controls(out) + '\n';
 }
 
 std::string compact(const json_value& value) {
   std::string line;
   append(line, value, 0, form::one_line);
-  return line;
+  return with_escaped_controls(line);
 }
 
 std::string decimal_text(double x) {

@@ -28,4 +28,23 @@ result<run_name> latest_run(const server_link& link, const address& asked) {
   return run_name{known->workflow_id, known->instance_id, number_of(*instance, "workflow_run_id")};
 }
 
+bool has_not_begun(const json_value& progress, const std::string& step_id) {
+  for (const auto& x : elements_of(progress, "steps"))
+    if (text_of(x, "step_id") == step_id)
+      return text_of(x, "status") == "NOT_CREATED";
+  return false;
+}
+
+run_name run_with_step(const server_link& link, run_name run, const std::string& step_id) {
+  if (run.run_id <= 1)
+    return run;
+  const auto progress = link.get(run.path() + "/progress");
+  if (!progress || has_not_begun(*progress, step_id))
+    return run;
+  if (const auto step = link.get(instance_path(run.workflow_id, run.instance_id) + "/steps/"
+                                 + client::percent_encode(step_id)))
+    run.run_id = number_of(*step, "workflow_run_id");
+  return run;
+}
+
 } // namespace tutti::ctl

@@ -25,14 +25,14 @@ public:
   }
 
   void title(const std::string& text, std::string_view status) {
-    page_ += coloured(status, status, how_) + (status.empty() ? "" : "  ") + cut(text, how_.width)
-             + "\n";
+    page_ += coloured(status, status, how_) + (status.empty() ? "" : "  ")
+             + cut(printable(text), how_.width) + "\n";
   }
 
-  void section(const std::string& text) { page_ += "\n" + text + "\n"; }
+  void section(const std::string& text) { page_ += "\n" + printable(text) + "\n"; }
 
   void line(const std::string& text) {
-    page_ += "  " + cut(text, how_.width > 2 ? how_.width - 2 : 0) + "\n";
+    page_ += "  " + cut(printable(text), how_.width > 2 ? how_.width - 2 : 0) + "\n";
   }
 
   void raw(const std::string& text) { page_ += text; }
@@ -74,7 +74,7 @@ void say_params(fact_sheet& sheet, const json_value& owner) {
     return;
   sheet.section("Params");
   for (const auto& x : params)
-    sheet.line(std::string{x.key()} + " = " + param_text(x.value()));
+    sheet.line(one_line(x.key()) + " = " + param_text(x.value()));
 }
 
 std::string event_text(const json_value& event) {
@@ -131,7 +131,9 @@ std::string wrapped_step_text(const json_value& wrapped) {
 }
 
 bool concerns(const json_value& reason, const std::string& step_id) {
-  return step_id.empty() || text_of(reason, "step_id") == step_id;
+  // What keeps the run in its queue keeps each of its steps waiting.
+  return step_id.empty() || text_of(reason, "step_id") == step_id
+         || text_of(reason, "waits_for") == "queue";
 }
 
 void append_facts(fact_sheet& sheet, const json_value& facts, const std::string& prefix) {
@@ -186,7 +188,7 @@ std::string reasons_table(const json_value& answer, const std::string& step_id, 
     if (!concerns(x, step_id))
       continue;
     auto subject = text_of(x, "subject");
-    if (auto step = text_of(x, "step_id"); !step.empty() && subject.find(step) == std::string::npos)
+    if (auto step = text_of(x, "step_id"); !step.empty() && !subject.ends_with(" " + step))
       subject += (subject.empty() ? "" : " ") + step;
     const auto until = number_of(x, "until");
     reasons.rows.push_back(
@@ -201,12 +203,22 @@ std::string reasons_table(const json_value& answer, const std::string& step_id, 
   return render(reasons, how);
 }
 
+/// How to see the next page of a list; empty on the last one.
+std::string more_text(const json_value& answer) {
+  const auto& info = member(answer, "page_info");
+  if (text_of(info, "has_next_page") != "true")
+    return {};
+  return "There are more; with -n N, or --after " + one_line(text_of(info, "end_cursor")) + ".\n";
+}
+
 } // namespace
 
 std::string param_text(const json_value& param) {
   for (auto key : {"evaluated_result", "value"})
     if (const auto& x = member(param, key); !x.is_null())
       return one_line(compact(x));
+  if (const auto bytes = number_of(param, "omitted_bytes"); bytes > 0)
+    return "(too large to show: " + counted(bytes, "byte") + ")";
   if (auto code = text_of(param, "expression"); !code.empty())
     return "`" + one_line(code) + "`";
   return "-";
@@ -222,7 +234,7 @@ std::string active_runs_page(const json_value& answer, std::int64_t now_ms, cons
                          one_line(text_of(x, "message"))});
   if (runs.rows.empty())
     return "No run is active. All workflows: tutti ps --all\n";
-  return render(runs, how);
+  return render(runs, how) + more_text(answer);
 }
 
 std::string workflows_page(const json_value& answer, const look& how) {
@@ -244,15 +256,14 @@ std::string workflows_page(const json_value& answer, const look& how) {
       row.push_back(time_text(number_of(x, "next_execution_time")));
     row.push_back(one_line(text_of(x, "name")));
   }
-  if (workflows.rows.empty())
+  if (workflows.rows.empty() && number_of(answer, "total_count") == 0)
     return "There is no workflow yet. Push one: tutti push FILE\n";
   auto page = render(workflows, how);
   const auto total = number_of(answer, "total_count");
   const auto shown = static_cast<std::int64_t>(workflows.rows.size());
   if (total > shown)
-    page += "Shown are " + std::to_string(shown) + " of " + std::to_string(total)
-            + "; more with -n N.\n";
-  return page;
+    page += "Shown are " + std::to_string(shown) + " of " + std::to_string(total) + ".\n";
+  return page + more_text(answer);
 }
 
 std::string instance_page(const json_value& instance, std::int64_t now_ms, const look& how) {
@@ -354,12 +365,7 @@ std::string permits_page(const json_value& answer, const look& how) {
   }
   if (tags.rows.empty())
     return "No tag has a limit, and no step with a tag runs. Set a limit: tutti permits TAG N\n";
-  auto page = render(tags, how);
-  const auto& info = member(answer, "page_info");
-  if (text_of(info, "has_next_page") == "true")
-    page += "There are more; with -n N, or --after " + one_line(text_of(info, "end_cursor"))
-            + ".\n";
-  return page;
+  return render(tags, how) + more_text(answer);
 }
 
 std::string permit_page(const json_value& permit, const look& how) {

@@ -45,7 +45,7 @@ std::string render_row(const std::vector<std::string>& cells, std::size_t status
   std::size_t used = 0;
   for (std::size_t i = 0; i < cells.size(); ++i) {
     const bool last = i + 1 == cells.size();
-    auto text = last ? cells[i] : pad(cells[i], widths[i] + 2);
+    auto text = printable(last ? cells[i] : pad(cells[i], widths[i] + 2));
     if (how.width > 0)
       text = used < how.width ? cut(text, how.width - used) : std::string{};
     used += width_of(text);
@@ -58,12 +58,27 @@ std::string render_row(const std::vector<std::string>& cells, std::size_t status
 
 } // namespace
 
+std::size_t control_length(std::string_view text) {
+  const auto byte = [&](std::size_t i) { return static_cast<unsigned char>(text[i]); };
+  if (!text.empty() && (byte(0) < 0x20 || byte(0) == 0x7f))
+    return 1;
+  return text.size() > 1 && byte(0) == 0xc2 && byte(1) >= 0x80 && byte(1) < 0xa0 ? 2 : 0;
+}
+
+std::string printable(std::string_view text) {
+  std::string out;
+  while (!text.empty()) {
+    const auto length = text.front() == '\n' ? 0 : control_length(text);
+    out += length == 0 ? text.front() : ' ';
+    text.remove_prefix(std::max<std::size_t>(length, 1));
+  }
+  return out;
+}
+
 std::string one_line(std::string_view text) {
   std::string line;
-  for (char c : text) {
-    const auto code = static_cast<unsigned char>(c);
-    const bool blank = code <= 0x20 || code == 0x7f;
-    if (!blank)
+  for (char c : printable(text)) {
+    if (c != ' ' && c != '\n')
       line += c;
     else if (!line.empty() && line.back() != ' ')
       line += ' ';
@@ -90,12 +105,14 @@ std::string cut(std::string_view text, std::size_t width) {
 
 std::vector<std::string> wrap(std::string_view text, std::size_t width) {
   std::vector<std::string> lines;
-  while (width > 0 && width_of(text) > width) {
+  while (width > 0) {
     std::size_t characters = 0;
     std::size_t end = 0;
     for (; end < text.size(); ++end)
       if (begins_character(text[end]) && characters++ == width)
         break;
+    if (end == text.size())
+      break;
     const auto space = text.substr(0, end + 1).rfind(' ');
     const bool broken = space != std::string_view::npos && space > 0;
     lines.emplace_back(text.substr(0, broken ? space : end));

@@ -21,6 +21,12 @@ struct look {
 /// program cannot steer the terminal or break a line.
 std::string one_line(std::string_view text);
 
+/// Each control character but the line feed becomes a space; the layout stays.
+std::string printable(std::string_view text);
+
+/// The bytes of the control character at the start (C0, DEL, or C1 in UTF-8); 0 if there is none.
+std::size_t control_length(std::string_view text);
+
 std::size_t width_of(std::string_view text);
 
 /// Cuts to `width` characters, the last of them `~` when something was cut. 0: no limit.

@@ -16,7 +16,7 @@ exit_code write_json(const invocation& call, const model::workflow_create_reques
 void list(const invocation& call, const std::string& file, std::string_view kind,
           const std::vector<std::string>& lines) {
   for (const auto& x : lines)
-    call.err() << file << ": " << kind << x << "\n";
+    call.err() << printable(file) << ": " << kind << printable(x) << "\n";
 }
 
 exit_code write_yaml(const invocation& call, const std::string& file,

@@ -24,6 +24,7 @@ exit_code logs_verb(const invocation& call) {
   auto run = latest_run(link, *asked);
   if (!run)
     return report(call, run.error(), "tutti ps --all");
+  *run = run_with_step(link, *run, name.step_id);
   const bool follow = call.given.has("follow");
   if (follow)
     wait_for_step(link, *run, name.step_id, [&] {

@@ -1,6 +1,7 @@
 #include "config/options/values.hpp"
 #include "tools/ctl/locate.hpp"
 #include "tools/ctl/pages.hpp"
+#include "tools/ctl/paging.hpp"
 #include "tools/ctl/verb.hpp"
 
 namespace tutti::ctl {
@@ -36,14 +37,24 @@ exit_code get_definition(const invocation& call, const address& asked) {
     "tutti ps --all");
 }
 
+/// The API shows a step as an earlier run left it until the latest run begins it.
+std::string earlier_run_note(const invocation& call, const address& asked, const json_value& step) {
+  const auto progress = call.link().get(instance_path(asked.workflow_id, asked.instance_id)
+                                        + "/runs/latest/progress");
+  if (!progress || !has_not_begun(*progress, asked.step_id))
+    return {};
+  return "not begun in run " + text_of(*progress, "workflow_run_id") + "; shown is run "
+         + text_of(step, "workflow_run_id") + "\n";
+}
+
 exit_code get_step(const invocation& call, const address& asked) {
-  const auto where = asked.workflow_id + " " + std::to_string(asked.instance_id);
+  const auto step = call.link().get(step_path(asked));
+  const auto note = step ? earlier_run_note(call, asked, *step) : std::string{};
+  if (call.json && !note.empty())
+    call.err() << "tutti: " << note;
   return show(
-    call,
-    call.link().get(instance_path(asked.workflow_id, asked.instance_id) + "/steps/"
-                    + client::percent_encode(asked.step_id)),
-    [&](const json_value& x) { return step_page(x, wall_clock_ms(), call.how); },
-    "tutti get " + where);
+    call, step, [&](const json_value& x) { return note + step_page(x, wall_clock_ms(), call.how); },
+    "tutti get " + asked.workflow_id + " " + std::to_string(asked.instance_id));
 }
 
 exit_code get_instance(const invocation& call, const address& asked) {
@@ -65,10 +76,9 @@ exit_code ps_verb(const invocation& call) {
     number = *asked;
   }
   const bool all = call.given.has("all");
-  const auto target = std::string{all ? "/api/v3/workflows" : "/api/v3/instances"}
-                      + "?first=" + std::to_string(number);
+  const std::string target = all ? "/api/v3/workflows" : "/api/v3/instances";
   return show(
-    call, call.link().get(target),
+    call, get_list(call.link(), target, number, call.given.text("after")),
     [&](const json_value& x) {
       return all ? workflows_page(x, call.how) : active_runs_page(x, wall_clock_ms(), call.how);
     },

@@ -82,13 +82,13 @@ result<std::vector<std::string>> files_of(const std::vector<std::string>& words)
 /// Mistakes are text wherever they go, as the errors of all verbs are.
 void say(const invocation& call, const check_result& x, bool remote) {
   if (x.mistakes.empty() && !call.json)
-    call.out() << x.file << ": valid\n";
+    call.out() << printable(x.file) << ": valid\n";
   for (const auto& one : x.mistakes)
-    call.err() << x.file << ": " << one << "\n";
+    call.err() << printable(x.file + ": " + one) << "\n";
   for (const auto& one : x.hints)
-    call.err() << x.file << ": hint: " << one << "\n";
+    call.err() << printable(x.file + ": hint: " + one) << "\n";
   if (!remote && needs_templates(x))
-    call.err() << "Next: tutti validate --remote " << x.file
+    call.err() << "Next: tutti validate --remote " << printable(x.file)
                << ", which knows the server's job templates\n";
 }
 

@@ -1,5 +1,6 @@
 #include "tools/ctl/embedded_node.hpp"
 #include "tools/ctl/follow.hpp"
+#include "tools/ctl/kept_folders.hpp"
 #include "tools/ctl/run_param.hpp"
 #include "tools/ctl/start_run.hpp"
 #include "tools/ctl/statuses.hpp"
@@ -14,6 +15,7 @@ namespace {
 
 constexpr std::int64_t node_start_timeout_ms = 60'000;
 constexpr std::size_t log_lines_shown = 10;
+constexpr std::size_t failed_folders_max = 10;
 
 /// What the command line asks for, checked before anything is started.
 struct run_order {
@@ -202,7 +204,7 @@ exit_code run_verb(const invocation& call) {
     for (const auto& x : order->params)
       names.emplace_back(x.key());
     for (const auto& x : param_hints(*order->file, names))
-      call.err() << order->file->name << ": hint: " << x << "\n";
+      call.err() << printable(order->file->name + ": hint: " + x) << "\n";
   }
   auto own_node = needs_node(call, *order);
   if (!own_node)
@@ -214,14 +216,19 @@ exit_code run_verb(const invocation& call) {
   }
   embedded_node node;
   auto code = exit_code::server_error;
-  if (auto ok = start_node(call, *order, node); !ok)
-    report(call, ok.error(), "tuttid --data DIR");
+  const auto started = start_node(call, *order, node);
+  if (!started)
+    report(call, started.error(), "tuttid --data DIR");
   else
     code = start_and_wait(call, *order, server_link{node.url(), call.user}, &node);
   call.around.interrupts.clear();
   node.stop();
-  if (code == exit_code::ok)
+  // Without a run there is nothing to look at. A run that has not ended can go on, so its folder
+  // stays.
+  if (!started || code == exit_code::ok || code == exit_code::refused)
     node.remove_temporary_folder();
+  else if (code == exit_code::run_failed && node.temporary())
+    keep_failed_folder(node.data_folder(), failed_folders_max);
   return code;
 }
 

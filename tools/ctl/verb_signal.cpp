@@ -1,3 +1,5 @@
+#include "config/options/values.hpp"
+#include "tools/ctl/paging.hpp"
 #include "tools/ctl/run_param.hpp"
 #include "tools/ctl/verb.hpp"
 
@@ -32,8 +34,8 @@ result<json::object> signal_params(const std::vector<std::string>& texts) {
 std::string line_of(const json_value& x) {
   auto out = "#" + text_of(x, "seq_id");
   for (auto& param : object_of(x, "params"))
-    out += "  " + std::string{param.key()} + "="
-           + (param.value().is_string() ? std::string{param.value().get_string()}
+    out += "  " + one_line(param.key()) + "="
+           + (param.value().is_string() ? one_line(param.value().get_string())
                                         : compact(param.value()));
   return out;
 }
@@ -41,15 +43,23 @@ std::string line_of(const json_value& x) {
 exit_code list_signals(const invocation& call, const std::string& name) {
   const auto number = call.given.has("number") ? call.given.text("number") : std::string{"20"};
   const auto next = "tutti signal " + name;
-  auto answer = call.link().get(signals_path + "?name=" + client::percent_encode(name)
-                                + "&first=" + client::percent_encode(number));
+  const auto count = config::read_integer(number, {1, 200});
+  if (!count)
+    return report(call, {ec::bad_request, "-n " + number + ": " + count.error().message},
+                  next + " --list");
+  auto answer = get_list(call.link(), signals_path + "?name=" + client::percent_encode(name),
+                         *count);
   if (!answer)
     return report(call, answer.error(), next);
   std::string page;
   const auto* elements = member(*answer, "elements").if_array();
   for (std::size_t i = 0; elements && i < elements->size(); ++i)
     page += line_of((*elements)[i]) + "\n";
-  print(call, *answer, page.empty() ? "No signal '" + name + "' was announced yet.\n" : page);
+  if (!call.json && text_of(member(*answer, "page_info"), "has_next_page") == "true")
+    call.err() << "tutti: the newest " << *count << " of " << number_of(*answer, "total_count")
+               << "; up to 200 with -n N\n";
+  print(call, *answer,
+        page.empty() ? "No signal '" + one_line(name) + "' was announced yet.\n" : page);
   return exit_code::ok;
 }
 
@@ -68,7 +78,7 @@ exit_code signal_verb(const invocation& call) {
   auto answer = call.link().send("POST", signals_path, json::serialize(body), "application/json");
   if (!answer)
     return report(call, answer.error(), "tutti signal " + name + " --list");
-  print(call, *answer, "Announced " + name + "  " + line_of(*answer) + "\n");
+  print(call, *answer, "Announced " + one_line(name) + "  " + line_of(*answer) + "\n");
   return exit_code::ok;
 }
 

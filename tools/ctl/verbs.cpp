@@ -26,7 +26,8 @@ constexpr std::string_view run_help
     "  array or object a list or map; everything else, and what stands in \"quotes\", is STRING.\n"
     "  When no server was named and none answers at the default address, a node is started for\n"
     "  this run, and stopped after it. Its data goes to the folder of --data, or to a temporary\n"
-    "  one that is removed when the run succeeded.\n"
+    "  one that is removed when the run succeeded or never began. Of failed runs the newest ten\n"
+    "  folders stay, and any that a node has opened since.\n"
     "  Ctrl-C ends the waiting, not the run.\n";
 
 constexpr std::string_view push_help
@@ -193,7 +194,8 @@ std::vector<verb> looking_verbs() {
      0,
      0,
      {{"number", 'n', "N", "show at most N, 1 to 200; 20 by default"},
-      {"all", 'a', "", "all workflows, not only what runs now"}},
+      {"all", 'a', "", "all workflows, not only what runs now"},
+      {"after", 0, "CURSOR", "show the next page, as the last line of a list says"}},
      "list active runs, or all workflows",
      "",
      "  tutti ps\n"

@@ -216,3 +216,32 @@ TEST_CASE("reasons are wrapped on a terminal, not cut") {
            "step a   nothing                  it ended as FATALLY_FAILED:\n"
            "                                  disk full\n");
 }
+
+TEST_CASE("why names a step whose id is a part of the word step") {
+  for (const std::string id : {"s", "ep", "step"}) {
+    const auto answer = parsed(R"({"reasons":[{"subject":"step","step_id":")" + id + R"("}]})");
+    CHECK(contains(why_page(answer, "", 0, look{}), "\nstep " + id + "\n"));
+  }
+}
+
+TEST_CASE("a step of a queued run waits for the queue") {
+  const auto answer
+    = parsed(R"({"reasons":[{"subject":"run","waits_for":"queue","message":"paused"}]})");
+  CHECK(contains(why_page(answer, "a", 0, look{}), "paused"));
+}
+
+TEST_CASE("a list that is not the last page says how to go on") {
+  const auto answer = parsed(R"({"page_info":{"has_next_page":true,"end_cursor":"c"},
+    "total_count":null,"elements":[{"workflow_id":"wf"}]})");
+  CHECK(contains(active_runs_page(answer, 0, look{}), "There are more; with -n N, or --after c"));
+  CHECK(contains(workflows_page(answer, look{}), "There are more; with -n N, or --after c"));
+}
+
+TEST_CASE("no control character of a name or a value reaches the terminal") {
+  const auto answer
+    = parsed(R"({"workflow_id":"\u001b[2J","params":{"a\u001b":{"value":"\u009b\u007f"}},
+    "timeline":[{"message":"\u009b31m"}]})");
+  for (const auto& page : {step_page(answer, 0, look{}), pretty(answer), compact(answer)})
+    CHECK(page.find_first_of("\x1b\x9b\x7f") == std::string::npos);
+  CHECK(parsed(pretty(answer)) == answer);
+}

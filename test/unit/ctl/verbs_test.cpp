@@ -1,5 +1,6 @@
 #include "test/unit/ctl/fake_server.hpp"
 #include "test/unit/ctl/shell.hpp"
+#include "tools/ctl/start_run.hpp"
 
 #include <filesystem>
 
@@ -493,6 +494,63 @@ TEST_CASE("a start that is repeated keeps its request id and finds its run") {
   REQUIRE(ids.size() == 2);
   CHECK(ids[0] == ids[1]);
   CHECK(contains(sh.complained(), ids[0]));
+}
+
+TEST_CASE("a repeated start asks for the run of its request id, or searches an earlier release") {
+  fake_server server;
+  const std::string base = "/api/v3/workflows/wf";
+  server.answer("POST " + base + "/versions/1/actions/start", 200, R"({"status":"DUPLICATED"})");
+  server.answer("GET " + base + "/requests/known", 200, R"({"workflow_instance_id":7})");
+  server.answer("GET " + base + "/instances", 200,
+                R"({"page_info":{"has_next_page":true,"end_cursor":"9"}})");
+  server.answer("GET " + base + "/instances", 200,
+                R"({"elements":[{"workflow_uuid":"other","workflow_instance_id":8}]})");
+  for (const auto& [id, number] : {std::pair{"known", 7}, std::pair{"other", 8}}) {
+    const auto run = start_run({server.url(), "ann"}, {"wf", "1"}, {}, id);
+    REQUIRE(run.has_value());
+    CHECK(started_run(*run).instance_id == number);
+  }
+}
+
+TEST_CASE("a list of signals follows short pages and prints no control characters") {
+  fake_server server;
+  server.answer("GET /api/v3/signals", 200, R"({"page_info":{"has_next_page":true,"end_cursor":"2"},
+    "elements":[{"seq_id":2,"params":{"k\u0007":"a\u001b[2J\nb"}}]})");
+  server.answer("GET /api/v3/signals", 200, R"({"elements":[{"seq_id":1}]})");
+  shell sh;
+  CHECK(sh.run({"signal", "s", "--list", "-s", server.url()}) == exit_code::ok);
+  CHECK(sh.said() == "#2  k=a [2J b\n#1\n");
+}
+
+TEST_CASE("mistakes of a file are told without its control characters") {
+  scratch_file file{".json", R"({"workflow":{"\u001b[2J":1}})"};
+  shell sh;
+  for (const auto* name : {"validate", "convert"}) {
+    CHECK(sh.run({name, file.name()}) == exit_code::refused);
+    CHECK(contains(sh.complained(), " [2J"));
+  }
+}
+
+TEST_CASE("after a restart, a step that is yet to begin is told from one that is kept") {
+  fake_server server;
+  server.answer("GET " + instance, 200, R"({"workflow_run_id":2})");
+  for (const auto* run : {"2", "latest"})
+    server.answer("GET " + instance + "/runs/" + run + "/progress", 200, R"({"workflow_run_id":2,
+      "steps":[{"step_id":"a","status":"SUCCEEDED"},{"step_id":"b","status":"NOT_CREATED"}]})");
+  for (const auto* step : {"a", "b"}) {
+    server.answer("GET " + instance + "/steps/" + step, 200, R"({"workflow_run_id":1})");
+    server.answer("GET " + instance + "/runs/1/steps/" + step + "/attempts/latest/logs", 200,
+                  R"({"text":"old"})");
+  }
+  shell sh;
+  auto said = [&](const char* name, const char* step) {
+    sh.run({name, "wf", "3", step, "-s", server.url()});
+    return sh.said();
+  };
+  CHECK(said("get", "b").starts_with("not begun in run 2; shown is run 1\n"));
+  CHECK_FALSE(contains(said("get", "a"), "not begun"));
+  CHECK(said("logs", "a") == "old");
+  CHECK(said("logs", "b").empty());
 }
 
 TEST_CASE("who starts a run at a server that cannot answer is told what it waits for") {
