@@ -138,11 +138,11 @@ literal read_map(const node& map, const param_key& key, const path& where, repor
   auto only_texts = !map.entries.empty()
                     && std::all_of(map.entries.begin(), map.entries.end(), has_text);
   if (only_texts && key.type != param_type::map) {
-    indexed_map<std::string> items;
+    ordered_map<std::string> items;
     for (const auto& item : map.entries)
       if (item.named())
         items.set(item.key.text, item.value.text);
-    return typed_value{param_type::string_map, model::value{std::move(items).take()}};
+    return typed_value{param_type::string_map, model::value{std::move(items)}};
   }
   param_collector params{out};
   params.add_all(map, where);

@@ -11,29 +11,6 @@
 /// Params: their keys and values (spec 01 §15.4).
 namespace tutti::dsl {
 
-/// Keeps an ordered map with a quick look-up, as documents may have very many keys.
-template <class V>
-class indexed_map {
-public:
-  /// Replaces the value in place, or appends.
-  void set(const std::string& key, V value) {
-    auto [at, fresh] = index_.emplace(key, items_.size());
-    if (fresh)
-      items_.append(key, std::move(value));
-    else
-      (items_.begin() + static_cast<std::ptrdiff_t>(at->second))->second = std::move(value);
-  }
-
-  /// Or null.
-  V* find(std::string_view key) { return items_.find(key); }
-
-  ordered_map<V> take() && { return std::move(items_); }
-
-private:
-  ordered_map<V> items_;
-  std::unordered_map<std::string, std::size_t> index_;
-};
-
 /// `["!"] name ["<" type ">"] ["(" mode ")"]`
 struct param_key {
   bool is_expression = false;
@@ -76,12 +53,12 @@ public:
   /// Sets a param that the reader makes itself.
   void set(const std::string& name, model::param x) { params_.set(name, std::move(x)); }
 
-  model::param_map take() && { return std::move(params_).take(); }
+  model::param_map take() && { return std::move(params_); }
 
 private:
   report& out_;
   text_means texts_;
-  indexed_map<model::param> params_;
+  model::param_map params_;
   std::unordered_map<std::string, std::string> names_; ///< name to its key
 };
 

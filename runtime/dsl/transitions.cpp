@@ -77,7 +77,7 @@ public:
       out_.add(item.at, here, "found " + quoted(text) + ", " + why);
   }
 
-  ordered_map<std::string> take() && { return std::move(successors_).take(); }
+  ordered_map<std::string> take() && { return std::move(successors_); }
 
 private:
   struct position {
@@ -138,7 +138,7 @@ private:
   const path& where_;
   const level_ids* ids_;
   report& out_;
-  indexed_map<std::string> successors_;
+  ordered_map<std::string> successors_;
   std::string conditions_;
   std::optional<position> otherwise_;
 };

@@ -33,8 +33,7 @@ status take_member(model::http_step_request& out, const std::string& name, const
     if (!map)
       return unfit(name, "a map of texts", x);
     out.headers = *map;
-    std::sort(out.headers->begin(), out.headers->end(),
-              [](auto& a, auto& b) { return a.first < b.first; });
+    out.headers->sort_by_key();
     return unit{};
   }
   auto* member = name == "url"      ? &out.url

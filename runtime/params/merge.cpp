@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 
 namespace tutti::params {
 
@@ -316,7 +317,7 @@ result<param> merge_one(std::string_view name, param* baseline, const param& add
 }
 
 status clean_up(param_map& merged) {
-  std::vector<std::string> unset;
+  std::set<std::string> unset;
   for (auto& [name, item] : merged) {
     // Entries first: an optional MAP that becomes empty goes, too.
     if (auto* entries = item.literal ? std::get_if<param_map>(&item.literal->v) : nullptr)
@@ -327,10 +328,9 @@ status clean_up(param_map& merged) {
       return gone.error();
     item.internal_mode.reset();
     if (*gone)
-      unset.push_back(name);
+      unset.insert(name);
   }
-  for (const auto& name : unset)
-    merged.erase(name);
+  merged.erase_if([&](const auto& entry) { return unset.contains(entry.first); });
   return unit{};
 }
 
