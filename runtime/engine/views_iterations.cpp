@@ -46,7 +46,7 @@ bool is_held(const step_state& attempt) {
 
 void count_wait(const shard_reader& from, const foreach_state& loop, std::int64_t number,
                 loop_waits& out) {
-  auto look = look_at(from, iteration_run(loop, number));
+  auto look = look_at(from, run_of_iteration(loop, number));
   ++out.looked_at;
   for (std::size_t i = 0; i < look.attempts.size(); ++i) {
     auto& attempt = look.attempts[i];
@@ -97,7 +97,7 @@ loop_waits waits_of(const shard_reader& from, const foreach_state& loop, std::in
 std::string first_failure(const shard_reader& from, const foreach_state& loop) {
   if (loop.failed.empty())
     return {};
-  return failure_in(from, iteration_run(loop, loop.failed.intervals().front().first));
+  return failure_in(from, run_of_iteration(loop, loop.failed.intervals().front().first));
 }
 
 std::string failure_below(const shard_reader& from, const step_state& attempt) {

@@ -26,7 +26,7 @@ void leaf_counter::add_step(const step_state& attempt) {
     for (auto bits = part.bits; bits != 0; bits &= bits - 1)
       if (auto i = part.chunk * chunk_size + std::countr_zero(bits) + 1;
           !attempt.loop->again.contains(i))
-        add_run(iteration_run(*attempt.loop, i));
+        add_run(run_of_iteration(*attempt.loop, i));
 }
 
 void leaf_counter::count_into(progress_of_run& out) {

@@ -55,7 +55,7 @@ public:
       for (auto i = first; i <= last; ++i) {
         if (told++ == told_max || looked_at_ == children_max)
           return unit{};
-        if (auto ok = add_child(iteration_run(loop, i), false, out); !ok)
+        if (auto ok = add_child(run_of_iteration(loop, i), false, out); !ok)
           return ok.error();
       }
     return unit{};
@@ -69,8 +69,8 @@ public:
         const auto counts = !loop.again.contains(i);
         if (looked_at_ == children_max) {
           if (counts && counting_)
-            unnamed_.add_run(iteration_run(loop, i));
-        } else if (auto ok = add_child(iteration_run(loop, i), counts, out); !ok)
+            unnamed_.add_run(run_of_iteration(loop, i));
+        } else if (auto ok = add_child(run_of_iteration(loop, i), counts, out); !ok)
           return ok.error();
       }
     return unit{};

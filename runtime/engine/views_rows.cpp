@@ -186,7 +186,7 @@ step_brief brief_of(const step_state& attempt) {
   return {state.status, attempt.attempt, state.start_time.value_or(0), state.end_time.value_or(0)};
 }
 
-run_name iteration_run(const foreach_state& loop, std::int64_t number) {
+run_name run_of_iteration(const foreach_state& loop, std::int64_t number) {
   // Those that began again have runs of their own numbers.
   return {loop.inline_id, number, loop.last_run == 0 ? loop.inline_run : 0};
 }

@@ -182,7 +182,7 @@ struct loop_waits {
 };
 
 /// The run of an iteration that belongs to this run of the loop.
-run_name iteration_run(const foreach_state& loop, std::int64_t number);
+run_name run_of_iteration(const foreach_state& loop, std::int64_t number);
 
 /// The child that a subworkflow step waits for, or the latest iteration of a while.
 std::optional<run_name> run_below(const step_state& attempt);

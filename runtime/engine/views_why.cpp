@@ -455,7 +455,7 @@ private:
       out.held_up = true;
     };
     auto add_example = [&](std::int64_t i) {
-      add_cause(out, iteration_run(loop, i), "iteration " + std::to_string(i) + ", ");
+      add_cause(out, run_of_iteration(loop, i), "iteration " + std::to_string(i) + ", ");
     };
     if (waits.waiting > 0) {
       say(waits.waiting, "for a retry, the next one at the time told; " + waits.example);
