@@ -247,7 +247,12 @@ void launch_iterations(step_memory& mem, const surroundings& around, outcome& ou
     return;
   if (loop.ancestor_iterations > 0)
     tell_part(mem, 0, around, out);
-  for (auto slots = room(loop); slots > 0;) {
+  // The first order to each shard carries the loop's params, and all orders must fit into one entry
+  // of the log. Those that are left over follow with the next report.
+  constexpr std::size_t specs_bytes_max = std::size_t{24} << 20U;
+  std::size_t spec_bytes = 0;
+  std::size_t specs = 0;
+  for (auto slots = room(loop); slots > 0 && (specs + 1) * spec_bytes <= specs_bytes_max;) {
     // Kept iterations of earlier runs are passed over.
     loop.next = std::min(next_free(loop, loop.next + 1) - 1, loop.total);
     if (loop.next == loop.total)
@@ -258,6 +263,10 @@ void launch_iterations(step_memory& mem, const surroundings& around, outcome& ou
     order_iterations(mem, loop.next + 1, loop.next + n, around, out);
     loop.next += n;
     slots -= n;
+    const auto& order = out.sends.back();
+    if (slots > 0 && loop.next < loop.total && std::get<run_iterations>(*order.what).spec
+        && specs++ == 0)
+      spec_bytes = encode_envelope(order).size();
   }
 }
 
