@@ -178,6 +178,7 @@ private:
   void on_again(const wire::commit& x, tracked& what);
   void set_aside(std::uint64_t number, tracked& what, const error& why);
   void note_failure(tracked& what, const error& why);
+  void resign_if_lasting(const error& why, int failures);
   void retry_after(std::chrono::milliseconds pause, std::uint64_t number, tracked& what);
   void on_retry_due(const wire::retry_due& x);
   void repeat_when_applied(const std::vector<std::uint64_t>& numbers);

@@ -52,6 +52,7 @@ void shard_keeper::send_next_letters(shard_no to) {
     if (bytes.error().code != ec::not_found && is_worth_logging(++outbox_failures_))
       log::error("outbox-not-readable",
                  {{"shard", std::to_string(deps_.shard)}, {"why", bytes.error().message}});
+    resign_if_lasting(bytes.error(), outbox_failures_);
     on_their_way_[to] = book_.confirmed_by(to);
     plan_post_check();
   } else if (!items.empty()) {

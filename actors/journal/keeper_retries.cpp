@@ -38,6 +38,7 @@ void shard_keeper::on_again(const wire::commit& x, tracked& what) {
   ++what.tries;
   if (x.failure) {
     note_failure(what, *x.failure);
+    resign_if_lasting(*x.failure, what.failures);
   } else if (what.tries > (what.client != 0 ? client_tries_max : message_tries_max)) {
     const error why{ec::unavailable, "rows that " + std::string{name_of(*what.letter.what)} + " to "
                                        + engine::to_string(what.letter.to) + " needs do not come"};
@@ -78,6 +79,21 @@ void shard_keeper::note_failure(tracked& what, const error& why) {
                                        {"message", std::string{name_of(*what.letter.what)}},
                                        {"why", why.message},
                                        {"times", std::to_string(what.failures)}});
+}
+
+/// Rows that stay unreadable here may be good in another replica, which is to lead then.
+void shard_keeper::resign_if_lasting(const error& why, int failures) {
+  constexpr int corrupt_reads_max = 3;
+  constexpr int failed_reads_max = 14; // about ten seconds
+  const auto lasts = (why.code == ec::corrupt && failures >= corrupt_reads_max)
+                     || (why.code == ec::io && failures >= failed_reads_max);
+  const auto& replicated = deps_.entity.limit;
+  if (!lasts || !replicated || !replicated->applies())
+    return;
+  log::error("shard-not-readable", {{"shard", std::to_string(deps_.shard)}, {"why", why.message}});
+  // By a message, since the caller still uses what ends with the term.
+  send(this, wire::not_committed{epoch_, last_batch_, why});
+  send(deps_.log, wire::campaign{deps_.shard, epoch_, why.code}, self_handle());
 }
 
 void shard_keeper::retry_after(std::chrono::milliseconds pause, std::uint64_t number,

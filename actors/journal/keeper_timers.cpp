@@ -29,6 +29,8 @@ void shard_keeper::on_tick(const wire::tick& x) {
 void shard_keeper::refill_timers() {
   const auto ok = clock_.refill(*deps_.entity.rows);
   timer_failures_ = ok ? 0 : timer_failures_ + 1;
+  if (!ok)
+    resign_if_lasting(ok.error(), timer_failures_);
   if (!ok && is_worth_logging(timer_failures_))
     log::error("timers-not-readable",
                {{"shard", std::to_string(deps_.shard)}, {"why", ok.error().message}});

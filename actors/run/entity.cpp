@@ -50,7 +50,9 @@ struct mind {
   /// blamed the user's expression.
   result<outcome> ask(const wire::deliver& x, const params::expression_evaluator* language) {
     auto todo = load_and_decide(x, language);
-    if (auto failed = own.take_failure())
+    auto failed = own.take_failure();
+    read_failed = failed.has_value();
+    if (failed)
       return error{failed->code == ec::corrupt ? ec::corrupt : ec::io, std::move(failed->message)};
     return todo;
   }
@@ -59,6 +61,7 @@ struct mind {
   const entity_id id;
   own_rows own;
   std::optional<typename Kind::memory> memory;
+  bool read_failed = false; ///< in the last decision
 
 private:
   /// Exceptions end here: a rule that throws is a bug that must not take the node down.
@@ -258,7 +261,9 @@ private:
       say_again(x);
       return;
     }
-    if (!is_worth_waiting(why.code, ++failures_)) {
+    // Rows that were read and make no sense to a rule are the same next time, and in all replicas.
+    const auto senseless = why.code == ec::corrupt && !mind_->read_failed;
+    if (senseless || !is_worth_waiting(why.code, ++failures_)) {
       say_failed(x, why);
       return;
     }

@@ -1,5 +1,6 @@
 // The keeper of a shard with real entities: letters, sizes, failed reads, slow decisions.
 
+#include "runtime/engine/foreach_core.hpp"
 #include "test/unit/journal/keeper_world.hpp"
 
 using namespace tutti;
@@ -311,6 +312,40 @@ TEST_CASE("clients wait for a short failure of reads, and are refused during a l
   CHECK(x.replies.at(x.ask(home_template(), put_version("3"))).good);
   x.pass(10'000);
   CHECK(x.row_count('J') == 1);
+}
+
+TEST_CASE("a keeper whose reads go on failing gives the lead up if there is another replica") {
+  for (const auto code : {ec::io, ec::corrupt})
+    for (const auto replicated : {false, true}) {
+      keeper_world x;
+      limit_outcomes(x, 50'000, replicated);
+      x.lead();
+      x.rows->code = code;
+      x.rows->fail('J', 1000);
+      x.receive(1, home_template(), {put_version("1")});
+      x.pass(15'000);
+      CHECK(x.deps.counters->serving.load() == (replicated ? 0 : 1));
+    }
+}
+
+TEST_CASE("a loop with large params does not send them to all its shards in one outcome") {
+  engine::step_memory step;
+  step.id = engine::step_entity("w", 1, 1, "each");
+  model::workflow definition;
+  definition.steps.emplace_back().id = "each";
+  definition.steps.back().steps.emplace().emplace_back().id = std::string(3'000'000, 'x');
+  step.run = std::make_shared<const engine::run_context>(engine::run_spec{},
+                                                         engine::compile(definition).value(),
+                                                         nullptr);
+  auto& loop = step.state.loop.emplace();
+  loop.total = loop.limit = 1000;
+  const engine::engine_options options;
+  engine::outcome first;
+  engine::launch_iterations(step, {1, {}, &options}, first);
+  CHECK(first.sends.size() == 8);
+  engine::outcome second;
+  engine::launch_iterations(step, {1, {}, &options}, second);
+  CHECK(loop.next == 1000);
 }
 
 TEST_CASE("a run that gives its memory up does not forget the end of a step") {
