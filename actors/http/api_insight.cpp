@@ -154,7 +154,7 @@ void read_log(std::shared_ptr<log_wait> x) {
   if (!piece)
     return x->to(to_response(piece.error()));
   auto over = model::is_terminal(attempt->status);
-  if (!piece->text.empty() || over || x->left_ms <= 0 || x->deps->ending())
+  if (!piece->text.empty() || over || x->left_ms <= 0 || x->deps->ending() || x->to.client_gone())
     return reply(x->to, log_json(std::move(*piece), over));
   if (!x->to.begin_wait())
     return;

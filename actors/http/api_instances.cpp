@@ -47,7 +47,7 @@ json_result view_of(const run_wait& x, model::run_status status) {
 /// Answers if the run has ended or there is no time left; false if there is reason to wait.
 bool answer_if_due(run_wait& x) {
   auto status = views::status_of_run(x.deps->rows, x.name);
-  if (status && !is_terminal(*status) && x.left_ms > 0 && !x.deps->ending())
+  if (status && !is_terminal(*status) && x.left_ms > 0 && !x.deps->ending() && !x.to.client_gone())
     return false;
   if (!x.answered.exchange(true))
     reply(x.to, status ? view_of(x, *status) : json_result{status.error()});
@@ -55,7 +55,7 @@ bool answer_if_due(run_wait& x) {
 }
 
 void look(std::shared_ptr<run_wait> x) {
-  if (x->answered || x->to.client_gone() || answer_if_due(*x))
+  if (x->answered || answer_if_due(*x))
     return;
   auto pause = std::min<std::int64_t>(x->pause_ms, x->left_ms);
   x->left_ms -= pause;
@@ -65,7 +65,12 @@ void look(std::shared_ptr<run_wait> x) {
 }
 
 void wait_for_end(std::shared_ptr<run_wait> x) {
-  if (answer_if_due(*x) || !x->to.begin_wait())
+  // The answer frees the connection, and a client that closed only its sending side still reads it.
+  auto on_gone = [weak = std::weak_ptr{x}] {
+    if (auto wait = weak.lock())
+      wait->deps->later(milliseconds{0}, [wait] { answer_if_due(*wait); });
+  };
+  if (answer_if_due(*x) || !x->to.begin_wait(std::move(on_gone)))
     return;
   x->deps->ask(engine::instance_entity(x->name.workflow_id, x->name.instance_id, x->name.run_id),
                engine::make_message(engine::await_end{}), [x](const result<engine::answer>& got) {

@@ -40,26 +40,30 @@ bool reply_token::take_duty() {
   return true;
 }
 
-bool reply_token::begin_wait() {
+bool reply_token::begin_wait(std::function<void()> on_gone) {
   if (held_.spare) {
     ++count_->refused_total;
     answer(no_room_for_connection());
+    return false;
   }
-  waits_ = true;
-  end_abandoned_wait();
-  return !answered_;
+  {
+    const std::lock_guard guard{on_gone_lock_};
+    on_gone_ = std::move(on_gone);
+  }
+  if (gone_)
+    set_gone();
+  return true;
 }
 
 void reply_token::set_gone() {
   gone_ = true;
-  end_abandoned_wait();
-}
-
-/// The answer frees the connection. A client that closed only its sending side still reads it.
-void reply_token::end_abandoned_wait() {
-  if (waits_ && gone_ && !answered_)
-    answer(to_response(
-      {ec::timeout, "the wait has ended because the client closed its side of the connection"}));
+  std::function<void()> tell;
+  {
+    const std::lock_guard guard{on_gone_lock_};
+    tell.swap(on_gone_);
+  }
+  if (tell && !answered_)
+    tell();
 }
 
 void reply_token::answer(response with) {
@@ -78,7 +82,7 @@ void reply_token::answer(response with) {
 
 std::shared_ptr<stream_handle> reply_token::open_stream() {
   auto state = std::make_shared<stream_state>(stream_buffer_max_);
-  if (begin_wait() && take_duty()) {
+  if (begin_wait({}) && take_duty()) {
     // Always by mail, also from the connection's own thread: events must not overtake.
     box_->post([to = to_, number = request_number_, state] {
       if (auto peer = to.lock())
@@ -174,8 +178,8 @@ responder responder::adding(std::function<void(response&)> what) const {
   return out;
 }
 
-bool responder::begin_wait() const {
-  return to_->begin_wait();
+bool responder::begin_wait(std::function<void()> on_gone) const {
+  return to_->begin_wait(std::move(on_gone));
 }
 
 stream responder::open_stream() const {

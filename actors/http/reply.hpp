@@ -6,7 +6,9 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
 
@@ -65,7 +67,7 @@ public:
 
   std::shared_ptr<stream_handle> open_stream();
 
-  bool begin_wait();
+  bool begin_wait(std::function<void()> on_gone);
 
   void set_gone();
 
@@ -78,7 +80,6 @@ public:
 private:
   /// True for the first caller only.
   bool take_duty();
-  void end_abandoned_wait();
 
   std::shared_ptr<mailbox> box_;
   std::shared_ptr<counters> count_;
@@ -86,7 +87,8 @@ private:
   std::uint64_t request_number_;
   std::size_t stream_buffer_max_;
   admission held_;
-  std::atomic<bool> waits_{false};
+  std::mutex on_gone_lock_;
+  std::function<void()> on_gone_;
   std::atomic<bool> answered_{false};
   std::atomic<bool> gone_{false};
   bool in_handler_ = false;

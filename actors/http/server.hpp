@@ -48,9 +48,10 @@ public:
   /// The same, with something that is done to the answer first, on the thread that answers.
   responder adding(std::function<void(response&)> what) const;
 
-  /// Says that the answer may be long in coming: from now on the request ends as soon as its client
-  /// leaves. False if it is answered already: the client has left, or there is no room to wait.
-  bool begin_wait() const;
+  /// Says that the answer may be long in coming. False if there is no room to wait: the request is
+  /// answered then. `on_gone` is called at most once, on any thread, as soon as `client_gone`; it
+  /// must neither wait nor own the responder.
+  bool begin_wait(std::function<void()> on_gone = {}) const;
 
   /// Answers with an endless stream of events instead; with 503 if there is no room to wait.
   stream open_stream() const;

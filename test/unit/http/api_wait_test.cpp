@@ -95,6 +95,12 @@ TEST_CASE("a wait ends when its client goes") {
   REQUIRE(token);
   token->set_gone();
   token.reset();
+  // Its answer comes before the next look at the run.
+  REQUIRE(api.waiting.size() == 2);
+  std::swap(api.waiting.front(), api.waiting.back());
+  CHECK(api.wake(*client) == 0);
+  REQUIRE(client->response);
+  CHECK(client->response->status == 200);
   api.wake(*client);
   CHECK(api.waiting.empty());
 }

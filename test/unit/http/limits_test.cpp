@@ -249,7 +249,8 @@ struct full_server {
   void serve(const http::request& asked, const http::responder& answer) {
     if (asked.path == "/stream")
       answer.open_stream();
-    else if (asked.path == "/slow" || (!asked.query.empty() && answer.begin_wait()))
+    else if (asked.path == "/slow"
+             || (!asked.query.empty() && answer.begin_wait([this] { left = true; })))
       parked.handler()(asked, answer);
     else
       answer({});
@@ -265,6 +266,7 @@ struct full_server {
     return status_of(answer);
   }
 
+  std::atomic<bool> left{false};
   parking_lot parked;
   std::unique_ptr<http::server> server
     = start(options(), [this](const auto& asked, const auto& answer) { serve(asked, answer); });
@@ -295,13 +297,15 @@ TEST_CASE("health checks pass the limit of requests and a crowd of silent connec
   CHECK(status_of(silent.front().read_response()) == 503);
 }
 
-TEST_CASE("a waiting client that leaves frees its place without the handler") {
+TEST_CASE("the handler hears that a waiting client has left, and its answer frees the place") {
   full_server full;
   full.waiter.half_close();
+  REQUIRE(eventually([&] { return full.left.load(); }));
+  full.parked.take()({});
   REQUIRE(eventually([&] { return full.server->stats().connections == 0; }));
   raw_client next{full.server->port()};
   next.send(long_poll);
-  CHECK(eventually([&] { return full.parked.size() == 2; }));
+  CHECK(eventually([&] { return full.parked.size() == 1; }));
 }
 
 TEST_CASE("health checks are answered while slow requests occupy all handlers") {
