@@ -359,6 +359,7 @@ void node::give_calls(executor_deps& work) {
   calls.timeout_ms = options_.http_step_timeout_ms;
   calls.answer_max = static_cast<std::size_t>(options_.http_step_answer_max);
   calls.limits.in_flight_max = files_.http_calls;
+  calls.limits.streams_max = 0;
   calls.limits.per_host_max = static_cast<std::size_t>(options_.http_step_calls_per_host);
   calls.limits.queued_max = static_cast<std::size_t>(options_.http_step_queue_max);
   if (work.peers)

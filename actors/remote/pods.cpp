@@ -63,7 +63,7 @@ struct awaited_pod {
   int tries = 0;
   int log_refusals = 0;
   std::string refusal; ///< of the order, until it is known whether the pod is there all the same
-  std::string told; ///< the last reason to wait
+  std::string told;    ///< the last reason to wait
   std::optional<engine::pod_update> end;
 };
 
@@ -383,7 +383,9 @@ private:
       return;
     }
     const auto may_pass = is_passing(answer);
-    const auto tries = may_pass ? ++x.tries : ++x.log_refusals;
+    // With few descriptors the client has few streams; waiting for one is no failure of the API.
+    const auto no_stream = !answer && answer.error().code == ec::overloaded;
+    const auto tries = no_stream ? 1 : may_pass ? ++x.tries : ++x.log_refusals;
     if (tries >= (may_pass ? tries_max : log_refusals_max))
       return end_without_log(x, now, answer);
     if (const auto reason = "its log is asked for again: " + why(answer); reason != x.told)
