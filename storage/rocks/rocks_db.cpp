@@ -1,6 +1,7 @@
 #include "storage/rocks/rocks_db.hpp"
 
 #include "storage/rocks/fault_env.hpp"
+#include "storage/rocks/recovery_files.hpp"
 #include "storage/rocks/rocks_keys.hpp"
 #include "storage/rocks/rocks_tuning.hpp"
 
@@ -57,10 +58,8 @@ error open_failure(const rocks_db& at, const rocksdb::Status& what) {
   auto why = at.fail(what, "open");
   if (!at.chain.complaint().empty())
     why.message += "; " + at.chain.complaint();
-  else if (why.code == ec::corrupt)
-    why.message += at.chain.last_seen().empty()
-                     ? "; no record of the write-ahead log (*.log) was read before that"
-                     : "; the last good record is " + at.chain.last_seen();
+  else if (why.code == ec::corrupt && !at.chain.last_seen().empty())
+    why.message += "; the last record replayed is " + at.chain.last_seen();
   if (why.code == ec::corrupt)
     why.message += ". Restore a backup, or remove this node and add it again as a new one";
   return why;
@@ -136,11 +135,11 @@ result<std::shared_ptr<rocks_db>> open_rocks_db(const std::string& folder,
   auto out = std::make_shared<rocks_db>();
   out->folder = folder;
   auto files = rocksdb::FileSystem::Default();
-  if (options.faults) {
+  if (options.faults)
     files = make_fault_file_system(files, options.faults);
-    out->env = rocksdb::NewCompositeEnv(files);
-  }
-  auto& env = out->env ? *out->env : *rocksdb::Env::Default();
+  auto recovery = std::make_shared<recovery_files>(files);
+  out->env = rocksdb::NewCompositeEnv(recovery);
+  auto& env = *out->env;
   if (auto ok = make_folder(folder, *files); !ok)
     return ok.error();
   if (auto ok = check_families(folder, env); !ok)
@@ -151,10 +150,14 @@ result<std::shared_ptr<rocks_db>> open_rocks_db(const std::string& folder,
   tuned.wal_filter = &out->chain;
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* raw = nullptr;
-  auto ok = rocksdb::DB::Open(tuned, folder, column_families(options), &handles, &raw);
+  rocksdb::Status ok;
+  do {
+    ok = rocksdb::DB::Open(tuned, folder, column_families(options), &handles, &raw);
+  } while (recovery->excuse_missing_log(ok));
   if (!ok.ok())
     return open_failure(*out, ok);
   out->db.reset(raw);
+  recovery->finish();
   out->meta = handles[0];
   out->state = handles[1];
   out->log = handles[2];

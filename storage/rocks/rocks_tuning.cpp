@@ -30,11 +30,9 @@ rocksdb::DBOptions database_options(const rocks_options& options) {
   out.create_if_missing = true;
   out.create_missing_column_families = true;
   out.paranoid_checks = true;
-  // A record that is cut off by the end of the file is the torn tail of a write that nobody got an
-  // answer for; it is dropped. Any other bad record is refused. kPointInTimeRecovery would be
-  // wrong here: it stops silently at the first bad record and so takes back acknowledged batches
-  // behind it. kAbsoluteConsistency would refuse the torn tail of every power cut. What this mode
-  // does not see is the business of wal_chain.
+  // `recovery_files` hides a torn tail; any other bad record is refused. kPointInTimeRecovery would
+  // be wrong here: it stops silently at the first bad record and so takes back acknowledged batches
+  // behind it. Batches that are missing between intact ones are the business of `wal_chain`.
   out.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   // A synced log file that got lost or shorter is noticed.
   out.track_and_verify_wals_in_manifest = true;

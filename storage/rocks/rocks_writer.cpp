@@ -99,7 +99,8 @@ status rocks_writer::admit(std::size_t bytes) {
 }
 
 status rocks_writer::commit(rocksdb::WriteBatch& batch, bool sync) {
-  auto link = encode(chain_link{batch_number_ + 1, sync});
+  // `wal_scanner` looks for the link in the last bytes of the batch.
+  auto link = encode(chain_link{batch_number_ + 1, sync, last_unsynced_});
   auto ok = batch.Put(at_.meta, rocksdb::Slice{chain_key.data(), chain_key.size()}, link);
   if (!ok.ok())
     return at_.fail(ok, "making of a batch");
@@ -112,6 +113,7 @@ status rocks_writer::commit(rocksdb::WriteBatch& batch, bool sync) {
   if (!ok.ok())
     return stop(at_.fail(ok, "write"));
   ++batch_number_;
+  last_unsynced_ = !sync;
   ++batches_total;
   syncs_total += sync ? 1 : 0;
   written_bytes_total += batch.GetDataSize();

@@ -70,6 +70,7 @@ private:
   const rocks_options& options_;
   free_space space_;
   std::uint64_t batch_number_ = 0;
+  bool last_unsynced_ = false;
   std::optional<error> stopped_;
 };
 

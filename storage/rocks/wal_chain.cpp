@@ -34,14 +34,14 @@ public:
 } // namespace
 
 std::string encode(const chain_link& link) {
-  return be_string(link.number, static_cast<std::uint8_t>(link.synced ? 1 : 0));
+  return be_string(link.number, static_cast<std::uint8_t>((link.synced ? 1 : 0) | (link.follows_unsynced ? 2 : 0)));
 }
 
 result<chain_link> decode_chain_link(std::string_view bytes) {
   if (bytes.size() < 9)
     return error{ec::corrupt,
                  "batch number has " + std::to_string(bytes.size()) + " bytes, expected 9"};
-  return chain_link{read_be<std::uint64_t>(bytes), (bytes[8] & 1) != 0};
+  return chain_link{read_be<std::uint64_t>(bytes), (bytes[8] & 1) != 0, (bytes[8] & 2) != 0};
 }
 
 wal_chain::WalProcessingOption wal_chain::LogRecordFound(unsigned long long,

@@ -10,10 +10,12 @@
 
 namespace tutti::storage {
 
-/// Value of the row that numbers every batch.
+/// Value of the row that numbers every batch. On disk the flags are bits, from the lowest: append only.
 struct chain_link {
   std::uint64_t number = 0;
   bool synced = false;
+  /// The batch before was not synced, so a power cut may damage that one and spare this one.
+  bool follows_unsynced = false;
 };
 
 std::string encode(const chain_link& link);

@@ -1,5 +1,7 @@
 // What only the RocksDB form can show: files that are damaged, full, locked or from the future.
 
+#include "runtime/base/log.hpp"
+#include "storage/journal/checksum.hpp"
 #include "storage/rocks/wal_chain.hpp"
 #include "test/unit/storage/store_forms.hpp"
 
@@ -8,6 +10,8 @@
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
+#include <atomic>
+#include <bit>
 #include <fstream>
 #include <functional>
 #include <iterator>
@@ -36,6 +40,12 @@ void flip_byte(const fs::path& file, std::uint64_t at) {
   auto byte = static_cast<char>(stream.get() ^ 0x40);
   stream.seekp(static_cast<std::streamoff>(at));
   stream.put(byte);
+}
+
+void overwrite(const fs::path& file, std::uint64_t at, const std::string& bytes) {
+  std::fstream stream{file, std::ios::in | std::ios::out | std::ios::binary};
+  stream.seekp(static_cast<std::streamoff>(at));
+  stream << bytes;
 }
 
 std::string name_of(int i) {
@@ -175,6 +185,111 @@ TEST_CASE("a torn tail of the write-ahead log loses only the last batch") {
     sut.reopen();
     CHECK(count_prefix(*sut.store) == 12);
   }
+}
+
+TEST_CASE("zeros or garbage at the end of the write-ahead log are dropped, with a line in the log") {
+  static std::atomic<int> lines = 0;
+  log::set_sink([](log::level, std::string_view event, log::fields) { lines += event == "torn-log-tail-dropped" ? 1 : 0; }, log::level::warning);
+  for (auto fill : {'\0', 'x'})
+    for (auto size : {1U, 40U, 4096U, 45'000U}) {
+      CAPTURE(size);
+      lines = 0;
+      rocks_form sut;
+      write_rows(*sut.store, 0, 10, 10'000);
+      sut.store.reset();
+      auto file = files_of(sut.folder.path, ".log").back();
+      overwrite(file, fs::file_size(file) - size, std::string(size, fill));
+      sut.store = sut.open();
+      const auto left = size > 10'000 ? 5 : 9;
+      CHECK(count_prefix(*sut.store) == left);
+      write_rows(*sut.store, left, 12);
+      sut.reopen();
+      CHECK(count_prefix(*sut.store) == 12);
+      CHECK(lines == 1);
+    }
+  log::set_sink(nullptr, log::level::warning);
+}
+
+TEST_CASE("a page lost since the last sync is a torn tail, although later pages are there") {
+  rocks_form sut;
+  write_rows(*sut.store, 0, 3);
+  SUBCASE("in the last batch") {}
+  SUBCASE("in the only batch of its file") { sut.reopen(); }
+  SUBCASE("in unsynced batches before the last one") {
+    for (auto i = 0; i < 3; ++i)
+      must_ok(sut.store->write({rows(1, {put_row("x", std::string(9000, 'v'))})}, false));
+  }
+  write_rows(*sut.store, 3, 4, 100'000);
+  sut.store.reset();
+  overwrite(files_of(sut.folder.path, ".log").back(), 4096, std::string(4096, '\0'));
+  sut.store = sut.open();
+  CHECK(count_prefix(*sut.store) == 3);
+  write_rows(*sut.store, 3, 6);
+  sut.reopen();
+  CHECK(count_prefix(*sut.store) == 6);
+}
+
+TEST_CASE("a damaged batch is refused if a single later one shows that it was synced") {
+  rocks_form sut;
+  write_rows(*sut.store, 0, 3);
+  const auto file = files_of(sut.folder.path, ".log").back();
+  const auto at = fs::file_size(file);
+  write_rows(*sut.store, 3, 5);
+  sut.store.reset();
+  const auto size = fs::file_size(file);
+  SUBCASE("its data") { flip_byte(file, at + 50); }
+  SUBCASE("its length, which points past the end") { flip_byte(file, at + 5); }
+  SUBCASE("its header, which looks like unused space") { overwrite(file, at, std::string(40, '\0')); }
+  auto refused = sut.try_open();
+  REQUIRE_FALSE(refused.has_value());
+  CHECK(refused.error().code == ec::corrupt);
+  CHECK(contains(refused.error(), "byte " + std::to_string(at) + " of " + file.string()));
+  CHECK(fs::file_size(file) == size);
+}
+
+TEST_CASE("zeros at the end of an older log file are refused only if they replace a batch") {
+  rocks_form sut;
+  sut.options.write_buffer_bytes = 3 * rocks_options::mib;
+  sut.reopen();
+  write_rows(*sut.store, 0, 15, 100'000);
+  sut.store.reset();
+  auto logs = files_of(sut.folder.path, ".log");
+  REQUIRE(logs.size() >= 2);
+  SUBCASE("after its last batch") {
+    fs::resize_file(logs.front(), fs::file_size(logs.front()) + 5000);
+    CHECK(count_prefix(*sut.open()) == 15);
+  }
+  SUBCASE("in its last batch") {
+    overwrite(logs.front(), fs::file_size(logs.front()) - 40, std::string(40, '\0'));
+    CHECK_FALSE(sut.try_open().has_value());
+  }
+  SUBCASE("in all of it") {
+    overwrite(logs.front(), 0, std::string(fs::file_size(logs.front()), '\0'));
+    CHECK_FALSE(sut.try_open().has_value());
+  }
+}
+
+TEST_CASE("a store opens although its manifest lists a deleted log file whose rows are in tables") {
+  rocks_form sut;
+  write_rows(*sut.store, 0, 3);
+  sut.reopen();
+  sut.reopen();
+  write_rows(*sut.store, 3, 5);
+  sut.store.reset();
+  // A whole record with one edit: log file 4 has 100 synced bytes.
+  const std::string record = "\x01\x87\x40\x04\x04\x02\x64\x01";
+  const auto sum = std::rotr(crc32c(record), 15) + 0xa282ead8U;
+  std::string header;
+  for (auto shift : {0U, 8U, 16U, 24U})
+    header += static_cast<char>(sum >> shift);
+  header += {static_cast<char>(record.size() - 1), '\0'};
+  std::string name;
+  std::ifstream{sut.folder.path / "CURRENT"} >> name;
+  overwrite(sut.folder.path / name, fs::file_size(sut.folder.path / name), header + record);
+  sut.store = sut.open();
+  write_rows(*sut.store, 5, 6);
+  sut.reopen();
+  CHECK(count_prefix(*sut.store) == 6);
 }
 
 TEST_CASE("damage in the middle of the write-ahead log is refused, naming folder and place") {
