@@ -3,6 +3,7 @@
 #include <rocksdb/file_system.h>
 
 #include <string>
+#include <system_error>
 #include <utility>
 
 namespace tutti::storage {
@@ -18,6 +19,18 @@ using rocksdb::Slice;
 
 bool ends_with(const std::string& name, const char* suffix) {
   return std::string_view{name}.ends_with(suffix);
+}
+
+bool is_target(const disk_faults& faults, const std::string& name) {
+  switch (faults.target.load()) {
+    case fault_target::all:
+      return true;
+    case fault_target::write_ahead_log:
+      return ends_with(name, ".log");
+    case fault_target::tables:
+      return ends_with(name, ".sst");
+  }
+  return true;
 }
 
 /// Counts a budget down; false once it is used up.
@@ -59,17 +72,7 @@ public:
   }
 
 private:
-  bool concerned() const {
-    switch (faults_->target.load()) {
-      case fault_target::all:
-        return true;
-      case fault_target::write_ahead_log:
-        return ends_with(name_, ".log");
-      case fault_target::tables:
-        return ends_with(name_, ".sst");
-    }
-    return true;
-  }
+  bool concerned() const { return is_target(*faults_, name_); }
 
   IOStatus admit(std::size_t bytes) {
     if (concerned()) {
@@ -106,6 +109,8 @@ public:
 
   IOStatus NewWritableFile(const std::string& name, const FileOptions& options,
                            std::unique_ptr<FSWritableFile>* file, IODebugContext* debug) override {
+    if (const int why = faults_->open_errno; why != 0 && is_target(*faults_, name))
+      return IOStatus::IOError("injected: " + name, std::generic_category().message(why));
     auto ok = target()->NewWritableFile(name, options, file, debug);
     if (ok.ok())
       *file = std::make_unique<faulty_file>(std::move(*file), name, faults_);

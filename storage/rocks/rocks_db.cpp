@@ -1,5 +1,6 @@
 #include "storage/rocks/rocks_db.hpp"
 
+#include "storage/rocks/descriptor_shortage.hpp"
 #include "storage/rocks/fault_env.hpp"
 #include "storage/rocks/recovery_files.hpp"
 #include "storage/rocks/rocks_keys.hpp"
@@ -86,7 +87,8 @@ status check_families(const std::string& folder, rocksdb::Env& env) {
 
 void rocks_health::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* what) {
   std::lock_guard guard{mutex_};
-  if (!first_)
+  // A shortage of descriptors passes, and must not hide a failure that does not.
+  if (!first_ || is_descriptor_shortage(first_->what))
     first_ = finding{reason, *what};
 }
 
@@ -137,7 +139,7 @@ result<std::shared_ptr<rocks_db>> open_rocks_db(const std::string& folder,
   auto files = rocksdb::FileSystem::Default();
   if (options.faults)
     files = make_fault_file_system(files, options.faults);
-  auto recovery = std::make_shared<recovery_files>(files);
+  auto recovery = std::make_shared<recovery_files>(with_retryable_opens(files));
   out->env = rocksdb::NewCompositeEnv(recovery);
   auto& env = *out->env;
   if (auto ok = make_folder(folder, *files); !ok)

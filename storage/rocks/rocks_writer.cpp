@@ -1,5 +1,6 @@
 #include "storage/rocks/rocks_writer.hpp"
 
+#include "storage/rocks/descriptor_shortage.hpp"
 #include "storage/rocks/rocks_keys.hpp"
 #include "storage/rocks/rocks_rows.hpp"
 
@@ -21,6 +22,10 @@ error disk_full(const std::string& folder, std::uint64_t free_bytes, std::uint64
             + folder + ", "
             + std::to_string((needed_bytes + rocks_options::mib - 1) / rocks_options::mib)
             + " MB needed; free some space, writing goes on by itself then"};
+}
+
+error out_of_descriptors(const std::string& folder) {
+  return {ec::unavailable, "too many open files: store " + folder + " cannot open another one; close connections or raise the limit (ulimit -n), writing goes on by itself then"};
 }
 
 } // namespace
@@ -66,14 +71,35 @@ error rocks_writer::stop(error why) {
   return *stopped_;
 }
 
+status rocks_writer::resume_after_shortage() {
+  short_of_descriptors_ = true;
+  if (!has_spare_descriptors())
+    return out_of_descriptors(at_.folder);
+  // Before resuming, so that a failure of the work that it starts is kept.
+  at_.health->forget();
+  const auto ok = at_.db->Resume();
+  if (is_descriptor_shortage(ok))
+    return out_of_descriptors(at_.folder);
+  if (ok.IsNoSpace())
+    return disk_full(at_.folder, space_.ask(), options_.reserve_bytes);
+  if (!ok.ok())
+    return stop(at_.fail(ok, "resuming after too many open files"));
+  short_of_descriptors_ = false;
+  return unit{};
+}
+
 status rocks_writer::admit_health() {
   auto found = at_.health->first();
+  if (found ? is_descriptor_shortage(found->what) : short_of_descriptors_)
+    return resume_after_shortage();
   if (!found)
     return unit{};
   if (!at_.health->only_background_full())
     return stop(at_.fail(found->what, "background work"));
   // The log file took every batch so far; only tables could not be written. Nothing is lost.
-  if (auto ok = at_.db->Resume(); !ok.ok() && !ok.IsNoSpace())
+  if (auto ok = at_.db->Resume(); is_descriptor_shortage(ok))
+    return out_of_descriptors(at_.folder);
+  else if (!ok.ok() && !ok.IsNoSpace())
     return stop(at_.fail(ok, "resuming after a full disk"));
   else if (!ok.ok())
     return error{ec::unavailable, "disk full: tables cannot be written to folder " + at_.folder
@@ -110,6 +136,11 @@ status rocks_writer::commit(rocksdb::WriteBatch& batch, bool sync) {
   // A flush that failed between `admit` and here keeps RocksDB from taking the batch at all.
   if (ok.IsNoSpace() && at_.health->only_background_full())
     return disk_full(at_.folder, space_.ask(), options_.reserve_bytes + batch.GetDataSize());
+  // Files are opened before the batch goes to the log, so nothing of it was written.
+  if (is_descriptor_shortage(ok)) {
+    short_of_descriptors_ = true;
+    return out_of_descriptors(at_.folder);
+  }
   if (!ok.ok())
     return stop(at_.fail(ok, "write"));
   ++batch_number_;

@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <atomic>
 #include <bit>
+#include <cerrno>
 #include <fstream>
 #include <functional>
 #include <iterator>
@@ -449,4 +450,30 @@ TEST_CASE("a synced batch costs one sync of the log, an unsynced one none") {
   CHECK(stats.wal_bytes > 0);
   CHECK(stats.free_disk_bytes > 0);
   CHECK(stats.written_bytes_total > 100);
+}
+
+TEST_CASE("a store that cannot open another file refuses writes until it can, and loses nothing") {
+  for (auto target : {fault_target::write_ahead_log, fault_target::tables}) {
+    rocks_form sut;
+    sut.options.write_buffer_bytes = 3 * rocks_options::mib;
+    sut.reopen();
+    sut.faults->target = target;
+    auto count = 0;
+    for (auto why : {EMFILE, ENFILE}) {
+      sut.faults->open_errno = why;
+      for (auto refusals = 0; refusals < 3;) {
+        REQUIRE(count < 800);
+        auto ok = sut.store->write({rows(1, {put_row(name_of(count), std::string(50'000, 'v'))})}, true);
+        ++(ok ? count : refusals);
+        if (!ok)
+          REQUIRE_MESSAGE(ok.error().code == ec::unavailable, ok.error().message);
+      }
+      CHECK(count_prefix(*sut.store) == count);
+      sut.faults->open_errno = 0;
+      write_rows(*sut.store, count, count + 60, 50'000);
+      count += 60;
+    }
+    sut.reopen();
+    CHECK(count_prefix(*sut.store) == count);
+  }
 }
