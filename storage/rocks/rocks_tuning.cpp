@@ -63,7 +63,12 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocks_options
   table.cache_index_and_filter_blocks = true;
   table.pin_l0_filter_and_index_blocks_in_cache = true;
   table.format_version = 5;
+  // A look-up that misses the cache loads a partition of 4 KB, not the whole index and filter of a
+  // table, which have about a megabyte.
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.pin_top_level_index_and_filter = true;
   auto filtered = table;
+  filtered.partition_filters = true;
   filtered.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
 
   rocksdb::ColumnFamilyOptions meta;

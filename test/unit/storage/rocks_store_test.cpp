@@ -7,6 +7,7 @@
 
 #include <doctest/doctest.h>
 #include <rocksdb/db.h>
+#include <rocksdb/sst_file_reader.h>
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
@@ -476,4 +477,20 @@ TEST_CASE("a store that cannot open another file refuses writes until it can, an
     sut.reopen();
     CHECK(count_prefix(*sut.store) == count);
   }
+}
+
+TEST_CASE("the index of a large table can be loaded in parts") {
+  rocks_form sut;
+  auto many = rows(1, {});
+  for (auto i = 0; i < 1500; ++i)
+    many.apply.push_back(put_row(name_of(i), std::string(4000, 'v')));
+  must_ok(sut.store->write({many}, true));
+  sut.reopen();
+  std::uint64_t partitions = 0;
+  for (const auto& file : files_of(sut.folder.path, ".sst")) {
+    rocksdb::SstFileReader table{rocksdb::Options{}};
+    REQUIRE(table.Open(file.string()).ok());
+    partitions = std::max(partitions, table.GetTableProperties()->index_partitions);
+  }
+  CHECK(partitions > 1);
 }
