@@ -89,6 +89,8 @@ private:
   }
 
   IOStatus admit_sync() {
+    if (concerned() && faults_->before_sync)
+      faults_->before_sync();
     if (concerned() && !spend(faults_->syncs_until_failure))
       return IOStatus::IOError("injected: fsync failed", name_);
     ++faults_->sync_count;

@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <memory>
 
@@ -36,6 +37,9 @@ struct disk_faults {
   std::atomic<std::int64_t> syncs_until_failure{never};
   /// What the file system says it has left.
   std::atomic<std::uint64_t> free_bytes{real};
+
+  /// Called before each fsync of a target. Set it only while nothing is written.
+  std::function<void()> before_sync;
 
   /// What happened so far.
   std::atomic<std::uint64_t> sync_count{0};

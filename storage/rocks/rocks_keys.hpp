@@ -14,7 +14,7 @@
 // Column family `state`: the applied rows.
 //   <shard 2> <generation 4> <key>        -> <value>
 //   A snapshot is installed as the next generation, behind the back of readers; one batch then
-//   makes it the current one and erases the old.
+//   makes it the current one, and the next batch erases the old.
 // Column family `log`:
 //   <shard 2> <index 8>                   -> <term 8> <type 4> <data>
 // Column family `default`, called meta here:
@@ -24,7 +24,7 @@
 //   's' <shard 2> 'c'                     -> conf state
 //   's' <shard 2> 'g'                     -> <current generation 4>; every known shard has one
 //   's' <shard 2> 'h'                     -> <term 8> <vote 8> <commit 8>
-//   's' <shard 2> 'i'                     -> <generation 4> of an install that is not complete
+//   's' <shard 2> 'i'                     -> <generation 4> being installed, or replaced and not erased
 //   's' <shard 2> 't'                     -> <last truncated index 8> <its term 8>
 
 namespace tutti::storage {

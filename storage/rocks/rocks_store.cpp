@@ -6,6 +6,7 @@
 #include "storage/rocks/rocks_rows.hpp"
 #include "storage/rocks/rocks_writer.hpp"
 
+#include <atomic>
 #include <exception>
 #include <map>
 #include <mutex>
@@ -94,7 +95,10 @@ public:
       batch.erase_log(shard);
       batch.put_generation(shard, shard_tag::generation, generation);
       batch.put_position(shard, before, after);
-      return commit_generation(batch, shard, generation, std::move(after));
+      auto ok = commit_generation(batch, shard, generation, std::move(after));
+      if (ok)
+        reclaim_space(shard, generation);
+      return ok;
     });
   }
 
@@ -127,8 +131,10 @@ public:
 
   result<std::unique_ptr<read_view>> view() const override {
     return contain(db_->folder, [&]() -> result<std::unique_ptr<read_view>> {
-      std::shared_lock reading{generation_mutex_};
-      return make_rocks_view(db_, generations_, db_->db->GetSnapshot());
+      auto now = freeze();
+      if (!now)
+        return now.error();
+      return make_rocks_view(db_, std::move(now->generations), now->snapshot);
     });
   }
 
@@ -157,9 +163,12 @@ public:
   }
 
   result<std::unique_ptr<shard_snapshot>> snapshot(shard_id shard) const override {
-    return contain(db_->folder, [&] {
-      std::shared_lock reading{generation_mutex_};
-      return make_rocks_snapshot(db_, shard, generation_of(shard), db_->db->GetSnapshot());
+    return contain(db_->folder, [&]() -> result<std::unique_ptr<shard_snapshot>> {
+      auto now = freeze();
+      if (!now)
+        return now.error();
+      auto found = now->generations->find(shard);
+      return make_rocks_snapshot(db_, shard, found == now->generations->end() ? 0 : found->second, now->snapshot);
     });
   }
 
@@ -247,12 +256,16 @@ private:
     generations_ = std::make_shared<const generation_table>(std::move(fresh));
   }
 
-  /// Writes a batch that changes which rows count, durably and in one step for readers.
+  /// Writes a batch that changes which rows count, durably and in one step for readers. They do not wait
+  /// for the disk, so a batch that replaces a generation must leave its rows in place.
   /// @pre `write_mutex_` is held
   status commit_generation(rocks_batch& batch, shard_id shard, generation_no generation,
                            shard_position at) {
+    switching_ = true;
+    auto ok = commit(batch, true);
     std::unique_lock changing{generation_mutex_};
-    if (auto ok = commit(batch, true); !ok)
+    switching_ = false;
+    if (!ok)
       return ok;
     auto table = *generations_;
     table[shard] = generation;
@@ -324,37 +337,78 @@ private:
   }
 
   status finish_install(shard_id shard, generation_no generation, const snapshot_header& header) {
-    // The long wait for the disk comes before the locks, so that nobody else has to wait.
-    auto synced = db_->db->SyncWAL();
     std::lock_guard writing{write_mutex_};
-    if (!synced.ok())
-      return writer_.stop(db_->fail(synced, "sync of an install"));
     if (auto ok = writer_.admit(0); !ok)
       return ok;
     auto before = known_position(shard).value_or(shard_position{});
     auto after = position_after_install(before, header.applied, header.applied_term,
                                         header.conf_state);
     rocks_batch batch{*db_};
-    batch.erase_generation(shard, generation_of(shard));
+    const auto replaced = generation_of(shard);
     batch.erase_log(shard);
     batch.put_generation(shard, shard_tag::generation, generation);
     batch.put_position(shard, before, after);
-    batch.erase_meta(shard, shard_tag::installing);
-    return commit_generation(batch, shard, generation, std::move(after));
+    // After a crash the replaced rows are erased like those of an unfinished install.
+    batch.put_generation(shard, shard_tag::installing, replaced);
+    auto ok = commit_generation(batch, shard, generation, std::move(after));
+    if (ok)
+      erase_unused(shard, replaced);
+    return ok;
   }
 
   /// Takes away what an install wrote. If that fails too, the next opening or install does it.
   void abandon_install(shard_id shard, generation_no generation) {
     std::lock_guard writing{write_mutex_};
+    erase_unused(shard, generation);
+  }
+
+  /// @pre `write_mutex_` is held
+  void erase_unused(shard_id shard, generation_no generation) {
     if (!writer_.admit(0))
       return;
     rocks_batch batch{*db_};
     batch.erase_generation(shard, generation);
     batch.erase_meta(shard, shard_tag::installing);
-    static_cast<void>(commit(batch, false));
+    if (commit(batch, false))
+      reclaim_space(shard, generation);
+  }
+
+  /// The tables of an erased generation go when its tombstone is flushed (see rocks_tuning.cpp),
+  /// which on a quiet node might take days.
+  void reclaim_space(shard_id shard, generation_no generation) {
+    const auto from = state_key(shard, generation);
+    const auto to = state_end(shard, generation);
+    const rocksdb::Range range{from, to};
+    std::uint64_t bytes = 0;
+    if (!db_->db->GetApproximateSizes(db_->state, &range, 1, &bytes).ok() || bytes < options_.write_buffer_bytes / 3)
+      return;
+    rocksdb::FlushOptions how;
+    how.wait = false;
+    how.allow_write_stall = true;
+    // A failure reaches the next write through `rocks_health`.
+    db_->db->Flush(how, db_->state).PermitUncheckedError();
   }
 
   // -- parts of reads ----------------------------------------------------------------
+
+  /// A snapshot of the database, which the receiver releases, and the generations that count in it.
+  struct frozen {
+    const rocksdb::Snapshot* snapshot = nullptr;
+    std::shared_ptr<const generation_table> generations;
+  };
+
+  result<frozen> freeze() const {
+    std::shared_lock reading{generation_mutex_};
+    rocksdb::ReadOptions options;
+    options.snapshot = db_->db->GetSnapshot();
+    if (!switching_)
+      return frozen{options.snapshot, generations_};
+    auto stored = read_generations(*db_, shard_tag::generation, options);
+    if (stored)
+      return frozen{options.snapshot, std::make_shared<const generation_table>(std::move(*stored))};
+    db_->db->ReleaseSnapshot(options.snapshot);
+    return stored.error();
+  }
 
   /// @pre `write_mutex_` or `generation_mutex_` is held
   generation_no generation_of(shard_id shard) const {
@@ -410,6 +464,8 @@ private:
   mutable std::mutex position_mutex_;
   rocks_writer writer_;
   std::shared_ptr<const generation_table> generations_ = std::make_shared<const generation_table>();
+  /// The database may be ahead of `generations_`.
+  std::atomic<bool> switching_{false};
   position_table positions_;
 };
 

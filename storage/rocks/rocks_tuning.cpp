@@ -1,5 +1,6 @@
 #include "storage/rocks/rocks_tuning.hpp"
 
+#include "storage/rocks/rocks_keys.hpp"
 #include "storage/rocks/rocks_logger.hpp"
 
 #include <rocksdb/convenience.h>
@@ -22,6 +23,36 @@ rocksdb::CompressionType best_compression() {
   return std::find(linked.begin(), linked.end(), lz4) != linked.end() ? lz4
                                                                       : rocksdb::kNoCompression;
 }
+
+/// Has a table compacted that erases a whole generation of a shard. RocksDB goes by the size of
+/// tables, and does not see that this one tombstone frees gigabytes.
+class erased_generation_collector final : public rocksdb::TablePropertiesCollector {
+public:
+  class factory final : public rocksdb::TablePropertiesCollectorFactory {
+  public:
+    const char* Name() const override { return "tutti-erased-generations"; }
+
+    rocksdb::TablePropertiesCollector* CreateTablePropertiesCollector(Context) override {
+      return new erased_generation_collector;
+    }
+  };
+
+  const char* Name() const override { return "tutti-erased-generations"; }
+
+  rocksdb::Status AddUserKey(const rocksdb::Slice& key, const rocksdb::Slice&, rocksdb::EntryType type, rocksdb::SequenceNumber, std::uint64_t) override {
+    found_ = found_ || (type == rocksdb::kEntryRangeDeletion && key.size() == state_prefix_size);
+    return rocksdb::Status::OK();
+  }
+
+  rocksdb::Status Finish(rocksdb::UserCollectedProperties*) override { return rocksdb::Status::OK(); }
+
+  rocksdb::UserCollectedProperties GetReadableProperties() const override { return {}; }
+
+  bool NeedCompact() const override { return found_; }
+
+private:
+  bool found_ = false;
+};
 
 } // namespace
 
@@ -91,6 +122,7 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocks_options
   // Queues of rows (timers, outbox) leave tombstones that scans must step over.
   state.table_properties_collector_factories.push_back(
     rocksdb::NewCompactOnDeletionCollectorFactory(4096, 2048));
+  state.table_properties_collector_factories.push_back(std::make_shared<erased_generation_collector::factory>());
   return {{rocksdb::kDefaultColumnFamilyName, meta}, {state_family, state}, {log_family, log}};
 }
 

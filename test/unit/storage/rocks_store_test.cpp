@@ -16,6 +16,9 @@
 #include <cerrno>
 #include <fstream>
 #include <functional>
+#include <chrono>
+#include <future>
+#include <thread>
 #include <iterator>
 #include <random>
 
@@ -493,4 +496,50 @@ TEST_CASE("the index of a large table can be loaded in parts") {
     partitions = std::max(partitions, table.GetTableProperties()->index_partitions);
   }
   CHECK(partitions > 1);
+}
+
+TEST_CASE("readers do not wait for the sync of an install or a drop") {
+  memory_form source;
+  must_ok(source.store->write({birth(1), rows(1, {put_row("new", "1")})}, true));
+  rocks_form sut;
+  must_ok(sut.store->write({rows(1, {put_row("old", "1")})}, true));
+  std::vector<std::future<std::string>> reads;
+  sut.faults->target = fault_target::write_ahead_log;
+  sut.faults->before_sync = [&] {
+    reads.push_back(std::async(std::launch::async, [&] {
+      return all_rows(*sut.store, 1) + all_rows(*must(sut.store->view()), 1);
+    }));
+    CHECK(reads.back().wait_for(std::chrono::seconds{20}) == std::future_status::ready);
+  };
+  must_ok(sut.store->install(1, *must(source.store->snapshot(1))));
+  must_ok(sut.store->drop(1));
+  sut.faults->before_sync = nullptr;
+  REQUIRE(reads.size() == 2);
+  CHECK(reads[0].get() == "old=1;old=1;");
+  CHECK(reads[1].get() == "new=1;new=1;");
+}
+
+TEST_CASE("rows that were replaced or dropped give their space back without further writes") {
+  rocks_form sut;
+  std::mt19937 random{7};
+  std::string noise(100'000, '\0');
+  for (auto& byte : noise)
+    byte = static_cast<char>(random());
+  for (auto i = 0; i < 30; ++i)
+    must_ok(sut.store->write({rows(1, {put_row(name_of(i), noise)})}, false));
+  sut.options.write_buffer_bytes = 3 * rocks_options::mib;
+  sut.reopen();
+  auto tables = files_of(sut.folder.path, ".sst");
+  std::erase_if(tables, [&](const auto& x) { return fs::file_size(x) < noise.size(); });
+  REQUIRE_FALSE(tables.empty());
+  SUBCASE("replaced") {
+    memory_form source;
+    must_ok(source.store->write({birth(1)}, true));
+    must_ok(sut.store->install(1, *must(source.store->snapshot(1))));
+  }
+  SUBCASE("dropped") { must_ok(sut.store->drop(1)); }
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{20};
+  while (fs::exists(tables.front()) && std::chrono::steady_clock::now() < deadline)
+    std::this_thread::yield();
+  CHECK_FALSE(fs::exists(tables.front()));
 }
