@@ -46,12 +46,11 @@ struct replica_settings {
   /// Whoever could not win does not disturb.
   bool pre_vote = true;
   bool check_quorum = true;
-  /// Proposals that wait for `take_ready` together become one message per peer.
+  /// Proposals that wait for `take_ready` together become one message per peer, while it is small.
   bool batch_append = true;
-  /// Append messages under way per peer; with `message_bytes` this bounds what a peer that is
-  /// behind is sent at a time.
+  /// Append messages under way per peer; src/flow.rs bounds their bytes.
   std::uint32_t inflight_max = 64;
-  /// Of entries in one append message, about; one entry may be larger.
+  /// Of entries that are read for a peer at a time, about; one entry may be larger.
   std::uint64_t message_bytes = mib / 4;
   /// Of committed entries in one ready, about.
   std::uint64_t ready_bytes = 4 * mib;

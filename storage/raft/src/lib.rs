@@ -8,6 +8,7 @@ mod check;
 mod conf;
 mod config;
 mod ffi;
+mod flow;
 mod guard;
 mod logger;
 mod node;

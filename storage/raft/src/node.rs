@@ -9,6 +9,7 @@ use crate::abi::*;
 use crate::check::{check_message, decode_message};
 use crate::conf::{decode_change, encode_state, make_change};
 use crate::config::read_config;
+use crate::flow::Flow;
 use crate::guard::{fail, Outcome};
 use crate::logger;
 use crate::store::Store;
@@ -17,6 +18,7 @@ pub struct Node {
     pub raw: RawNode<Store>,
     /// Why, if the crate panicked.
     pub dead: Option<String>,
+    pub flow: Flow,
     election_tick: u64,
     random: u64,
     timeout: usize,
@@ -37,6 +39,7 @@ impl Node {
             Ok(raw) => Ok(Node {
                 raw,
                 dead: None,
+                flow: Flow::new(config.batch_append, u64::from(c.election_tick)),
                 election_tick: u64::from(c.election_tick),
                 random: c.seed,
                 timeout: 0,
@@ -62,8 +65,10 @@ impl Node {
         x ^ (x >> 31)
     }
 
-    /// After every call: if the crate drew an election timeout, draws it anew.
+    /// After every call: bounds what the next one may send. If the crate drew an election timeout,
+    /// draws it anew.
     pub fn settle(&mut self) {
+        self.flow.limit(&mut self.raw.raft);
         if self.raw.raft.randomized_election_timeout() == self.timeout {
             return;
         }
@@ -102,6 +107,7 @@ impl Node {
         if !self.leads() && !self.may_campaign() {
             self.raw.raft.election_elapsed = 0;
         }
+        self.flow.tick();
         c_int::from(self.raw.tick())
     }
 
@@ -120,6 +126,7 @@ impl Node {
             return fail(DROPPED, "a vote for a campaign that is not durable yet");
         }
         let (from, id) = (message.from, self.id());
+        self.flow.before_step(&message, &self.raw.raft);
         match self.raw.step(message) {
             Ok(()) => Ok(0),
             Err(Error::StepPeerNotFound) => {

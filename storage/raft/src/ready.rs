@@ -116,6 +116,9 @@ fn take_from_crate(node: &mut Node) -> Taken {
         after: ready.take_persisted_messages(),
     };
     node.raw.advance_append_async(ready);
+    for message in &taken.now {
+        node.flow.on_sent(message);
+    }
     // A single voter leads at once. If it told others of its term before that is durable, it could
     // lead the same term again after a crash, with another log.
     if node.vote_ready > node.persisted_ready {

@@ -3,6 +3,7 @@
 //! The crate wants to read entries as soon as it handed them out, before they are on the disk: they
 //! stay here until they are, and then as long as there is room.
 
+use std::cell::Cell;
 use std::collections::VecDeque;
 use std::os::raw::c_int;
 
@@ -27,9 +28,11 @@ pub struct Store {
     tail: VecDeque<Entry>,
     tail_bytes: u64,
     tail_bytes_max: u64,
+    /// Bytes that may still be read for peers; the last read may exceed it.
+    send_budget: Cell<u64>,
 }
 
-fn size(entry: &Entry) -> u64 {
+pub fn size(entry: &Entry) -> u64 {
     entry.data.len() as u64 + OVERHEAD
 }
 
@@ -62,7 +65,12 @@ impl Store {
             tail: VecDeque::new(),
             tail_bytes: 0,
             tail_bytes_max: config.tail_bytes,
+            send_budget: Cell::new(u64::MAX),
         }
+    }
+
+    pub fn allow_sending(&self, bytes: u64) {
+        self.send_budget.set(bytes);
     }
 
     fn tail_first(&self) -> u64 {
@@ -118,6 +126,28 @@ impl Store {
         self.trunc_index
     }
 
+    fn read(&self, low: u64, high: u64, max: u64) -> Result<Vec<Entry>> {
+        let begin = self.tail_first();
+        let mut out = vec![];
+        if low < begin {
+            let end = high.min(begin);
+            out = self.cold(low, end, max)?;
+            if (out.len() as u64) < end - low {
+                return Ok(out);
+            }
+        }
+        let mut bytes = out.iter().map(size).sum::<u64>();
+        let skip = low.max(begin) - begin;
+        for entry in self.tail.iter().skip(skip as usize) {
+            bytes += size(entry);
+            if entry.index >= high || (!out.is_empty() && bytes > max) {
+                break;
+            }
+            out.push(entry.clone());
+        }
+        Ok(out)
+    }
+
     fn cold(&self, lo: u64, hi: u64, max_bytes: u64) -> Result<Vec<Entry>> {
         let Some(read) = self.callbacks.entries else {
             return Err(other("no callback for entries".into()));
@@ -151,7 +181,7 @@ impl Storage for Store {
         low: u64,
         high: u64,
         max_size: impl Into<Option<u64>>,
-        _: GetEntriesContext,
+        context: GetEntriesContext,
     ) -> Result<Vec<Entry>> {
         let max = max_size.into().unwrap_or(u64::MAX);
         if low <= self.trunc_index {
@@ -160,24 +190,16 @@ impl Storage for Store {
         if high > self.last + 1 {
             return Err(Error::Store(StorageError::Unavailable));
         }
-        let begin = self.tail_first();
-        let mut out = vec![];
-        if low < begin {
-            let end = high.min(begin);
-            out = self.cold(low, end, max)?;
-            if (out.len() as u64) < end - low {
-                return Ok(out);
-            }
+        // Only reads for peers may be put off; the crate asks again with their next answer.
+        if !context.can_async() {
+            return self.read(low, high, max);
         }
-        let mut bytes = out.iter().map(size).sum::<u64>();
-        let skip = low.max(begin) - begin;
-        for entry in self.tail.iter().skip(skip as usize) {
-            bytes += size(entry);
-            if entry.index >= high || (!out.is_empty() && bytes > max) {
-                break;
-            }
-            out.push(entry.clone());
+        let budget = self.send_budget.get();
+        if budget == 0 {
+            return Err(Error::Store(StorageError::LogTemporarilyUnavailable));
         }
+        let out = self.read(low, high, max)?;
+        self.allow_sending(budget.saturating_sub(out.iter().map(size).sum()));
         Ok(out)
     }
 

@@ -31,6 +31,8 @@ void group::lose(const letter& what) {
 
 void group::post(letter what) {
   ++letters_sent;
+  largest_message_bytes = std::max(largest_message_bytes, what.data.size());
+  bytes_sent_to[what.to] += what.data.size();
   if (cut.contains({what.from, what.to}) || happens(network.drop))
     return lose(what);
   auto delay = [&] { return network.delay_max == 0 ? 0 : chance(network.delay_max + 1); };

@@ -460,3 +460,21 @@ TEST_CASE("the rows of a node without replicas become a group of one voter") {
   REQUIRE(where.has_value());
   CHECK(*where == proposed{43, 7});
 }
+
+TEST_CASE("large entries go to a follower that is behind in bounded messages, a few at a time") {
+  constexpr std::size_t entry_bytes = 700'000;
+  group sut{31};
+  sut.add_voters(3);
+  sut.commit("a");
+  const auto away = other_than(sut, sut.elect());
+  sut[away].crash(1);
+  for (auto i = 0; i < 30; ++i)
+    sut.commit(std::string(entry_bytes, 'x'));
+  CHECK(sut.bytes_sent_to[away] < 8 * entry_bytes);
+  sut.bytes_sent_to.clear();
+  sut.network.delay_max = 1;
+  sut[away].start();
+  CHECK(sut.level());
+  CHECK(sut.largest_message_bytes < 3 * entry_bytes);
+  CHECK(sut.bytes_sent_to[away] < 90 * entry_bytes);
+}
