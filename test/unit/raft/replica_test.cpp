@@ -478,3 +478,40 @@ TEST_CASE("large entries go to a follower that is behind in bounded messages, a 
   CHECK(sut.largest_message_bytes < 3 * entry_bytes);
   CHECK(sut.bytes_sent_to[away] < 90 * entry_bytes);
 }
+
+TEST_CASE("a follower does not campaign until its snapshot is applied") {
+  group sut{32};
+  sut.add_voters(3);
+  const auto at = sut.elect();
+  const auto away = other_than(sut, at);
+  sut[away].crash(1);
+  for (auto i = 0; i < 5; ++i)
+    sut.commit("x");
+  sut[at].compact(0);
+  sut[away].start();
+  auto& leader = sut[at].raw();
+  auto& follower = sut[away].raw();
+  std::optional<ready> with_snapshot;
+  for (auto i = 0; i < 9 && !with_snapshot; ++i) {
+    REQUIRE(leader.tick().has_value());
+    const auto sent = leader.take_ready().value();
+    for (const auto& x : sent.value().now())
+      if (x.to == away)
+        REQUIRE(follower.step(text(x.data)).has_value());
+    auto answered = follower.take_ready().value();
+    for (const auto& x : answered.value().after())
+      REQUIRE(leader.step(text(x.data)).has_value());
+    if (answered->snapshot())
+      with_snapshot = std::move(answered);
+  }
+  REQUIRE(with_snapshot.has_value());
+  REQUIRE(follower.on_persist(with_snapshot->number()).has_value());
+  const auto refused = follower.campaign();
+  REQUIRE_FALSE(refused.has_value());
+  CHECK(refused.error().code == ec::unavailable);
+  for (auto i = 0; i < 50; ++i)
+    REQUIRE(follower.tick().has_value());
+  CHECK(sut[away].state().lead.mine == role::follower);
+  REQUIRE(follower.on_applied(with_snapshot->snapshot()->index).has_value());
+  CHECK(follower.campaign().has_value());
+}
