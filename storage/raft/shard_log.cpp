@@ -3,6 +3,7 @@
 #include "storage/journal/big_endian.hpp"
 #include "storage/raft/membership.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace tutti::raft {
@@ -62,6 +63,12 @@ result<std::optional<snapshot_point>> shard_log::snapshot(log_index at_least, no
     return picture.error();
   const auto& header = (*picture)->header();
   if (header.applied < at_least)
+    return std::optional<snapshot_point>{};
+  // The entry that adds a member may not be written yet. It would throw such a snapshot away.
+  auto members = members_of(header.conf_state);
+  if (!members)
+    return members.error();
+  if (std::none_of(members->begin(), members->end(), [&](const auto& x) { return x.id == to; }))
     return std::optional<snapshot_point>{};
   snapshot_point out{header.applied, header.applied_term, header.conf_state, {}};
   storage::append_be(out.data, ++picture_count_);

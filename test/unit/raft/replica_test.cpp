@@ -515,3 +515,12 @@ TEST_CASE("a follower does not campaign until its snapshot is applied") {
   REQUIRE(follower.on_applied(with_snapshot->snapshot()->index).has_value());
   CHECK(follower.campaign().has_value());
 }
+
+TEST_CASE("no snapshot is made for a node that it does not name as a member") {
+  group sut{33};
+  sut.add_voters(3);
+  sut.commit("a");
+  shard_log reader{sut[1].store(), peer::shard};
+  CHECK(reader.snapshot(0, 2).value().has_value());
+  CHECK_FALSE(reader.snapshot(0, 4).value().has_value());
+}
