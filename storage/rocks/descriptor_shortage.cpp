@@ -18,19 +18,28 @@ public:
 
   const char* Name() const override { return "tutti-retryable-opens"; }
 
-  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options, std::unique_ptr<rocksdb::FSWritableFile>* out, rocksdb::IODebugContext* debug) override {
+  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSWritableFile>* out,
+                                    rocksdb::IODebugContext* debug) override {
     return marked(target()->NewWritableFile(path, options, out, debug));
   }
 
-  rocksdb::IOStatus NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& options, std::unique_ptr<rocksdb::FSRandomAccessFile>* out, rocksdb::IODebugContext* debug) override {
+  rocksdb::IOStatus NewRandomAccessFile(const std::string& path,
+                                        const rocksdb::FileOptions& options,
+                                        std::unique_ptr<rocksdb::FSRandomAccessFile>* out,
+                                        rocksdb::IODebugContext* debug) override {
     return marked(target()->NewRandomAccessFile(path, options, out, debug));
   }
 
-  rocksdb::IOStatus NewSequentialFile(const std::string& path, const rocksdb::FileOptions& options, std::unique_ptr<rocksdb::FSSequentialFile>* out, rocksdb::IODebugContext* debug) override {
+  rocksdb::IOStatus NewSequentialFile(const std::string& path, const rocksdb::FileOptions& options,
+                                      std::unique_ptr<rocksdb::FSSequentialFile>* out,
+                                      rocksdb::IODebugContext* debug) override {
     return marked(target()->NewSequentialFile(path, options, out, debug));
   }
 
-  rocksdb::IOStatus NewDirectory(const std::string& path, const rocksdb::IOOptions& options, std::unique_ptr<rocksdb::FSDirectory>* out, rocksdb::IODebugContext* debug) override {
+  rocksdb::IOStatus NewDirectory(const std::string& path, const rocksdb::IOOptions& options,
+                                 std::unique_ptr<rocksdb::FSDirectory>* out,
+                                 rocksdb::IODebugContext* debug) override {
     return marked(target()->NewDirectory(path, options, out, debug));
   }
 
@@ -67,7 +76,8 @@ bool has_spare_descriptors() {
   return enough;
 }
 
-std::shared_ptr<rocksdb::FileSystem> with_retryable_opens(const std::shared_ptr<rocksdb::FileSystem>& base) {
+std::shared_ptr<rocksdb::FileSystem>
+with_retryable_opens(const std::shared_ptr<rocksdb::FileSystem>& base) {
   return std::make_shared<retryable_opens>(base);
 }
 

@@ -14,6 +14,7 @@ bool has_spare_descriptors();
 
 /// `base`, with a shortage of descriptors marked as retryable. RocksDB takes unmarked failures for
 /// fatal and cannot resume after them.
-std::shared_ptr<rocksdb::FileSystem> with_retryable_opens(const std::shared_ptr<rocksdb::FileSystem>& base);
+std::shared_ptr<rocksdb::FileSystem>
+with_retryable_opens(const std::shared_ptr<rocksdb::FileSystem>& base);
 
 } // namespace tutti::storage

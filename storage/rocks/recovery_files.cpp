@@ -61,8 +61,8 @@ void recovery_files::finish() {
     log::info("missing-log-not-needed", {{"file", name}});
 }
 
-rocksdb::IOStatus recovery_files::NewSequentialFile(const std::string& path,
-                                  const rocksdb::FileOptions& options,
+rocksdb::IOStatus
+recovery_files::NewSequentialFile(const std::string& path, const rocksdb::FileOptions& options,
                                   std::unique_ptr<rocksdb::FSSequentialFile>* file,
                                   rocksdb::IODebugContext* debug) {
   if (finished_ || !path.ends_with(".log"))

@@ -213,7 +213,8 @@ result<shard_position> read_position(const rocks_db& at, const rocksdb::ReadOpti
   return out;
 }
 
-result<generation_table> read_generations(const rocks_db& at, shard_tag tag, const rocksdb::ReadOptions& options) {
+result<generation_table> read_generations(const rocks_db& at, shard_tag tag,
+                                          const rocksdb::ReadOptions& options) {
   generation_table out;
   row_range range{"s", "t"};
   std::unique_ptr<rocksdb::Iterator> rows{at.db->NewIterator(range.bound(options), at.meta)};

@@ -63,7 +63,8 @@ result<shard_position> read_position(const rocks_db& at, const rocksdb::ReadOpti
                                      shard_id shard);
 
 /// The generations in all rows of one tag: `generation` or `installing`.
-result<generation_table> read_generations(const rocks_db& at, shard_tag tag, const rocksdb::ReadOptions& options = {});
+result<generation_table> read_generations(const rocks_db& at, shard_tag tag,
+                                          const rocksdb::ReadOptions& options = {});
 
 struct entry_range {
   log_index lo = 0;

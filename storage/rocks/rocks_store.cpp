@@ -168,7 +168,8 @@ public:
       if (!now)
         return now.error();
       auto found = now->generations->find(shard);
-      return make_rocks_snapshot(db_, shard, found == now->generations->end() ? 0 : found->second, now->snapshot);
+      return make_rocks_snapshot(db_, shard, found == now->generations->end() ? 0 : found->second,
+                                 now->snapshot);
     });
   }
 
@@ -256,8 +257,8 @@ private:
     generations_ = std::make_shared<const generation_table>(std::move(fresh));
   }
 
-  /// Writes a batch that changes which rows count, durably and in one step for readers. They do not wait
-  /// for the disk, so a batch that replaces a generation must leave its rows in place.
+  /// Writes a batch that changes which rows count, durably and in one step for readers. They do not
+  /// wait for the disk, so a batch that replaces a generation must leave its rows in place.
   /// @pre `write_mutex_` is held
   status commit_generation(rocks_batch& batch, shard_id shard, generation_no generation,
                            shard_position at) {
@@ -380,7 +381,8 @@ private:
     const auto to = state_end(shard, generation);
     const rocksdb::Range range{from, to};
     std::uint64_t bytes = 0;
-    if (!db_->db->GetApproximateSizes(db_->state, &range, 1, &bytes).ok() || bytes < options_.write_buffer_bytes / 3)
+    if (!db_->db->GetApproximateSizes(db_->state, &range, 1, &bytes).ok()
+        || bytes < options_.write_buffer_bytes / 3)
       return;
     rocksdb::FlushOptions how;
     how.wait = false;

@@ -39,12 +39,16 @@ public:
 
   const char* Name() const override { return "tutti-erased-generations"; }
 
-  rocksdb::Status AddUserKey(const rocksdb::Slice& key, const rocksdb::Slice&, rocksdb::EntryType type, rocksdb::SequenceNumber, std::uint64_t) override {
+  rocksdb::Status AddUserKey(const rocksdb::Slice& key, const rocksdb::Slice&,
+                             rocksdb::EntryType type, rocksdb::SequenceNumber,
+                             std::uint64_t) override {
     found_ = found_ || (type == rocksdb::kEntryRangeDeletion && key.size() == state_prefix_size);
     return rocksdb::Status::OK();
   }
 
-  rocksdb::Status Finish(rocksdb::UserCollectedProperties*) override { return rocksdb::Status::OK(); }
+  rocksdb::Status Finish(rocksdb::UserCollectedProperties*) override {
+    return rocksdb::Status::OK();
+  }
 
   rocksdb::UserCollectedProperties GetReadableProperties() const override { return {}; }
 
@@ -122,7 +126,8 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocks_options
   // Queues of rows (timers, outbox) leave tombstones that scans must step over.
   state.table_properties_collector_factories.push_back(
     rocksdb::NewCompactOnDeletionCollectorFactory(4096, 2048));
-  state.table_properties_collector_factories.push_back(std::make_shared<erased_generation_collector::factory>());
+  state.table_properties_collector_factories.push_back(
+    std::make_shared<erased_generation_collector::factory>());
   return {{rocksdb::kDefaultColumnFamilyName, meta}, {state_family, state}, {log_family, log}};
 }
 

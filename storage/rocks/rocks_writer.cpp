@@ -25,7 +25,9 @@ error disk_full(const std::string& folder, std::uint64_t free_bytes, std::uint64
 }
 
 error out_of_descriptors(const std::string& folder) {
-  return {ec::unavailable, "too many open files: store " + folder + " cannot open another one; close connections or raise the limit (ulimit -n), writing goes on by itself then"};
+  return {ec::unavailable, "too many open files: store " + folder
+                             + " cannot open another one; close connections or raise the limit "
+                               "(ulimit -n), writing goes on by itself then"};
 }
 
 } // namespace

@@ -34,7 +34,8 @@ public:
 } // namespace
 
 std::string encode(const chain_link& link) {
-  return be_string(link.number, static_cast<std::uint8_t>((link.synced ? 1 : 0) | (link.follows_unsynced ? 2 : 0)));
+  return be_string(link.number, static_cast<std::uint8_t>((link.synced ? 1 : 0)
+                                                          | (link.follows_unsynced ? 2 : 0)));
 }
 
 result<chain_link> decode_chain_link(std::string_view bytes) {

@@ -10,7 +10,8 @@
 
 namespace tutti::storage {
 
-/// Value of the row that numbers every batch. On disk the flags are bits, from the lowest: append only.
+/// Value of the row that numbers every batch. On disk the flags are bits, from the lowest: append
+/// only.
 struct chain_link {
   std::uint64_t number = 0;
   bool synced = false;

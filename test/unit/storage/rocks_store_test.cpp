@@ -14,13 +14,13 @@
 #include <atomic>
 #include <bit>
 #include <cerrno>
+#include <chrono>
 #include <fstream>
 #include <functional>
-#include <chrono>
 #include <future>
-#include <thread>
 #include <iterator>
 #include <random>
+#include <thread>
 
 using namespace tutti;
 using namespace tutti::storage;
@@ -192,9 +192,12 @@ TEST_CASE("a torn tail of the write-ahead log loses only the last batch") {
   }
 }
 
-TEST_CASE("zeros or garbage at the end of the write-ahead log are dropped, with a line in the log") {
+TEST_CASE(
+  "zeros or garbage at the end of the write-ahead log are dropped, with a line in the log") {
   static std::atomic<int> lines = 0;
-  log::set_sink([](log::level, std::string_view event, log::fields) { lines += event == "torn-log-tail-dropped" ? 1 : 0; }, log::level::warning);
+  log::set_sink([](log::level, std::string_view event,
+                   log::fields) { lines += event == "torn-log-tail-dropped" ? 1 : 0; },
+                log::level::warning);
   for (auto fill : {'\0', 'x'})
     for (auto size : {1U, 40U, 4096U, 45'000U}) {
       CAPTURE(size);
@@ -219,7 +222,9 @@ TEST_CASE("a page lost since the last sync is a torn tail, although later pages 
   rocks_form sut;
   write_rows(*sut.store, 0, 3);
   SUBCASE("in the last batch") {}
-  SUBCASE("in the only batch of its file") { sut.reopen(); }
+  SUBCASE("in the only batch of its file") {
+    sut.reopen();
+  }
   SUBCASE("in unsynced batches before the last one") {
     for (auto i = 0; i < 3; ++i)
       must_ok(sut.store->write({rows(1, {put_row("x", std::string(9000, 'v'))})}, false));
@@ -242,9 +247,15 @@ TEST_CASE("a damaged batch is refused if a single later one shows that it was sy
   write_rows(*sut.store, 3, 5);
   sut.store.reset();
   const auto size = fs::file_size(file);
-  SUBCASE("its data") { flip_byte(file, at + 50); }
-  SUBCASE("its length, which points past the end") { flip_byte(file, at + 5); }
-  SUBCASE("its header, which looks like unused space") { overwrite(file, at, std::string(40, '\0')); }
+  SUBCASE("its data") {
+    flip_byte(file, at + 50);
+  }
+  SUBCASE("its length, which points past the end") {
+    flip_byte(file, at + 5);
+  }
+  SUBCASE("its header, which looks like unused space") {
+    overwrite(file, at, std::string(40, '\0'));
+  }
   auto refused = sut.try_open();
   REQUIRE_FALSE(refused.has_value());
   CHECK(refused.error().code == ec::corrupt);
@@ -467,7 +478,8 @@ TEST_CASE("a store that cannot open another file refuses writes until it can, an
       sut.faults->open_errno = why;
       for (auto refusals = 0; refusals < 3;) {
         REQUIRE(count < 800);
-        auto ok = sut.store->write({rows(1, {put_row(name_of(count), std::string(50'000, 'v'))})}, true);
+        auto ok = sut.store->write({rows(1, {put_row(name_of(count), std::string(50'000, 'v'))})},
+                                   true);
         ++(ok ? count : refusals);
         if (!ok)
           REQUIRE_MESSAGE(ok.error().code == ec::unavailable, ok.error().message);
@@ -537,7 +549,9 @@ TEST_CASE("rows that were replaced or dropped give their space back without furt
     must_ok(source.store->write({birth(1)}, true));
     must_ok(sut.store->install(1, *must(source.store->snapshot(1))));
   }
-  SUBCASE("dropped") { must_ok(sut.store->drop(1)); }
+  SUBCASE("dropped") {
+    must_ok(sut.store->drop(1));
+  }
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{20};
   while (fs::exists(tables.front()) && std::chrono::steady_clock::now() < deadline)
     std::this_thread::yield();
