@@ -158,12 +158,17 @@ void node_groups::move(const cluster::move& what) {
     return;
   using kind = raft::conf_change::kind;
   auto& group = *found->second.group;
+  // A plan may come from an old view: it must take no vote away, and give none to an empty copy.
+  const status outdated = unit{};
   auto change = [&](std::vector<raft::conf_change> all) { return group.change_members(all); };
   auto ok = std::visit(overload{
                          [&](const cluster::add_learner& x) {
-                           return change({{kind::add_learner, x.node}});
+                           return group.member(x.node) ? outdated
+                                                       : change({{kind::add_learner, x.node}});
                          },
                          [&](const cluster::promote& x) {
+                           if (const auto* known = group.member(x.node); !known || !known->learner)
+                             return outdated;
                            return x.instead_of == 0 ? change({{kind::add_voter, x.node}})
                                                     : change({{kind::add_voter, x.node},
                                                               {kind::remove, x.instead_of}});
@@ -175,8 +180,8 @@ void node_groups::move(const cluster::move& what) {
                          [](const cluster::forget_copy&) { return status{unit{}}; },
                        },
                        what);
-  // What cannot be now is planned again, if it is still wanted.
-  if (!ok && ok.error().code == ec::unavailable)
+  // What the replica refuses has changed nothing, and is planned again if it is still wanted.
+  if (!ok && ok.error().code != ec::internal)
     ok = unit{};
   check(shard, found->second, ok);
 }

@@ -229,6 +229,12 @@ bool shard_group::votes() const {
                      [&](auto& x) { return x.id == settings_.node && x.voter; });
 }
 
+const raft::member* shard_group::member(raft::node_no node) const {
+  auto found = std::find_if(members_.begin(), members_.end(),
+                            [&](auto& x) { return x.id == node; });
+  return found == members_.end() ? nullptr : &*found;
+}
+
 result<cluster::shard_view> shard_group::look() {
   // A member that lacks no more than this has it before anybody waits for it.
   constexpr storage::log_index near = 64;

@@ -189,6 +189,9 @@ public:
   /// This node has a vote, so it has the rows or is about to.
   bool votes() const;
 
+  /// Null if the node is no member.
+  const raft::member* member(raft::node_no node) const;
+
   /// The members as the leader sees them, without the load.
   result<cluster::shard_view> look();
 

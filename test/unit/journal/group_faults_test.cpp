@@ -1,0 +1,54 @@
+// Groups under outdated orders, slow disks, refused writes and unreadable rows.
+
+#include "test/unit/journal/groups_world.hpp"
+
+#include <doctest/doctest.h>
+
+using namespace tutti;
+using namespace tutti::actors;
+using namespace tutti::actors::test;
+
+namespace {
+
+/// Three voters that hear each other and have the row "a".
+struct trio {
+  explicit trio(group_settings settings = {}) {
+    settings.voters = {1, 2, 3};
+    for (settings.node = 1; settings.node <= 3; ++settings.node)
+      all.add(settings);
+    for (raft::node_no id = 1; id <= 3; ++id)
+      all.see(id, true);
+    all.commit("a", "1");
+    leader = all.elect();
+    follower = leader % 3 + 1;
+    term = all[leader].told.leads.at(0);
+  }
+
+  void pass(int ticks) {
+    for (auto i = 0; i < ticks; ++i)
+      all.round();
+  }
+
+  bool same_lead() { return all.leader() == leader && all[leader].told.leads.at(0) == term; }
+
+  world all{21};
+  raft::node_no leader = 0;
+  raft::node_no follower = 0;
+  storage::term_no term = 0;
+};
+
+} // namespace
+
+TEST_CASE("a move that was planned from an old view changes nothing") {
+  trio sut;
+  for (const auto& move : std::vector<cluster::move>{
+         cluster::transfer_leader{0, sut.leader}, cluster::transfer_leader{0, 9},
+         cluster::add_learner{0, sut.leader}, cluster::add_learner{0, sut.follower},
+         cluster::promote{0, 9, sut.follower}, cluster::promote{0, sut.leader, sut.follower}}) {
+    sut.all[sut.leader].groups->move(move);
+    sut.pass(3);
+    REQUIRE(sut.same_lead());
+    CHECK(sut.all[sut.leader].groups->look(0).led.at(0).voters
+          == std::vector<raft::node_no>{1, 2, 3});
+  }
+}
