@@ -77,6 +77,8 @@ private:
     if (!to.pictures.empty() || !more.pictures.empty())
       return false;
     std::move(more.parts.begin(), more.parts.end(), std::back_inserter(to.parts));
+    std::move(more.fences.begin(), more.fences.end(), std::back_inserter(to.fences));
+    to.drops.insert(to.drops.end(), more.drops.begin(), more.drops.end());
     to.sync = to.sync || more.sync;
     return true;
   }
@@ -92,7 +94,7 @@ private:
 wire::disk_done perform_timed(storage::node_store& store, node_groups::round& what,
                               const std::function<std::uint64_t()>& steady_us) {
   wire::disk_done out;
-  if (what.work.parts.empty() && what.work.pictures.empty())
+  if (what.work.parts.empty() && what.work.pictures.empty() && what.work.drops.empty())
     return out;
   auto begin = steady_us();
   auto ok = perform(store, what.work, out.refused);

@@ -15,24 +15,6 @@ constexpr int failures_max = 3;
 
 } // namespace
 
-status perform(storage::node_store& store, disk_work& work,
-               std::vector<storage::shard_id>& refused) {
-  for (const auto& x : work.pictures) {
-    auto ok = store.install(x.shard, *x.rows);
-    if (ok)
-      continue;
-    if (ok.error().code != ec::corrupt && ok.error().code != ec::conflict)
-      return ok;
-    log::warning("picture-refused",
-                 {{"shard", std::to_string(x.shard)}, {"why", ok.error().message}});
-    refused.push_back(x.shard);
-    std::erase_if(work.parts, [&](const auto& part) { return part.shard == x.shard; });
-  }
-  if (work.parts.empty())
-    return unit{};
-  return store.write(work.parts, work.sync);
-}
-
 node_groups::node_groups(std::shared_ptr<storage::node_store> store, group_settings settings,
                          group_listener& listener)
   : store_(std::move(store)),
@@ -372,7 +354,7 @@ void node_groups::written(const std::vector<storage::shard_id>& refused) {
     if (!at.group || at.generation != generation)
       continue;
     if (std::find(refused.begin(), refused.end(), shard) != refused.end()) {
-      broken(shard, at, {ec::corrupt, "a picture of its rows was refused"});
+      broken(shard, at, {ec::corrupt, "the store refused a write or a picture of its rows"});
       continue;
     }
     check(shard, at, at.group->written());

@@ -15,12 +15,6 @@
 
 namespace tutti::actors {
 
-/// Does what `shard_group`s asked for: pictures, then the batch. A picture that is damaged or does
-/// not fit goes to `refused` with its shard, and nothing of that shard is written; any other
-/// failure is the disk's.
-status perform(storage::node_store& store, disk_work& work,
-               std::vector<storage::shard_id>& refused);
-
 /// All groups of a node. Gathers what they want written into rounds, so that one batch and one sync
 /// serve all of them. Knows neither threads nor clocks: whoever owns it performs the rounds, in
 /// order, and says so.

@@ -47,7 +47,8 @@ shard_group::shard_group(storage::shard_id shard, const group_settings& settings
                          group_listener& listener)
   : shard_(shard),
     settings_(settings),
-    listener_(listener) {}
+    listener_(listener),
+    fence_(std::make_shared<write_fence>(write_fence{shard})) {}
 
 shard_group::~shard_group() = default;
 
@@ -356,6 +357,7 @@ status shard_group::take(const raft::ready& what, disk_work& out, aftermath& the
   serve_reads();
   if (says_something(part, what.must_sync())) {
     out.parts.push_back(std::move(part));
+    out.fences.push_back(fence_);
     out.sync = out.sync || what.must_sync();
   }
   return unit{};

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/journal/disk_work.hpp"
 #include "actors/journal/group_rest.hpp"
 #include "actors/wire/shard_messages.hpp"
 #include "runtime/cluster/placement.hpp"
@@ -66,20 +67,6 @@ public:
 
   /// The same.
   virtual void on_rest_word(const wire::rest_word& what) = 0;
-};
-
-/// What the disk has to do next, for any number of groups.
-struct disk_work {
-  struct picture {
-    storage::shard_id shard = 0;
-    std::shared_ptr<storage::shard_snapshot> rows;
-  };
-
-  /// To be put in the place of their shards, before `parts`.
-  std::vector<picture> pictures;
-  /// One batch.
-  std::vector<storage::shard_write> parts;
-  bool sync = false;
 };
 
 /// A shard's replica on this node, and what waits for it: the driver of storage/README.md.
@@ -258,6 +245,7 @@ private:
   storage::shard_id shard_;
   group_settings settings_;
   group_listener& listener_;
+  std::shared_ptr<write_fence> fence_;
   // The replica calls the log: it goes first.
   std::unique_ptr<told_log> log_;
   std::optional<raft::replica> replica_;

@@ -401,7 +401,7 @@ struct disk_done {
   std::uint64_t took_us = 0;
   std::uint64_t row_bytes = 0;
   std::optional<error> failure;
-  std::vector<storage::shard_id> refused; ///< shards whose picture was no good
+  std::vector<storage::shard_id> refused; ///< shards of which nothing was written
 };
 
 /// INTERNAL to the log: see whether the disk has room again.

@@ -52,3 +52,46 @@ TEST_CASE("a move that was planned from an old view changes nothing") {
           == std::vector<raft::node_no>{1, 2, 3});
   }
 }
+
+TEST_CASE("a write that the store refuses costs its own shard a term, and no other") {
+  world around;
+  node sut{around, {}};
+  sut.start(2);
+  sut.run();
+  const auto terms = sut.told.leads;
+  sut.propose(0, "a", "1");
+  const auto batch = sut.propose(1, "b", "2");
+  REQUIRE(sut.gather());
+  for (auto& part : sut.rounds.front().work.parts)
+    if (part.shard == 0)
+      part.append.front().index += 5;
+  sut.run();
+  REQUIRE_FALSE(sut.down);
+  CHECK(sut.told.committed[1].contains(batch));
+  CHECK(sut.told.committed[0].empty());
+  CHECK(sut.told.leads.at(0) > terms.at(0));
+  CHECK(sut.told.leads.at(1) == terms.at(1));
+}
+
+TEST_CASE("rows are not applied behind rows that a full disk refused") {
+  trio sut;
+  auto& leader = sut.all[sut.leader];
+  std::vector<std::vector<wire::raft_mail>> appends;
+  for (const auto* key : {"b", "c"}) {
+    leader.propose(0, key, "2");
+    leader.run();
+    appends.push_back(std::exchange(sut.all.mail, {}));
+  }
+  for (auto& mail : appends) {
+    sut.all.mail = std::move(mail);
+    while (sut.all.deliver())
+      sut.all[sut.follower].run();
+    REQUIRE(leader.gather());
+  }
+  std::vector<storage::shard_id> refused;
+  leader.disk->set_faults({.full = true});
+  CHECK_FALSE(perform(*leader.store, leader.rounds.at(0).work, refused));
+  leader.disk->set_faults({});
+  CHECK(perform(*leader.store, leader.rounds.at(1).work, refused));
+  CHECK(leader.rows() == "a=1;");
+}
