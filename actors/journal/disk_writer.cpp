@@ -61,6 +61,8 @@ private:
       while (++i != waiting_.end() && join(first.work, (*i)->work))
         ++rounds;
       auto done = perform_timed(*store_, first, steady_us_);
+      // The file of a snapshot goes now, not when all that wait are installed.
+      first.work.pictures.clear();
       send(log_, done);
       // What was written is counted once.
       done.written = false;
@@ -94,6 +96,7 @@ private:
 wire::disk_done perform_timed(storage::node_store& store, node_groups::round& what,
                               const std::function<std::uint64_t()>& steady_us) {
   wire::disk_done out;
+  out.install = what.installs();
   if (what.work.parts.empty() && what.work.pictures.empty() && what.work.drops.empty())
     return out;
   auto begin = steady_us();

@@ -6,6 +6,7 @@
 #include <caf/send.hpp>
 #include <caf/typed_event_based_actor.hpp>
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <utility>
@@ -19,6 +20,7 @@ constexpr auto recheck_pause = std::chrono::milliseconds{500};
 constexpr std::uint64_t us_per_ms = 1000;
 
 /// Rounds on their way to the disk: one that it works on, and those that gather meanwhile.
+/// Each tick may add one, since heartbeats leave when a round is gathered.
 constexpr std::size_t rounds_max = 4;
 
 /// Reads of one shard that wait at a time.
@@ -36,8 +38,10 @@ public:
     : super(cfg),
       deps_(std::move(deps)),
       groups_(std::in_place, deps_.store, deps_.groups, *this) {
-    if (deps_.disk == disk_mode::beside)
+    if (deps_.disk == disk_mode::beside) {
       disk_ = spawn_disk_writer(system(), deps_.store, deps_.steady_us, own_thread);
+      installer_ = spawn_disk_writer(system(), deps_.store, deps_.steady_us, own_thread);
+    }
   }
 
   behavior_type make_behavior() override {
@@ -97,9 +101,11 @@ public:
   const char* name() const override { return "log_writer"; }
 
   void on_exit() override {
-    if (disk_)
-      anon_send_exit(disk_, caf::exit_reason::user_shutdown);
-    disk_ = nullptr;
+    for (auto* writer : {&disk_, &installer_}) {
+      if (*writer)
+        anon_send_exit(*writer, caf::exit_reason::user_shutdown);
+      *writer = nullptr;
+    }
     keepers_.clear();
     groups_.reset();
     deps_ = {};
@@ -266,9 +272,9 @@ private:
     send(this, wire::flush{});
   }
 
-  void on_flush() {
+  void on_flush(std::size_t limit = rounds_max) {
     flush_sent_ = false;
-    while (!down_ && rounds_ < rounds_max) {
+    while (!down_ && rounds_ < limit) {
       auto next = groups_->gather();
       if (!next) {
         go_down(next.error());
@@ -276,9 +282,11 @@ private:
       }
       if (!*next)
         break;
-      ++rounds_;
+      const auto installs = (*next)->installs();
+      rounds_ += installs ? 0 : 1;
       if (disk_)
-        send(disk_, disk_order{std::make_shared<node_groups::round>(std::move(**next))},
+        send(installs ? installer_ : disk_,
+             disk_order{std::make_shared<node_groups::round>(std::move(**next))},
              caf::actor_cast<wire::log_actor>(this->address()));
       else
         take(perform_timed(*deps_.store, **next, deps_.steady_us));
@@ -287,13 +295,16 @@ private:
   }
 
   void take(const wire::disk_done& x) {
-    --rounds_;
     deps_.counters->write_us += x.took_us;
     deps_.counters->bytes += x.row_bytes;
     deps_.counters->commits += x.written && !x.failure ? 1 : 0;
     // What was behind a round that failed fails too, or has nothing to do with it.
     if (x.failure && !down_)
       go_down(*x.failure);
+    if (x.install)
+      return groups_->installed(x.refused);
+    --rounds_;
+    stalled_ticks_ = 0;
     groups_->written(x.refused);
   }
 
@@ -308,18 +319,25 @@ private:
     tick_planned_ = false;
     if (down_)
       return;
+    stalled_ticks_ += rounds_ > 0 ? 1 : 0;
+    if (const auto stalled = deps_.tick * stalled_ticks_;
+        stalled > deps_.disk_patience && stalled_ticks_ > 2 * deps_.groups.election_ticks)
+      return go_down({ec::unavailable, "the disk has finished no write for "
+                                         + std::to_string(stalled.count())
+                                         + " ms; writing goes on by itself when it does"},
+                     "disk-stalled");
     groups_->tick();
     repeat_reads();
-    on_flush();
+    on_flush(std::max(rounds_max, rounds_ + 1));
   }
 
   // -- the disk -----------------------------------------------------------------------------------
 
-  void go_down(const error& why) {
+  void go_down(const error& why, std::string_view passing_event = "disk-full") {
     ++deps_.counters->failures;
     down_ = error{ec::unavailable, why.message};
     final_ = why.code != ec::unavailable;
-    log::error(final_ ? "disk-failed" : "disk-full", {{"why", why.message}});
+    log::error(final_ ? "disk-failed" : passing_event, {{"why", why.message}});
     if (final_)
       down_->message += "; this node answers reads only until it is restarted";
     else
@@ -368,7 +386,9 @@ private:
   std::map<storage::shard_id, reading> readings_;
   std::uint64_t last_read_ = 0;
   disk_actor disk_;
-  std::size_t rounds_ = 0;
+  disk_actor installer_;
+  std::size_t rounds_ = 0; ///< under way, without installs
+  std::uint32_t stalled_ticks_ = 0;
   std::optional<error> down_;
   bool final_ = false;
   bool flush_sent_ = false;

@@ -25,7 +25,7 @@ struct log_counters {
 enum class disk_mode : std::uint8_t {
   /// The log itself: the shortest way to a commit, if nobody else waits for signs of life.
   inside,
-  /// An actor beside it, on a thread of its own.
+  /// An actor beside it, on a thread of its own, and another one for snapshots.
   beside,
 };
 
@@ -40,6 +40,9 @@ struct log_writer_deps {
   disk_mode disk = disk_mode::inside;
   /// Of consensus; only groups of several members have ticks.
   std::chrono::milliseconds tick{100};
+  /// A disk beside the log that finishes no write for so long, and for two election timeouts, is
+  /// treated like a full one until it does: other nodes take the leads.
+  std::chrono::milliseconds disk_patience{10'000};
   /// Carries mail to other nodes; called on the writer's thread. None: there are no others.
   std::function<void(wire::raft_mail)> peer_sender{};
   /// Carries words about rest to other nodes; called on the writer's thread.

@@ -101,7 +101,7 @@ result<node_groups::read_place> node_groups::read_index(storage::shard_id shard,
     return group.leads() ? result{read_place::here}
                          : error{ec::unavailable, "shard " + std::to_string(shard)
                                                     + " has no leader now; try again"};
-  if (!group.votes())
+  if (!group.votes() || group.installing())
     return read_place::elsewhere;
   if (!group.leads())
     return read_place::at_leader;
@@ -225,6 +225,7 @@ void node_groups::drop(place& at, const error& why) {
   if (!at.group)
     return;
   at.group->abandon(why);
+  installs_due_.erase(at.group->shard());
   at.group.reset();
   ++at.generation;
 }
@@ -262,9 +263,7 @@ status node_groups::open_due() {
   std::vector<storage::shard_id> now;
   std::vector<storage::shard_id> later;
   for (auto shard : due_)
-    (places_[shard].rounds == 0 ? now : later).push_back(shard);
-  if (auto ok = remove_left(now); !ok)
-    return ok;
+    (places_[shard].rounds == 0 && !places_[shard].left ? now : later).push_back(shard);
   if (auto ok = begin_all(now); !ok)
     return ok;
   due_ = std::move(later);
@@ -276,13 +275,16 @@ status node_groups::open_due() {
   return unit{};
 }
 
-/// On a full disk they stay until a leader says again who its members are.
-status node_groups::remove_left(const std::vector<storage::shard_id>& shards) {
-  for (auto shard : shards)
-    if (std::exchange(places_[shard].left, false))
-      if (auto ok = store_->drop(shard); !ok && ok.error().code != ec::unavailable)
-        return ok;
-  return unit{};
+/// On a full disk the rows stay until a leader says again who its members are.
+void node_groups::gather_drops(disk_work& out, std::vector<part>& parts) {
+  for (auto shard : due_) {
+    auto& at = places_[shard];
+    if (halted_ || at.rounds > 0 || !std::exchange(at.left, false))
+      continue;
+    out.drops.push_back(shard);
+    parts.push_back({shard, at.generation});
+    ++at.rounds;
+  }
 }
 
 /// What new groups need on the disk before they are opened.
@@ -319,53 +321,90 @@ void node_groups::open(storage::shard_id shard, place& at) {
 result<std::optional<node_groups::round>> node_groups::gather() {
   if (auto ok = open_due(); !ok)
     return ok.error();
+  if (auto install = next_install())
+    return install;
   round out;
   std::vector<part> parts;
-  auto todo = std::exchange(touched_, {});
-  for (auto shard : todo) {
-    auto& at = places_[shard];
-    at.touched = false;
-    if (!at.group)
-      continue;
-    auto more = at.group->gather(out.work);
-    if (!more) {
-      broken(shard, at, more.error());
-      continue;
-    }
-    if (!*more)
-      continue;
-    parts.push_back({shard, at.generation});
-    ++at.rounds;
-    touch(shard, at);
-  }
+  gather_drops(out.work, parts);
+  do {
+    gather_touched(out.work, parts);
+  } while (parts.empty() && !touched_.empty());
   if (parts.empty())
-    return std::optional<round>{};
+    return next_install();
   out.number = ++round_count_;
   rounds_.push_back(std::move(parts));
   return std::optional{std::move(out)};
 }
 
+void node_groups::gather_touched(disk_work& out, std::vector<part>& parts) {
+  using gathered = shard_group::gathered;
+  for (auto shard : std::exchange(touched_, {})) {
+    auto& at = places_[shard];
+    at.touched = false;
+    if (!at.group)
+      continue;
+    auto more = at.group->gather(out);
+    if (!more) {
+      broken(shard, at, more.error());
+      continue;
+    }
+    if (at.group->leads())
+      at.failures = 0;
+    if (*more == gathered::install)
+      installs_due_.insert(shard);
+    if (*more == gathered::write) {
+      parts.push_back({shard, at.generation});
+      ++at.rounds;
+    }
+    if (*more != gathered::nothing)
+      touch(shard, at);
+  }
+}
+
+std::optional<node_groups::round> node_groups::next_install() {
+  for (auto shard : installs_due_) {
+    auto& at = places_[shard];
+    auto work = at.group->take_install();
+    if (!work)
+      continue;
+    installs_due_.erase(shard);
+    installs_.push_back({shard, at.generation});
+    ++at.rounds;
+    return round{++round_count_, std::move(*work)};
+  }
+  return std::nullopt;
+}
+
 void node_groups::written(const std::vector<storage::shard_id>& refused) {
   auto parts = std::move(rounds_.front());
   rounds_.pop_front();
-  for (auto [shard, generation] : parts) {
-    auto& at = places_[shard];
-    --at.rounds;
-    if (!at.group || at.generation != generation)
-      continue;
-    if (std::find(refused.begin(), refused.end(), shard) != refused.end()) {
-      broken(shard, at, {ec::corrupt, "the store refused a write or a picture of its rows"});
-      continue;
-    }
-    check(shard, at, at.group->written());
-    if (at.group && at.group->leads())
-      at.failures = 0;
-  }
+  for (auto done : parts)
+    conclude(done, refused);
+}
+
+void node_groups::installed(const std::vector<storage::shard_id>& refused) {
+  const auto done = installs_.front();
+  installs_.pop_front();
+  conclude(done, refused);
+}
+
+void node_groups::conclude(part done, const std::vector<storage::shard_id>& refused) {
+  auto& at = places_[done.shard];
+  --at.rounds;
+  if (!at.group || at.generation != done.generation)
+    return;
+  if (std::find(refused.begin(), refused.end(), done.shard) != refused.end())
+    broken(done.shard, at, {ec::corrupt, "the store refused a write or a picture of its rows"});
+  else
+    check(done.shard, at, at.group->written());
 }
 
 // -- status ---------------------------------------------------------------------------------------
 
 bool node_groups::needs_ticks() const {
+  // A group that failed is opened by the next gather, which nothing else may ask for.
+  if (!due_.empty() && !halted_)
+    return true;
   return std::any_of(places_.begin(), places_.end(),
                      [](auto& x) { return x.second.group && x.second.group->needs_ticks(); });
 }

@@ -86,16 +86,20 @@ public:
   struct round {
     std::uint64_t number = 0;
     disk_work work;
+
+    /// It holds one snapshot, and may be performed beside other rounds, in any order with them.
+    bool installs() const { return !work.pictures.empty(); }
   };
 
   /// The next round, if there is anything to do; ask again after each. Fails if the disk does.
   result<std::optional<round>> gather();
 
-  /// The oldest round is performed, except for shards whose picture was refused; or it failed, and
-  /// `halt` was called.
+  /// The oldest round that installs nothing is performed, except for shards that were refused; or
+  /// it failed, and `halt` was called.
   void written(const std::vector<storage::shard_id>& refused = {});
 
-  bool under_way() const { return !rounds_.empty(); }
+  /// The same for the oldest round that installs.
+  void installed(const std::vector<storage::shard_id>& refused);
 
   // -- status
   // --------------------------------------------------------------------------------------
@@ -137,7 +141,10 @@ private:
   void broken(storage::shard_id shard, place& at, const error& why);
   void check(storage::shard_id shard, place& at, const status& outcome);
   status open_due();
-  status remove_left(const std::vector<storage::shard_id>& shards);
+  std::optional<round> next_install();
+  void gather_drops(disk_work& out, std::vector<part>& parts);
+  void gather_touched(disk_work& out, std::vector<part>& parts);
+  void conclude(part done, const std::vector<storage::shard_id>& refused);
   status begin_all(const std::vector<storage::shard_id>& shards);
   void open(storage::shard_id shard, place& at);
 
@@ -149,6 +156,8 @@ private:
   std::vector<storage::shard_id> touched_;
   std::vector<storage::shard_id> due_;
   std::deque<std::vector<part>> rounds_;
+  std::set<storage::shard_id> installs_due_;
+  std::deque<part> installs_;
   std::uint64_t round_count_ = 0;
   std::optional<error> halted_;
 };

@@ -24,6 +24,16 @@ bool says_something(const storage::shard_write& part, bool must_sync) {
          || part.truncate_prefix_to;
 }
 
+bool changes_term_or_members(const raft::ready& what, storage::term_no term) {
+  auto has_change = [](std::span<const raftc_entry> entries) {
+    return std::any_of(entries.begin(), entries.end(),
+                       [](auto& x) { return x.type != RAFTC_NORMAL; });
+  };
+  const auto hard = what.hard_state();
+  return (hard && hard->term != term) || what.snapshot() || has_change(what.entries())
+         || has_change(what.committed());
+}
+
 } // namespace
 
 /// The log of the shard, whose library speaks through ours.
@@ -139,6 +149,9 @@ status shard_group::step(const wire::raft_mail& what) {
   if (what.type == RAFTC_MSG_APPEND || what.type == RAFTC_MSG_SNAPSHOT
       || what.type == RAFTC_MSG_HEARTBEAT)
     silent_ticks_ = 0;
+  // The leader repeats what is needed when it hears that the snapshot is installed.
+  if (installing_)
+    return unit{};
   // Whoever has no copy any more has forgotten what was committed with it: its vote could make a
   // member lead that never had it.
   if (members_.empty() && (what.type == RAFTC_MSG_VOTE || what.type == RAFTC_MSG_PRE_VOTE))
@@ -168,6 +181,8 @@ status shard_group::step(const wire::raft_mail& what) {
 }
 
 status shard_group::tick(const std::set<raft::node_no>& up) {
+  if (installing_)
+    return unit{};
   ++silent_ticks_;
   if (auto ok = replica_->tick(); !ok)
     return ok.error();
@@ -308,31 +323,62 @@ void shard_group::abandon(const error& why) {
 
 // -- output ---------------------------------------------------------------------------------------
 
-result<bool> shard_group::gather(disk_work& out) {
+result<shard_group::gathered> shard_group::gather(disk_work& out) {
+  if (installing_)
+    return gathered::nothing;
   if (auto ok = enter_held(); !ok)
     return ok.error();
   auto next = replica_->take_ready();
   if (!next)
     return next.error();
   if (!*next)
-    return false;
+    return gathered::nothing;
+  installing_ = (*next)->snapshot().has_value();
   aftermath then;
-  if (auto ok = take(**next, out, then); !ok)
+  if (auto ok = take(**next, installing_ ? install_.emplace() : out, then); !ok)
     return ok.error();
+  // Snapshots that the replica did not want would keep their files.
+  pictures_.clear();
   under_way_.push_back(std::move(then));
-  return true;
+  if (under_way_.back().writes)
+    return installing_ ? gathered::install : gathered::write;
+  if (under_way_.size() == 1)
+    if (auto ok = conclude_oldest(); !ok)
+      return ok.error();
+  return gathered::no_write;
 }
 
-status shard_group::take(const raft::ready& what, disk_work& out, aftermath& then) {
-  if (auto ok = watch_lead(what); !ok)
-    return ok;
-  then.number = what.number();
+std::optional<disk_work> shard_group::take_install() {
+  if (under_way_.size() != 1)
+    return std::nullopt;
+  return std::exchange(install_, std::nullopt);
+}
+
+/// The answer to a heartbeat promises no entry, so it need not wait for a slow disk. The leader
+/// does conclude from it that this node knows the term and the members.
+void shard_group::route_mail(const raft::ready& what, aftermath& then) {
+  auto unsettled = [](const aftermath& x) { return x.changes_term_or_members; };
   for (const auto& x : what.now())
     if (auto mail = mail_of(x))
       listener_.on_mail(std::move(*mail));
-  for (const auto& x : what.after())
-    if (auto mail = mail_of(x))
+  for (const auto& x : what.after()) {
+    auto mail = mail_of(x);
+    if (!mail)
+      continue;
+    if (x.type == RAFTC_MSG_HEARTBEAT_RESPONSE && !unsettled(then)
+        && std::none_of(under_way_.begin(), under_way_.end(), unsettled))
+      listener_.on_mail(std::move(*mail));
+    else
       then.mail.push_back(std::move(*mail));
+  }
+}
+
+status shard_group::take(const raft::ready& what, disk_work& out, aftermath& then) {
+  then.changes_term_or_members = changes_term_or_members(what, term_);
+  if (auto ok = watch_lead(what); !ok)
+    return ok;
+  then.number = what.number();
+  route_mail(what, then);
   if (auto snapshot = what.snapshot())
     if (auto ok = take_picture(*snapshot, out, then); !ok)
       return ok;
@@ -358,6 +404,7 @@ status shard_group::take(const raft::ready& what, disk_work& out, aftermath& the
   if (says_something(part, what.must_sync())) {
     out.parts.push_back(std::move(part));
     out.fences.push_back(fence_);
+    then.writes = true;
     out.sync = out.sync || what.must_sync();
   }
   return unit{};
@@ -370,7 +417,7 @@ status shard_group::take_picture(const raft::snapshot_view& what, disk_work& out
     return error{ec::internal, name_of(shard_) + ": the rows of the snapshot of entry "
                                  + std::to_string(what.index) + " did not come with it"};
   out.pictures.push_back({shard_, std::move(found->second)});
-  pictures_.clear();
+  then.writes = true;
   applied_ = committed_ = {what.index, what.term};
   cut_ = known_cut_ = then.applied = members_since_ = what.index;
   return set_members(what.conf_state);
@@ -490,6 +537,15 @@ status shard_group::tell_applied(storage::log_index applied, const std::optional
 }
 
 status shard_group::written() {
+  do {
+    if (auto ok = conclude_oldest(); !ok)
+      return ok;
+  } while (!under_way_.empty() && !under_way_.front().writes);
+  installing_ = installing_ && !under_way_.empty();
+  return unit{};
+}
+
+status shard_group::conclude_oldest() {
   auto then = std::move(under_way_.front());
   under_way_.pop_front();
   if (auto ok = replica_->on_persist(then.number); !ok)

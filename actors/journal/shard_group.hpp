@@ -141,9 +141,22 @@ public:
   // -- output
   // --------------------------------------------------------------------------------------
 
-  /// Adds what is to be written; false if there is nothing to do at all. Sends what may leave at
-  /// once. Call it again until it says so.
-  result<bool> gather(disk_work& out);
+  enum class gathered : std::uint8_t {
+    nothing,
+    no_write, ///< done, or done with the writes that are under way
+    write,    ///< `written` has to follow
+    install,  ///< see `take_install`
+  };
+
+  /// Adds what is to be written. Sends what may leave at once. Call it again until there is
+  /// nothing.
+  result<gathered> gather(disk_work& out);
+
+  /// The work of `gathered::install`, once the writes before it are made. It may take minutes.
+  /// Until `written` follows, the group takes no mail and asks for no other write.
+  std::optional<disk_work> take_install();
+
+  bool installing() const { return installing_; }
 
   /// The oldest gather is written, and durable if it asked for that. Tells what is committed and
   /// sends what had to wait.
@@ -211,6 +224,9 @@ private:
     storage::term_no leads = 0;
     std::vector<std::uint64_t> committed; ///< batches
     std::vector<wire::raft_mail> mail;
+    /// Else it only waits for the gathers before it.
+    bool writes = false;
+    bool changes_term_or_members = false;
   };
 
   class told_log;
@@ -231,6 +247,8 @@ private:
   status enter(wire::proposal what);
   status enter_held();
   status take(const raft::ready& what, disk_work& out, aftermath& then);
+  void route_mail(const raft::ready& what, aftermath& then);
+  status conclude_oldest();
   status take_picture(const raft::snapshot_view& what, disk_work& out, aftermath& then);
   status take_committed(const raftc_entry& entry, storage::shard_write& part, aftermath& then);
   status apply_early(const raft::ready& what, storage::shard_write& part);
@@ -277,6 +295,8 @@ private:
   /// Not in the log, since too much of it is not committed.
   std::deque<wire::proposal> held_;
   std::deque<aftermath> under_way_;
+  bool installing_ = false;
+  std::optional<disk_work> install_;
   /// Reads whose index is known.
   std::vector<std::pair<storage::log_index, std::string>> reads_;
   /// Came beside snapshot messages; by applied index.

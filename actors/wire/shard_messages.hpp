@@ -402,6 +402,7 @@ struct disk_done {
   std::uint64_t row_bytes = 0;
   std::optional<error> failure;
   std::vector<storage::shard_id> refused; ///< shards of which nothing was written
+  bool install = false;                   ///< it was the round of a snapshot
 };
 
 /// INTERNAL to the log: see whether the disk has room again.

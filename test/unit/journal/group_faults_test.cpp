@@ -95,3 +95,20 @@ TEST_CASE("rows are not applied behind rows that a full disk refused") {
   CHECK(perform(*leader.store, leader.rounds.at(1).work, refused));
   CHECK(leader.rows() == "a=1;");
 }
+
+TEST_CASE("disks that all stand still for a while cost no lead, and acknowledge nothing") {
+  trio sut;
+  for (auto& [id, x] : sut.all.nodes)
+    x->hold_writes = true;
+  auto& leader = sut.all[sut.leader];
+  const auto batch = leader.propose(0, "b", "2");
+  sut.pass(50);
+  CHECK(leader.rounds.size() == 1);
+  leader.hold_writes = false;
+  sut.pass(5);
+  CHECK_FALSE(leader.told.committed[0].contains(batch));
+  sut.all[sut.follower].hold_writes = false;
+  sut.pass(1);
+  CHECK(leader.told.committed[0].contains(batch));
+  CHECK(sut.same_lead());
+}

@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
+
 namespace tutti::actors::test {
 
 namespace {
@@ -134,18 +136,19 @@ bool node::gather() {
 }
 
 bool node::write() {
-  if (rounds.empty())
+  auto next = std::find_if(rounds.begin(), rounds.end(),
+                           [&](auto& x) { return !(x.installs() ? hold_installs : hold_writes); });
+  if (next == rounds.end())
     return false;
-  auto round = std::move(rounds.front());
-  rounds.pop_front();
+  auto round = std::move(*next);
+  rounds.erase(next);
   std::vector<storage::shard_id> refused;
-  if (down) {
-    groups->written(refused);
-    return true;
-  }
-  if (auto ok = perform(*store, round.work, refused); !ok)
+  if (auto ok = down ? status{unit{}} : perform(*store, round.work, refused); !ok)
     fail(ok.error());
-  groups->written(refused);
+  if (round.installs())
+    groups->installed(refused);
+  else
+    groups->written(refused);
   return true;
 }
 

@@ -67,7 +67,7 @@ public:
   /// Asks for the next round and puts it in the queue of the disk; false if there is none.
   bool gather();
 
-  /// Performs the oldest round in the queue; false if there is none.
+  /// Performs the oldest round in the queue that is not held; false if there is none.
   bool write();
 
   /// Until there is nothing to do.
@@ -86,6 +86,9 @@ public:
   std::deque<node_groups::round> rounds;
   std::uint64_t last_batch = 0;
   std::map<std::uint64_t, std::string> keys; ///< of batches
+  /// The disk performs no ordinary round, or no install, for now.
+  bool hold_writes = false;
+  bool hold_installs = false;
   /// Why the disk failed last.
   std::optional<error> down;
 
