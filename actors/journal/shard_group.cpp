@@ -58,7 +58,9 @@ shard_group::shard_group(storage::shard_id shard, const group_settings& settings
   : shard_(shard),
     settings_(settings),
     listener_(listener),
-    fence_(std::make_shared<write_fence>(write_fence{shard})) {}
+    fence_(std::make_shared<write_fence>(write_fence{shard})),
+    retention_({settings.log_keep, settings.log_keep_bytes, settings.catch_up_bytes_max,
+                settings.election_ticks}) {}
 
 shard_group::~shard_group() = default;
 
@@ -172,6 +174,8 @@ status shard_group::step(const wire::raft_mail& what) {
       return ok;
   }
   auto ok = replica_->step(what.bytes);
+  if (ok && leading_)
+    note_progress(what.from);
   if (ok || replica_->dead())
     return ok;
   if (log::enabled(log::level::debug))
@@ -180,10 +184,16 @@ status shard_group::step(const wire::raft_mail& what) {
   return unit{};
 }
 
+void shard_group::note_progress(raft::node_no member) {
+  if (auto match = replica_->peer_match(member))
+    retention_.on_heard(member, *match);
+}
+
 status shard_group::tick(const std::set<raft::node_no>& up) {
   if (installing_)
     return unit{};
   ++silent_ticks_;
+  retention_.tick();
   if (auto ok = replica_->tick(); !ok)
     return ok.error();
   if (leading_)
@@ -198,6 +208,8 @@ status shard_group::campaign() {
 }
 
 status shard_group::report_picture(raft::node_no member, bool delivered) {
+  if (!delivered)
+    retention_.forget(member);
   return replica_->report_snapshot(member, delivered);
 }
 
@@ -308,6 +320,7 @@ void shard_group::lose(const error& why) {
   auto told = std::exchange(told_, false);
   leading_ = false;
   waiting_.clear();
+  retention_.forget_all();
   held_.clear();
   for (auto& x : under_way_) {
     x.committed.clear();
@@ -430,6 +443,8 @@ status shard_group::take_committed(const raftc_entry& entry, storage::shard_writ
         !ok)
       return ok;
   committed_ = {entry.index, entry.term};
+  if (!sole_)
+    retention_.on_applied(entry.index, entry.data.n);
   then.applied = entry.index;
   if (leading_ && !told_ && entry.term == term_)
     then.leads = term_;
@@ -486,8 +501,12 @@ status shard_group::apply_members(const raftc_entry& entry, storage::shard_write
     return conf.error();
   // Until it is told to be applied another one is refused.
   members_change_ = true;
+  const auto before = members_;
   if (auto ok = set_members(*conf); !ok)
     return ok;
+  for (const auto& x : before)
+    if (!member(x.id))
+      retention_.forget(x.id);
   part.conf_state = std::move(*conf);
   applied_ = {entry.index, entry.term};
   members_since_ = entry.index;
@@ -495,11 +514,8 @@ status shard_group::apply_members(const raftc_entry& entry, storage::shard_write
 }
 
 status shard_group::cut_log(storage::shard_write& part, aftermath& then) {
-  auto to = cut_;
-  if (sole_)
-    to = applied_.index;
-  else if (applied_.index > cut_ + 2 * settings_.log_keep)
-    to = applied_.index - settings_.log_keep;
+  // A snapshot that is made now has only the rows that are written.
+  const auto to = sole_ ? applied_.index : retention_.next_cut(cut_, known_applied_);
   if (to > cut_) {
     part.truncate_prefix_to = to;
     cut_ = to;
@@ -578,6 +594,8 @@ std::optional<wire::raft_mail> shard_group::mail_of(const raftc_msg& what) {
   // Of several snapshots for a member the first one takes the picture along; one is enough.
   if (what.type == RAFTC_MSG_SNAPSHOT && !out.picture)
     return std::nullopt;
+  if (out.picture)
+    retention_.on_snapshot_sent(what.to, out.picture->header().applied);
   return out;
 }
 

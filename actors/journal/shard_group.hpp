@@ -2,6 +2,7 @@
 
 #include "actors/journal/disk_work.hpp"
 #include "actors/journal/group_rest.hpp"
+#include "actors/journal/log_retention.hpp"
 #include "actors/wire/shard_messages.hpp"
 #include "runtime/cluster/placement.hpp"
 #include "storage/journal/node_store.hpp"
@@ -36,6 +37,10 @@ struct group_settings {
   /// Applied entries that stay in the log for members that are behind, at least; twice as many at
   /// most. A group with a single voter keeps none.
   storage::log_index log_keep = 10'000;
+  /// The same in bytes; the lower of the two bounds holds.
+  std::uint64_t log_keep_bytes = std::uint64_t{32} << 20U;
+  /// A leader keeps up to so much for a member that is catching up, or getting a snapshot.
+  std::uint64_t catch_up_bytes_max = std::uint64_t{1} << 30U;
 };
 
 /// What the groups of a node tell. Called inside their functions, on their thread.
@@ -236,6 +241,7 @@ private:
   status set_members(std::string_view conf_state);
   status watch_lead(const raft::ready& what);
   status busy();
+  void note_progress(raft::node_no member);
   status rest_if_quiet(const std::set<raft::node_no>& up);
   result<storage::log_index> all_agree_at();
   void say_rest(wire::rest_word::kind what, raft::node_no to, storage::log_index index);
@@ -264,6 +270,7 @@ private:
   group_settings settings_;
   group_listener& listener_;
   std::shared_ptr<write_fence> fence_;
+  log_retention retention_;
   // The replica calls the log: it goes first.
   std::unique_ptr<told_log> log_;
   std::optional<raft::replica> replica_;

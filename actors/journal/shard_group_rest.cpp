@@ -100,6 +100,7 @@ bool shard_group::is_left_out(const wire::leads_told::lead& told) {
 }
 
 status shard_group::lost_peer(raft::node_no who) {
+  retention_.forget(who);
   auto is_member = std::any_of(members_.begin(), members_.end(),
                                [&](auto& x) { return x.id == who; });
   if (leading_)

@@ -112,3 +112,43 @@ TEST_CASE("disks that all stand still for a while cost no lead, and acknowledge 
   CHECK(leader.told.committed[0].contains(batch));
   CHECK(sut.same_lead());
 }
+
+TEST_CASE("the log waits for a member that installs a snapshot, up to a bound in bytes") {
+  for (auto fits : {true, false}) {
+    CAPTURE(fits);
+    trio sut{
+      {.log_keep = 4, .log_keep_bytes = 4000, .catch_up_bytes_max = fits ? 100'000U : 10'000U}};
+    auto& late = sut.all[sut.follower];
+    auto work = [&] {
+      for (auto i = 0; i < 60; ++i)
+        sut.all.commit("k" + std::to_string(i), std::string(500, 'v'));
+    };
+    auto log_length = [&] {
+      const auto at = sut.all[sut.leader].position();
+      return at.last - at.truncated;
+    };
+    late.crash(1);
+    work();
+    late.hold_installs = true;
+    late.start(1);
+    work();
+    CHECK(sut.all.pictures == 1);
+    CHECK(late.groups->read_index(0, "x").value() == node_groups::read_place::elsewhere);
+    CHECK((log_length() > 50) == fits);
+    late.hold_installs = false;
+    CHECK(sut.all.level());
+    CHECK((sut.all.pictures == 1) == fits);
+    sut.all.commit("z", "1");
+    CHECK(log_length() < 12);
+  }
+}
+
+TEST_CASE("a log of few large entries is cut by its bytes") {
+  trio sut{{.log_keep_bytes = 50'000}};
+  for (auto i = 0; i < 40; ++i)
+    sut.all.commit("k", std::string(10'000, 'v'));
+  for (auto& [id, x] : sut.all.nodes) {
+    CHECK(x->position().last - x->position().truncated >= 5);
+    CHECK(x->position().last - x->position().truncated <= 11);
+  }
+}
