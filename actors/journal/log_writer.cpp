@@ -51,7 +51,10 @@ public:
     return {
       [this](const wire::campaign& x, const wire::shard_keeper_actor& from) {
         keepers_[x.shard] = from;
-        groups_->join(x.shard);
+        if (x.failed_term != 0)
+          groups_->cannot_serve(x.shard, x.failed_term, x.failure);
+        else
+          groups_->join(x.shard);
         want_flush();
       },
       [this](wire::proposal& x, const wire::shard_keeper_actor&) {

@@ -13,6 +13,12 @@ namespace {
 /// Of one group, without a lead between them.
 constexpr int failures_max = 3;
 
+/// Leads in a row without readable rows after which a copy is replaced, whatever the cause.
+constexpr std::uint32_t failed_leads_max = 3;
+
+/// The pause before such a lead ends begins at one tick and doubles so often.
+constexpr std::uint32_t resign_doublings_max = 5;
+
 } // namespace
 
 node_groups::node_groups(std::shared_ptr<storage::node_store> store, group_settings settings,
@@ -30,6 +36,16 @@ void node_groups::join(storage::shard_id shard) {
   open_later(shard, at);
 }
 
+void node_groups::cannot_serve(storage::shard_id shard, storage::term_no term, ec why) {
+  auto* group = find(shard);
+  if (!group || !group->takes_proposals(term))
+    return;
+  auto& at = places_[shard];
+  const auto pause_ticks = 1U << std::min(at.failed_leads++, resign_doublings_max);
+  at.unreadable = !group->sole() && (why == ec::corrupt || at.failed_leads >= failed_leads_max);
+  check(shard, at, group->resign(pause_ticks));
+}
+
 void node_groups::propose(wire::proposal what) {
   auto found = places_.find(what.shard);
   if (halted_ || found == places_.end() || !found->second.group) {
@@ -38,6 +54,10 @@ void node_groups::propose(wire::proposal what) {
     return;
   }
   auto& [shard, at] = *found;
+  if (at.group->takes_proposals(what.epoch)) {
+    at.failed_leads = 0;
+    at.unreadable = false;
+  }
   check(shard, at, at.group->propose(std::move(what)));
 }
 
@@ -47,9 +67,12 @@ void node_groups::step(const wire::raft_mail& what) {
 }
 
 void node_groups::tick() {
-  for (auto& [shard, at] : places_)
+  for (auto& [shard, at] : places_) {
     if (at.group && at.group->needs_ticks())
       check(shard, at, at.group->tick(up_));
+    if (at.group && at.group->needs_reopening())
+      join(shard);
+  }
 }
 
 void node_groups::see_peer(raft::node_no node, bool up) {
@@ -78,9 +101,7 @@ void node_groups::check_leads(const wire::leads_told& what) {
     if (!told || !at.group->is_left_out(*told))
       continue;
     log::info("replica-removed", {{"shard", std::to_string(shard)}});
-    drop(at, {ec::unavailable, "shard " + std::to_string(shard) + " has no copy here any more"});
-    at.left = true;
-    open_later(shard, at);
+    erase_copy(shard, at);
   }
 }
 
@@ -140,6 +161,9 @@ void node_groups::move(const cluster::move& what) {
     return;
   using kind = raft::conf_change::kind;
   auto& group = *found->second.group;
+  // No copy is given up on the word of a leader that may have no good one itself.
+  if (group.resigned())
+    return;
   // A plan may come from an old view: it must take no vote away, and give none to an empty copy.
   const status outdated = unit{};
   auto change = [&](std::vector<raft::conf_change> all) { return group.change_members(all); };
@@ -171,19 +195,25 @@ void node_groups::move(const cluster::move& what) {
 /// Its members have let it go, so no promise of this node counts any more.
 void node_groups::forget(storage::shard_id shard) {
   auto found = places_.find(shard);
-  if (halted_ || found == places_.end() || !found->second.lost)
+  if (halted_ || found == places_.end() || !(found->second.lost || found->second.unreadable))
     return;
   log::info("replica-forgotten", {{"shard", std::to_string(shard)}});
-  found->second.lost = false;
-  found->second.left = true;
-  found->second.failures = 0;
-  open_later(shard, found->second);
+  erase_copy(shard, found->second);
+}
+
+void node_groups::erase_copy(storage::shard_id shard, place& at) {
+  drop(at, {ec::unavailable, "shard " + std::to_string(shard) + " has no copy here any more"});
+  at.left = true;
+  at.lost = at.unreadable = false;
+  at.failures = 0;
+  at.failed_leads = 0;
+  open_later(shard, at);
 }
 
 wire::shards_here node_groups::look(std::int64_t now_ms) {
   wire::shards_here out;
   for (auto& [shard, at] : places_) {
-    if (at.lost)
+    if (at.lost || (at.unreadable && at.group && !at.group->leads()))
       out.lost.push_back(shard);
     if (!at.group)
       continue;

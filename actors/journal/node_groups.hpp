@@ -33,6 +33,10 @@ public:
   /// Told by `on_lead`, if this node leads.
   void join(storage::shard_id shard);
 
+  /// The keeper could not read the rows of the shard, which is led here in `term`. Another voter
+  /// gets the lead; if there is none, this node leads again after a pause that grows.
+  void cannot_serve(storage::shard_id shard, storage::term_no term, ec why);
+
   void propose(wire::proposal what);
 
   void step(const wire::raft_mail& what);
@@ -125,6 +129,11 @@ private:
     /// The copy cannot be used, as when an older folder was put back: others know what this node
     /// promised, and it does not. Whoever looks after copies sees to it that it is filled anew.
     bool lost = false;
+    /// Leads in a row in which the rows could not be read.
+    std::uint32_t failed_leads = 0;
+    /// It is reported as lost, but votes until it has left the group: its log is good, and another
+    /// copy may be unreadable too.
+    bool unreadable = false;
     bool due = false;
     bool touched = false;
   };
@@ -135,6 +144,7 @@ private:
   };
 
   void forget(storage::shard_id shard);
+  void erase_copy(storage::shard_id shard, place& at);
   void touch(storage::shard_id shard, place& at);
   void drop(place& at, const error& why);
   void open_later(storage::shard_id shard, place& at);

@@ -108,7 +108,7 @@ status shard_group::set_members(std::string_view conf_state) {
 // -- input ----------------------------------------------------------------------------------------
 
 status shard_group::propose(wire::proposal what) {
-  if (!told_ || what.epoch != term_) {
+  if (!takes_proposals(what.epoch)) {
     listener_.on_not_committed(shard_, what.epoch, what.batch,
                                {ec::unavailable, "the term is over"});
     return unit{};
@@ -123,7 +123,18 @@ status shard_group::propose(wire::proposal what) {
 
 status shard_group::enter(wire::proposal what) {
   auto bare = sole_ && !members_change_;
-  auto at = replica_->propose(bare ? std::string{} : storage::encode_rows(what.rows));
+  const auto data = bare ? std::string{} : storage::encode_rows(what.rows);
+  if (data.size() > RAFTC_MAX_ENTRY_BYTES) {
+    const error why{ec::too_large, name_of(shard_) + ": a batch of changes has "
+                                     + std::to_string(data.size()) + " bytes, at most "
+                                     + std::to_string(RAFTC_MAX_ENTRY_BYTES)
+                                     + " can be replicated"};
+    log::warning("batch-too-large", {{"shard", std::to_string(shard_)}, {"why", why.message}});
+    listener_.on_not_committed(shard_, what.epoch, what.batch, why);
+    // Later batches build on this one, so the keeper has to begin again in a new term.
+    return resign(1);
+  }
+  auto at = replica_->propose(data);
   if (at) {
     waiting_.push_back({*at, what.batch, std::move(what.rows), bare});
     return unit{};
@@ -196,6 +207,8 @@ status shard_group::tick(const std::set<raft::node_no>& up) {
   retention_.tick();
   if (auto ok = replica_->tick(); !ok)
     return ok.error();
+  if (resignation_)
+    return tick_resignation(up);
   if (leading_)
     return rest_if_quiet(up);
   if (leader_ == 0 && rest_.campaign_tick())
@@ -316,9 +329,32 @@ status shard_group::watch_lead(const raft::ready& what) {
   return unit{};
 }
 
+status shard_group::resign(std::uint32_t pause_ticks) {
+  resignation_ = resignation{pause_ticks};
+  held_.clear();
+  return busy();
+}
+
+status shard_group::tick_resignation(const std::set<raft::node_no>& up) {
+  if (--resignation_->ticks_left > 0 || resignation_->transferring)
+    return unit{};
+  std::vector<raft::node_no> others;
+  for (const auto& x : members_)
+    if (x.voter && x.id != settings_.node && up.contains(x.id))
+      others.push_back(x.id);
+  if (others.empty())
+    return unit{};
+  // In a circle, so that two nodes that cannot serve do not keep the lead between them.
+  const auto next = std::upper_bound(others.begin(), others.end(), settings_.node);
+  resignation_ = resignation{settings_.election_ticks, true};
+  auto ok = transfer(next == others.end() ? others.front() : *next);
+  return replica_->dead() ? ok : status{unit{}};
+}
+
 void shard_group::lose(const error& why) {
   auto told = std::exchange(told_, false);
   leading_ = false;
+  resignation_.reset();
   waiting_.clear();
   retention_.forget_all();
   held_.clear();

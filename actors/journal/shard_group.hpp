@@ -143,6 +143,14 @@ public:
   /// Hands the lead to another voter, soon or not at all.
   status transfer(raft::node_no to);
 
+  /// Leader: takes no more proposals in this term, and hands the lead over after `pause_ticks` > 0.
+  status resign(std::uint32_t pause_ticks);
+
+  bool resigned() const { return resignation_.has_value(); }
+
+  /// It resigned and nobody took over: open the group again, which ends the term.
+  bool needs_reopening() const { return resignation_ && resignation_->ticks_left == 0; }
+
   // -- output
   // --------------------------------------------------------------------------------------
 
@@ -182,10 +190,14 @@ public:
   bool sole() const { return sole_; }
 
   /// Whether it must hear of time: others have to hear of it, or it has to win an election.
-  bool needs_ticks() const { return !(sole_ && leading_) && !rest_.resting(); }
+  bool needs_ticks() const { return resignation_ || (!(sole_ && leading_) && !rest_.resting()); }
 
   /// The listener was told that this node leads.
   bool leads() const { return told_; }
+
+  bool takes_proposals(storage::term_no term) const {
+    return told_ && term == term_ && !resignation_;
+  }
 
   result<raft::replica_state> state() { return replica_->state(); }
 
@@ -234,6 +246,11 @@ private:
     bool changes_term_or_members = false;
   };
 
+  struct resignation {
+    std::uint32_t ticks_left = 0; ///< of the pause, then of the transfer
+    bool transferring = false;
+  };
+
   class told_log;
 
   shard_group(storage::shard_id shard, const group_settings& settings, group_listener& listener);
@@ -249,6 +266,7 @@ private:
   status take_proposal(const wire::rest_word& what);
   status campaign_again();
   std::size_t rank_without(raft::node_no who) const;
+  status tick_resignation(const std::set<raft::node_no>& up);
   void lose(const error& why);
   status enter(wire::proposal what);
   status enter_held();
@@ -285,6 +303,7 @@ private:
   storage::term_no term_ = 0;
   raft::node_no leader_ = 0; ///< of `term_`; 0: nobody is known
   group_rest rest_;
+  std::optional<resignation> resignation_;
   /// Whose rows are in what was gathered.
   place applied_;
   /// The newest one whose rows went with the entry itself.

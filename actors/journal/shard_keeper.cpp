@@ -33,6 +33,10 @@ void shard_keeper::recover() {
     if (!*ok) {
       log::error("shard-not-readable",
                  {{"shard", std::to_string(deps_.shard)}, {"why", ok->error().message}});
+      stop_serving({ec::unavailable, "shard " + std::to_string(deps_.shard)
+                                       + " cannot be read now; try again (" + ok->error().message
+                                       + ")"});
+      send(deps_.log, wire::campaign{deps_.shard, epoch_, ok->error().code}, self_handle());
       return;
     }
   serving_ = true;

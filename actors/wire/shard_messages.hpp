@@ -82,6 +82,10 @@ struct begin {
 /// The keeper of a shard is ready to lead it; the log answers `lead` or `step_down`.
 struct campaign {
   storage::shard_id shard = 0;
+  /// If not 0: it was told to lead this term and could not read its rows. Another node is to lead,
+  /// or this one again after a pause.
+  std::uint64_t failed_term = 0;
+  ec failure = ec::ok;
 };
 
 /// Asks the log to commit changes of a shard, in the order of asking. The epoch is the term of

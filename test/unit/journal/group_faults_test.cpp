@@ -152,3 +152,70 @@ TEST_CASE("a log of few large entries is cut by its bytes") {
     CHECK(x->position().last - x->position().truncated <= 11);
   }
 }
+
+TEST_CASE(
+  "a batch that is too large is refused with those behind it, and no election timeout passes") {
+  trio sut;
+  auto& leader = sut.all[sut.leader];
+  const auto large = leader.propose(0, "b", std::string(RAFTC_MAX_ENTRY_BYTES, 'x'));
+  const auto next = leader.propose(0, "c", "3");
+  CHECK(leader.told.refused[0] == std::set{large, next});
+  CHECK(leader.groups->find(0) != nullptr);
+  sut.pass(2);
+  CHECK(sut.all.leader() == sut.follower);
+  sut.all.commit("d", "4");
+  CHECK(sut.all.level());
+  CHECK(leader.rows() == "a=1;d=4;");
+}
+
+TEST_CASE("a leader with damaged rows hands over, and its copy is filled anew") {
+  trio sut;
+  auto& old = sut.all[sut.leader];
+  old.groups->cannot_serve(0, sut.term, ec::corrupt);
+  sut.pass(2);
+  REQUIRE(sut.all.leader() == sut.follower);
+  CHECK(old.groups->look(0).lost.size() == 1);
+  sut.all[sut.follower].groups->move(cluster::remove_replica{0, sut.leader});
+  sut.pass(2);
+  old.groups->move(cluster::forget_copy{0, sut.leader});
+  sut.pass(2);
+  CHECK(old.rows().empty());
+  CHECK(old.groups->look(0).lost.empty());
+  sut.all[sut.follower].groups->move(cluster::add_learner{0, sut.leader});
+  CHECK(sut.all.level());
+  CHECK(old.rows() == "a=1;");
+}
+
+TEST_CASE("one failed read costs the lead and not the copy") {
+  trio sut;
+  sut.all[sut.leader].groups->cannot_serve(0, sut.term, ec::io);
+  sut.pass(2);
+  CHECK(sut.all.leader() == sut.follower);
+  CHECK(sut.all[sut.leader].groups->look(0).lost.empty());
+}
+
+TEST_CASE("two copies with damaged rows still give the third one a majority") {
+  trio sut;
+  for (auto id : {sut.leader, sut.follower}) {
+    sut.all[id].groups->cannot_serve(0, sut.all[id].told.leads.at(0), ec::corrupt);
+    sut.pass(2);
+  }
+  sut.all.commit("b", "2");
+  CHECK(sut.all.leader() == 6 - sut.leader - sut.follower);
+}
+
+TEST_CASE("a node alone that cannot read its rows tries again for as long as it takes") {
+  world all;
+  auto& sut = all.add({});
+  all.commit("a", "1");
+  for (auto i = 0; i < 10; ++i) {
+    const auto term = sut.told.leads.at(0);
+    sut.groups->cannot_serve(0, term, ec::corrupt);
+    CHECK(sut.groups->needs_ticks());
+    REQUIRE(all.rounds_until([&] { return sut.told.last_term[0] > term; }, 40));
+    CHECK(sut.groups->look(0).lost.empty());
+  }
+  all.commit("b", "2");
+  CHECK(sut.rows() == "a=1;b=2;");
+  CHECK_FALSE(sut.groups->needs_ticks());
+}
