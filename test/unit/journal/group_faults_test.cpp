@@ -116,8 +116,8 @@ TEST_CASE("disks that all stand still for a while cost no lead, and acknowledge 
 TEST_CASE("the log waits for a member that installs a snapshot, up to a bound in bytes") {
   for (auto fits : {true, false}) {
     CAPTURE(fits);
-    trio sut{
-      {.log_keep = 4, .log_keep_bytes = 4000, .catch_up_bytes_max = fits ? 100'000U : 10'000U}};
+    trio sut{group_settings{
+      .log_keep = 4, .log_keep_bytes = 4000, .catch_up_bytes_max = fits ? 100'000U : 10'000U}};
     auto& late = sut.all[sut.follower];
     auto work = [&] {
       for (auto i = 0; i < 60; ++i)
@@ -144,7 +144,7 @@ TEST_CASE("the log waits for a member that installs a snapshot, up to a bound in
 }
 
 TEST_CASE("a log of few large entries is cut by its bytes") {
-  trio sut{{.log_keep_bytes = 50'000}};
+  trio sut{group_settings{.log_keep_bytes = 50'000}};
   for (auto i = 0; i < 40; ++i)
     sut.all.commit("k", std::string(10'000, 'v'));
   for (auto& [id, x] : sut.all.nodes) {
