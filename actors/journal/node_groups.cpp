@@ -13,7 +13,7 @@ namespace {
 /// Of one group, without a lead between them.
 constexpr int failures_max = 3;
 
-/// Leads in a row without readable rows after which a copy is replaced, whatever the cause.
+/// Recent leads without readable rows after which a copy is replaced, whatever the cause.
 constexpr std::uint32_t failed_leads_max = 3;
 
 /// The pause before such a lead ends begins at one tick and doubles so often.
@@ -43,7 +43,21 @@ void node_groups::cannot_serve(storage::shard_id shard, storage::term_no term, e
   auto& at = places_[shard];
   const auto pause_ticks = 1U << std::min(at.failed_leads++, resign_doublings_max);
   at.unreadable = !group->sole() && (why == ec::corrupt || at.failed_leads >= failed_leads_max);
+  at.failed_lead_ms.reset();
   check(shard, at, group->resign(pause_ticks));
+}
+
+/// Two copies that are both reported cannot be replaced, since no majority seems to be left. So a
+/// report ends after a while, and the next lead shows whether the rows are still unreadable.
+void node_groups::expire_failed_leads(place& at, std::int64_t now_ms) {
+  constexpr std::int64_t reported_ms = 30'000;
+  constexpr std::int64_t counted_ms = 300'000;
+  if (!at.failed_lead_ms)
+    at.failed_lead_ms = now_ms;
+  if (now_ms - *at.failed_lead_ms > reported_ms)
+    at.unreadable = false;
+  if (now_ms - *at.failed_lead_ms > counted_ms)
+    at.failed_leads = 0;
 }
 
 void node_groups::propose(wire::proposal what) {
@@ -54,10 +68,6 @@ void node_groups::propose(wire::proposal what) {
     return;
   }
   auto& [shard, at] = *found;
-  if (at.group->takes_proposals(what.epoch)) {
-    at.failed_leads = 0;
-    at.unreadable = false;
-  }
   check(shard, at, at.group->propose(std::move(what)));
 }
 
@@ -213,6 +223,7 @@ void node_groups::erase_copy(storage::shard_id shard, place& at) {
 wire::shards_here node_groups::look(std::int64_t now_ms) {
   wire::shards_here out;
   for (auto& [shard, at] : places_) {
+    expire_failed_leads(at, now_ms);
     if (at.lost || (at.unreadable && at.group && !at.group->leads()))
       out.lost.push_back(shard);
     if (!at.group)

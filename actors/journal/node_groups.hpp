@@ -129,8 +129,9 @@ private:
     /// The copy cannot be used, as when an older folder was put back: others know what this node
     /// promised, and it does not. Whoever looks after copies sees to it that it is filled anew.
     bool lost = false;
-    /// Leads in a row in which the rows could not be read.
+    /// Recent leads in which the rows could not be read, and when `look` first saw the newest.
     std::uint32_t failed_leads = 0;
+    std::optional<std::int64_t> failed_lead_ms;
     /// It is reported as lost, but votes until it has left the group: its log is good, and another
     /// copy may be unreadable too.
     bool unreadable = false;
@@ -143,6 +144,7 @@ private:
     std::uint64_t generation = 0;
   };
 
+  static void expire_failed_leads(place& at, std::int64_t now_ms);
   void forget(storage::shard_id shard);
   void erase_copy(storage::shard_id shard, place& at);
   void touch(storage::shard_id shard, place& at);

@@ -202,6 +202,8 @@ TEST_CASE("two copies with damaged rows still give the third one a majority") {
   }
   sut.all.commit("b", "2");
   CHECK(sut.all.leader() == 6 - sut.leader - sut.follower);
+  CHECK(sut.all[sut.leader].groups->look(0).lost.size() == 1);
+  CHECK(sut.all[sut.leader].groups->look(60'000).lost.empty());
 }
 
 TEST_CASE("a node alone that cannot read its rows tries again for as long as it takes") {
