@@ -8,7 +8,7 @@ namespace tutti::http {
 
 namespace {
 
-void change(const api_deps& deps, const request& asked, const responder& to) {
+void change_properties(const api_deps& deps, const request& asked, const responder& to) {
   param_reader read{asked};
   auto body = read_body<model::workflow_properties_update_request>(
     asked, "WorkflowPropertiesUpdateRequest");
@@ -77,7 +77,7 @@ void add_property_routes(route_table& to, const deps_ptr& deps) {
             [deps, serve](request asked, responder answer) { serve(*deps, asked, answer); }, kind,
             true});
   };
-  add("POST", workflow_path + "/properties", change, body_kind::json);
+  add("POST", workflow_path + "/properties", change_properties, body_kind::json);
   add("POST", workflow_path + "/properties/tag", add_tag, body_kind::json);
   add("DELETE", workflow_path + "/properties/tag/{workflowTagName}", remove_tag, body_kind::any);
   add("DELETE", workflow_path, remove_workflow, body_kind::any);

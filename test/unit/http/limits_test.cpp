@@ -227,7 +227,8 @@ TEST_CASE("a client that does not read its answer is cut by the deadline") {
 namespace {
 
 const std::string health = "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n";
-const std::string long_poll = "GET /?wait_ms=1 HTTP/1.1\r\nHost: h\r\n\r\n";
+const std::string long_poll
+  = "GET /api/v3/workflows/w/instances/1/runs/1?wait_ms=1 HTTP/1.1\r\nHost: h\r\n\r\n";
 
 /// A server whose only regular connection is taken by a client that waits.
 struct full_server {
