@@ -229,7 +229,7 @@ private:
   bool lingers_ = false;            ///< the open batch waits for them
   bool sweep_planned_ = false;
   bool post_check_planned_ = false;
-  int outbox_failures_ = 0; ///< reads of letters that have failed in this term
+  int outbox_failures_ = 0; ///< reads of letters that have failed in a row
   /// In a cluster, shards that were sent letters: what they had confirmed then.
   std::map<shard_no, std::uint64_t> on_their_way_;
 

@@ -94,6 +94,7 @@ void shard_keeper::confirm_letters(shard_no to, std::uint64_t seq) {
 /// rest by itself, or gets it in order.
 void shard_keeper::on_post_check() {
   post_check_planned_ = false;
+  const auto failures_before = outbox_failures_;
   auto before = std::exchange(on_their_way_, {});
   for (auto [to, confirmed] : before) {
     if (!book_.waits_for(to))
@@ -103,6 +104,9 @@ void shard_keeper::on_post_check() {
     else
       on_their_way_[to] = book_.confirmed_by(to);
   }
+  // What could not be read was tried again just now.
+  if (outbox_failures_ == failures_before)
+    outbox_failures_ = 0;
   if (!on_their_way_.empty())
     plan_post_check();
 }
