@@ -12,6 +12,24 @@ namespace tutti::storage {
 
 namespace {
 
+constexpr auto failed_read_text = "read of a table failed";
+
+class retryable_reads final : public rocksdb::FSRandomAccessFileOwnerWrapper {
+public:
+  using FSRandomAccessFileOwnerWrapper::FSRandomAccessFileOwnerWrapper;
+
+  rocksdb::IOStatus Read(std::uint64_t offset, std::size_t size, const rocksdb::IOOptions& options,
+                         rocksdb::Slice* out, char* scratch,
+                         rocksdb::IODebugContext* debug) const override {
+    auto ok = target()->Read(offset, size, options, out, scratch, debug);
+    if (ok.IsIOError()) {
+      ok = rocksdb::IOStatus::IOError(failed_read_text, ok.ToString());
+      ok.SetRetryable(true);
+    }
+    return ok;
+  }
+};
+
 class retryable_opens final : public rocksdb::FileSystemWrapper {
 public:
   using FileSystemWrapper::FileSystemWrapper;
@@ -28,7 +46,10 @@ public:
                                         const rocksdb::FileOptions& options,
                                         std::unique_ptr<rocksdb::FSRandomAccessFile>* out,
                                         rocksdb::IODebugContext* debug) override {
-    return marked(target()->NewRandomAccessFile(path, options, out, debug));
+    auto ok = marked(target()->NewRandomAccessFile(path, options, out, debug));
+    if (ok.ok())
+      *out = std::make_unique<retryable_reads>(std::move(*out));
+    return ok;
   }
 
   rocksdb::IOStatus NewSequentialFile(const std::string& path, const rocksdb::FileOptions& options,
@@ -60,6 +81,12 @@ bool is_descriptor_shortage(const rocksdb::Status& what) {
   const auto text = what.ToString();
   return text.ends_with(std::generic_category().message(EMFILE))
          || text.ends_with(std::generic_category().message(ENFILE));
+}
+
+bool is_resumable(const rocksdb::Status& what) {
+  return !what.ok()
+         && (is_descriptor_shortage(what)
+             || what.ToString().find(failed_read_text) != std::string::npos);
 }
 
 bool has_spare_descriptors() {

@@ -101,6 +101,24 @@ private:
   std::shared_ptr<disk_faults> faults_;
 };
 
+class faulty_table final : public rocksdb::FSRandomAccessFileOwnerWrapper {
+public:
+  faulty_table(std::unique_ptr<rocksdb::FSRandomAccessFile> file,
+               std::shared_ptr<disk_faults> faults)
+    : FSRandomAccessFileOwnerWrapper(std::move(file)),
+      faults_(std::move(faults)) {}
+
+  IOStatus Read(std::uint64_t offset, std::size_t size, const IOOptions& options, Slice* out,
+                char* scratch, IODebugContext* debug) const override {
+    if (spend(faults_->failing_reads))
+      return IOStatus::IOError("injected: read failed");
+    return target()->Read(offset, size, options, out, scratch, debug);
+  }
+
+private:
+  std::shared_ptr<disk_faults> faults_;
+};
+
 class fault_file_system final : public rocksdb::FileSystemWrapper {
 public:
   fault_file_system(std::shared_ptr<rocksdb::FileSystem> base, std::shared_ptr<disk_faults> faults)
@@ -125,6 +143,15 @@ public:
     auto ok = target()->ReuseWritableFile(name, old_name, options, file, debug);
     if (ok.ok())
       *file = std::make_unique<faulty_file>(std::move(*file), name, faults_);
+    return ok;
+  }
+
+  IOStatus NewRandomAccessFile(const std::string& name, const FileOptions& options,
+                               std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
+                               IODebugContext* debug) override {
+    auto ok = target()->NewRandomAccessFile(name, options, file, debug);
+    if (ok.ok())
+      *file = std::make_unique<faulty_table>(std::move(*file), faults_);
     return ok;
   }
 

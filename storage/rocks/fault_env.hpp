@@ -31,6 +31,8 @@ struct disk_faults {
   std::atomic<bool> full{false};
   /// Files cannot be opened for writing: this errno, EMFILE or ENFILE; 0: they can.
   std::atomic<int> open_errno{0};
+  /// So many of the next reads of tables fail (EIO).
+  std::atomic<std::int64_t> failing_reads{0};
   /// Appends that still succeed; then all fail (EIO).
   std::atomic<std::int64_t> appends_until_failure{never};
   /// Calls of fsync that still succeed; then all fail (EIO).

@@ -87,8 +87,8 @@ status check_families(const std::string& folder, rocksdb::Env& env) {
 
 void rocks_health::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* what) {
   std::lock_guard guard{mutex_};
-  // A shortage of descriptors passes, and must not hide a failure that does not.
-  if (!first_ || is_descriptor_shortage(first_->what))
+  // A failure that passes must not hide one that does not.
+  if (!first_ || is_resumable(first_->what))
     first_ = finding{reason, *what};
 }
 

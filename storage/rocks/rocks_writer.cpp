@@ -30,6 +30,13 @@ error out_of_descriptors(const std::string& folder) {
                                "(ulimit -n), writing goes on by itself then"};
 }
 
+error not_now(const std::string& folder, const rocksdb::Status& why) {
+  if (is_descriptor_shortage(why))
+    return out_of_descriptors(folder);
+  return {ec::unavailable, "store " + folder + ": " + why.ToString()
+                             + "; writing goes on by itself when reads work again"};
+}
+
 } // namespace
 
 std::uint64_t free_space::ask() const {
@@ -73,34 +80,34 @@ error rocks_writer::stop(error why) {
   return *stopped_;
 }
 
-status rocks_writer::resume_after_shortage() {
-  short_of_descriptors_ = true;
+status rocks_writer::resume() {
+  resume_due_ = true;
   if (!has_spare_descriptors())
     return out_of_descriptors(at_.folder);
   // Before resuming, so that a failure of the work that it starts is kept.
   at_.health->forget();
   const auto ok = at_.db->Resume();
-  if (is_descriptor_shortage(ok))
-    return out_of_descriptors(at_.folder);
+  if (is_resumable(ok))
+    return not_now(at_.folder, ok);
   if (ok.IsNoSpace())
     return disk_full(at_.folder, space_.ask(), options_.reserve_bytes);
   if (!ok.ok())
-    return stop(at_.fail(ok, "resuming after too many open files"));
-  short_of_descriptors_ = false;
+    return stop(at_.fail(ok, "resuming after a failed open or read"));
+  resume_due_ = false;
   return unit{};
 }
 
 status rocks_writer::admit_health() {
   auto found = at_.health->first();
-  if (found ? is_descriptor_shortage(found->what) : short_of_descriptors_)
-    return resume_after_shortage();
+  if (found ? is_resumable(found->what) : resume_due_)
+    return resume();
   if (!found)
     return unit{};
   if (!at_.health->only_background_full())
     return stop(at_.fail(found->what, "background work"));
   // The log file took every batch so far; only tables could not be written. Nothing is lost.
-  if (auto ok = at_.db->Resume(); is_descriptor_shortage(ok))
-    return out_of_descriptors(at_.folder);
+  if (auto ok = at_.db->Resume(); is_resumable(ok))
+    return not_now(at_.folder, ok);
   else if (!ok.ok() && !ok.IsNoSpace())
     return stop(at_.fail(ok, "resuming after a full disk"));
   else if (!ok.ok())
@@ -138,10 +145,10 @@ status rocks_writer::commit(rocksdb::WriteBatch& batch, bool sync) {
   // A flush that failed between `admit` and here keeps RocksDB from taking the batch at all.
   if (ok.IsNoSpace() && at_.health->only_background_full())
     return disk_full(at_.folder, space_.ask(), options_.reserve_bytes + batch.GetDataSize());
-  // Files are opened before the batch goes to the log, so nothing of it was written.
-  if (is_descriptor_shortage(ok)) {
-    short_of_descriptors_ = true;
-    return out_of_descriptors(at_.folder);
+  // RocksDB reports these before the batch goes to the log, so nothing of it was written.
+  if (is_resumable(ok)) {
+    resume_due_ = true;
+    return not_now(at_.folder, ok);
   }
   if (!ok.ok())
     return stop(at_.fail(ok, "write"));

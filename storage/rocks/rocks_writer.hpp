@@ -65,15 +65,15 @@ public:
 
 private:
   status admit_health();
-  status resume_after_shortage();
+  status resume();
 
   rocks_db& at_;
   const rocks_options& options_;
   free_space space_;
   std::uint64_t batch_number_ = 0;
   bool last_unsynced_ = false;
-  /// RocksDB ran out of descriptors and was not resumed since.
-  bool short_of_descriptors_ = false;
+  /// RocksDB met a resumable failure and was not resumed since.
+  bool resume_due_ = false;
   std::optional<error> stopped_;
 };
 

@@ -557,3 +557,24 @@ TEST_CASE("rows that were replaced or dropped give their space back without furt
     std::this_thread::yield();
   CHECK_FALSE(fs::exists(tables.front()));
 }
+
+TEST_CASE("a read that fails in a flush or a compaction does not stop the store") {
+  rocks_form sut;
+  sut.options.write_buffer_bytes = 3 * rocks_options::mib;
+  sut.reopen();
+  auto count = 0;
+  for (auto i = 0; i < 200; ++i) {
+    if (i % 50 == 0)
+      sut.faults->failing_reads = 1;
+    auto ok = sut.store->write({rows(1, {put_row(name_of(count), std::string(50'000, 'v'))})},
+                               true);
+    if (ok)
+      ++count;
+    else
+      REQUIRE_MESSAGE(ok.error().code == ec::unavailable, ok.error().message);
+  }
+  sut.faults->failing_reads = 0;
+  CHECK(count > 150);
+  sut.reopen();
+  CHECK(count_prefix(*sut.store) == count);
+}
