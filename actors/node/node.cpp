@@ -344,6 +344,7 @@ void node::give_pods(executor_deps& work) {
   remote::http_limits limits;
   limits.in_flight_max = limits.streams_max = files_.kubernetes_calls;
   deps.client = std::make_shared<remote::http_client>(limits);
+  deps.log_reads_max = limits.streams_max - 1;
   deps.tell = tell;
   if (work.peers)
     deps.leads = work.peers->leads;

@@ -22,8 +22,6 @@ using phase = engine::pod_update::phase_type;
 constexpr int tries_max = 16;
 /// Tries to read a log that is refused: an API that has just started may not know its roles yet.
 constexpr int log_refusals_max = 3;
-/// Logs that are read at a time. Fewer than the client has streams, so the watch always finds one.
-constexpr int log_reads_max = 48;
 
 /// The watch goes on for so long when no step waits: the next pod may come soon.
 constexpr std::chrono::seconds idle_watch{60};
@@ -353,7 +351,7 @@ private:
   }
 
   void read_next_logs() {
-    for (; !log_queue_.empty() && log_reads_ < log_reads_max; log_queue_.pop_front())
+    for (; !log_queue_.empty() && log_reads_ < deps_.log_reads_max; log_queue_.pop_front())
       if (reader_of(log_queue_.front()))
         request_log(log_queue_.front());
   }
@@ -554,7 +552,7 @@ private:
   pod_watch watch_;
   std::unordered_map<std::string, awaited_pod> pods_; ///< by the uuid of the attempt
   std::deque<pod_seen> log_queue_;                    ///< ended pods whose logs wait for their turn
-  int log_reads_ = 0;                                 ///< under way
+  std::size_t log_reads_ = 0;                         ///< under way
 };
 
 } // namespace

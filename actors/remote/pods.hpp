@@ -24,6 +24,8 @@ struct pods_deps {
   /// Between tries after errors: first and longest pause.
   std::chrono::milliseconds pause_min{1'000};
   std::chrono::milliseconds pause_max{60'000};
+  /// Logs that are read at a time. Fewer than the client has streams, so that the watch finds one.
+  std::size_t log_reads_max = http_limits{}.streams_max - 1;
 };
 
 /// Spawns the actor that carries out `run_pod`, and `end_remote` for pods: it makes and deletes
