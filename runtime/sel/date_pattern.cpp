@@ -10,7 +10,7 @@ namespace {
 
 using kind = format_step::kind_type;
 
-bool is_letter(char16_t c) {
+bool is_pattern_letter(char16_t c) {
   return (c >= u'A' && c <= u'Z') || (c >= u'a' && c <= u'z');
 }
 
@@ -23,7 +23,7 @@ struct pattern_token {
 
 pattern_token next_token(text_view pattern, std::size_t& at) {
   pattern_token out;
-  if (is_letter(pattern[at])) {
+  if (is_pattern_letter(pattern[at])) {
     out.letter = pattern[at];
     for (; at < pattern.size() && pattern[at] == out.letter; ++at)
       ++out.count;
@@ -36,7 +36,7 @@ pattern_token next_token(text_view pattern, std::size_t& at) {
       out.literal += pattern[++at];
     else if (c == u'\'')
       quoted = !quoted;
-    else if (!quoted && is_letter(c))
+    else if (!quoted && is_pattern_letter(c))
       break;
     else
       out.literal += c;
