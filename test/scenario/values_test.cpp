@@ -243,7 +243,7 @@ TEST_CASE("a script that reads a variable that is too long fails before it runs"
   hand_on_files(w, 131'070, "echo $${files}");
   CHECK(w.attempts("b") == "#1 FATALLY_FAILED");
   CHECK(w.step_tells("b", "Param [files] is too long"));
-  CHECK(w.jobs.size() == 1);
+  CHECK(w.jobs.empty());
 }
 
 TEST_CASE("a param that is too long for a variable is in the file and uncovers no other value") {
