@@ -12,8 +12,10 @@ use crate::store::{size, Store};
 const BURST_BYTES: u64 = 1 << 20;
 /// A peer that has not acknowledged this much is sent no more.
 const WINDOW_BYTES: u64 = 4 << 20;
-/// From this size on, appends are neither merged nor repeated with each heartbeat.
+/// From this size on, appends are not repeated with each heartbeat.
 const LARGE_BYTES: u64 = 256 << 10;
+/// Appends are merged only while less than this waits.
+const MERGE_BYTES: u64 = 64 << 10;
 
 /// The appends that a peer has not acknowledged.
 #[derive(Default)]
@@ -70,8 +72,14 @@ impl Flow {
         window.ticks_left = self.patience_ticks;
     }
 
-    /// Heartbeats overtake large appends, so an answer to one is no sign that these got lost.
-    pub fn before_step(&self, message: &Message, raft: &Raft<Store>) {
+    pub fn before_step(&self, message: &Message, raft: &mut Raft<Store>) {
+        // A peer that is behind gets several full appends for one answer.
+        let last = raft.raft_log.last_index();
+        let progress = raft.prs().get(message.from);
+        if progress.is_some_and(|x| x.next_idx <= last) {
+            raft.set_batch_append(false);
+        }
+        // Heartbeats overtake large appends, so an answer to one is no sign that these got lost.
         if message.get_msg_type() == MessageType::MsgHeartbeatResponse
             && self.windows.get(&message.from).is_some_and(Window::busy)
         {
@@ -89,7 +97,7 @@ impl Flow {
         let queued: u64 = raft.msgs.iter().map(entry_bytes).sum();
         // Entries that no ready has taken yet are not read from the store, so its budget misses them.
         let fresh: u64 = raft.raft_log.unstable_entries().iter().map(size).sum();
-        raft.set_batch_append(self.batch_append && queued.max(fresh) < LARGE_BYTES);
+        raft.set_batch_append(self.batch_append && queued.max(fresh) < MERGE_BYTES);
         // Windows hear of messages only when a ready takes them.
         let room = (4 * WINDOW_BYTES).saturating_sub(queued);
         raft.store().allow_sending(room.min(BURST_BYTES));

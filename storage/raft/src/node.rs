@@ -126,7 +126,7 @@ impl Node {
             return fail(DROPPED, "a vote for a campaign that is not durable yet");
         }
         let (from, id) = (message.from, self.id());
-        self.flow.before_step(&message, &self.raw.raft);
+        self.flow.before_step(&message, &mut self.raw.raft);
         match self.raw.step(message) {
             Ok(()) => Ok(0),
             Err(Error::StepPeerNotFound) => {
