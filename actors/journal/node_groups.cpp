@@ -350,6 +350,8 @@ status node_groups::begin_all(const std::vector<storage::shard_id>& shards) {
 void node_groups::open(storage::shard_id shard, place& at) {
   auto group = shard_group::open(*store_, shard, settings_, listener_);
   if (!group) {
+    // Its clients hear the cause now, not only when the last try has failed.
+    listener_.on_step_down(shard, {ec::unavailable, group.error().message});
     broken(shard, at, group.error());
     return;
   }
