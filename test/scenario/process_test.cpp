@@ -86,13 +86,13 @@ TEST_CASE("a step that is stopped after a refusal starts no process") {
 
 TEST_CASE("a long range stays small in the order of a process, and reaches it whole") {
   world w;
-  w.push("\"!ids<array<long>>\": \"Util.intsBetween(0, 200000, 1);\"\n" + one_job());
+  w.push("\"!ids<array<long>>\": \"Util.intsBetween(0, 200000, 1);\"\n" + one_job("n: 5"));
   w.start();
   CHECK(last_launch(w).params_json.size() < 10'000);
   const auto all = boost::json::parse(all_params_json(last_launch(w)));
   CHECK(all.at("ids").as_array().size() == 200'000);
   CHECK(all.at("ids").as_array().back() == 199'999);
-  CHECK(all.at("workflow_id") == "wf");
+  CHECK(all.at("n") == 5);
 }
 
 TEST_CASE("a process that no machine could start fails its step at once") {
