@@ -180,7 +180,9 @@ verdict cluster_world::run() {
   // Sometimes work begins before the others are there.
   const auto alone = dice(3) == 0;
   auto rested = false;
-  while (found_.violations.empty() && found_.events < events_max && now_ < begin_time + span_max
+  // Without inbox rows a cluster may stay busy for ever. A sound seed needs about 50,000 events.
+  const auto budget = options_.sabotage.forget_inbox ? events_max / 10 : events_max;
+  while (found_.violations.empty() && found_.events < budget && now_ < begin_time + span_max
          && !stands_still()
          && !(rested = calm() && !clients_->restart_some() && !clients_->delete_some())) {
     if (!clients_ && (alone || nodes_.size() >= static_cast<std::size_t>(options_.nodes))
