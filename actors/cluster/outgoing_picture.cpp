@@ -2,6 +2,8 @@
 
 #include "actors/cluster/peer_words.hpp"
 
+#include <algorithm>
+
 namespace tutti::actors {
 
 picture_begin outgoing_picture::begin() const {
@@ -38,7 +40,8 @@ result<bool> outgoing_picture::cut_piece() {
     if (ended_)
       return false;
   }
-  auto part = std::string_view{chunk_}.substr(cut_, 2 * limits_.chunk_bytes);
+  const auto size = std::min(2 * limits_.chunk_bytes, limits_.piece_bytes_max);
+  auto part = std::string_view{chunk_}.substr(cut_, size);
   cut_ += part.size();
   ready_ = encode_piece({transfer_, sent_, cut_ == chunk_.size(), part});
   return true;

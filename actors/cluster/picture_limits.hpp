@@ -12,8 +12,10 @@ struct picture_limits {
   std::size_t chunk_bytes = std::size_t{1} << 20;
   /// Of a chunk that the receiver takes; a row lies in one chunk, however long it is.
   std::size_t chunk_bytes_max = std::size_t{40} << 20;
+  /// Of a piece. Heartbeats wait behind a frame that has begun, so it must be short on slow links.
+  std::size_t piece_bytes_max = std::size_t{64} << 10;
   /// Pieces of a transfer that are sent and not confirmed.
-  std::uint32_t in_flight_max = 8;
+  std::uint32_t in_flight_max = 64;
   /// Transfers at a time.
   std::size_t out_max = 2;
   std::size_t in_max = 2;

@@ -148,6 +148,7 @@ public:
   picture_limits limits = [] {
     picture_limits out;
     out.chunk_bytes = 1000;
+    out.in_flight_max = 8;
     out.keep_free_bytes = 0;
     return out;
   }();

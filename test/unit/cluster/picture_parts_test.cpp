@@ -202,3 +202,15 @@ TEST_CASE("a picture comes with mail of a snapshot only") {
   crowded.conf_state = std::string(5000, 'x');
   CHECK_FALSE(incoming_picture::open(crowded, 1, 2, at.folder.path, small()));
 }
+
+TEST_CASE("a long row travels in frames that are short enough for heartbeats to pass") {
+  outgoing_picture out{picture_mail(4, std::make_shared<made_picture>(2, 900'000)), 8, {}};
+  must(out.confirm(0));
+  std::size_t sent_bytes = 0;
+  must_ok(out.push([&](std::string_view piece) {
+    CHECK(piece.size() < 70'000);
+    sent_bytes += piece.size();
+    return true;
+  }));
+  CHECK(sent_bytes > 1'800'000);
+}
