@@ -100,6 +100,7 @@ std::size_t written_bytes(const model::value& x) {
   return size_estimate{}(x);
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): changed through the structured binding
 json::value value_budget::params_json(model::param_map params) {
   for (auto& [name, x] : params) {
     std::size_t omitted = 0;

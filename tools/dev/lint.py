@@ -38,7 +38,7 @@ def defines() -> list[str]:
 
 
 def tidy(folder: str, files: list[str], flags: list[str]) -> str:
-    """Files of a folder are read as one, as the build does: most of the time goes into what they include."""
+    """Files of a target are read as one, as the build does: most of the time goes into what they include."""
     unit = BUILD / "lint" / f"{folder.replace('/', '_')}.cpp"
     unit.parent.mkdir(parents=True, exist_ok=True)
     sources = [x for x in files if x.endswith(".cpp")] + [x for x in files if x.endswith(".hpp")]
@@ -54,7 +54,8 @@ def tidy(folder: str, files: list[str], flags: list[str]) -> str:
 def lint_cpp(files: list[str]) -> list[str]:
     folders: dict[str, list[str]] = defaultdict(list)
     for name in files:
-        folders[os.path.dirname(name)].append(name)
+        top = name.split("/")[0]
+        folders[os.path.dirname(name) if top in ("test", "tools") else top].append(name)
     flags = defines() if folders else []
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         return list(pool.map(lambda x: tidy(x[0], x[1], flags), folders.items()))

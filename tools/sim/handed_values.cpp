@@ -49,7 +49,7 @@ void add_fragile_branch(std::vector<model::step>& steps) {
   job.retry_policy.emplace().error_retry_limit = model::parsable_long{std::int64_t{0}};
   model::step behind;
   behind.id = "behind";
-  job.transition.successors.set(behind.id, "true");
+  job.transition.successors.set("behind", "true");
   hand_on(job, behind);
   model::step beside;
   beside.id = "beside";
