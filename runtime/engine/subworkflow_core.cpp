@@ -110,6 +110,7 @@ result<earlier_child> child_before(const step_memory& mem, const row_reader& rea
   earlier_child out;
   if (!mem.state.again && model::is_fresh(mem.run->policy()))
     return out;
+  auto dropped = false; // the run after this one took over no attempt of the step
   for (auto id = mem.id; id.run_id > 0;) {
     auto found = child_in_run(id, reader);
     if (!found)
@@ -121,7 +122,10 @@ result<earlier_child> child_before(const step_memory& mem, const row_reader& rea
     if (!spec)
       return spec.error();
     // Only the step's own run may not have reached the rows yet.
-    out.outdated = out.outdated || !find_carried(*spec ? **spec : mem.run->spec, id.step_id);
+    const auto& run = *spec ? **spec : mem.run->spec;
+    // A restart of what is incomplete sets nothing back, even if it ends before the step begins.
+    out.outdated = out.outdated || !run.partial || (dropped && restarted_step(run) != nullptr);
+    dropped = find_carried(run, id.step_id) == nullptr;
     auto previous = previous_run_id(id, reader);
     if (!previous)
       return previous.error();

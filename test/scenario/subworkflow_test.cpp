@@ -404,3 +404,24 @@ TEST_CASE("a template step runs the workflow that its sub_type names, with its o
   CHECK(w.view(child()).at("initiator").as_object().at("type") == "TEMPLATE");
   CHECK(w.leaf_count() == 1);
 }
+
+TEST_CASE("a restart that is stopped in the queue does not make the child begin anew") {
+  world w;
+  w.push(R"(
+    dag: sequential
+    jobs:
+      - job: {id: a, type: shell, command: work}
+      - job: {id: b, type: shell, command: work})",
+         {.workflow = "child"});
+  w.push(parent_of("child"));
+  w.start();
+  w.done("a", child());
+  w.kill(child());
+  REQUIRE(w.ask(workflow_entity("wf"), pause_workflow{true, "tester"}));
+  w.restart();
+  w.stop();
+  REQUIRE(w.ask(workflow_entity("wf"), pause_workflow{false, "tester"}));
+  w.restart();
+  CHECK_FALSE(w.has_job("a", child()));
+  CHECK(w.has_job("b", child()));
+}
