@@ -76,8 +76,9 @@ void wait_for_end(std::shared_ptr<run_wait> x) {
                engine::make_message(engine::await_end{}), [x](const result<engine::answer>& got) {
                  if (!got || x->answered)
                    return;
-                 // A whole view is too much work for the gateway's thread.
-                 if (x->status_only)
+                 // A whole view is too much work for the gateway's thread, and in a cluster any
+                 // read may wait for another node.
+                 if (x->status_only && !x->deps->cluster)
                    answer_if_due(*x);
                  else
                    x->deps->later(milliseconds{0}, [x] { answer_if_due(*x); });
