@@ -156,8 +156,9 @@ exit_code wait_for_end(const invocation& call, const server_link& link, const ru
   return exit_code_of_run(last->status);
 }
 
+/// Sets `may_have_run` unless it is certain that no run was made.
 exit_code start_and_wait(const invocation& call, const run_order& order, const server_link& link,
-                         embedded_node* node) {
+                         embedded_node* node, bool& may_have_run) {
   auto what = version_to_start(link, order);
   if (!what)
     return report(call, what.error(),
@@ -165,6 +166,8 @@ exit_code start_and_wait(const invocation& call, const run_order& order, const s
                     ? "correct " + order.file->name + ", then: tutti run " + order.file->name
                     : "tutti ps --all");
   auto answer = start_run(link, *what, order.params, new_uuid());
+  may_have_run = answer.has_value() || answer.error().code == ec::timeout
+                 || exit_code_of_error(answer.error().code) != exit_code::refused;
   if (!answer)
     return report(call, answer.error(),
                   answer.error().code == ec::not_found
@@ -209,8 +212,9 @@ exit_code run_verb(const invocation& call) {
   auto own_node = needs_node(call, *order);
   if (!own_node)
     return report(call, own_node.error());
+  auto may_have_run = false;
   if (!*own_node) {
-    const auto code = start_and_wait(call, *order, call.link(), nullptr);
+    const auto code = start_and_wait(call, *order, call.link(), nullptr, may_have_run);
     call.around.interrupts.clear();
     return code;
   }
@@ -220,12 +224,12 @@ exit_code run_verb(const invocation& call) {
   if (!started)
     report(call, started.error(), "tuttid --data DIR");
   else
-    code = start_and_wait(call, *order, server_link{node.url(), call.user}, &node);
+    code = start_and_wait(call, *order, server_link{node.url(), call.user}, &node, may_have_run);
   call.around.interrupts.clear();
   node.stop();
   // Without a run there is nothing to look at. A run that has not ended can go on, so its folder
   // stays.
-  if (!started || code == exit_code::ok || code == exit_code::refused)
+  if (!started || code == exit_code::ok || (code == exit_code::refused && !may_have_run))
     node.remove_temporary_folder();
   else if (code == exit_code::run_failed && node.temporary())
     keep_failed_folder(node.data_folder(), failed_folders_max);
