@@ -2,6 +2,7 @@
 
 #include "runtime/engine/earlier_runs.hpp"
 #include "runtime/engine/param_rules.hpp"
+#include "runtime/engine/restart_path.hpp"
 #include "runtime/engine/rows.hpp"
 #include "runtime/engine/stored_rows.hpp"
 
@@ -20,6 +21,28 @@ std::int64_t plain_instance_id(const step_memory& mem) {
     if (!is_inline(i->workflow_id))
       return i->instance_id;
   return mem.id.instance_id;
+}
+
+/// The run whose attempt of a step the restart `own` continues, or 0. A restart of what is
+/// incomplete sets nothing back, so one that ended before the step began is passed over.
+result<std::int64_t> run_to_continue(entity_id step, const run_spec& own,
+                                     const row_reader& reader) {
+  std::optional<run_spec> earlier;
+  for (const auto* spec = &own; spec->partial; spec = &*earlier) {
+    if (const auto* carried = find_carried(*spec, step.step_id))
+      return carried->run_id;
+    auto previous = previous_run_id(step, reader);
+    if (!previous || *previous == 0)
+      return previous;
+    step.run_id = *previous;
+    auto found = load_run_spec(step, reader);
+    if (!found)
+      return found.error();
+    if (!*found || restarted_step(**found) != nullptr)
+      break;
+    earlier = std::move(*found);
+  }
+  return std::int64_t{0};
 }
 
 } // namespace
@@ -137,13 +160,11 @@ result<std::optional<step_state>> loop_before(const step_memory& mem, const row_
     if (!found || *found)
       return found;
   }
-  auto& spec = mem.run->spec;
-  auto old = std::find_if(spec.carried.begin(), spec.carried.end(),
-                          [&](auto& x) { return x.step_id == mem.id.step_id; });
-  if (!spec.partial || old == spec.carried.end() || old->run_id == 0)
-    return std::optional<step_state>{};
+  const auto last = run_to_continue(mem.id, mem.run->spec, reader);
+  if (!last)
+    return last.error();
   auto id = mem.id;
-  for (id.run_id = old->run_id; id.run_id > 0; --id.run_id) {
+  for (id.run_id = *last; id.run_id > 0; --id.run_id) {
     auto step = load_step(id, mem.run, reader);
     if (!step)
       return step.error();

@@ -218,3 +218,20 @@ TEST_CASE("E16: an iteration begins again in a shard where nothing else of the l
   w.done("s", w.iteration("f", 200));
   CHECK(w.run() == "SUCCEEDED");
 }
+
+TEST_CASE("a restart that is stopped in the queue does not make a loop repeat what succeeded") {
+  world w;
+  w.push(loop_of(2, "concurrency: 1"));
+  w.start();
+  w.done("s", w.iteration("f", 1));
+  fail(w, w.iteration("f", 2));
+  const auto first_again = iteration(w, 1, 2);
+  const auto second_again = iteration(w, 2, 2);
+  REQUIRE(w.ask(workflow_entity("wf"), pause_workflow{true, "tester"}));
+  w.restart();
+  w.stop();
+  REQUIRE(w.ask(workflow_entity("wf"), pause_workflow{false, "tester"}));
+  w.restart();
+  CHECK_FALSE(w.has_job("s", first_again));
+  CHECK(w.has_job("s", second_again));
+}
