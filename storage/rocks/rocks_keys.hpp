@@ -24,8 +24,8 @@
 //   's' <shard 2> 'c'                     -> conf state
 //   's' <shard 2> 'g'                     -> <current generation 4>; every known shard has one
 //   's' <shard 2> 'h'                     -> <term 8> <vote 8> <commit 8>
-//   's' <shard 2> 'i'                     -> <generation 4> being installed, or replaced and not
-//   erased 's' <shard 2> 't'                     -> <last truncated index 8> <its term 8>
+//   's' <shard 2> 'i'                     -> <generation 4> being installed, or yet to be erased
+//   's' <shard 2> 't'                     -> <last truncated index 8> <its term 8>
 
 namespace tutti::storage {
 
