@@ -24,8 +24,10 @@ namespace tutti::sim {
 
 namespace {
 
+/// One budget, and how many a seed gets at most.
 constexpr std::uint64_t events_max = 2'000'000;
 constexpr int rests_max = 20'000;
+constexpr int budgets_max = 10;
 
 /// A process in the outside world: survives crashes of the node.
 struct job {
@@ -66,7 +68,7 @@ public:
     clients_.emplace(client_options{options_.shards, options_.workflows, options_.starts, true},
                      *this, outside_.random, found_.violations);
     auto rested = false;
-    while (found_.violations.empty() && found_.events < events_max && rests_ < rests_max
+    while (found_.violations.empty() && has_budget()
            && !(rested = calm() && !clients_->restart_some() && !clients_->delete_some()))
       act();
     if (found_.violations.empty() && !rested)
@@ -361,6 +363,31 @@ private:
     return ++looks_ % 64 == 0 && rows_at_rest(life_->store(), options_.shards);
   }
 
+  /// Some seeds draw nested loops that run one step at a time, and need long without being stuck.
+  /// So a budget is renewed as long as runs or iterations were made during the last one.
+  bool has_budget() {
+    if (found_.events < events_max * static_cast<std::uint64_t>(budgets_)
+        && rests_ < rests_max * budgets_)
+      return true;
+    const auto& broken = options_.sabotage;
+    if (budgets_ == budgets_max || broken.release_early || broken.forget_inbox
+        || broken.forget_timers)
+      return false;
+    ++budgets_;
+    const auto runs = count_runs();
+    return runs != std::exchange(runs_at_renewal_, runs);
+  }
+
+  std::size_t count_runs() {
+    std::size_t count = 0;
+    const auto [from, to] = engine::rows::table('i');
+    for (shard_no shard = 0; shard < options_.shards; ++shard)
+      if (auto ok = life_->store().scan(shard, from, to, [&](auto, auto) { return ++count > 0; });
+          !ok)
+        say("runs cannot be counted: " + ok.error().message);
+    return count;
+  }
+
   std::string pending_text() {
     auto jobs = std::count_if(jobs_.begin(), jobs_.end(), [](auto& x) { return !x.second.ended; });
     return "left:" + rows_left(life_->store(), options_.shards) + "; " + std::to_string(jobs)
@@ -413,6 +440,8 @@ private:
   time_ms stall_end_ = 0;
   bool full_ = false;
   int rests_ = 0;
+  int budgets_ = 1;
+  std::size_t runs_at_renewal_ = 0;
   std::uint64_t looks_ = 0;
   verdict found_;
 };
