@@ -11,7 +11,22 @@ class maker {
 public:
   explicit maker(std::mt19937_64& random) : random_(random) {}
 
+  /// Loops over subworkflows with loops multiply; what would take minutes is drawn again.
+  /// @pre those of lower numbers have been made, in order
   model::workflow_create_request request(int number) {
+    constexpr std::int64_t steps_per_run_max = 1500;
+    for (;;) {
+      step_count_ = 0;
+      auto made = draw(number);
+      if (step_count_ <= steps_per_run_max) {
+        step_counts_.push_back(step_count_);
+        return made;
+      }
+    }
+  }
+
+private:
+  model::workflow_create_request draw(int number) {
     model::workflow_create_request made;
     made.workflow.id = "sim" + std::to_string(number);
     number_ = number;
@@ -28,7 +43,6 @@ public:
     return made;
   }
 
-private:
   std::int64_t dice(std::int64_t sides) {
     return static_cast<std::int64_t>(random_() % static_cast<std::uint64_t>(sides));
   }
@@ -115,6 +129,7 @@ private:
     auto kind = dice(depth == 0 ? 9 : depth == 1 ? 7 : 5);
     model::step made;
     made.id = id;
+    ++step_count_;
     if (kind >= 5 && dice(3) == 0)
       return repeat(std::move(made), depth);
     if (kind >= 7 || (kind == 6 && depth > 0))
@@ -177,7 +192,12 @@ private:
     auto is_template = dice(5) == 0;
     made.kind = is_template ? model::step_kind::template_ : model::step_kind::subworkflow;
     made.type = is_template ? model::step_type::template_ : model::step_type::subworkflow;
-    auto target = "sim" + (number_ == 0 ? std::string{"-none"} : std::to_string(dice(number_)));
+    std::string target = "sim-none";
+    if (number_ > 0) {
+      const auto child = dice(number_);
+      target = "sim" + std::to_string(child);
+      step_count_ += step_counts_.at(static_cast<std::size_t>(child));
+    }
     if (is_template)
       made.sub_type = target;
     else {
@@ -198,7 +218,9 @@ private:
     made.kind = model::step_kind::while_;
     made.type = model::step_type::while_;
     auto name = "w" + made.id;
-    made.condition = name + " < " + std::to_string(dice(depth == 0 ? 6 : 3));
+    const auto outside = step_count_;
+    const auto rounds = dice(depth == 0 ? 6 : 3);
+    made.condition = name + " < " + std::to_string(rounds);
     model::param loops;
     loops.type = model::param_type::map;
     loops.literal = model::value{model::param_map{{name, number(0)}}};
@@ -211,6 +233,7 @@ private:
     next.expression = name + " + 1";
     count.params = model::param_map{{name, next}};
     made.steps->push_back(std::move(count));
+    step_count_ = outside + rounds * (step_count_ - outside + 1);
     failure_mode(made);
     if (dice(6) == 0)
       made.timeout = model::parsable_long{1 + dice(6)};
@@ -223,10 +246,12 @@ private:
     made.concurrency = 1 + dice(6);
     if (dice(3) == 0)
       made.strict_ordering = true;
+    const auto outside = step_count_;
     auto n = dice(4) == 0 ? 60 + dice(90) : dice(12);
     made.steps = steps(made.id + "_", 1 + dice(2), depth + 1);
     if (depth > 0 || has_subworkflow(*made.steps))
       n %= 5;
+    step_count_ = outside + n * (step_count_ - outside);
     model::param values;
     values.type = model::param_type::long_array;
     values.expression = "Util.intsBetween(0, " + std::to_string(n) + ", 1);";
@@ -272,6 +297,10 @@ private:
 
   std::mt19937_64& random_;
   int number_ = 0;
+  /// Steps that one run may make, with loops and children: of this workflow so far, and of each
+  /// before it.
+  std::int64_t step_count_ = 0;
+  std::vector<std::int64_t> step_counts_;
 };
 
 } // namespace
