@@ -14,7 +14,7 @@ public:
   /// Loops over subworkflows with loops multiply; what would take minutes is drawn again.
   /// @pre those of lower numbers have been made, in order
   model::workflow_create_request request(int number) {
-    constexpr std::int64_t steps_per_run_max = 1500;
+    constexpr std::int64_t steps_per_run_max = 600;
     for (;;) {
       step_count_ = 0;
       auto made = draw(number);

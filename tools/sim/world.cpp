@@ -18,6 +18,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 
 namespace tutti::sim {
@@ -253,6 +254,8 @@ private:
     ++j.starts;
     if (j.starts == 1)
       ++found_.jobs;
+    if (!j.ended)
+      running_.insert(order.step_uuid);
     auto row = durable_row(step, engine::rows::step(step, order.attempt));
     auto state = row ? model::decode<engine::step_state>(*row) : error{};
     if (!state || state->step_uuid != order.step_uuid)
@@ -290,6 +293,7 @@ private:
 
   void end_job(const std::string& uuid, job& j, int signal) {
     j.ended = true;
+    running_.erase(uuid);
     j.result.step_uuid = uuid;
     j.result.phase = dice(20) == 0 ? engine::job_update::phase_type::lost
                                    : engine::job_update::phase_type::ended;
@@ -326,8 +330,8 @@ private:
       return true;
     }
     std::vector<std::string> running;
-    for (auto& [uuid, j] : jobs_)
-      if (!j.ended && !j.forgotten)
+    for (const auto& uuid : running_)
+      if (!jobs_[uuid].forgotten)
         running.push_back(uuid);
     if (running.empty())
       return pod_acts();
@@ -356,9 +360,8 @@ private:
         || !pods_.calm() || !asks_.empty() || !clients_->content())
       return false;
     // Forgetting is lost in a crash: it only saves disk. A job that runs is another matter.
-    for (auto& [uuid, j] : jobs_)
-      if (j.starts > 0 && !j.ended)
-        return false;
+    if (!running_.empty())
+      return false;
     // Seldom, since it reads the lists of what is under way.
     return ++looks_ % 64 == 0 && rows_at_rest(life_->store(), options_.shards);
   }
@@ -428,6 +431,7 @@ private:
   std::map<std::uint64_t, std::function<void(result<engine::answer>)>> asks_; ///< not answered
   std::uint64_t last_ask_ = 0;
   std::map<std::string, job> jobs_;
+  std::set<std::string> running_; ///< of `jobs_`: begun and not ended
   std::deque<std::string> news_;
   pod_yard pods_{outside_.random, [this](std::string what) { say(std::move(what)); }};
   std::vector<call> calls_; ///< of HTTP steps, not answered
