@@ -225,8 +225,8 @@ TEST_CASE("a restart that is stopped in the queue does not make a loop repeat wh
   w.start();
   w.done("s", w.iteration("f", 1));
   fail(w, w.iteration("f", 2));
-  const auto first_again = iteration(w, 1, 2);
-  const auto second_again = iteration(w, 2, 2);
+  const auto first_again = iteration(w, 1, 3);
+  const auto second_again = iteration(w, 2, 3);
   REQUIRE(w.ask(workflow_entity("wf"), pause_workflow{true, "tester"}));
   w.restart();
   w.stop();
