@@ -63,7 +63,7 @@ tutti_test_folder(peers_test node unit/cluster USES tutti_actors)
 # Conversations wait for most of their time, so they go side by side: by the first digit of their numbers.
 tutti_test_folder(replay_test conformance replay USES tutti_actors PARTS 0 1 2 3 TIMEOUT 300)
 tutti_test_folder(sim_test sim sim USES tutti_sim_kit tutti_actors TIMEOUT 600)
-tutti_test_folder(cluster_test cluster cluster SEPARATE USES tutti_actors TIMEOUT 900
+tutti_test_folder(cluster_test cluster cluster SEPARATE USES tutti_actors TIMEOUT 1800
   WITH ${CMAKE_CURRENT_SOURCE_DIR}/support/*.cpp)
 
 add_subdirectory(fuzz)

@@ -84,6 +84,7 @@ def main() -> int:
     if files is None:
         print(f"skipped: the history does not have {FIRST_RELEASE}, so nothing tells which files are new")
         return 77
+    os.nice(10)  # Tests that wait for real time run beside this one.
     cpp = [x for x in files if x.endswith((".cpp", ".hpp"))]
     python = [x for x in files if is_python(x)]
     found = "".join(lint_cpp(cpp) + lint_python(python))
