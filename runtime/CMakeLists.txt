@@ -1,6 +1,6 @@
 file(GLOB runtime_sources CONFIGURE_DEPENDS base/*.cpp model/*.cpp params/*.cpp dsl/*.cpp
   cluster/*.cpp sel/*.cpp cron/*.cpp zones/*.cpp)
-file(GLOB engine_sources CONFIGURE_DEPENDS engine/*.cpp jobs/*.cpp)
+file(GLOB engine_sources CONFIGURE_DEPENDS engine/*/*.cpp jobs/*.cpp)
 find_package(date REQUIRED)
 
 tutti_library(tutti_runtime
@@ -13,6 +13,6 @@ tutti_library(tutti_runtime
 tutti_library(tutti_engine
   SOURCES ${engine_sources}
   USES tutti_runtime
-  PRECOMPILE <algorithm> <runtime/engine/outcome.hpp> <runtime/engine/rows.hpp>)
+  PRECOMPILE <algorithm> <runtime/engine/messages/outcome.hpp> <runtime/engine/rows/rows.hpp>)
 # They know all messages in and out, and take as long as several others.
-set_source_files_properties(engine/message.cpp engine/stored_message.cpp engine/stored_answer.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(engine/messages/message.cpp engine/messages/stored_message.cpp engine/messages/stored_answer.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

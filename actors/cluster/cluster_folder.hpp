@@ -4,7 +4,7 @@
 #include "actors/link/words.hpp"
 #include "runtime/cluster/placement.hpp"
 #include "runtime/cluster/protocol.hpp"
-#include "runtime/engine/address.hpp"
+#include "runtime/engine/messages/address.hpp"
 
 #include <filesystem>
 #include <optional>

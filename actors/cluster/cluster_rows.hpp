@@ -2,7 +2,7 @@
 
 #include "actors/cluster/node_links.hpp"
 #include "actors/cluster/peer_read_queue.hpp"
-#include "runtime/engine/store_reader.hpp"
+#include "runtime/engine/rows/row_reader.hpp"
 #include "storage/journal/node_store.hpp"
 
 #include <atomic>

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "runtime/cluster/placement.hpp"
-#include "runtime/engine/address.hpp"
+#include "runtime/engine/messages/address.hpp"
 
 #include <cstdint>
 #include <mutex>

@@ -1,7 +1,7 @@
 #include "actors/cluster/node_links.hpp"
 
 #include "runtime/base/log.hpp"
-#include "runtime/engine/stored_message.hpp"
+#include "runtime/engine/messages/stored_message.hpp"
 
 #include <caf/send.hpp>
 

@@ -3,7 +3,7 @@
 #include "actors/link/frame.hpp"
 #include "actors/wire/shard_messages.hpp"
 #include "runtime/cluster/placement.hpp"
-#include "runtime/engine/outcome.hpp"
+#include "runtime/engine/messages/outcome.hpp"
 
 #include <cstdint>
 #include <optional>

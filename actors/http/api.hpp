@@ -2,9 +2,9 @@
 
 #include "actors/http/message.hpp"
 #include "actors/http/server.hpp"
-#include "runtime/engine/message.hpp"
-#include "runtime/engine/outcome.hpp"
-#include "runtime/engine/views.hpp"
+#include "runtime/engine/messages/message.hpp"
+#include "runtime/engine/messages/outcome.hpp"
+#include "runtime/engine/views/views.hpp"
 #include "runtime/model/validate.hpp"
 #include "runtime/params/slow_lane.hpp"
 

@@ -1,6 +1,6 @@
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
-#include "runtime/engine/step_action.hpp"
+#include "runtime/engine/step/action.hpp"
 
 /// Breakpoints and the attempts that they hold (spec 05 §6).
 namespace tutti::http {

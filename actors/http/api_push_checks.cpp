@@ -1,6 +1,6 @@
 #include "actors/http/api_parts.hpp"
 #include "runtime/cron/push_checks.hpp"
-#include "runtime/engine/dry_run.hpp"
+#include "runtime/engine/run/dry_run.hpp"
 #include "runtime/params/evaluator.hpp"
 
 namespace tutti::http {

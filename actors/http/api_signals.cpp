@@ -1,6 +1,6 @@
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
-#include "runtime/engine/signal_match.hpp"
+#include "runtime/engine/signal/match.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/signal_flaws.hpp"
 

@@ -1,7 +1,7 @@
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
-#include "runtime/engine/restart_point.hpp"
-#include "runtime/engine/step_action.hpp"
+#include "runtime/engine/messages/restart_point.hpp"
+#include "runtime/engine/step/action.hpp"
 
 #include <atomic>
 #include <memory>

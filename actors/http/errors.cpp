@@ -1,7 +1,7 @@
 #include "actors/http/errors.hpp"
 
 #include "actors/http/utf8.hpp"
-#include "runtime/engine/message_protocol.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 
 #include <array>
 #include <cstdio>

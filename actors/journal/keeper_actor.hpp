@@ -3,7 +3,7 @@
 #include "actors/journal/shard_book.hpp"
 #include "actors/journal/shard_clock.hpp"
 #include "actors/journal/shard_keeper.hpp"
-#include "runtime/engine/rows.hpp"
+#include "runtime/engine/rows/rows.hpp"
 
 #include <caf/typed_event_based_actor.hpp>
 

@@ -1,8 +1,8 @@
 #pragma once
 
 #include "actors/wire/shard_messages.hpp"
-#include "runtime/engine/rows.hpp"
-#include "runtime/engine/store_reader.hpp"
+#include "runtime/engine/rows/row_reader.hpp"
+#include "runtime/engine/rows/rows.hpp"
 #include "storage/journal/shard_write.hpp"
 
 #include <cstdint>

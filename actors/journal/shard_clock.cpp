@@ -1,6 +1,6 @@
 #include "actors/journal/shard_clock.hpp"
 
-#include "runtime/engine/stored_rows.hpp"
+#include "runtime/engine/rows/stored_rows.hpp"
 
 namespace tutti::actors {
 

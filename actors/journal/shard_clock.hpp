@@ -1,7 +1,7 @@
 #pragma once
 
-#include "runtime/engine/rows.hpp"
-#include "runtime/engine/store_reader.hpp"
+#include "runtime/engine/rows/row_reader.hpp"
+#include "runtime/engine/rows/rows.hpp"
 
 #include <cstdint>
 #include <map>

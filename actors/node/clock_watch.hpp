@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/node/later.hpp"
-#include "runtime/engine/address.hpp"
+#include "runtime/engine/messages/address.hpp"
 
 #include <functional>
 

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "runtime/base/error.hpp"
-#include "runtime/engine/address.hpp"
+#include "runtime/engine/messages/address.hpp"
 #include "storage/journal/node_store.hpp"
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/remote/http_client.hpp"
-#include "runtime/engine/outcome.hpp"
+#include "runtime/engine/messages/outcome.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,7 +1,7 @@
 #include "actors/remote/kube_api.hpp"
 
 #include "runtime/base/units.hpp"
-#include "runtime/engine/pod_step.hpp"
+#include "runtime/engine/job/pod.hpp"
 
 #include <boost/json.hpp>
 

@@ -1,8 +1,8 @@
 #pragma once
 
 #include "actors/wire/shard_messages.hpp"
-#include "runtime/engine/outcome.hpp"
-#include "runtime/engine/store_reader.hpp"
+#include "runtime/engine/messages/outcome.hpp"
+#include "runtime/engine/rows/row_reader.hpp"
 #include "runtime/params/slow_lane.hpp"
 
 #include <caf/actor_system.hpp>

@@ -1,17 +1,17 @@
 #pragma once
 
-#include "runtime/engine/breakpoint_core.hpp"
-#include "runtime/engine/cluster_core.hpp"
-#include "runtime/engine/instance_core.hpp"
-#include "runtime/engine/loop_part_core.hpp"
-#include "runtime/engine/output_data_core.hpp"
-#include "runtime/engine/permit_core.hpp"
-#include "runtime/engine/purge_core.hpp"
-#include "runtime/engine/signal_core.hpp"
-#include "runtime/engine/step_core.hpp"
-#include "runtime/engine/template_core.hpp"
-#include "runtime/engine/trigger_core.hpp"
-#include "runtime/engine/workflow_core.hpp"
+#include "runtime/engine/breakpoint/state.hpp"
+#include "runtime/engine/loop/state.hpp"
+#include "runtime/engine/membership/state.hpp"
+#include "runtime/engine/output_data/state.hpp"
+#include "runtime/engine/permit/state.hpp"
+#include "runtime/engine/purge/state.hpp"
+#include "runtime/engine/run/state.hpp"
+#include "runtime/engine/signal/state.hpp"
+#include "runtime/engine/step/state.hpp"
+#include "runtime/engine/template/state.hpp"
+#include "runtime/engine/trigger/state.hpp"
+#include "runtime/engine/workflow/state.hpp"
 
 #include <optional>
 #include <string>

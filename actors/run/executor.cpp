@@ -2,7 +2,7 @@
 #include "actors/run/job_words.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/overload.hpp"
-#include "runtime/engine/job_spec.hpp"
+#include "runtime/engine/job/process_spec.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -1,6 +1,6 @@
 #include "actors/run/gateway.hpp"
 
-#include "runtime/engine/message_protocol.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 
 #include <caf/typed_event_based_actor.hpp>
 

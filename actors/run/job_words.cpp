@@ -1,6 +1,6 @@
 #include "actors/run/job_words.hpp"
 
-#include "runtime/engine/job_spec.hpp"
+#include "runtime/engine/job/process_spec.hpp"
 
 #include <algorithm>
 #include <csignal>

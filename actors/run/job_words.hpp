@@ -2,7 +2,7 @@
 
 #include "actors/worker/job.hpp"
 #include "runtime/base/error.hpp"
-#include "runtime/engine/outcome.hpp"
+#include "runtime/engine/messages/outcome.hpp"
 
 #include <cstdint>
 #include <string>

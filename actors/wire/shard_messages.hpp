@@ -1,7 +1,7 @@
 #pragma once
 
 #include "runtime/cluster/placement.hpp"
-#include "runtime/engine/outcome.hpp"
+#include "runtime/engine/messages/outcome.hpp"
 #include "runtime/jobs/order.hpp"
 #include "runtime/jobs/room.hpp"
 #include "storage/journal/shard_snapshot.hpp"

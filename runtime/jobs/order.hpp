@@ -1,7 +1,7 @@
 #pragma once
 
-#include "runtime/engine/address.hpp"
-#include "runtime/engine/outcome.hpp"
+#include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/outcome.hpp"
 
 #include <cstdint>
 

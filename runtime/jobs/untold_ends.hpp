@@ -1,6 +1,6 @@
 #pragma once
 
-#include "runtime/engine/message.hpp"
+#include "runtime/engine/messages/message.hpp"
 
 #include <map>
 #include <string>

@@ -1,4 +1,4 @@
-#include "runtime/engine/rows.hpp"
+#include "runtime/engine/rows/rows.hpp"
 #include "runtime/model/json.hpp"
 #include "storage/journal/row_batch.hpp"
 #include "test/fuzz/stored_types.hpp"

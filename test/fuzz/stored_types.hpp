@@ -1,12 +1,12 @@
 #pragma once
 
-#include "runtime/engine/instance_core.hpp"
-#include "runtime/engine/loop_part_core.hpp"
-#include "runtime/engine/rows.hpp"
-#include "runtime/engine/signal_core.hpp"
-#include "runtime/engine/step_core.hpp"
-#include "runtime/engine/trigger_core.hpp"
-#include "runtime/engine/workflow_core.hpp"
+#include "runtime/engine/loop/state.hpp"
+#include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/run/state.hpp"
+#include "runtime/engine/signal/state.hpp"
+#include "runtime/engine/step/state.hpp"
+#include "runtime/engine/trigger/state.hpp"
+#include "runtime/engine/workflow/state.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <tuple>

@@ -1,4 +1,4 @@
-#include "runtime/engine/views_rows.hpp"
+#include "runtime/engine/views/rows.hpp"
 #include "test/scenario/support/world.hpp"
 
 /// Deletion of workflows (spec 04a §13).

@@ -1,4 +1,4 @@
-#include "runtime/engine/intervals.hpp"
+#include "runtime/engine/messages/intervals.hpp"
 #include "test/scenario/support/loops.hpp"
 #include "test/scenario/support/world.hpp"
 

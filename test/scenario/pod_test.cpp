@@ -1,5 +1,5 @@
-#include "runtime/engine/papermill_json.hpp"
-#include "runtime/engine/pod_step.hpp"
+#include "runtime/engine/job/papermill_json.hpp"
+#include "runtime/engine/job/pod.hpp"
 #include "test/scenario/support/world.hpp"
 
 #include <boost/json.hpp>

@@ -1,4 +1,4 @@
-#include "runtime/engine/views_rows.hpp"
+#include "runtime/engine/views/rows.hpp"
 #include "runtime/model/validate.hpp"
 #include "test/scenario/support/world.hpp"
 

@@ -1,6 +1,6 @@
 #include "actors/node/uuid.hpp"
 #include "actors/run/shard_rows.hpp"
-#include "runtime/engine/views.hpp"
+#include "runtime/engine/views/views.hpp"
 #include "runtime/sel/evaluator.hpp"
 #include "tools/sim/life.hpp"
 

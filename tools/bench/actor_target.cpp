@@ -2,7 +2,7 @@
 #include "actors/node/node_status.hpp"
 #include "actors/node/uuid.hpp"
 #include "actors/run/shard_rows.hpp"
-#include "runtime/engine/views.hpp"
+#include "runtime/engine/views/views.hpp"
 #include "tools/bench/target.hpp"
 
 #include <boost/json.hpp>

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/run/shard_rows.hpp"
-#include "runtime/engine/views.hpp"
+#include "runtime/engine/views/views.hpp"
 #include "storage/journal/node_store.hpp"
 
 #include <memory>

@@ -1,8 +1,8 @@
 #include "actors/run/shard_rows.hpp"
 #include "runtime/base/log.hpp"
-#include "runtime/engine/cluster_core.hpp"
-#include "runtime/engine/message_protocol.hpp"
-#include "runtime/engine/rows.hpp"
+#include "runtime/engine/membership/state.hpp"
+#include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/rows/rows.hpp"
 #include "runtime/model/stored.hpp"
 #include "tools/sim/cluster_world.hpp"
 

@@ -3,9 +3,9 @@
 #include "actors/run/job_words.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/overload.hpp"
-#include "runtime/engine/rows.hpp"
-#include "runtime/engine/step_core.hpp"
-#include "runtime/engine/stored_rows.hpp"
+#include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/step/state.hpp"
 #include "tools/sim/calls.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "runtime/engine/store_reader.hpp"
+#include "runtime/engine/rows/row_reader.hpp"
 
 #include <functional>
 #include <memory>

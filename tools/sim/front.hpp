@@ -1,6 +1,6 @@
 #pragma once
 
-#include "runtime/engine/outcome.hpp"
+#include "runtime/engine/messages/outcome.hpp"
 #include "storage/journal/node_store.hpp"
 
 #include <cstdint>

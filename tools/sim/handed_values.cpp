@@ -1,7 +1,7 @@
 #include "tools/sim/handed_values.hpp"
 
-#include "runtime/engine/rows.hpp"
-#include "runtime/engine/stored_rows.hpp"
+#include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/rows/stored_rows.hpp"
 #include "tools/sim/all_rows.hpp"
 
 namespace tutti::sim {

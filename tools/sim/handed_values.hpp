@@ -1,6 +1,6 @@
 #pragma once
 
-#include "runtime/engine/address.hpp"
+#include "runtime/engine/messages/address.hpp"
 #include "runtime/model/definition.hpp"
 #include "storage/journal/node_store.hpp"
 

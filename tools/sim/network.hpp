@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/cluster/node_links.hpp"
-#include "runtime/engine/address.hpp"
+#include "runtime/engine/messages/address.hpp"
 
 #include <cstdint>
 #include <deque>

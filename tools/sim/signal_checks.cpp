@@ -1,10 +1,10 @@
 #include "actors/run/shard_rows.hpp"
-#include "runtime/engine/signal_core.hpp"
-#include "runtime/engine/signal_match.hpp"
-#include "runtime/engine/signal_rows.hpp"
-#include "runtime/engine/stored_rows.hpp"
-#include "runtime/engine/trigger_core.hpp"
-#include "runtime/engine/workflow_core.hpp"
+#include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/signal/match.hpp"
+#include "runtime/engine/signal/rows.hpp"
+#include "runtime/engine/signal/state.hpp"
+#include "runtime/engine/trigger/state.hpp"
+#include "runtime/engine/workflow/state.hpp"
 #include "tools/sim/announcers.hpp"
 
 #include <limits>

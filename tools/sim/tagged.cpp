@@ -1,8 +1,8 @@
 #include "tools/sim/tagged.hpp"
 
-#include "runtime/engine/carried_leaves.hpp"
-#include "runtime/engine/permit_core.hpp"
-#include "runtime/engine/permit_rows.hpp"
+#include "runtime/engine/permit/rows.hpp"
+#include "runtime/engine/permit/state.hpp"
+#include "runtime/engine/run/carried_leaves.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <algorithm>

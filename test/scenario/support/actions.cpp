@@ -1,4 +1,4 @@
-#include "runtime/engine/rows.hpp"
+#include "runtime/engine/rows/rows.hpp"
 #include "test/scenario/support/world.hpp"
 
 #include <boost/json.hpp>

@@ -1,6 +1,6 @@
-#include "runtime/engine/rows.hpp"
-#include "runtime/engine/signal_core.hpp"
-#include "runtime/engine/stored_rows.hpp"
+#include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/signal/state.hpp"
 #include "test/scenario/support/world.hpp"
 
 #include <boost/json.hpp>

@@ -1,6 +1,6 @@
-#include "runtime/engine/message.hpp"
-#include "runtime/engine/rows.hpp"
-#include "runtime/engine/step_core.hpp"
+#include "runtime/engine/messages/message.hpp"
+#include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/step/state.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <doctest/doctest.h>

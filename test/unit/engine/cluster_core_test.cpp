@@ -1,4 +1,4 @@
-#include "runtime/engine/cluster_core.hpp"
+#include "runtime/engine/membership/state.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "runtime/engine/message_protocol.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "test/support/engine_world.hpp"
 
 using namespace tutti;

@@ -1,5 +1,5 @@
-#include "runtime/engine/purge_core.hpp"
-#include "runtime/engine/rows.hpp"
+#include "runtime/engine/purge/state.hpp"
+#include "runtime/engine/rows/rows.hpp"
 #include "test/support/engine_world.hpp"
 
 #include <utility>

@@ -1,5 +1,5 @@
 #include "actors/http/errors.hpp"
-#include "runtime/engine/message_protocol.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 // The keeper of a shard with real entities: letters, sizes, failed reads, slow decisions.
 
-#include "runtime/engine/foreach_core.hpp"
+#include "runtime/engine/loop/foreach.hpp"
 #include "test/unit/journal/keeper_world.hpp"
 
 using namespace tutti;

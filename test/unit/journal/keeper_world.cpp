@@ -1,7 +1,7 @@
 #include "test/unit/journal/keeper_world.hpp"
 
 #include "actors/run/process_language.hpp"
-#include "runtime/engine/stored_rows.hpp"
+#include "runtime/engine/rows/stored_rows.hpp"
 #include "storage/journal/row_batch.hpp"
 
 #include <caf/event_based_actor.hpp>

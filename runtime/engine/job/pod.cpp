@@ -1,0 +1,201 @@
+#include "runtime/engine/job/pod.hpp"
+
+#include "runtime/model/ids.hpp"
+#include "runtime/model/json.hpp"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace tutti::engine {
+
+namespace json = boost::json;
+
+namespace {
+
+/// Of a text that is the value of a label, too.
+constexpr std::size_t name_chars_max = 63;
+/// A pod that nobody ends any more runs for so long beyond the timeout of its step.
+constexpr std::int64_t orphan_extra_s = 300;
+constexpr std::int64_t default_timeout_s = 10LL * 24 * 3600;
+
+/// What the param says, with the defaults filled in.
+result<model::kubernetes_command> command_of(const step_state& attempt,
+                                             const model::param_map& params) {
+  auto* given = params.find("kubernetes");
+  if (!given || !given->evaluated_result)
+    return error{ec::bad_request, "the param kubernetes is missing"};
+  model::json_rules rules;
+  rules.root = "kubernetes";
+  auto out = model::from_json<model::kubernetes_command>(model::to_json(*given->evaluated_result),
+                                                         rules);
+  if (!out)
+    return out;
+  if (!out->app_name)
+    out->app_name = "maestro";
+  if (!out->env)
+    out->env.emplace();
+  if (!out->job_deduplication_key || out->job_deduplication_key->empty())
+    out->job_deduplication_key = attempt.step_uuid;
+  if (attempt.pod && !attempt.pod->script.empty())
+    out->entrypoint = attempt.pod->script;
+  return out;
+}
+
+/// What Kubernetes takes as the name of a pod and as a label.
+bool is_pod_name(std::string_view text) {
+  auto is_inner = [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '.';
+  };
+  auto is_end = [&](char c) { return is_inner(c) && c != '-' && c != '.'; };
+  return !text.empty() && text.size() <= name_chars_max && is_end(text.front())
+         && is_end(text.back()) && std::all_of(text.begin(), text.end(), is_inner)
+         && text.find("..") == std::string_view::npos && text.find(".-") == std::string_view::npos
+         && text.find("-.") == std::string_view::npos;
+}
+
+status check(const model::kubernetes_command& x) {
+  if (!x.image || x.image->empty())
+    return error{ec::bad_request, "kubernetes.image is missing, the image of the container"};
+  if (!is_pod_name(*x.job_deduplication_key))
+    return error{ec::bad_request,
+                 "kubernetes.job_deduplication_key is [" + *x.job_deduplication_key
+                   + "], it names the pod: 1 to " + std::to_string(name_chars_max)
+                   + " lower case letters, digits, '-' and '.', with a letter or digit at both "
+                     "ends"};
+  return unit{};
+}
+
+json::string text(std::string_view x) {
+  return json::string(x.data(), x.size());
+}
+
+json::array texts(const std::vector<std::string>& all) {
+  json::array out;
+  for (auto& x : all)
+    out.emplace_back(text(x));
+  return out;
+}
+
+json::object variable(std::string_view name, std::string_view value) {
+  return {{"name", text(name)}, {"value", text(value)}};
+}
+
+json::array environment(const model::kubernetes_command& x) {
+  json::array out;
+  for (auto& [name, value] : *x.env)
+    out.emplace_back(variable(name, value));
+  out.emplace_back(variable("MAESTRO_OUTPUT_START", "MAESTRO_OUTPUT_START_TOKEN"));
+  out.emplace_back(variable("MAESTRO_OUTPUT_END", "MAESTRO_OUTPUT_END_TOKEN"));
+  return out;
+}
+
+json::object limits(const model::kubernetes_command& x) {
+  json::object out;
+  auto add = [&](const char* name, const std::optional<std::string>& value) {
+    if (value && !value->empty())
+      out[name] = text(*value);
+  };
+  add("cpu", x.cpu);
+  add("memory", x.memory);
+  add("ephemeral-storage", x.disk);
+  add("nvidia.com/gpu", x.gpu);
+  return out;
+}
+
+json::object container(const model::kubernetes_command& x) {
+  json::object out{{"name", pod_container}, {"image", text(*x.image)}};
+  if (x.entrypoint && !x.entrypoint->empty())
+    out["command"] = json::array{"/bin/sh", "-c", text(*x.entrypoint)};
+  else {
+    if (x.command)
+      out["command"] = texts(*x.command);
+    if (x.args)
+      out["args"] = texts(*x.args);
+  }
+  out["env"] = environment(x);
+  if (auto all = limits(x); !all.empty())
+    out["resources"] = json::object{{"limits", std::move(all)}};
+  if (x.pre_stop && x.pre_stop->exec && x.pre_stop->exec->command)
+    out["lifecycle"] = json::object{
+      {"preStop",
+       json::object{{"exec", json::object{{"command", texts(*x.pre_stop->exec->command)}}}}}};
+  return out;
+}
+
+json::object metadata(const step_memory& mem, const model::kubernetes_command& x) {
+  auto& run = mem.id;
+  auto& attempt = mem.state;
+  json::object notes{
+    {"orchestrator", "maestro"},
+    {"workflow_identity", text(model::run_identity(run.workflow_id, run.instance_id, run.run_id))},
+    {"step_identity", text(model::step_identity(run.step_id, attempt.attempt, attempt.step_uuid))},
+    {pod_owner, text(attempt.step_uuid)},
+    {"app_name", text(*x.app_name)}};
+  if (x.owner_email)
+    notes["owner_email"] = text(*x.owner_email);
+  return {{"name", text(*x.job_deduplication_key)},
+          {"labels", json::object{{"dedupKey", text(*x.job_deduplication_key)},
+                                  {pod_label, text(attempt.step_uuid)}}},
+          {"annotations", std::move(notes)}};
+}
+
+/// The kubelet replaces `$(NAME)` and `$$` in a command; of the result it makes `script` again.
+std::string escape_for_kubelet(std::string_view script) {
+  std::string out;
+  for (const auto c : script)
+    out.append(c == '$' ? 2 : 1, c);
+  return out;
+}
+
+std::string joined(const std::vector<std::string>& words) {
+  std::string out;
+  for (auto& x : words)
+    out += (out.empty() ? "" : " ") + x;
+  return out;
+}
+
+} // namespace
+
+result<run_pod> make_pod(const step_memory& mem) {
+  static const model::param_map none;
+  auto command = command_of(mem.state, mem.params ? *mem.params : none);
+  auto ok = command ? check(*command) : status{command.error()};
+  if (!ok)
+    return error{ec::bad_request, "step " + to_string(mem.id) + ": " + ok.error().message};
+  if (const auto& script = mem.state.pod->script; !script.empty())
+    command->entrypoint = escape_for_kubelet(script);
+  auto timeout_s = mem.state.timeout_ms > 0 ? mem.state.timeout_ms / 1000 : default_timeout_s;
+  json::object spec{{"restartPolicy", "Never"},
+                    {"activeDeadlineSeconds", timeout_s + orphan_extra_s},
+                    {"containers", json::array{container(*command)}}};
+  json::object all{{"apiVersion", "v1"},
+                   {"kind", "Pod"},
+                   {"metadata", metadata(mem, *command)},
+                   {"spec", std::move(spec)}};
+  run_pod out;
+  out.step_uuid = mem.state.step_uuid;
+  out.name = *command->job_deduplication_key;
+  out.manifest_json = model::to_text(json::value(std::move(all)));
+  out.created = mem.state.pod->created;
+  return out;
+}
+
+model::kubernetes_artifact pod_artifact(const step_state& attempt, const model::param_map& params) {
+  model::kubernetes_artifact out;
+  out.job_id = attempt.pod->name;
+  if (attempt.pod->ended)
+    out.execution_output = attempt.pod->last_lines;
+  auto command = command_of(attempt, params);
+  if (!command)
+    return out;
+  if (command->entrypoint)
+    out.execution_script = command->entrypoint;
+  else if (command->args || command->command)
+    out.execution_script = joined(command->args ? *command->args : *command->command);
+  out.command = std::move(*command);
+  return out;
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,27 @@
+#pragma once
+
+#include "runtime/engine/step/state.hpp"
+#include "runtime/model/artifact.hpp"
+
+/// Steps that run as a pod of Kubernetes (spec 04b §10.4): the pod that is ordered for an attempt,
+/// and the artifact that tells of it.
+namespace tutti::engine {
+
+// Pods outlive the programs that made them, so these names are for ever.
+
+/// Label with the uuid of the attempt. A pod has it as long as its step waits for it.
+inline constexpr char pod_label[] = "tutti-step";
+/// Annotation with the same value, which stays: it tells whose pod a name belongs to.
+inline constexpr char pod_owner[] = "step_uuid";
+inline constexpr char pod_container[] = "maestro-job";
+
+/// The pod of an attempt, from its evaluated param `kubernetes`, and for notebooks the command line
+/// in `memory.state.pod`. The same order each time that it is made. `bad_request`: an entry is
+/// missing, of a wrong type or unknown, or the name is none that Kubernetes takes.
+/// @pre `memory.state.pod`
+result<run_pod> make_pod(const step_memory& memory);
+
+/// `maestro_kubernetes`. `params` are the evaluated ones.
+model::kubernetes_artifact pod_artifact(const step_state& attempt, const model::param_map& params);
+
+} // namespace tutti::engine

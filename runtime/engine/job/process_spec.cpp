@@ -1,0 +1,254 @@
+#include "runtime/engine/job/process_spec.hpp"
+
+#include "runtime/engine/job/notebook.hpp"
+#include "runtime/engine/job/variables.hpp"
+#include "runtime/model/json.hpp"
+#include "runtime/params/coerce.hpp"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+#include <array>
+
+namespace tutti::engine {
+
+namespace {
+
+/// Parameters with a meaning of their own, which are not handed on to the process.
+constexpr std::array<std::string_view, 7> own_names{"command",      "script",      "interpreter",
+                                                    "env",          "working_dir", "node_labels",
+                                                    "job_memory_mb"};
+
+bool is_own(std::string_view name) {
+  return std::find(own_names.begin(), own_names.end(), name) != own_names.end();
+}
+
+bool is_env_name(std::string_view name) {
+  if (name.empty() || (name[0] >= '0' && name[0] <= '9'))
+    return false;
+  return std::all_of(name.begin(), name.end(), [](char c) {
+    return c == '_' || (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+  });
+}
+
+/// Linux takes no longer argument or variable, and not much more of them together.
+constexpr std::size_t argument_max_bytes = 131'071;
+constexpr std::size_t arguments_max_bytes = std::size_t{1} << 20U;
+/// A range that is estimated at more is surely no variable, and is written out when its job begins.
+constexpr std::size_t short_range_max_bytes = argument_max_bytes * 3 / 2;
+/// A job must fit into a frame between nodes.
+constexpr std::size_t job_files_max_bytes = std::size_t{32} << 20U;
+
+/// At most; the longest number of a range is at one of its ends.
+std::size_t written_size(const model::int_seq& range) {
+  const auto width = std::max(std::to_string(range[0]).size(),
+                              std::to_string(range[range.size() - 1]).size());
+  return std::min<std::size_t>(range.size(), job_files_max_bytes) * (width + 1);
+}
+
+error job_too_large(const std::string& what, std::size_t size, std::size_t most) {
+  return {ec::too_large, "The process cannot be started: " + std::to_string(size) + " bytes in "
+                           + what + ", at most " + std::to_string(most) + " are allowed"};
+}
+
+status check_job_size(const launch_job& job) {
+  auto arguments = job.working_dir.size();
+  for (const auto& one : job.argv) {
+    if (one.size() > argument_max_bytes)
+      return job_too_large("an argument of its command", one.size(), argument_max_bytes);
+    arguments += one.size();
+  }
+  for (const auto& [name, value] : job.env) {
+    const auto size = name.size() + 1 + value.size();
+    if (size > argument_max_bytes)
+      return job_too_large("its variable " + name, size, argument_max_bytes);
+    arguments += size;
+  }
+  if (arguments > arguments_max_bytes)
+    return job_too_large("its command and environment", arguments, arguments_max_bytes);
+  auto files = job.script.size() + job.params_json.size();
+  for (const auto& [name, range] : job.long_ranges)
+    files += written_size(range);
+  if (files > job_files_max_bytes)
+    return job_too_large("its script and its params as JSON", files, job_files_max_bytes);
+  return unit{};
+}
+
+const model::value* result_of(const model::param_map& params, std::string_view name) {
+  auto* p = params.find(name);
+  return p && p->evaluated_result ? &*p->evaluated_result : nullptr;
+}
+
+struct builder {
+  const step_memory& mem;
+  launch_job job;
+  boost::json::object all;
+  environment_budget budget{};
+  std::vector<std::string> too_long{};
+
+  error bad(const std::string& what) const {
+    return {ec::bad_request, "step " + to_string(mem.id) + ": " + what};
+  }
+
+  status text(std::string_view name, std::string& out) {
+    auto* v = mem.params ? result_of(*mem.params, name) : nullptr;
+    if (!v)
+      return unit{};
+    auto* s = v->as<std::string>();
+    if (!s)
+      return bad("parameter " + std::string{name} + " must be a text, found "
+                 + std::string{params::type_name(*v)});
+    out = *s;
+    return unit{};
+  }
+
+  status command() {
+    auto* v = mem.params ? result_of(*mem.params, "command") : nullptr;
+    if (!v)
+      return unit{};
+    if (auto* list = v->as<std::vector<std::string>>())
+      job.argv = *list;
+    else if (auto* line = v->as<std::string>())
+      job.argv = {"/bin/sh", "-c", *line};
+    else
+      return bad("parameter command must be a text or a list of texts, found "
+                 + std::string{params::type_name(*v)});
+    return unit{};
+  }
+
+  status environment() {
+    auto* v = mem.params ? result_of(*mem.params, "env") : nullptr;
+    if (!v)
+      return unit{};
+    auto* map = v->as<model::string_map>();
+    if (!map)
+      return bad("parameter env must be a map of texts, found "
+                 + std::string{params::type_name(*v)});
+    for (auto& [name, value] : *map)
+      job.env.set(name, value);
+    return unit{};
+  }
+
+  status labels() {
+    auto* v = mem.params ? result_of(*mem.params, "node_labels") : nullptr;
+    if (!v)
+      return unit{};
+    auto& out = job.needs.labels;
+    if (auto* map = v->as<model::string_map>())
+      for (auto& [name, value] : *map)
+        out.push_back(name + "=" + value);
+    else if (auto* list = v->as<std::vector<std::string>>())
+      out = *list;
+    else
+      return bad("parameter node_labels must be a map or a list of texts, found "
+                 + std::string{params::type_name(*v)});
+    std::sort(out.begin(), out.end());
+    return unit{};
+  }
+
+  status memory() {
+    auto* v = mem.params ? result_of(*mem.params, "job_memory_mb") : nullptr;
+    if (!v)
+      return unit{};
+    auto* mb = v->as<std::int64_t>();
+    if (!mb || *mb < 0)
+      return bad("parameter job_memory_mb must be a LONG of 0 or more, found "
+                 + params::to_text(*v));
+    job.needs.memory_mb = *mb;
+    return unit{};
+  }
+
+  status notebook(const std::string& papermill) {
+    auto text = local_notebook_script(mem, papermill);
+    if (!text)
+      return text.error();
+    job.script = std::move(*text);
+    job.params_json = notebook_params(mem);
+    job.long_ranges = {};
+    return unit{};
+  }
+
+  status program() {
+    for (auto ok : {command(), text("script", job.script), text("interpreter", job.interpreter)})
+      if (!ok)
+        return ok;
+    if (job.argv.empty() == job.script.empty())
+      return bad("give either command or script");
+    job.params_json = model::to_text(boost::json::value(std::move(all)));
+    return unit{};
+  }
+
+  /// True if the value is a long range. Either way it takes the place of an earlier one.
+  bool defer(const std::string& name, const model::value& x) {
+    job.long_ranges.erase(name);
+    const auto* range = x.as<model::int_seq>();
+    if (!range || !range->compact() || range->size() < 2
+        || written_size(*range) <= short_range_max_bytes)
+      return false;
+    job.long_ranges.set(name, *range);
+    all.erase(name);
+    return true;
+  }
+
+  void hand_on(const model::param_map& from, const model::param_map* hidden_by = nullptr) {
+    for (auto& [name, p] : from) {
+      if (!p.evaluated_result || (is_own(name) && mem.params && mem.params->contains(name)))
+        continue;
+      const auto deferred = defer(name, *p.evaluated_result);
+      if (!deferred)
+        all[name] = model::to_json(*p.evaluated_result);
+      if (!is_env_name(name) || (hidden_by && result_of(*hidden_by, name)))
+        continue;
+      auto text = deferred ? std::string{} : params::to_text(*p.evaluated_result);
+      if (!deferred && budget.take(name, text))
+        job.env.set(name, std::move(text));
+      else
+        too_long.push_back(name);
+    }
+  }
+};
+
+} // namespace
+
+result<launch_job> make_job(const step_memory& mem, const engine_options& options,
+                            std::vector<std::string>* unset) {
+  builder b{mem, {}, {}};
+  b.job.step_uuid = mem.state.step_uuid;
+  b.job.attempt = mem.state.attempt;
+  b.hand_on(mem.run->params(), mem.params.get());
+  if (mem.params)
+    b.hand_on(*mem.params);
+  auto is_notebook = mem.definition().type == model::step_type::notebook;
+  for (auto ok :
+       {is_notebook ? b.notebook(options.papermill) : b.program(),
+        b.text("working_dir", b.job.working_dir), b.environment(), b.labels(), b.memory()})
+    if (!ok)
+      return ok.error();
+  if (auto fits = check_job_size(b.job); !fits)
+    return fits.error();
+  if (unset && !is_notebook) {
+    std::erase_if(b.too_long, [&](const auto& name) { return b.job.env.contains(name); });
+    *unset = std::move(b.too_long);
+  }
+  return std::move(b.job);
+}
+
+std::string all_params_json(const launch_job& job) {
+  auto out = job.params_json;
+  for (const auto& [name, range] : job.long_ranges) {
+    // The closing brace goes; more than the opening one is a member.
+    out.pop_back();
+    if (out.size() > 1)
+      out += ',';
+    out += model::to_text(boost::json::value(name));
+    out += ':';
+    for (std::uint64_t i = 0; i < range.size(); ++i) {
+      out += i == 0 ? '[' : ',';
+      out += std::to_string(range[i]);
+    }
+    out += "]}";
+  }
+  return out;
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,22 @@
+#pragma once
+
+#include "runtime/engine/step/state.hpp"
+
+namespace tutti::engine {
+
+/// What an executor needs to run a step as a process, from its evaluated parameters:
+/// `command` (text for `/bin/sh -c`, or a list = argv) or `script` (text, run by `interpreter`,
+/// default `/bin/sh`), `env` (STRING_MAP), `working_dir`; `node_labels` (STRING_MAP, or
+/// STRING_ARRAY of `key=value` and words) and `job_memory_mb` (LONG) say on which nodes. All other
+/// parameters of the step and of the workflow reach the process as environment (where the name
+/// allows it) and as a JSON file. A notebook step runs `papermill` in place of a command. Error:
+/// bad_request when neither or both of command and script are there, or a type is wrong; too_large
+/// when no process can be given so much.
+/// `unset` gets the names of the params that are too long for the environment.
+result<launch_job> make_job(const step_memory& memory, const engine_options& options,
+                            std::vector<std::string>* unset = nullptr);
+
+/// The content of `$TUTTI_PARAMS`: `params_json` with the long ranges written out.
+std::string all_params_json(const launch_job& job);
+
+} // namespace tutti::engine

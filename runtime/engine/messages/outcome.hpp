@@ -1,0 +1,420 @@
+#pragma once
+
+#include "runtime/base/value_members.hpp"
+#include "runtime/engine/messages/message.hpp"
+#include "runtime/engine/rows/row_reader.hpp"
+#include "runtime/model/job_needs.hpp"
+#include "runtime/model/responses.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace tutti::params {
+
+struct operator_defaults;
+
+class expression_evaluator;
+
+} // namespace tutti::params
+
+/// What follows from a decision, beside the facts: all of it values, none of it done here.
+namespace tutti::engine {
+
+/// Arms or disarms a timer of the deciding entity. A timer is a row; its due time is its key, so
+/// disarming needs the time it was armed for.
+struct timer_change {
+  bool arm = true;
+  timer_kind kind = timer_kind::sleep;
+  time_ms due = 0;
+  std::int64_t generation = 0;
+};
+
+/// Orders an executor to run an attempt. Safe to repeat: the uuid names the attempt. Sent between
+/// nodes: append members only.
+struct launch_job {
+  std::string step_uuid;
+  std::int64_t attempt = 0;
+  std::vector<std::string> argv;
+  std::string script;
+  std::string interpreter;
+  ordered_map<std::string> env;
+  std::string params_json;
+  std::string working_dir;
+  /// The order was given before, maybe to another node: where the attempt runs already, it is
+  /// found.
+  bool again = false;
+  model::job_needs needs;
+  /// The attempt has begun, or is to end: its job is found or lost, never started. Such an order
+  /// is not offered, so this is not sent.
+  bool find_only = false;
+  /// Params that `params_json` lacks as yet: a few bytes here, megabytes as text. Not sent; see
+  /// `all_params_json`.
+  ordered_map<model::int_seq> long_ranges;
+
+  template <class self = launch_job>
+  static constexpr auto fields() {
+    return field_list(
+      model::field(1, "step_uuid", &self::step_uuid), model::field(2, "attempt", &self::attempt),
+      model::field(3, "argv", &self::argv), model::field(4, "script", &self::script),
+      model::field(5, "interpreter", &self::interpreter), model::field(6, "env", &self::env),
+      model::field(7, "params_json", &self::params_json),
+      model::field(8, "working_dir", &self::working_dir), model::field(9, "again", &self::again),
+      model::field(10, "needs", &self::needs));
+  }
+};
+
+struct terminate_job {
+  std::string step_uuid;
+};
+
+/// The end of the job is recorded; the executor may forget it.
+struct forget_job {
+  std::string step_uuid;
+};
+
+/// The attempt is deleted: what its job left may go too, if there is anything.
+struct erase_job {
+  std::string step_uuid;
+};
+
+/// Orders a call of an HTTP step; `http_answered` comes back. May happen twice when a node dies:
+/// the order is repeated by whoever leads the step next.
+struct call_http {
+  std::string step_uuid;
+  std::int64_t call = 0; ///< its number in the attempt
+  std::string method;
+  std::string url;
+  ordered_map<std::string> headers;
+  std::string body;
+};
+
+/// Orders a pod; `pod_update` comes back. Safe to repeat: the name belongs to the attempt.
+struct run_pod {
+  std::string step_uuid;
+  std::string name;
+  std::string manifest_json;
+  bool created = false; ///< it was there: where it is not found it is gone, and never made again
+};
+
+/// Nobody waits any more for the call or the pod of an attempt.
+struct end_remote {
+  std::string step_uuid;
+  std::string pod;     ///< its name; empty for a call
+  bool remove = false; ///< the pod is deleted, and `pod_update` says when
+};
+
+/// Leaves the shard, so it waits for the commit.
+using effect
+  = std::variant<launch_job, terminate_job, forget_job, erase_job, call_http, run_pod, end_remote>;
+
+// -- answers to clients ---------------------------------------------------------------------------
+
+struct pushed {
+  model::properties_snapshot snapshot;
+  model::workflow_version version;
+  bool is_active = false;
+  bool is_default = false;
+  std::int64_t activate_time = 0;
+  std::string activated_by;
+  std::int64_t internal_id = 0;
+  std::int64_t modify_time = 0;
+
+  template <class self = pushed>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "snapshot", &self::snapshot),
+                      model::field(2, "version", &self::version),
+                      model::field(3, "is_active", &self::is_active),
+                      model::field(4, "is_default", &self::is_default),
+                      model::field(5, "activate_time", &self::activate_time),
+                      model::field(6, "activated_by", &self::activated_by),
+                      model::field(7, "internal_id", &self::internal_id),
+                      model::field(8, "modify_time", &self::modify_time));
+  }
+};
+
+enum class start_status : std::uint8_t {
+  created = 0,
+  duplicated = 1,
+  stopped = 2
+};
+
+struct started {
+  std::string workflow_id;
+  std::int64_t version_id = 0;
+  std::int64_t instance_id = 0;
+  std::int64_t run_id = 0;
+  std::string uuid;
+  start_status status = start_status::created;
+  model::timeline_event event;
+  std::string step_id{};    ///< begun again while its run goes on
+  std::int64_t attempt = 0; ///< of that step
+  /// Of a duplicate, the run that there is already. Who repeats a request is not told (spec 04a
+  /// §3); but a node that repeats one for its client, as the first answer was lost, gives him this.
+  std::int64_t known_instance_id = 0;
+  std::int64_t known_run_id = 0;
+
+  template <class self = started>
+  static constexpr auto fields() {
+    return field_list(
+      model::field(1, "workflow_id", &self::workflow_id),
+      model::field(2, "version_id", &self::version_id),
+      model::field(3, "instance_id", &self::instance_id), model::field(4, "run_id", &self::run_id),
+      model::field(5, "uuid", &self::uuid), model::field(6, "status", &self::status),
+      model::field(7, "event", &self::event), model::field(8, "step_id", &self::step_id),
+      model::field(9, "attempt", &self::attempt),
+      model::field(10, "known_instance_id", &self::known_instance_id),
+      model::field(11, "known_run_id", &self::known_run_id));
+  }
+};
+
+struct workflow_acted {
+  std::string workflow_id;
+  std::int64_t version_id = 0;
+  model::timeline_event event;
+
+  template <class self = workflow_acted>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "workflow_id", &self::workflow_id),
+                      model::field(2, "version_id", &self::version_id),
+                      model::field(3, "event", &self::event));
+  }
+};
+
+struct instance_acted {
+  std::string workflow_id;
+  std::int64_t instance_id = 0;
+  std::int64_t run_id = 0;
+  model::run_status status = model::run_status::created;
+  bool completed = false;
+  model::timeline_event event;
+  std::string info{}; ///< empty: follows from `completed`
+
+  template <class self = instance_acted>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "workflow_id", &self::workflow_id),
+                      model::field(2, "instance_id", &self::instance_id),
+                      model::field(3, "run_id", &self::run_id),
+                      model::field(4, "status", &self::status),
+                      model::field(5, "completed", &self::completed),
+                      model::field(6, "event", &self::event), model::field(7, "info", &self::info));
+  }
+};
+
+/// The properties as they are now.
+struct properties_changed {
+  model::properties_snapshot snapshot;
+
+  template <class self = properties_changed>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "snapshot", &self::snapshot));
+  }
+};
+
+struct template_stored {
+  model::job_template what;
+
+  template <class self = template_stored>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "what", &self::what));
+  }
+};
+
+struct templates_removed {
+  std::int64_t count = 0;
+
+  template <class self = templates_removed>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "count", &self::count));
+  }
+};
+
+/// The members of the cluster as they are now.
+struct cluster_changed {
+  cluster::node_no node = 0; ///< whom the order was about, if it was about one
+  cluster::cluster_record whole;
+  std::vector<cluster::node_record> nodes;
+
+  template <class self = cluster_changed>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "node", &self::node), model::field(2, "whole", &self::whole),
+                      model::field(3, "nodes", &self::nodes));
+  }
+};
+
+/// An action on a step was taken, or is under way.
+struct step_acted {
+  model::step_instance_action_response what;
+
+  template <class self = step_acted>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "what", &self::what));
+  }
+};
+
+struct breakpoint_added {
+  model::step_breakpoint what;
+
+  template <class self = breakpoint_added>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "what", &self::what));
+  }
+};
+
+struct breakpoint_removed {
+  model::step_breakpoint_delete_response what;
+
+  template <class self = breakpoint_removed>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "what", &self::what));
+  }
+};
+
+/// An instance of a signal as it is stored.
+struct announced {
+  model::signal_instance what;
+
+  template <class self = announced>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "what", &self::what));
+  }
+};
+
+/// The signal triggers of a workflow hear of all that is announced from now on.
+struct triggers_ready {
+  std::int64_t count = 0;
+
+  template <class self = triggers_ready>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "count", &self::count));
+  }
+};
+
+/// A step goes on without the signals that it waited for.
+struct signals_bypassed {
+  entity_id step;
+  std::int64_t attempt = 0;
+  model::step_runtime_state state;
+  model::timeline_event event;
+
+  template <class self = signals_bypassed>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "step", &self::step),
+                      model::field(2, "attempt", &self::attempt),
+                      model::field(3, "state", &self::state),
+                      model::field(4, "event", &self::event));
+  }
+};
+
+/// The limit of a tag as it is now.
+struct tag_permit_changed {
+  model::tag_permit what;
+
+  template <class self = tag_permit_changed>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "what", &self::what));
+  }
+};
+
+/// What a job uploaded is stored.
+struct output_data_stored {
+  std::string job_id;
+
+  template <class self = output_data_stored>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "job_id", &self::job_id));
+  }
+};
+
+// Sent between nodes: append members and alternatives only.
+using answer = std::variant<pushed, started, workflow_acted, instance_acted, properties_changed,
+                            template_stored, templates_removed, cluster_changed, step_acted,
+                            breakpoint_added, breakpoint_removed, announced, triggers_ready,
+                            signals_bypassed, tag_permit_changed, output_data_stored>;
+
+/// A change of a row, by full key (see rows.hpp).
+struct row_change {
+  std::string key;
+  std::optional<std::string> value; ///< none = erase
+};
+
+struct outcome {
+  TUTTI_DECLARE_VALUE(outcome);
+
+  std::vector<row_change> rows;
+  std::vector<envelope> sends;
+  std::vector<timer_change> timers;
+  std::vector<effect> effects;
+  std::optional<engine::answer> answer;
+  /// The request is refused: goes back to the client; changes nothing.
+  std::optional<error> refusal;
+  /// Who gets the answer or refusal; 0 = whoever sent the message that is being handled.
+  std::uint64_t client = 0;
+  /// Answers to clients who asked earlier.
+  std::vector<std::pair<std::uint64_t, engine::answer>> late_answers;
+  /// A row that it takes is on its way: the message must come again a little later. Nothing else
+  /// was decided, and the memory is as it was.
+  bool not_yet = false;
+  /// Nothing more will happen here soon: the entity may leave memory at once.
+  bool at_rest = false;
+};
+
+// -- surroundings ---------------------------------------------------------------------------------
+
+/// Limits an operator can set; see config/options.
+struct engine_options {
+  std::int64_t foreach_iterations_max = 1'000'000;
+  std::int64_t foreach_concurrency_max = 1000;
+  std::int64_t default_concurrency = 20; ///< C of spec 01 §3.2
+  /// Steps of a workflow, and of one step of it, that run at a time where the definition does not
+  /// say; 0 = any number.
+  std::int64_t default_step_concurrency = 0;
+  std::int64_t queued_starts_max = 1'000'000;
+  std::int64_t params_max_chars = 750'000;
+  std::int64_t depth_max = 10;
+  std::int64_t leaf_steps_max = 10'000'000;
+  std::int64_t run_params_max = 128;
+  std::int64_t group_info = 3;
+  /// A deleted workflow can still be read for this long.
+  std::int64_t deletion_delay_ms = 2000;
+  /// Rows that a deletion removes at a time, and the pause between two times.
+  std::int64_t deletion_rows_max = 250;
+  std::int64_t deletion_pause_ms = 25;
+  /// Instances of signals are kept for so long, and the newest ones of each name for ever. 0: all
+  /// are kept for ever.
+  std::int64_t signal_retention_ms = 400LL * 24 * 3600 * 1000;
+  std::int64_t signals_kept = 10;
+  shard_no shards = 64;
+  /// What `params.getExecutionEnvironment()` answers.
+  std::string environment = "test";
+  /// Whether pods can be ordered; without, notebooks run as local processes.
+  bool kubernetes = false;
+  /// The program that runs notebooks in local processes.
+  std::string papermill = "papermill";
+  /// Without Kubernetes, notebooks that name a container image run as local processes, too.
+  bool notebook_ignore_image = false;
+  /// What the operator has set for the params of all workflows; may be null.
+  std::shared_ptr<const params::operator_defaults> default_params{};
+};
+
+/// What a decision may ask: the time, fresh uuids, limits, rows, the language of expressions with
+/// its clock and random numbers. All of it is an argument.
+struct surroundings {
+  time_ms now = 0;
+  std::function<std::string()> make_uuid;
+  const engine_options* options = nullptr;
+  /// The applied rows of the shard, and, for a workflow, its own rows on their way there.
+  const row_reader* rows = nullptr;
+  /// Who sent the request that is being handled (0 = nobody waits).
+  std::uint64_t client = 0;
+  /// Null = the part of the language that `params::basic_evaluator` knows.
+  const params::expression_evaluator* language = nullptr;
+  /// The protocol that all nodes speak: messages that are newer may not be sent. Null = the newest.
+  const std::function<std::uint64_t()>* protocol = nullptr;
+};
+
+} // namespace tutti::engine

@@ -1,0 +1,99 @@
+#pragma once
+
+#include "runtime/engine/messages/address.hpp"
+#include "runtime/model/definition.hpp"
+#include "runtime/model/requests.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+/// Tag permits: how many steps with a tag may run at a time (spec 04b §9). Part of `message`
+/// (message.hpp), whose rules hold here.
+namespace tutti::engine {
+
+/// A tag of an attempt, and the limit that the attempt itself brings for it.
+struct wanted_tag {
+  std::string name;
+  std::optional<std::int64_t> limit;
+  /// When the limit was chosen: of several for one tag the newest counts, for all steps.
+  time_ms limit_time = 0;
+
+  bool operator==(const wanted_tag&) const = default;
+
+  template <class self = wanted_tag>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "name", &self::name), model::field(2, "limit", &self::limit),
+                      model::field(3, "limit_time", &self::limit_time));
+  }
+};
+
+/// One attempt of a step. Its number is never used again, so this names it for ever.
+struct attempt_name {
+  entity_id step;
+  std::int64_t attempt = 0;
+
+  bool operator==(const attempt_name&) const = default;
+
+  template <class self = attempt_name>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "step", &self::step),
+                      model::field(2, "attempt", &self::attempt));
+  }
+};
+
+/// An attempt asks for all its tags at once. Safe to repeat.
+struct ask_permits {
+  attempt_name who;
+  std::vector<wanted_tag> tags;
+  /// The loops and subworkflow steps that wait for this one, from the outermost on.
+  std::vector<attempt_name> above;
+
+  template <class self = ask_permits>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "who", &self::who), model::field(2, "tags", &self::tags),
+                      model::field(3, "above", &self::above));
+  }
+};
+
+/// The attempt has all its tags.
+struct permits_given {
+  std::int64_t attempt = 0;
+
+  template <class self = permits_given>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "attempt", &self::attempt));
+  }
+};
+
+/// The attempt has ended, or needs its tags no more: with or without having got them.
+struct return_permits {
+  attempt_name who;
+  /// It goes on, and needs only these no more.
+  std::optional<std::vector<std::string>> only{};
+
+  template <class self = return_permits>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "who", &self::who), model::field(2, "only", &self::only));
+  }
+};
+
+/// A client sets the limit of a tag, or removes it.
+struct change_tag_permit {
+  model::tag_permit_request request;
+  bool remove = false;
+  model::user author;
+  /// With `remove`: also the limits of all tags that begin with this one and a colon.
+  bool with_subtags = false;
+
+  template <class self = change_tag_permit>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "request", &self::request),
+                      model::field(2, "remove", &self::remove),
+                      model::field(3, "author", &self::author),
+                      model::field(4, "with_subtags", &self::with_subtags));
+  }
+};
+
+} // namespace tutti::engine

@@ -1,0 +1,54 @@
+#include "runtime/engine/messages/protocol.hpp"
+
+#include "runtime/engine/messages/outcome.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <type_traits>
+#include <variant>
+
+namespace tutti::engine {
+
+namespace {
+
+bool has_newer_parts(const std::vector<model::step>& steps) {
+  return std::any_of(steps.begin(), steps.end(), [](auto& x) {
+    return x.signal_dependencies || x.signal_outputs || x.type == model::step_type::http
+           || x.type == model::step_type::kubernetes || x.type == model::step_type::notebook
+           || (x.steps && has_newer_parts(*x.steps));
+  });
+}
+
+} // namespace
+
+std::uint64_t protocol_of(const message& x) {
+  constexpr std::size_t known_to_first = 37;
+  static_assert(
+    std::is_same_v<std::variant_alternative_t<known_to_first - 1, message>, cluster_order>);
+  if (x.index() >= known_to_first)
+    return 2;
+  if (auto* order = std::get_if<cluster_order>(&x))
+    return std::holds_alternative<cluster::set_cluster>(order->what) ? 2 : 1;
+  // Older nodes would run what is to be skipped.
+  if (auto* again = std::get_if<restart_instance>(&x))
+    return again->restart && again->restart->skip_steps ? 2 : 1;
+  // Its steps and triggers will speak in newer kinds.
+  auto* push = std::get_if<push_definition>(&x);
+  if (!push)
+    return 1;
+  auto& definition = push->request.workflow;
+  return definition.time_triggers || definition.signal_triggers || has_newer_parts(definition.steps)
+           ? 2
+           : 1;
+}
+
+bool all_speak(std::uint64_t protocol, const surroundings& around) {
+  return !around.protocol || (*around.protocol)() >= protocol;
+}
+
+error not_all_know() {
+  return {ec::unavailable, "not all nodes of the cluster know this request yet; upgrade them, and "
+                           "try again"};
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,30 @@
+#pragma once
+
+#include "runtime/base/error.hpp"
+#include "runtime/engine/messages/message.hpp"
+
+#include <cstdint>
+
+namespace tutti::engine {
+
+/// The protocol that whoever reads a message has to speak (runtime/cluster/protocol.hpp), and
+/// whoever hears what follows from it. Alternatives are appended only, so their number says which
+/// release knows them.
+std::uint64_t protocol_of(const message& x);
+
+/// From this protocol on steps may ask for permits. Older nodes start them without.
+inline constexpr std::uint64_t permits_protocol = 2;
+/// Iterations may begin again while their loop runs, and there may be breakpoints.
+inline constexpr std::uint64_t actions_protocol = 2;
+/// There are signals, so jobs may announce some.
+inline constexpr std::uint64_t signals_protocol = 2;
+
+struct surroundings;
+
+/// Whether all nodes of the cluster speak this protocol, so that its forms may be stored and sent.
+bool all_speak(std::uint64_t protocol, const surroundings& around);
+
+/// What a client is told whose request needs a newer protocol.
+error not_all_know();
+
+} // namespace tutti::engine

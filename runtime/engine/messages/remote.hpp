@@ -1,0 +1,124 @@
+#pragma once
+
+#include "runtime/engine/messages/address.hpp"
+#include "runtime/model/requests.hpp"
+
+#include <cstdint>
+#include <string>
+
+/// Work that no node of the cluster does: HTTP calls, pods, and what jobs report about themselves.
+/// The orders are effects (outcome.hpp); here is what comes back. Part of `message` (message.hpp),
+/// whose rules hold here.
+namespace tutti::engine {
+
+/// What became of one call of an HTTP step.
+struct http_answered {
+  /// Stored: append only.
+  enum class outcome_type : std::uint8_t {
+    answered = 0,
+    /// Nobody answered in time, or the connection broke.
+    unreachable = 1,
+    /// Not allowed, not readable, or over a limit: the same again would end the same way.
+    refused = 2,
+    /// No room for the call now; try again later.
+    busy = 3,
+  };
+
+  std::string step_uuid;
+  std::int64_t call = 0; ///< number of the call in the attempt, from 1
+  outcome_type outcome = outcome_type::answered;
+  std::int64_t status_code = 0;
+  std::string body;
+  std::string message; ///< why there is no answer
+  /// Not 0: this is no answer. The call of that number waits for a slot, for the reason in
+  /// `message`, or has got one if that is empty. `call` is 0, so older nodes ignore the message.
+  std::int64_t queued_call = 0;
+
+  template <class self = http_answered>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "step_uuid", &self::step_uuid), field(2, "call", &self::call),
+                      field(3, "outcome", &self::outcome),
+                      field(4, "status_code", &self::status_code), field(5, "body", &self::body),
+                      field(6, "message", &self::message),
+                      field(7, "queued_call", &self::queued_call));
+  }
+};
+
+/// News of the pod of an attempt.
+struct pod_update {
+  /// Stored: append only.
+  enum class phase_type : std::uint8_t {
+    created = 0,
+    running = 1,
+    succeeded = 2,
+    failed = 3,
+    /// Somebody else has deleted it.
+    gone = 4,
+    /// The cluster did not take it, and will not.
+    refused = 5,
+    /// It is deleted, as was asked.
+    deleted = 6,
+    /// It has not begun, or nothing can be heard of it; `message` says why. No end: more will come.
+    waiting = 7,
+  };
+
+  std::string step_uuid;
+  phase_type phase = phase_type::created;
+  std::int64_t time = 0;
+  std::string message;
+  std::string last_lines;   ///< of its output; when it has ended
+  std::string outputs_json; ///< what it reported on its output; may be empty
+  bool has_ended = false;   ///< with `waiting`: its work is done, only its log is not read yet
+  std::string warning;      ///< with its end, for the timeline; may be empty
+
+  template <class self = pod_update>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "step_uuid", &self::step_uuid), field(2, "phase", &self::phase),
+                      field(3, "time", &self::time), field(4, "message", &self::message),
+                      field(5, "last_lines", &self::last_lines),
+                      field(6, "outputs_json", &self::outputs_json),
+                      field(7, "has_ended", &self::has_ended), field(8, "warning", &self::warning));
+  }
+};
+
+/// A job uploads its output data (spec 05 §10). Kept under its job type and id until the step asks.
+struct put_output_data {
+  std::string workflow_id;
+  model::output_data what;
+
+  template <class self = put_output_data>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "workflow_id", &self::workflow_id),
+                      model::field(2, "what", &self::what));
+  }
+};
+
+/// The job of a step has ended: what did it upload? With `forget` that is over.
+struct ask_output_data {
+  entity_id step;
+  std::string step_uuid;
+  bool forget = false;
+
+  template <class self = ask_output_data>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "step", &self::step),
+                      model::field(2, "step_uuid", &self::step_uuid),
+                      model::field(3, "forget", &self::forget));
+  }
+};
+
+/// The answer; empty if there was nothing.
+struct output_data_told {
+  std::string step_uuid;
+  model::output_data what;
+
+  template <class self = output_data_told>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "step_uuid", &self::step_uuid),
+                      model::field(2, "what", &self::what));
+  }
+};
+
+} // namespace tutti::engine

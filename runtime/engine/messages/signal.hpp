@@ -1,0 +1,203 @@
+#pragma once
+
+#include "runtime/engine/messages/address.hpp"
+#include "runtime/model/signal.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+/// What is said about signals (spec 06). Part of `message` (message.hpp), whose rules hold here.
+namespace tutti::engine {
+
+/// Conditions on the params of one instance of a signal; all must hold.
+using signal_conditions = ordered_map<model::signal_match_param>;
+
+/// Who hears of a signal. A step waits for one instance; the triggers of a workflow hear of each.
+struct signal_listener {
+  entity_id who;
+  std::string token;         ///< uuid of the attempt, or of the trigger
+  std::int64_t position = 0; ///< of the dependency or output in its step
+
+  bool operator==(const signal_listener&) const = default;
+
+  template <class self = signal_listener>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "who", &self::who), field(2, "token", &self::token),
+                      field(3, "position", &self::position));
+  }
+};
+
+/// How far a search for an earlier instance is: see signal_search.hpp.
+struct signal_search {
+  std::int64_t newest = 0;         ///< instances behind this one are not looked at
+  std::vector<std::string> behind; ///< list by list, the last key that was looked at
+  std::int64_t best = 0;           ///< the newest match so far in lists by value
+
+  template <class self = signal_search>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "newest", &self::newest), field(2, "behind", &self::behind),
+                      field(3, "best", &self::best));
+  }
+};
+
+// -- to a signal ----------------------------------------------------------------------------------
+
+/// A client or step announces an instance. Its number and time are made by the signal.
+struct announce_signal {
+  model::signal_instance what;
+  /// Names the request: if it comes twice, the second finds the instance of the first.
+  std::string request;
+  std::optional<signal_listener> by; ///< a step, which is told in place of a client
+
+  template <class self = announce_signal>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "what", &self::what), field(2, "request", &self::request),
+                      field(3, "by", &self::by));
+  }
+};
+
+/// Somebody wants to hear of instances for which all conditions hold: a step of one, whatever its
+/// age; triggers of all that are announced from now on.
+struct watch_signal {
+  signal_listener by;
+  signal_conditions conditions;
+
+  template <class self = watch_signal>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "by", &self::by),
+                      model::field(2, "conditions", &self::conditions));
+  }
+};
+
+/// The same words as of the `watch_signal` that it ends.
+struct unwatch_signal {
+  signal_listener by;
+  signal_conditions conditions;
+
+  template <class self = unwatch_signal>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "by", &self::by),
+                      model::field(2, "conditions", &self::conditions));
+  }
+};
+
+/// A signal to itself: go on telling the listeners of instances that are announced.
+struct tell_signal {
+  std::uint64_t unused = 0;
+
+  template <class self = tell_signal>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "unused", &self::unused));
+  }
+};
+
+/// A signal to itself: go on looking for an earlier instance.
+struct search_signal {
+  watch_signal what;
+  signal_search search;
+
+  template <class self = search_signal>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "what", &self::what),
+                      model::field(2, "search", &self::search));
+  }
+};
+
+// -- from a signal --------------------------------------------------------------------------------
+
+/// An instance for a listener.
+struct signal_came {
+  std::string token;
+  std::int64_t position = 0;
+  std::string name;
+  std::int64_t seq_id = 0;
+  model::signal_values params;
+
+  template <class self = signal_came>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "token", &self::token), field(2, "position", &self::position),
+                      field(3, "name", &self::name), field(4, "seq_id", &self::seq_id),
+                      field(5, "params", &self::params));
+  }
+};
+
+/// A trigger will hear of each instance behind `newest`.
+struct signal_watched {
+  std::string token;
+  std::string name;
+  std::int64_t newest = 0;
+
+  template <class self = signal_watched>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "token", &self::token), field(2, "name", &self::name),
+                      field(3, "newest", &self::newest));
+  }
+};
+
+/// What became of a step's announcement.
+struct signal_announced {
+  std::string token;
+  std::int64_t position = 0;
+  std::int64_t seq_id = 0; ///< -1: there was such an instance already
+  std::int64_t time = 0;   ///< 0 then
+
+  template <class self = signal_announced>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "token", &self::token), field(2, "position", &self::position),
+                      field(3, "seq_id", &self::seq_id), field(4, "time", &self::time));
+  }
+};
+
+// -- triggers of a workflow -----------------------------------------------------------------------
+
+/// A workflow to its triggers: these are in force now, and no others.
+struct set_signal_triggers {
+  std::vector<model::signal_trigger> triggers;
+
+  template <class self = set_signal_triggers>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "triggers", &self::triggers));
+  }
+};
+
+/// A client's question to the triggers of a workflow: answered when they hear of all their signals.
+struct await_triggers {
+  std::uint64_t unused = 0;
+
+  template <class self = await_triggers>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "unused", &self::unused));
+  }
+};
+
+/// Triggers to themselves: go on erasing instances that can take part in no match any more.
+struct tidy_trigger {
+  std::string uuid;
+
+  template <class self = tidy_trigger>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "uuid", &self::uuid));
+  }
+};
+
+// -- steps ----------------------------------------------------------------------------------------
+
+/// A client lets a step go on without the signals that it waits for.
+struct bypass_signals {
+  std::string caller;
+
+  template <class self = bypass_signals>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "caller", &self::caller));
+  }
+};
+
+} // namespace tutti::engine

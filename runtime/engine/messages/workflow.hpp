@@ -1,0 +1,96 @@
+#pragma once
+
+#include "runtime/engine/messages/address.hpp"
+#include "runtime/model/definition.hpp"
+#include "runtime/model/instance.hpp"
+#include "runtime/model/requests.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+/// Changes of a workflow that are no runs: properties, tags, unblocking, deletion. Part of
+/// `message` (message.hpp), whose rules hold here too.
+namespace tutti::engine {
+
+/// A client's change of properties (spec 05 §2.3).
+struct change_properties {
+  model::workflow_properties_update_request request;
+  model::user author;
+
+  template <class self = change_properties>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "request", &self::request), field(2, "author", &self::author));
+  }
+};
+
+/// Adds or replaces a tag of the properties, or removes one (spec 05 §2.4, §2.5).
+struct change_tag {
+  std::optional<model::tag> tag; ///< none: the one called `name` goes
+  std::string name;
+  model::user author;
+
+  template <class self = change_tag>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "tag", &self::tag), field(2, "name", &self::name),
+                      field(3, "author", &self::author));
+  }
+};
+
+/// Failed runs stand in nobody's way any more (spec 04d §7).
+struct unblock_runs {
+  std::int64_t instance_id = 0; ///< 0 = all failed runs of the workflow
+  std::int64_t run_id = 0;      ///< 0 = the latest
+  std::string caller;
+
+  template <class self = unblock_runs>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "instance_id", &self::instance_id),
+                      field(2, "run_id", &self::run_id), field(3, "caller", &self::caller));
+  }
+};
+
+/// To a run: an entry for its timeline.
+struct note_run {
+  model::timeline_event event;
+
+  template <class self = note_run>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "event", &self::event));
+  }
+};
+
+/// A client's order to delete a workflow with everything that belongs to it (spec 05 §2.6).
+struct delete_workflow {
+  std::string caller;
+
+  template <class self = delete_workflow>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "caller", &self::caller));
+  }
+};
+
+/// The workflow orders its rows in one shard to be deleted.
+struct purge_shard {
+  std::int64_t internal_id = 0; ///< of the workflow that is gone: part of its inline ids
+
+  template <class self = purge_shard>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "internal_id", &self::internal_id));
+  }
+};
+
+/// Nothing of the workflow is left in the shard.
+struct shard_purged {
+  std::int64_t internal_id = 0;
+
+  template <class self = shard_purged>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "internal_id", &self::internal_id));
+  }
+};
+
+} // namespace tutti::engine

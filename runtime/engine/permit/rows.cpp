@@ -1,0 +1,58 @@
+#include "runtime/engine/permit/rows.hpp"
+
+#include "runtime/engine/rows/row_key.hpp"
+
+namespace tutti::engine::rows {
+
+namespace {
+
+/// Holders come first.
+std::string places_prefix(std::string_view tag, bool holds) {
+  auto key = key_builder{'l'}.text(tag).key;
+  key += static_cast<char>(holds ? 0 : 1);
+  return key;
+}
+
+} // namespace
+
+std::string permits() {
+  return key_builder{'y'}.key;
+}
+
+std::string tag_permit(std::string_view tag) {
+  return key_builder{'P'}.text(tag).key;
+}
+
+std::pair<std::string, std::string> tag_permits_with_prefix(std::string_view prefix) {
+  return range_of_prefix(key_builder{'P'}.key.append(prefix));
+}
+
+std::string tag_use(std::string_view tag) {
+  return key_builder{'u'}.text(tag).key;
+}
+
+std::string tag_request(const attempt_name& who) {
+  return key_builder{'a'}
+    .text(who.step.workflow_id)
+    .number(who.step.instance_id)
+    .number(who.step.run_id)
+    .text(who.step.step_id)
+    .number(who.attempt)
+    .key;
+}
+
+std::string tag_place(std::string_view tag, bool holds, std::int64_t number) {
+  key_builder b{'l'};
+  b.key = places_prefix(tag, holds);
+  return b.number(number).key;
+}
+
+std::pair<std::string, std::string> tag_places(std::string_view tag, bool holds) {
+  return range_of_prefix(places_prefix(tag, holds));
+}
+
+std::int64_t place_number(std::string_view key) {
+  return key.size() < 8 ? 0 : static_cast<std::int64_t>(read_number(key, key.size() - 8));
+}
+
+} // namespace tutti::engine::rows

@@ -1,0 +1,32 @@
+#pragma once
+
+#include "runtime/engine/messages/permit.hpp"
+#include "runtime/engine/rows/rows.hpp"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+/// Keys of tags, and of who has them; the rules are those of rows.hpp. Names of tags have no zero
+/// bytes.
+namespace tutti::engine::rows {
+
+std::string permits();                            ///< y: permits_state
+std::string tag_permit(std::string_view tag);     ///< P: model::tag_permit, as clients read it
+std::string tag_use(std::string_view tag);        ///< u: tag_use
+std::string tag_request(const attempt_name& who); ///< a: tag_request
+
+/// The keys of P whose tags begin with a text.
+std::pair<std::string, std::string> tag_permits_with_prefix(std::string_view prefix);
+
+/// l: attempt_name. Who holds a tag, or waits for it, in the order of the requests.
+std::string tag_place(std::string_view tag, bool holds, std::int64_t number);
+
+/// All who hold a tag, or all who wait for it.
+std::pair<std::string, std::string> tag_places(std::string_view tag, bool holds);
+
+/// The number in a key of l.
+std::int64_t place_number(std::string_view key);
+
+} // namespace tutti::engine::rows

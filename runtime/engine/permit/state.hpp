@@ -1,0 +1,87 @@
+#pragma once
+
+#include "runtime/engine/messages/outcome.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+/// Who has which tags, and who waits for them (spec 04b §9). One entity for the whole system.
+///
+/// A request gets all its tags at once or none. One that has to wait stands in the line of a single
+/// tag that it cannot have now, in the order of the requests. So whoever gives a tag back looks at
+/// that line only, and each request that he looks at goes on, or moves to the line of another tag
+/// that is missing. Everything is a row: memory holds two numbers, however many wait.
+namespace tutti::engine {
+
+/// The row of the entity itself.
+struct permits_state {
+  std::int64_t last = 0; ///< number of the newest request
+  /// Tags that can be had, and whose lines were too long to look at in one go. New requests for
+  /// them stand in line.
+  std::vector<std::string> open;
+
+  bool operator==(const permits_state&) const = default;
+
+  template <class self = permits_state>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "last", &self::last), model::field(2, "open", &self::open));
+  }
+};
+
+/// The row of a tag, as long as somebody has it or waits for it, or a client has set its limit.
+struct tag_use {
+  std::int64_t used = 0;
+  std::int64_t waiting = 0; ///< in the line of this tag
+  /// As a client has set it; counts before the next one.
+  std::optional<std::int64_t> permit;
+  /// As steps have brought it, and when that was chosen.
+  std::optional<std::int64_t> brought;
+  time_ms brought_time = 0;
+
+  bool operator==(const tag_use&) const = default;
+
+  /// Nothing: there is no limit.
+  std::optional<std::int64_t> limit() const { return permit ? permit : brought; }
+
+  bool has_room() const { return !limit() || used < *limit(); }
+
+  template <class self = tag_use>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "used", &self::used), field(2, "waiting", &self::waiting),
+                      field(3, "permit", &self::permit), field(4, "brought", &self::brought),
+                      field(5, "brought_time", &self::brought_time));
+  }
+};
+
+/// What an attempt has asked for; its row goes when the attempt gives all back.
+struct tag_request {
+  std::vector<std::string> tags;
+  std::int64_t number = 0; ///< its place among all requests
+  bool held = false;       ///< it has these tags
+  std::string missing;     ///< else: in whose line it stands
+  time_ms time = 0;        ///< when it asked
+
+  template <class self = tag_request>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "tags", &self::tags), field(2, "number", &self::number),
+                      field(3, "held", &self::held), field(4, "missing", &self::missing),
+                      field(5, "time", &self::time));
+  }
+};
+
+struct permits_memory {
+  entity_id id;
+  permits_state state;
+};
+
+/// Judges a message and folds the consequences into `memory`. `rows` must show what this entity
+/// wrote before, applied or not.
+result<outcome> decide(permits_memory& memory, const message& what, const surroundings& around);
+
+result<permits_memory> load_permits(const entity_id& id, const row_reader& rows);
+
+} // namespace tutti::engine

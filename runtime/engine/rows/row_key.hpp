@@ -1,0 +1,51 @@
+#pragma once
+
+#include "runtime/engine/messages/address.hpp"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace tutti::engine::rows {
+
+/// Writes a key of rows.hpp part by part.
+struct key_builder {
+  std::string key;
+
+  explicit key_builder(char letter) { key += letter; }
+
+  key_builder& text(std::string_view x) {
+    key += x;
+    key += '\0';
+    return *this;
+  }
+
+  key_builder& number(std::uint64_t x) {
+    for (auto shift = 56; shift >= 0; shift -= 8)
+      key += static_cast<char>((x >> shift) & 0xFF);
+    return *this;
+  }
+
+  key_builder& number(std::int64_t x) { return number(static_cast<std::uint64_t>(x)); }
+
+  key_builder& shard(shard_no x) {
+    key += static_cast<char>(x >> 8);
+    key += static_cast<char>(x & 0xFF);
+    return *this;
+  }
+
+  key_builder& entity(const entity_id& x) {
+    key += static_cast<char>(x.kind);
+    return text(x.workflow_id).number(x.instance_id).number(x.run_id).text(x.step_id);
+  }
+};
+
+/// The number whose eight bytes begin at `at`.
+inline std::uint64_t read_number(std::string_view key, std::size_t at) {
+  std::uint64_t x = 0;
+  for (auto i = at; i < at + 8 && i < key.size(); ++i)
+    x = x << 8 | static_cast<unsigned char>(key[i]);
+  return x;
+}
+
+} // namespace tutti::engine::rows

@@ -1,0 +1,35 @@
+#include "runtime/engine/run/processor.hpp"
+
+namespace tutti::engine {
+
+using model::step_instance_action;
+
+/// A client's action on one step (spec 04d §4). The step knows whether it can be done.
+status instance_judge::on_act(const act_on_step& x) {
+  auto run = to_string(mem_.id);
+  if (!mem_.run)
+    return refuse({ec::not_found, "Workflow instance run " + run + " has not been created yet"});
+  auto action = std::string{model::to_string(x.action)};
+  auto state = std::string{model::to_string(mem_.state.status)};
+  if (over())
+    return refuse({ec::bad_request, "Cannot manually " + action + " the step [" + x.step_id
+                                      + "] as the workflow instance " + run
+                                      + " is in a terminal state [" + state + "]"});
+  auto at = mem_.run->workflow->position(x.step_id);
+  if (at == compiled_workflow::npos || !mem_.steps[at].in_dag)
+    return refuse({ec::bad_request, "Cannot manually " + action + " the step [" + x.step_id
+                                      + "] because the latest workflow run " + run
+                                      + " with status [" + state
+                                      + "] does not contain it in the runtime dag."});
+  if (!mem_.steps[at].started)
+    return refuse({ec::not_found, "workflow instance " + run + "'s step instance [" + x.step_id
+                                    + "][latest] not found (either not created or deleted)"});
+  auto order = x;
+  order.client = around_.client;
+  out_.sends.push_back(
+    {step_entity(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id, x.step_id),
+     make_message(std::move(order))});
+  return unit{};
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,297 @@
+#include "runtime/engine/run/build.hpp"
+
+#include "runtime/engine/machine/unique_ids.hpp"
+#include "runtime/engine/run/param_rules.hpp"
+#include "runtime/engine/run/restart_path.hpp"
+#include "runtime/params/alerting.hpp"
+#include "runtime/params/evaluate.hpp"
+#include "runtime/params/fields.hpp"
+#include "runtime/params/kinds.hpp"
+#include "runtime/params/limits.hpp"
+#include "runtime/params/run_functions.hpp"
+
+#include <algorithm>
+#include <set>
+
+namespace tutti::engine {
+
+namespace {
+
+std::int64_t depth_of(const model::initiator& who) {
+  return who.ancestors.empty() ? who.depth : static_cast<std::int64_t>(who.ancestors.size());
+}
+
+params::instance_facts facts_of(const run_spec& spec, const model::workflow& definition,
+                                time_ms now) {
+  params::instance_facts facts;
+  facts.workflow_id = spec.workflow_id;
+  facts.run_ts = spec.run_ts != 0 ? spec.run_ts : now;
+  facts.shown_workflow_id = spec.shown_workflow_id;
+  facts.owner = spec.shown_owner.empty() ? spec.properties.owner : spec.shown_owner;
+  facts.initiator = spec.initiator.type;
+  if (spec.initiator.user)
+    facts.initiator_user = spec.initiator.user->name;
+  if (spec.initiator.timezone)
+    facts.initiator_timezone = *spec.initiator.timezone;
+  facts.first_trigger_timezone = spec.shown_workflow_id.empty() ? first_timezone_of(definition)
+                                                                : spec.first_timezone;
+  facts.policy = spec.policy;
+  return facts;
+}
+
+/// What a step hands on is not a user's, and is not bounded as that is.
+status check_params(const run_spec& spec, const surroundings& around) {
+  if (spec.is_child)
+    return unit{};
+  return params::check_run_params(spec.run_params,
+                                  static_cast<std::size_t>(around.options->run_params_max));
+}
+
+status check_tags(const model::workflow& definition, const run_spec& spec) {
+  if (!spec.runtime_tags)
+    return unit{};
+  std::set<std::string_view> names;
+  if (definition.tags)
+    for (auto& x : *definition.tags)
+      names.insert(x.name);
+  for (auto& x : *spec.runtime_tags)
+    if (!names.insert(x.name).second)
+      return error{ec::bad_request,
+                   "[tag list definition] cannot contain duplicate tag names: [" + x.name + "]"};
+  return unit{};
+}
+
+status set_timeout(run_spec& spec, const model::workflow& definition, time_ms now) {
+  if (!definition.timeout)
+    return unit{};
+  auto facts = facts_of(spec, definition, now);
+  auto timeout = params::timeout_ms(*definition.timeout, spec.params, &facts);
+  if (!timeout)
+    return timeout.error();
+  spec.timeout_ms = *timeout;
+  spec.explicit_timeout = true;
+  return unit{};
+}
+
+} // namespace
+
+namespace {
+
+/// Some failures are the server's own in the eyes of clients (spec 02 §16).
+error as_clients_know(error why) {
+  if (why.kind == params::kind::internal)
+    why.code = ec::internal;
+  return why;
+}
+
+void take_order(run_spec& spec, const child_order& order) {
+  spec.is_child = true;
+  spec.correlation_id = order.correlation_id;
+  spec.group_info = order.group_info;
+  spec.run_ts = order.run_ts;
+  spec.tree_concurrency = order.tree_concurrency;
+  spec.shown_workflow_id = order.shown_workflow_id;
+  spec.shown_owner = order.shown_owner;
+  spec.first_timezone = order.first_timezone;
+  if (order.signals)
+    spec.signals = order.signals;
+}
+
+/// What params of the workflow may ask for: unique ids, the environment, and the params of the
+/// trigger, not those of its signals (spec 06 §4.7).
+class workflow_functions {
+public:
+  workflow_functions(const run_spec& spec, const surroundings& around)
+    : ids_(around),
+      functions_(answers_, false) {
+    answers_.environment = around.options->environment;
+    answers_.next_unique_id = [this] { return ids_.next(); };
+    if (spec.signals)
+      answers_.trigger_params = &spec.signals->params;
+  }
+
+  params::host_functions* get() { return &functions_; }
+
+private:
+  unique_ids ids_;
+  params::run_answers answers_;
+  params::run_functions functions_;
+};
+
+} // namespace
+
+result<run_spec> outline_run(const start_inputs& in, const surroundings& around) {
+  auto& request = in.request->request;
+  run_spec spec;
+  spec.workflow_id = in.definition->id;
+  spec.uuid = in.request->uuid;
+  spec.request_time = request.request_time.value_or(around.now);
+  spec.internal_id = in.internal_id;
+  spec.group_info = around.options->group_info;
+  spec.initiator = request.initiator;
+  spec.initiator.depth = depth_of(request.initiator);
+  spec.run_params = request.run_params.value_or(model::param_map{});
+  spec.runtime_tags = request.runtime_tags;
+  spec.artifacts = request.artifacts;
+  spec.signals = in.request->signals;
+  if (in.request->child)
+    take_order(spec, *in.request->child);
+  auto& props = in.snapshot->properties;
+  spec.properties.create_time = in.snapshot->create_time.value_or(0);
+  if (props.owner)
+    spec.properties.owner = props.owner->name;
+  spec.properties.alerting = props.alerting;
+  spec.properties.step_concurrency = props.step_concurrency;
+  spec.properties.tags = props.tags;
+  spec.properties.runs_max = runs_at_a_time(props.run_strategy.value_or(model::run_strategy{}));
+  if (auto ok = check_tags(*in.definition, spec); !ok)
+    return ok.error();
+  if (auto ok = check_params(spec, around); !ok)
+    return ok.error();
+  return spec;
+}
+
+status evaluate_run(run_spec& spec, const start_inputs& in, const surroundings& around) {
+  params::workflow_inputs inputs;
+  inputs.instance = facts_of(spec, *in.definition, around.now);
+  inputs.definition = in.definition->params ? &*in.definition->params : nullptr;
+  inputs.run_params = spec.run_params.empty() ? nullptr : &spec.run_params;
+  inputs.with_defaults = false;
+  inputs.overrides = params::overrides_of(around.options->default_params.get());
+  inputs.evaluator = around.language;
+  workflow_functions functions{spec, around};
+  inputs.host = functions.get();
+  inputs.size_max = static_cast<std::size_t>(around.options->params_max_chars);
+  auto made = params::evaluate_workflow_params(inputs, around.now);
+  if (!made) {
+    if (auto merged = params::merge_workflow_params(inputs))
+      spec.params = std::move(*merged);
+    else if (in.definition->params)
+      spec.params = *in.definition->params;
+    return as_clients_know(made.error());
+  }
+  spec.params = std::move(*made);
+  // A restart has what the first run made of it.
+  if (auto& alerting = spec.properties.alerting)
+    alerting = params::resolve_alerting(*alerting, spec.params, inputs.instance);
+  return set_timeout(spec, *in.definition, around.now);
+}
+
+result<run_spec> build_restart(const run_context& previous, const std::vector<carried_step>& view,
+                               model::run_status last_status, const restart_instance& request,
+                               const surroundings& around) {
+  using model::run_policy;
+  auto step_is_named = request.restart && !request.restart->restart_path.empty()
+                       && request.restart->restart_path.back().step_id;
+  if (request.policy != run_policy::restart_from_incomplete
+      && request.policy != run_policy::restart_from_beginning
+      && !(request.policy == run_policy::restart_from_specific && step_is_named))
+    return error{ec::bad_request,
+                 "restart_policy must be RESTART_FROM_INCOMPLETE or RESTART_FROM_BEGINNING"};
+  auto spec = previous.spec;
+  spec.restart = request.restart;
+  spec.run_ts = previous.run_ts();
+  spec.uuid = request.uuid;
+  spec.request_time = request.request_time != 0 ? request.request_time : around.now;
+  spec.policy = request.policy;
+  spec.initiator = {};
+  spec.initiator.type = model::initiator_type::manual;
+  spec.initiator.user = model::user{request.caller, {}};
+  if (request.child) {
+    take_order(spec, *request.child);
+    spec.run_ts = previous.run_ts();
+    spec.initiator = request.initiator;
+  }
+  spec.run_params = request.run_params;
+  spec.timeout_ms = 0;
+  spec.partial = false;
+  spec.start_steps.clear();
+  spec.carried.clear();
+  spec.baseline_status.reset();
+  if (request.policy != run_policy::restart_from_beginning) {
+    spec.partial = true;
+    spec.baseline_status = last_status;
+    spec.carried = view;
+    spec.start_steps = first_steps(view, request.restart ? &*request.restart : nullptr);
+  }
+  if (auto ok = check_params(spec, around); !ok)
+    return ok.error();
+  params::workflow_inputs inputs;
+  inputs.instance = facts_of(spec, previous.workflow->workflow, around.now);
+  inputs.previous = &previous.spec.params;
+  inputs.run_params = spec.run_params.empty() ? nullptr : &spec.run_params;
+  if (spec.restart && is_target(*spec.restart) && spec.restart->restart_params)
+    inputs.restart_params = &*spec.restart->restart_params;
+  inputs.with_defaults = false;
+  inputs.overrides = params::overrides_of(around.options->default_params.get());
+  inputs.evaluator = around.language;
+  workflow_functions functions{spec, around};
+  inputs.host = functions.get();
+  inputs.size_max = static_cast<std::size_t>(around.options->params_max_chars);
+  auto made = params::evaluate_workflow_params(inputs, around.now);
+  if (!made)
+    return as_clients_know(made.error());
+  spec.params = std::move(*made);
+  if (auto ok = set_timeout(spec, previous.workflow->workflow, around.now); !ok)
+    return ok.error();
+  return spec;
+}
+
+result<model::param_map> restarted_params(const run_context& run, const model::param_map& changes,
+                                          const surroundings& around) {
+  params::workflow_inputs inputs;
+  inputs.instance = facts_of(run);
+  inputs.previous = &run.params();
+  inputs.restart_params = &changes;
+  inputs.with_defaults = false;
+  inputs.overrides = params::overrides_of(around.options->default_params.get());
+  inputs.evaluator = around.language;
+  workflow_functions functions{run.spec, around};
+  inputs.host = functions.get();
+  inputs.size_max = static_cast<std::size_t>(around.options->params_max_chars);
+  return params::evaluate_workflow_params(inputs, around.now);
+}
+
+model::timeline_event failure_event(const error& why, std::string headline, time_ms now) {
+  model::timeline_event event;
+  event.timestamp = now;
+  event.type = model::timeline_type::details;
+  event.status = to_string(ec::internal);
+  event.message = std::move(headline);
+  auto kind = why.kind.empty() ? std::string_view{"MaestroInternalError"} : why.kind;
+  event.errors = std::vector{std::string{kind} + ": " + why.message};
+  for (auto& x : why.details)
+    if (x != kind && x != "ERROR")
+      event.errors->push_back(x);
+  event.retryable = false;
+  return event;
+}
+
+model::timeline_event initiator_event(const model::initiator& who, time_ms now) {
+  std::string text;
+  switch (who.type) {
+    case model::initiator_type::manual:
+      text = "Manually run a new workflow instance by a user ["
+             + (who.user ? std::string{who.user->name} : "unknown") + "]";
+      break;
+    case model::initiator_type::time:
+      text = "TIME-based trigger runs a new workflow instance by trigger uuid ["
+             + who.trigger_uuid.value_or(std::string{}) + "]";
+      break;
+    case model::initiator_type::signal:
+      text = "SIGNAL-based trigger runs a new workflow instance by trigger uuid ["
+             + who.trigger_uuid.value_or(std::string{}) + "]";
+      break;
+    default:
+      text = "Run a new workflow instance by a step of another workflow instance";
+      if (!who.ancestors.empty()) {
+        auto& up = who.ancestors.back();
+        text = "Run a new workflow instance by the step [" + up.workflow_id + "]["
+               + std::to_string(up.instance_id) + "][" + std::to_string(up.run_id) + "]["
+               + up.step_id + "]";
+      }
+  }
+  return model::log_event(now, model::log_level::info, std::move(text));
+}
+
+} // namespace tutti::engine

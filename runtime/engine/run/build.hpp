@@ -1,0 +1,43 @@
+#pragma once
+
+#include "runtime/engine/messages/outcome.hpp"
+
+#include <string>
+
+namespace tutti::engine {
+
+/// What a start is made of.
+struct start_inputs {
+  const model::workflow* definition = nullptr;
+  const model::workflow_version* version = nullptr;
+  const model::properties_snapshot* snapshot = nullptr;
+  std::int64_t internal_id = 0;
+  const start_run* request = nullptr;
+};
+
+/// The immutable part of a fresh run, but for what has to be evaluated; checks run params and tags
+/// (spec 04a §4). Instance and run numbers stay 0. Errors: bad_request.
+result<run_spec> outline_run(const start_inputs& in, const surroundings& around);
+
+/// Merges and evaluates the parameters of an outlined run and parses its timeout. After an error
+/// the run has its parameters as far as they are known, so that it can be kept as failed and
+/// restarted. Errors: bad_request (params), unprocessable (timeout).
+status evaluate_run(run_spec& spec, const start_inputs& in, const surroundings& around);
+
+/// Prepares the next run of an ended one (spec 04a §4 Restart, §8): policy, parameters and, unless
+/// everything runs again, the steps to run. `view` is the aggregated view of all runs so far.
+result<run_spec> build_restart(const run_context& previous, const std::vector<carried_step>& view,
+                               model::run_status status, const restart_instance& request,
+                               const surroundings& around);
+
+/// The parameters of an iteration with the `changes` of a restart.
+result<model::param_map> restarted_params(const run_context& run, const model::param_map& changes,
+                                          const surroundings& around);
+
+/// An entry for timelines: what failed, and why.
+model::timeline_event failure_event(const error& why, std::string headline, time_ms now);
+
+/// The first entry of a run's timeline: who or what started it.
+model::timeline_event initiator_event(const model::initiator& who, time_ms now);
+
+} // namespace tutti::engine

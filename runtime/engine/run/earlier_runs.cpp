@@ -1,0 +1,57 @@
+#include "runtime/engine/run/earlier_runs.hpp"
+
+#include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/rows/stored_rows.hpp"
+
+namespace tutti::engine {
+
+result<step_state> load_latest_attempt(const entity_id& step, const row_reader& reader) {
+  result<step_state> state{step_state{}};
+  auto [from, to] = rows::range_of_prefix(rows::attempts_prefix(step));
+  auto ok = reader.scan_back(from, to, [&](std::string_view, std::string_view value) {
+    state = model::decode<step_state>(value);
+    return false;
+  });
+  if (!ok)
+    return ok.error();
+  if (!state)
+    return error{ec::corrupt, "row of step " + to_string(step) + ": " + state.error().message};
+  return state;
+}
+
+result<std::optional<run_spec>> load_run_spec(const entity_id& id, const row_reader& reader) {
+  auto row = reader.get(rows::run_spec(id.workflow_id, id.instance_id, id.run_id));
+  if (!row)
+    return row.error();
+  if (!*row)
+    return std::optional<run_spec>{};
+  auto spec = model::decode<run_spec>(**row);
+  if (!spec)
+    return error{ec::corrupt, "spec of run " + to_string(run_of(id)) + ": " + spec.error().message};
+  return std::optional{std::move(*spec)};
+}
+
+result<std::int64_t> previous_run_id(const entity_id& id, const row_reader& reader) {
+  std::int64_t found = 0;
+  if (id.run_id <= 1)
+    return found;
+  const auto from = rows::run_state(id.workflow_id, id.instance_id, 1);
+  const auto to = rows::run_state(id.workflow_id, id.instance_id, id.run_id);
+  auto ok = reader.scan_back(from, to, [&](std::string_view key, std::string_view) {
+    if (auto parts = rows::parse_run_key(key))
+      found = parts->run_id;
+    return false;
+  });
+  if (!ok)
+    return ok.error();
+  return found;
+}
+
+const carried_step* find_carried(const run_spec& run, std::string_view step_id) {
+  for (const auto& x : run.carried)
+    if (x.step_id == step_id && x.run_id != 0)
+      return &x;
+  return nullptr;
+}
+
+} // namespace tutti::engine

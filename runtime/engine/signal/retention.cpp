@@ -1,0 +1,101 @@
+#include "runtime/engine/signal/retention.hpp"
+
+#include "runtime/engine/machine/slice_budget.hpp"
+#include "runtime/engine/signal/match.hpp"
+#include "runtime/engine/signal/rows.hpp"
+#include "runtime/model/stored.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace tutti::engine {
+
+namespace {
+
+/// An instance may stay for this part of the time longer, so that many go with one timer.
+constexpr std::int64_t slack_part = 64;
+/// A pause where listeners are still told of what would have to go.
+constexpr std::int64_t telling_pause_ms = 1000;
+
+/// The newest instance that may go.
+std::int64_t last_to_go(const signal_state& x, const engine_options& options) {
+  return std::min(x.latest - options.signals_kept, x.told);
+}
+
+/// Visits instances from the oldest one on, up to `last`.
+template <class Visit>
+status each_old(const signal_memory& mem, std::int64_t last, const row_reader& reader,
+                Visit visit) {
+  if (last < mem.state.oldest)
+    return unit{};
+  status good = unit{};
+  auto ok = reader.scan(rows::signal_instance(mem.name(), mem.state.oldest),
+                        rows::signal_instance(mem.name(), last + 1),
+                        [&](std::string_view key, std::string_view value) {
+                          auto one = model::decode<stored_signal>(value);
+                          if (!one)
+                            good = one.error();
+                          return one && visit(rows::last_number(key), *one);
+                        });
+  return ok ? good : ok;
+}
+
+/// Gives the bytes of the keys, which hold the values of all params.
+std::size_t erase_instance(const std::string& name, std::int64_t number,
+                           const model::signal_instance& x, outcome& out) {
+  const auto first = out.rows.size();
+  out.rows.push_back({rows::signal_instance(name, number), std::nullopt});
+  out.rows.push_back({rows::signal_request(name, x.instance_id), std::nullopt});
+  if (x.params)
+    for (auto& [param, value] : *x.params)
+      out.rows.push_back(
+        {rows::signal_value(name, param, index_text(value), number), std::nullopt});
+  std::size_t bytes = 0;
+  for (auto i = first; i < out.rows.size(); ++i)
+    bytes += out.rows[i].key.size();
+  return bytes;
+}
+
+} // namespace
+
+status plan_forgetting(signal_memory& mem, const surroundings& around, outcome& out) {
+  auto& state = mem.state;
+  auto kept_ms = around.options->signal_retention_ms;
+  // A time that has passed is that of a timer which a node of an earlier release has taken.
+  if (kept_ms == 0 || state.forget_due > around.now
+      || state.latest - state.oldest < around.options->signals_kept)
+    return unit{};
+  time_ms created = 0;
+  auto ok = each_old(mem, state.latest - 1, *around.rows, [&](std::int64_t number, auto& oldest) {
+    state.oldest = number;
+    created = oldest.what.create_time;
+    return false;
+  });
+  if (!ok || created == 0)
+    return ok;
+  auto pause = state.oldest > state.told ? telling_pause_ms : around.options->deletion_pause_ms;
+  state.forget_due = std::max(created + kept_ms + kept_ms / slack_part, around.now + pause);
+  out.timers.push_back({true, timer_kind::deletion, state.forget_due, 0});
+  return unit{};
+}
+
+status forget_instances(signal_memory& mem, const timer_fired& timer, const surroundings& around,
+                        outcome& out) {
+  auto& state = mem.state;
+  auto kept_ms = around.options->signal_retention_ms;
+  if (timer.due != state.forget_due)
+    return unit{};
+  state.forget_due = 0;
+  if (kept_ms == 0)
+    return unit{};
+  slice_budget budget{static_cast<std::size_t>(around.options->deletion_rows_max)};
+  return each_old(mem, last_to_go(state, *around.options), *around.rows,
+                  [&](std::int64_t number, auto& old) {
+                    if (old.what.create_time > around.now - kept_ms)
+                      return false;
+                    state.oldest = number + 1;
+                    return budget.spend(erase_instance(mem.name(), number, old.what, out));
+                  });
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,17 @@
+#pragma once
+
+#include "runtime/engine/signal/state.hpp"
+
+/// Old instances of a signal go, with their values and request ids, so that a name can be announced
+/// for years (decision 16). The newest ones stay, and those that listeners have not heard of. A
+/// name has at most one timer for it, and many instances go at a time.
+namespace tutti::engine {
+
+/// Arms the timer if there is none and something will have to go. For the end of each decision.
+status plan_forgetting(signal_memory& memory, const surroundings& around, outcome& out);
+
+/// The timer has fired: forgets the instances that are too old, as many as one batch should have.
+status forget_instances(signal_memory& memory, const timer_fired& timer, const surroundings& around,
+                        outcome& out);
+
+} // namespace tutti::engine

@@ -1,0 +1,88 @@
+#include "runtime/engine/step/action.hpp"
+
+#include "runtime/engine/step/processor.hpp"
+
+#include <utility>
+
+namespace tutti::engine {
+
+using model::step_instance_action;
+using model::step_status;
+
+std::string action_note(std::string_view caller, std::string_view action, std::string_view reason) {
+  auto out = "User [" + std::string{caller} + "] take action [" + std::string{action}
+             + "] on the step";
+  return reason.empty() ? out : out + " due to reason: [" + std::string{reason} + "]";
+}
+
+// What clients order of a single step (spec 04d §4), and how they hear of it.
+namespace {
+
+stop_kind kind_of(step_instance_action x) {
+  switch (x) {
+    case step_instance_action::kill:
+      return stop_kind::kill;
+    case step_instance_action::skip:
+      return stop_kind::skip;
+    default:
+      return stop_kind::stop;
+  }
+}
+
+} // namespace
+
+/// An action on the step itself counts before those from above, and after those on its run
+/// (spec 04d §12). The attempt's own timeout gives way to all of them.
+bool outranks(const terminate_run& next, const terminate_run& now) {
+  if (is_own_timeout(now))
+    return true;
+  return now.of_step ? !next.from_ancestor : next.kind == stop_kind::kill;
+}
+
+void step_judge::on_act(const act_on_step& x) {
+  // Its run has told it to begin, and that is still on its way.
+  if (mem_.state.attempt == 0) {
+    out_.not_yet = true;
+    return;
+  }
+  auto status = mem_.state.state.status;
+  auto action = std::string{model::to_string(x.action)};
+  if (over() && !model::is_retryable(status))
+    return refuse(x.client,
+                  {ec::bad_request, "Cannot manually " + action + " the step " + to_string(mem_.id)
+                                      + " as it is in a terminal state ["
+                                      + std::string{model::to_string(status)} + "]"});
+  if (mem_.state.ending && !is_own_timeout(*mem_.state.ending))
+    return refuse(x.client,
+                  {ec::conflict, "There is an ongoing action for this step " + to_string(mem_.id)
+                                   + " and please try it again later."});
+  if (!x.waits)
+    out_.late_answers.emplace_back(x.client, acted(false));
+  mem_.state.client = x.waits ? x.client : 0;
+  carry_out({kind_of(x.action), x.caller, false, std::string{step_action_reason}, true});
+}
+
+void step_judge::refuse(std::uint64_t client, error why) {
+  out_.client = client;
+  out_.refusal = std::move(why);
+}
+
+step_acted step_judge::acted(bool with_state) const {
+  step_acted out;
+  out.what.workflow_id = mem_.id.workflow_id;
+  out.what.workflow_instance_id = mem_.id.instance_id;
+  out.what.workflow_run_id = mem_.id.run_id;
+  out.what.step_id = mem_.id.step_id;
+  out.what.step_attempt_id = mem_.state.attempt;
+  if (with_state)
+    out.what.step_runtime_state = mem_.state.state;
+  return out;
+}
+
+/// Whoever waits for the end of the step has it now.
+void step_judge::tell_client() {
+  if (auto client = std::exchange(mem_.state.client, 0); client != 0)
+    out_.late_answers.emplace_back(client, acted(true));
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,29 @@
+#pragma once
+
+#include "runtime/engine/messages/message.hpp"
+#include "runtime/engine/rows/row_reader.hpp"
+
+#include <functional>
+#include <vector>
+
+/// Values that a step of another run asks for, from the rows of the shard that has them
+/// (spec 02 §8: `getFromForeach`, `getFromSubworkflow`).
+namespace tutti::engine {
+
+/// The evaluated parameter of a step in `run`, or in the earlier run that `run` took it over from;
+/// without a result if there is none.
+result<model::param> value_of_step(const entity_id& run, const std::string& step_id,
+                                   const std::string& name, const row_reader& rows);
+
+/// The same for each iteration of a part of a loop, in order. `run_of` tells the run in which the
+/// part knows an iteration.
+/// Errors: unavailable, if one of `ended` (a bit each) is not seen to have ended yet.
+result<std::vector<model::param>>
+values_of_part(const std::string& inline_id, std::uint64_t ended,
+               const std::function<std::int64_t(std::int64_t iteration)>& run_of,
+               const ask_values& what, const row_reader& rows);
+
+/// The answer to whoever asked.
+envelope told(const ask_values& what, std::vector<model::param> values);
+
+} // namespace tutti::engine

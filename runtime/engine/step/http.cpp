@@ -1,0 +1,193 @@
+#include "runtime/engine/job/http.hpp"
+#include "runtime/engine/step/processor.hpp"
+
+#include <algorithm>
+
+namespace tutti::engine {
+
+using model::step_status;
+
+// HTTP steps: one call after the other, until an answer says that it is enough.
+namespace {
+
+/// Between two calls of a step that says CONTINUE, as the original looks at steps.
+constexpr std::int64_t call_pause_ms = 3000;
+/// A call that found no room is ordered again after this pause.
+constexpr std::int64_t busy_pause_ms = 1000;
+/// Whoever leads a step next gives the call that is under way this time to be answered: where the
+/// node that makes it still lives, it tells the new leader, and nothing is called twice.
+constexpr std::int64_t takeover_pause_ms = 5000;
+constexpr auto headline = "Failed to execute http step runtime with an error";
+
+std::string call_note(const model::http_step_request& what) {
+  return "Making the HTTP request: method=[" + what.method.value_or("GET") + "], url=["
+         + without_login(what.url.value_or("")) + "]";
+}
+
+} // namespace
+
+void step_judge::begin_calls() {
+  move(step_status::running);
+  mem_.state.http.emplace();
+  arm_long_timeout();
+  next_call();
+}
+
+void step_judge::next_call() {
+  ++mem_.state.http->calls;
+  changed_ = true;
+  order_call();
+}
+
+/// Orders the call that is to be made now. The same order may come again after a restart.
+void step_judge::order_call() {
+  static const model::param_map none;
+  auto request = http_request_of(mem_.params ? *mem_.params : none);
+  if (!request)
+    return fail_call(request.error());
+  if (auto ok = check_scheme(*request); !ok)
+    return fail_call(ok.error());
+  auto& http = *mem_.state.http;
+  if (http.calls == 1 && !mem_.state.external)
+    note(model::log_level::info, call_note(*request));
+  end_call_wait();
+  http.timeout_left_ms = std::max<std::int64_t>(1, mem_.state.timeout_due - around_.now);
+  mem_.state.external = true;
+  out_.effects.emplace_back(call_http{mem_.state.step_uuid, http.calls,
+                                      request->method.value_or("GET"),
+                                      std::move(request->url).value_or(""),
+                                      std::move(request->headers).value_or(model::string_map{}),
+                                      std::move(request->body).value_or("")});
+}
+
+/// The time for another call has come, or a call was under way when the shard changed hands.
+void step_judge::on_call_timer() {
+  changed_ = true;
+  if (mem_.state.external)
+    order_call();
+  else
+    next_call();
+}
+
+void step_judge::resume_call() {
+  call_after(takeover_pause_ms);
+}
+
+/// What would end the same way if it were tried again.
+void step_judge::fail_call(const error& why) {
+  detail(why, headline);
+  fail_for_good(step_status::fatally_failed);
+}
+
+void step_judge::call_after(std::int64_t pause_ms) {
+  disarm(timer_kind::sleep, mem_.state.wake_due);
+  changed_ = true;
+  mem_.state.wake_due = around_.now + pause_ms;
+  arm(timer_kind::sleep, mem_.state.wake_due);
+  out_.at_rest = true;
+}
+
+void step_judge::on_answer(const http_answered& x) {
+  auto& http = mem_.state.http;
+  // A late word, or one that came twice.
+  if (over() || !http || !mem_.state.external || x.step_uuid != mem_.state.step_uuid
+      || (x.queued_call != 0 ? x.queued_call : x.call) != http->calls)
+    return;
+  if (x.queued_call != 0)
+    return on_call_queued(x);
+  end_call_wait();
+  mem_.state.external = false;
+  changed_ = true;
+  disarm(timer_kind::sleep, mem_.state.wake_due);
+  switch (x.outcome) {
+    case http_answered::outcome_type::answered:
+      judge_answer(x);
+      break;
+    case http_answered::outcome_type::busy:
+      disarm(timer_kind::step_timeout, mem_.state.timeout_due);
+      call_after(busy_pause_ms);
+      break;
+    case http_answered::outcome_type::unreachable:
+      detail({ec::unavailable, x.message, {}, "IOException"}, headline);
+      fail(step_status::platform_failed, {});
+      break;
+    default:
+      fail_call({ec::bad_request, x.message, {}, "MaestroValidationException"});
+  }
+}
+
+/// The timeout of the step stands still while its call waits for a slot.
+void step_judge::on_call_queued(const http_answered& x) {
+  changed_ = true;
+  if (x.message.empty())
+    return end_call_wait();
+  mem_.state.http->wait_reason = x.message;
+  disarm(timer_kind::step_timeout, mem_.state.timeout_due);
+  out_.at_rest = true;
+}
+
+/// Lets the timeout go on where it stood still.
+void step_judge::end_call_wait() {
+  auto& http = *mem_.state.http;
+  http.wait_reason.clear();
+  if (mem_.state.timeout_due != 0)
+    return;
+  // A node of an earlier release has written the row.
+  if (http.timeout_left_ms == 0)
+    return arm_long_timeout();
+  mem_.state.timeout_due = around_.now + http.timeout_left_ms;
+  arm(timer_kind::step_timeout, mem_.state.timeout_due);
+}
+
+void step_judge::judge_answer(const http_answered& x) {
+  auto& http = *mem_.state.http;
+  auto judged = judge_call(x, *mem_.params, scope());
+  // A step that asks again and again tells what is new; else its timeline would hold nothing else.
+  auto is_news = http.calls == 1 || http.status_code != x.status_code;
+  if (is_news)
+    note(model::log_level::info,
+         "The HTTP request completed with status code=[" + std::to_string(x.status_code) + "]");
+  if (!judged)
+    return fail_call(judged.error());
+  http.status_code = x.status_code;
+  http.body = x.body;
+  http.succeeded = is_success(judged->verdict);
+  if (is_news || judged->verdict != call_verdict::call_again)
+    note(model::log_level::info, "HTTP step finished with state ["
+                                   + std::string{to_string(judged->verdict)}
+                                   + "] based on the SEL evaluation of state_expr");
+  switch (judged->verdict) {
+    case call_verdict::call_again:
+      call_after(call_pause_ms);
+      break;
+    case call_verdict::done:
+      mem_.params = std::make_shared<const model::param_map>(std::move(judged->params));
+      params_changed_ = true;
+      succeed();
+      break;
+    case call_verdict::user_error:
+      fail(step_status::user_failed, {});
+      break;
+    case call_verdict::platform_error:
+      fail(step_status::platform_failed, {});
+      break;
+    case call_verdict::fatal_error:
+      fail_for_good(step_status::fatally_failed);
+      break;
+    case call_verdict::stopped:
+      end(step_status::stopped);
+      break;
+    case call_verdict::timed_out:
+      fail_for_good(step_status::timed_out);
+  }
+}
+
+/// Nobody waits any more for the answer to the call that is under way, if there is one.
+void step_judge::drop_call() {
+  if (!mem_.state.http || !mem_.state.external)
+    return;
+  mem_.state.external = false;
+  out_.effects.emplace_back(end_remote{mem_.state.step_uuid, {}, false});
+}
+
+} // namespace tutti::engine

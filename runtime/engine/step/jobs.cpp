@@ -1,0 +1,166 @@
+#include "runtime/engine/job/process_spec.hpp"
+#include "runtime/engine/job/variables.hpp"
+#include "runtime/engine/step/processor.hpp"
+
+#include <algorithm>
+
+namespace tutti::engine {
+
+using model::step_status;
+
+// Processes: ordered, heard of, ended.
+namespace {
+
+/// A job that found no room is offered again after an eighth of the time that it has waited,
+/// within these bounds.
+constexpr std::int64_t refused_pause_min_ms = 1000;
+constexpr std::int64_t refused_pause_max_ms = 15'000;
+/// By which a shell ends.
+constexpr std::int32_t command_not_found = 127;
+
+} // namespace
+
+void step_judge::begin_job() {
+  mem_.state.external = true;
+  send_launch();
+}
+
+void step_judge::send_launch(bool again) {
+  // A process that may be running already is not refused any more.
+  std::vector<std::string> unset;
+  auto job = make_job(mem_, *around_.options, again ? nullptr : &unset);
+  if (!job && job.error().code == ec::too_large)
+    return fail_at_once(job.error().message);
+  if (!job) {
+    internal_failure(job.error());
+    return;
+  }
+  for (const auto& name : unset) {
+    if (reads_variable(*job, name))
+      return fail_at_once(unset_variable_note(name));
+    note(model::log_level::warn, unset_variable_note(name));
+  }
+  job->again = again;
+  job->find_only = mem_.state.state.status != step_status::starting || mem_.state.ending;
+  out_.effects.emplace_back(std::move(*job));
+}
+
+void step_judge::on_job(const job_update& x) {
+  auto known = x.step_uuid == mem_.state.step_uuid && !over() && mem_.state.external;
+  if (!known) {
+    // A late word of an attempt that is over: let the executor forget it.
+    if (x.phase != job_update::phase_type::started)
+      out_.effects.emplace_back(forget_job{x.step_uuid});
+    return;
+  }
+  switch (x.phase) {
+    case job_update::phase_type::started:
+      on_job_started();
+      break;
+    case job_update::phase_type::refused:
+      on_job_refused();
+      break;
+    default:
+      on_job_ended(x);
+  }
+}
+
+/// The timeout counts from here: waiting for a slot or for memory is not the step's doing.
+void step_judge::on_job_started() {
+  if (mem_.state.state.status != step_status::starting)
+    return;
+  move(step_status::running);
+  disarm(timer_kind::sleep, mem_.state.wake_due);
+  disarm(timer_kind::step_timeout, mem_.state.timeout_due);
+  arm_long_timeout();
+}
+
+/// The refusal may be that of an earlier order, so it does not prove that nothing runs.
+void step_judge::on_job_refused() {
+  if (mem_.state.state.status != step_status::starting || mem_.state.wake_due != 0)
+    return;
+  if (mem_.state.ending)
+    return order_job_again();
+  const auto waited = around_.now - mem_.state.state.start_time.value_or(around_.now);
+  mem_.state.wake_due = around_.now
+                        + std::clamp(waited / 8, refused_pause_min_ms, refused_pause_max_ms);
+  changed_ = true;
+  arm(timer_kind::sleep, mem_.state.wake_due);
+}
+
+void step_judge::end_job() {
+  // No executor has a job that was refused, so none would tell its end.
+  if (mem_.state.wake_due != 0)
+    order_job_again();
+  else
+    out_.effects.emplace_back(terminate_job{mem_.state.step_uuid});
+}
+
+void step_judge::on_job_ended(const job_update& x) {
+  using phase = job_update::phase_type;
+  out_.effects.emplace_back(forget_job{x.step_uuid});
+  mem_.state.external = false;
+  disarm(timer_kind::sleep, mem_.state.wake_due);
+  if (mem_.state.state.status == step_status::starting)
+    move(step_status::running);
+  if (mem_.state.ending) {
+    end_as_asked();
+    return;
+  }
+  if (x.phase == phase::lost || x.phase == phase::failed_to_start) {
+    fail(step_status::platform_failed, x.message.empty() ? "The process was lost" : x.message);
+    return;
+  }
+  take_artifacts(x.outputs_json);
+  if (!x.outputs_error.empty()) {
+    fail_by_job("The process ended well, but its outputs cannot be used: " + x.outputs_error);
+    return;
+  }
+  if (x.exit_code != 0 || x.signal != 0) {
+    auto how = x.signal != 0 ? "The process was ended by signal " + std::to_string(x.signal)
+                             : "The process ended with exit code " + std::to_string(x.exit_code);
+    if (!x.message.empty())
+      how += ": " + x.message;
+    // The same node would not find it a minute later either.
+    if (x.exit_code == command_not_found && mem_.definition().type == model::step_type::notebook)
+      fail_at_once(how
+                   + ". Is papermill there? 'pip install papermill ipykernel', or name it with the "
+                     "option 'papermill' of the server");
+    else
+      fail_by_job(how);
+    return;
+  }
+  if (take_outputs(x.outputs_json))
+    succeed();
+}
+
+/// After a restart of the shard only work outside needs a word: everything else waits for a row.
+void step_judge::on_resume() {
+  if (!mem_.state.external || over())
+    return;
+  if (mem_.state.pod)
+    return resume_pod();
+  if (mem_.state.http)
+    return resume_call();
+  // Under a leader of an earlier release, the timeout was armed with the order and not at the
+  // start.
+  const auto waits = mem_.state.state.status == step_status::starting;
+  if (waits && mem_.state.timeout_due != 0) {
+    disarm(timer_kind::step_timeout, mem_.state.timeout_due);
+    changed_ = true;
+  } else if (!waits && mem_.state.timeout_due == 0 && !mem_.state.ending) {
+    arm_long_timeout();
+    changed_ = true;
+  }
+  order_job_again();
+}
+
+void step_judge::order_job_again() {
+  changed_ = changed_ || mem_.state.wake_due != 0;
+  disarm(timer_kind::sleep, mem_.state.wake_due);
+  send_launch(true);
+  if (mem_.state.ending)
+    out_.effects.emplace_back(terminate_job{mem_.state.step_uuid});
+}
+
+} // namespace tutti::engine

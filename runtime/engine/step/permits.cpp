@@ -1,0 +1,101 @@
+#include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/run/carried_leaves.hpp"
+#include "runtime/engine/step/processor.hpp"
+#include "runtime/engine/step/tags.hpp"
+
+namespace tutti::engine {
+
+// The tags of an attempt, and leave to run with them (spec 04b §9).
+namespace {
+
+constexpr std::string_view own_prefix = "maestro_";
+
+/// Whether the steps of the workflow can never be more at a time than that: then nobody has to ask.
+bool holds_by_itself(const run_context& run, std::int64_t limit) {
+  auto runs = run.properties().runs_max;
+  return !run.loop && runs > 0 && runs * run.workflow->width_max <= limit;
+}
+
+/// The tags by which the engine keeps the limits that properties and definitions set.
+void add_own_tags(const step_memory& mem, const engine_options& options,
+                  std::vector<wanted_tag>& out) {
+  // It ends in the moment in which it begins, and takes nobody's place. To ask would cost more than
+  // all else that it does.
+  if (mem.definition().type == model::step_type::noop)
+    return;
+  auto& run = *mem.run;
+  auto& properties = run.properties();
+  auto of_tree = run.tree_concurrency();
+  auto usual = options.default_step_concurrency;
+  auto add = [&](const std::string& name, std::int64_t limit) {
+    out.push_back({std::string{own_prefix} + name, limit, properties.create_time});
+  };
+  // A loop runs no more iterations at a time than that, so steps that run one after the other keep
+  // the limit by themselves.
+  auto is_kept = run.loop && run.workflow->is_chain;
+  if (auto limit = properties.step_concurrency; limit && !is_kept && !holds_by_itself(run, *limit))
+    add(mem.id.workflow_id, *limit);
+  if (of_tree) {
+    if (!has_runs_below(mem.definition().type))
+      add(run.correlation_id(), *of_tree);
+    return;
+  }
+  if (usual == 0)
+    return;
+  if (!properties.step_concurrency && !holds_by_itself(run, usual))
+    add(mem.id.workflow_id, usual);
+  add(mem.id.workflow_id + ":" + mem.id.step_id, usual);
+}
+
+std::vector<wanted_tag> tags_of(const step_memory& mem, const engine_options& options) {
+  std::vector<wanted_tag> out;
+  add_own_tags(mem, options, out);
+  if (auto& own = mem.definition().tags)
+    for (auto& x : *own)
+      out.push_back({x.name, std::nullopt, 0});
+  for (auto& x : mem.state.template_tags)
+    out.push_back({x.name, std::nullopt, 0});
+  return out;
+}
+
+} // namespace
+
+/// False if there is nothing to ask for.
+bool step_judge::asks_for_permits() {
+  auto tags = tags_of(mem_, *around_.options);
+  if (tags.empty() || !all_speak(permits_protocol, around_))
+    return false;
+  mem_.state.permits = permit_state::asked;
+  changed_ = true;
+  out_.sends.push_back(
+    {permits_entity(), make_message(ask_permits{{mem_.id, mem_.state.attempt},
+                                                std::move(tags),
+                                                steps_above(mem_.run->initiator())})});
+  return true;
+}
+
+void step_judge::on_permits(const permits_given& x) {
+  auto& state = mem_.state;
+  auto mine = x.attempt == state.attempt && state.permits != permit_state::none;
+  if (!mine) {
+    // It has ended in the meantime. That they are given back twice does no harm.
+    out_.sends.push_back({permits_entity(), make_message(return_permits{{mem_.id, x.attempt}})});
+    return;
+  }
+  if (state.permits == permit_state::held)
+    return;
+  state.permits = permit_state::held;
+  changed_ = true;
+  begin_work();
+}
+
+/// At each end of an attempt, whether it has got them or not.
+void step_judge::give_back_permits() {
+  if (mem_.state.permits == permit_state::none)
+    return;
+  mem_.state.permits = permit_state::none;
+  out_.sends.push_back(
+    {permits_entity(), make_message(return_permits{{mem_.id, mem_.state.attempt}})});
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,197 @@
+#include "runtime/engine/job/notebook.hpp"
+#include "runtime/engine/job/pod.hpp"
+#include "runtime/engine/step/processor.hpp"
+#include "runtime/model/json.hpp"
+
+namespace tutti::engine {
+
+using model::step_status;
+
+// Pods: ordered, heard of, ended. What jobs of any kind have reported.
+namespace {
+
+constexpr auto no_kubernetes
+  = "Steps of this type need Kubernetes, and the node knows none: name its API by the option "
+    "kubernetes-api of tuttid, or run tuttid in a pod with a service account";
+
+/// Under which uploads of pods are kept.
+constexpr auto pod_job_type = "Kubernetes";
+
+} // namespace
+
+void step_judge::begin_pod() {
+  if (!around_.options->kubernetes)
+    return fail_at_once(no_kubernetes);
+  auto& pod = mem_.state.pod.emplace();
+  if (mem_.definition().type == model::step_type::notebook) {
+    auto script = notebook_script(mem_);
+    if (!script)
+      return internal_failure(script.error());
+    pod.script = std::move(*script);
+  }
+  arm_long_timeout();
+  mem_.state.external = true;
+  order_pod();
+}
+
+void step_judge::order_pod() {
+  auto order = make_pod(mem_);
+  if (!order)
+    return internal_failure(order.error());
+  mem_.state.pod->name = order->name;
+  changed_ = true;
+  out_.effects.emplace_back(std::move(*order));
+  out_.at_rest = true;
+}
+
+void step_judge::resume_pod() {
+  if (mem_.state.ending)
+    remove_pod();
+  else
+    order_pod();
+}
+
+/// `deleted` comes back, also where there never was one.
+void step_judge::remove_pod() {
+  out_.effects.emplace_back(end_remote{mem_.state.step_uuid, mem_.state.pod->name, true});
+}
+
+void step_judge::on_pod(const pod_update& x) {
+  using phase = pod_update::phase_type;
+  auto& pod = mem_.state.pod;
+  // A late word, or one that came twice.
+  if (over() || !pod || !mem_.state.external || x.step_uuid != mem_.state.step_uuid)
+    return;
+  changed_ = true;
+  switch (x.phase) {
+    case phase::created:
+    case phase::running:
+      pod->created = true;
+      pod->message.clear();
+      if (mem_.state.state.status == step_status::starting)
+        move(step_status::running);
+      out_.at_rest = true;
+      break;
+    case phase::waiting:
+      pod->message = x.message;
+      if (x.has_ended) {
+        // The job has kept its time, however long its log takes.
+        pod->created = true;
+        disarm(timer_kind::step_timeout, mem_.state.timeout_due);
+      }
+      out_.at_rest = true;
+      break;
+    case phase::succeeded:
+    case phase::failed:
+      on_pod_ended(x);
+      break;
+    default:
+      on_pod_lost(x);
+  }
+}
+
+/// The attempt waits for nothing outside any more; the pod stays as it is.
+void step_judge::leave_pod() {
+  mem_.state.external = false;
+  out_.effects.emplace_back(end_remote{mem_.state.step_uuid, mem_.state.pod->name, false});
+}
+
+/// Its end counts when it is known what the job has uploaded.
+void step_judge::on_pod_ended(const pod_update& x) {
+  auto& pod = *mem_.state.pod;
+  pod.created = pod.ended = true;
+  pod.succeeded = x.phase == pod_update::phase_type::succeeded;
+  pod.last_lines = x.last_lines;
+  pod.message = x.message;
+  pod.outputs_json = x.outputs_json;
+  disarm(timer_kind::step_timeout, mem_.state.timeout_due);
+  if (!x.warning.empty())
+    note(model::log_level::warn, x.warning);
+  leave_pod();
+  if (mem_.state.state.status == step_status::starting)
+    move(step_status::running);
+  ask_uploads(mem_.state.ending.has_value());
+  if (mem_.state.ending)
+    return end_as_asked();
+  out_.at_rest = true;
+}
+
+/// Somebody has deleted it, or it never came to be.
+void step_judge::on_pod_lost(const pod_update& x) {
+  leave_pod();
+  if (mem_.state.pod->created)
+    ask_uploads(true);
+  if (mem_.state.ending)
+    return end_as_asked();
+  fail(step_status::platform_failed, x.message.empty() ? "Its pod was deleted" : x.message);
+}
+
+/// With `forget` nobody wants to know.
+void step_judge::ask_uploads(bool forget) {
+  out_.sends.push_back({output_data_entity(pod_job_type, mem_.state.pod->name),
+                        make_message(ask_output_data{mem_.id, mem_.state.step_uuid, forget})});
+}
+
+/// What the pod has printed comes after what the job uploaded, and wins.
+void step_judge::on_output_data(const output_data_told& x) {
+  auto& pod = mem_.state.pod;
+  if (over() || !pod || !pod->ended || x.step_uuid != mem_.state.step_uuid
+      || mem_.state.state.status != step_status::running)
+    return;
+  changed_ = true;
+  const auto printed = std::exchange(pod->outputs_json, {});
+  const auto uploaded = x.what.params || x.what.artifacts ? model::json_text(x.what)
+                                                          : std::string{};
+  for (auto* outputs : {&uploaded, &printed})
+    take_artifacts(*outputs);
+  if (!pod->succeeded)
+    return fail_by_job(pod->message.empty() ? "Its pod has failed" : pod->message);
+  if (x.what.params && !x.what.params->empty() && !take_outputs(uploaded))
+    return;
+  if (take_outputs(printed))
+    succeed();
+}
+
+// -- reports of jobs ------------------------------------------------------------------------------
+
+/// Merges the params; false if that has failed the step.
+bool step_judge::take_outputs(const std::string& outputs_json) {
+  if (outputs_json.empty())
+    return true;
+  auto merged = merge_outputs(mem_.params ? *mem_.params : model::param_map{}, outputs_json,
+                              scope());
+  if (!merged) {
+    move(step_status::finishing);
+    internal_failure(merged.error());
+    return false;
+  }
+  mem_.params = std::make_shared<const model::param_map>(std::move(*merged));
+  mem_.state.has_params = !mem_.params->empty();
+  params_changed_ = true;
+  return true;
+}
+
+/// Artifacts count also where the job has failed.
+void step_judge::take_artifacts(const std::string& outputs_json) {
+  if (outputs_json.find("\"artifacts\"") == std::string::npos)
+    return;
+  auto read = model::parse_json<model::output_data>(outputs_json);
+  if (!read || !read->artifacts || read->artifacts->empty())
+    return;
+  if (!mem_.state.artifacts)
+    mem_.state.artifacts.emplace();
+  for (auto& [name, x] : *read->artifacts)
+    mem_.state.artifacts->set(name, x);
+  changed_ = true;
+}
+
+/// A failure of what the step ran. The job may have said that another try is no use.
+void step_judge::fail_by_job(const std::string& why) {
+  auto* artifact = mem_.state.artifacts ? mem_.state.artifacts->find("maestro_retry") : nullptr;
+  auto* retry = artifact ? std::get_if<model::retry_artifact>(&artifact->v) : nullptr;
+  if (!retry || retry->retryable)
+    return fail(step_status::user_failed, why);
+  fail_at_once(why + "; its job says that it must not be tried again");
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,407 @@
+#include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/run/earlier_runs.hpp"
+#include "runtime/engine/signal/match.hpp"
+#include "runtime/engine/step/processor.hpp"
+#include "runtime/engine/step/questions.hpp"
+#include "runtime/model/json.hpp"
+#include "runtime/model/signal_flaws.hpp"
+
+#include <algorithm>
+
+namespace tutti::engine {
+
+using model::signal_match_status;
+using model::step_status;
+
+// Signals that a step waits for, and those that it announces (spec 06 §3, §5).
+namespace {
+
+bool is_done(const model::signal_dependency& x) {
+  return x.status == signal_match_status::matched || x.status == signal_match_status::skipped;
+}
+
+error wrong_type(const std::string& name, const std::string& param) {
+  return {ec::internal,
+          "param [" + param + "] of signal [" + name + "] is neither a text nor a whole number"};
+}
+
+std::optional<model::signal_value> signal_value_of(const model::value& x) {
+  if (auto* text = x.as<std::string>())
+    return model::signal_value{*text};
+  if (auto* number = x.as<std::int64_t>())
+    return model::signal_value{*number};
+  return std::nullopt;
+}
+
+std::string text_of(const model::value_map& all, std::string_view name) {
+  auto* found = all.find(name);
+  auto* text = found ? found->as<std::string>() : nullptr;
+  return text ? *text : std::string{};
+}
+
+model::param literal(std::string text) {
+  model::param out;
+  out.literal = model::value{std::move(text)};
+  return out;
+}
+
+/// The name goes with the params, so one that is called `name` is lost (spec 06 §3.2).
+constexpr std::string_view name_key = "name";
+
+/// The newest attempt of an earlier run that has dependencies; an empty one if there is none.
+result<step_state> attempt_with_dependencies(entity_id step, const row_reader& reader) {
+  for (;;) {
+    auto previous = previous_run_id(step, reader);
+    if (!previous)
+      return previous.error();
+    if (*previous == 0)
+      return step_state{};
+    step.run_id = *previous;
+    auto state = load_latest_attempt(step, reader);
+    if (!state || state->dependencies)
+      return state;
+  }
+}
+
+} // namespace
+
+// -- dependencies ---------------------------------------------------------------------------------
+
+/// Evaluated once for a step of a run: later attempts take them over. Later runs keep those that
+/// were matched or bypassed, and evaluate the others with their own params. False if the step
+/// failed.
+bool step_judge::take_dependencies() {
+  auto& definition = mem_.definition();
+  auto& state = mem_.state;
+  if (!definition.signal_dependencies || state.dependencies)
+    return true;
+  auto before = attempt_with_dependencies(mem_.id, *around_.rows);
+  if (!before) {
+    broken_ = before.error();
+    return false;
+  }
+  auto next = before->dependencies.value_or(model::signal_dependencies{});
+  auto& all = next.dependencies ? *next.dependencies : next.dependencies.emplace();
+  const auto known = all.size();
+  all.resize(definition.signal_dependencies->size());
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    if (i < known && is_done(all[i]))
+      continue;
+    auto made = evaluate_dependency((*definition.signal_dependencies)[i]);
+    if (!made) {
+      if (!broken_)
+        internal_failure(made.error());
+      return false;
+    }
+    all[i] = std::move(*made);
+  }
+  state.dependencies = std::move(next);
+  state.matched = std::move(before->matched);
+  state.matched.resize(definition.signal_dependencies->size());
+  return true;
+}
+
+/// With the params of the workflow and of steps before, not with those of the step itself.
+result<model::signal_dependency>
+step_judge::evaluate_dependency(const model::signal_dependency_definition& x) {
+  model::param_map entries;
+  if (x.match_params)
+    for (auto& [name, wanted] : *x.match_params)
+      entries.set(name, wanted.param);
+  entries.set(std::string{name_key}, literal(x.name));
+  step_functions host{mem_, around_, false};
+  auto in = scope();
+  in.host = &host;
+  auto values = evaluate_entries("signal_dependencies", entries, in, nullptr);
+  broken_ = host.broken();
+  if (!values)
+    return values.error();
+  model::signal_dependency out;
+  out.name = text_of(*values, name_key);
+  out.status = signal_match_status::pending;
+  if (!x.match_params)
+    return out;
+  out.match_params.emplace();
+  for (auto& [name, wanted] : *x.match_params) {
+    if (name == name_key)
+      continue;
+    auto value = signal_value_of(*values->find(name));
+    if (!value)
+      return wrong_type(out.name, name);
+    out.match_params->set(name, {std::move(value), wanted.op});
+  }
+  model::signal_instance wanted;
+  wanted.name = out.name;
+  wanted.params.emplace();
+  for (auto& [name, condition] : *out.match_params)
+    wanted.params->set(name, *condition.value);
+  if (auto flaw = model::instance_flaw(wanted))
+    return error{ec::bad_request, "signal dependency [" + out.name + "]: " + *flaw};
+  return out;
+}
+
+namespace {
+
+template <class Visit>
+void each_pending(const step_state& state, Visit visit) {
+  if (!state.dependencies || !state.dependencies->dependencies)
+    return;
+  std::int64_t position = 0;
+  for (auto& x : *state.dependencies->dependencies) {
+    if (!is_done(x))
+      visit(x, position);
+    ++position;
+  }
+}
+
+} // namespace
+
+/// Whether it may go on; else it waits, as a row here and one at each signal.
+bool step_judge::has_signals() {
+  auto all = true;
+  each_pending(mem_.state, [&](auto& x, std::int64_t position) {
+    all = false;
+    out_.sends.push_back(
+      {signal_entity(x.name),
+       make_message(watch_signal{{mem_.id, mem_.state.step_uuid, position},
+                                 x.match_params.value_or(signal_conditions{})})});
+  });
+  out_.at_rest = out_.at_rest || !all;
+  return all;
+}
+
+/// The attempt ends while it waits: the signals need not tell it any more.
+void step_judge::forget_signals() {
+  if (mem_.state.state.status != step_status::waiting_for_signals)
+    return;
+  each_pending(mem_.state, [&](auto& x, std::int64_t position) {
+    out_.sends.push_back(
+      {signal_entity(x.name),
+       make_message(unwatch_signal{{mem_.id, mem_.state.step_uuid, position},
+                                   x.match_params.value_or(signal_conditions{})})});
+  });
+}
+
+void step_judge::on_signal(const signal_came& x) {
+  auto& state = mem_.state;
+  if (state.state.status != step_status::waiting_for_signals || x.token != state.step_uuid)
+    return;
+  auto& all = *state.dependencies->dependencies;
+  auto at = static_cast<std::size_t>(x.position);
+  if (at >= all.size() || is_done(all[at]))
+    return;
+  all[at].status = signal_match_status::matched;
+  all[at].signal_id = x.seq_id;
+  state.matched.resize(all.size());
+  state.matched[at] = x.params;
+  changed_ = true;
+  if (std::all_of(all.begin(), all.end(), is_done))
+    go_on_behind_signals();
+  else
+    out_.at_rest = true;
+}
+
+void step_judge::go_on_behind_signals() {
+  move(step_status::evaluating_params);
+  if (evaluate_params())
+    run_attempt();
+}
+
+void step_judge::on_bypass(const bypass_signals& x) {
+  auto& state = mem_.state;
+  if (state.state.status != step_status::waiting_for_signals) {
+    out_.refusal = error{ec::bad_request,
+                         "Cannot manually bypass-step-dependencies the step as its status ["
+                           + std::string{to_string(state.state.status)}
+                           + "] is not waiting for signals"};
+    return;
+  }
+  forget_signals();
+  for (auto& dependency : *state.dependencies->dependencies)
+    if (!is_done(dependency))
+      dependency.status = signal_match_status::skipped;
+  state.dependencies->info
+    = model::log_event(around_.now, model::log_level::info,
+                       "Signal step dependencies have been bypassed by user [" + x.caller + "]");
+  changed_ = true;
+  go_on_behind_signals();
+  out_.answer = signals_bypassed{
+    mem_.id, state.attempt, state.state,
+    model::log_event(around_.now, model::log_level::info,
+                     "User [" + x.caller + "] take action [BYPASS_STEP_DEPENDENCIES] on the step")};
+}
+
+// -- outputs --------------------------------------------------------------------------------------
+
+namespace {
+
+/// Where a signal comes from, for whoever asks for its origin.
+model::raw_json source_of(const step_memory& mem) {
+  model::signal_instance_source out;
+  out.workflow_id = mem.id.workflow_id;
+  out.workflow_instance_id = mem.id.instance_id;
+  out.workflow_run_id = mem.id.run_id;
+  out.step_id = mem.id.step_id;
+  out.step_attempt_id = mem.state.attempt;
+  out.step_instance_id = mem.state.step_instance_id;
+  return {model::json_text(out)};
+}
+
+/// The entries of a MAP that a job reports, which may be no more than a literal.
+model::value_map entries_of(const model::param& x) {
+  if (auto* all = x.evaluated_result ? x.evaluated_result->as<model::value_map>() : nullptr)
+    return *all;
+  model::value_map out;
+  if (auto* all = x.literal ? x.literal->as<model::param_map>() : nullptr)
+    for (auto& [name, entry] : *all)
+      if (entry.literal)
+        out.set(name, *entry.literal);
+  return out;
+}
+
+/// Of a job: what is no text and no whole number belongs to the payload.
+model::signal_output dynamic_output(const model::param& x) {
+  auto all = entries_of(x);
+  model::signal_output out;
+  out.name = text_of(all, name_key);
+  for (auto& [name, value] : all) {
+    if (name == name_key)
+      continue;
+    if (auto found = signal_value_of(value)) {
+      if (!out.params)
+        out.params.emplace();
+      out.params->set(name, std::move(*found));
+    } else {
+      if (!out.payload)
+        out.payload.emplace();
+      out.payload->set(name, {model::json_text(value)});
+    }
+  }
+  return out;
+}
+
+} // namespace
+
+result<model::signal_output> step_judge::evaluate_output(const model::signal_output_definition& x) {
+  model::param_map entries;
+  for (auto* part : {&x.payload, &x.params})
+    if (*part)
+      for (auto& [name, param] : **part)
+        entries.set(name, param);
+  entries.set(std::string{name_key}, literal(x.name));
+  step_functions host{mem_, around_, false};
+  auto in = scope();
+  in.host = &host;
+  auto values = evaluate_entries("signal_outputs", entries, in, mem_.params.get());
+  broken_ = host.broken();
+  if (!values)
+    return values.error();
+  model::signal_output out;
+  out.name = text_of(*values, name_key);
+  for (auto& [name, value] : *values) {
+    if (name == name_key)
+      continue;
+    if (!x.params || !x.params->contains(name)) {
+      if (!out.payload)
+        out.payload.emplace();
+      out.payload->set(name, {model::json_text(value)});
+      continue;
+    }
+    auto found = signal_value_of(value);
+    if (!found)
+      return wrong_type(out.name, name);
+    if (!out.params)
+      out.params.emplace();
+    out.params->set(name, std::move(*found));
+  }
+  return out;
+}
+
+result<std::vector<model::signal_output>> step_judge::all_outputs() {
+  std::vector<model::signal_output> out;
+  auto add = [&](result<model::signal_output> x) -> status {
+    if (!x)
+      return x.error();
+    model::signal_instance as_sent;
+    as_sent.name = x->name;
+    as_sent.params = x->params;
+    if (auto flaw = model::instance_flaw(as_sent))
+      return error{ec::bad_request, "signal output [" + x->name + "]: " + *flaw};
+    out.push_back(std::move(*x));
+    return unit{};
+  };
+  if (auto& all = mem_.definition().signal_outputs)
+    for (auto& x : *all)
+      if (auto ok = add(evaluate_output(x)); !ok)
+        return ok.error();
+  for (auto& x : dynamic_outputs_)
+    if (auto ok = add(dynamic_output(x)); !ok)
+      return ok.error();
+  return out;
+}
+
+/// The artifact by which a job asks for signals (spec 06 §5.3).
+void step_judge::take_dynamic_outputs() {
+  auto& reported = mem_.state.artifacts;
+  auto* artifact = reported ? reported->find("maestro_dynamic_output") : nullptr;
+  auto* found = artifact ? std::get_if<model::dynamic_output_artifact>(&artifact->v) : nullptr;
+  if (!found || !all_speak(signals_protocol, around_))
+    return;
+  dynamic_outputs_ = found->signal_outputs.value_or(std::vector<model::param>{});
+  if (found->info)
+    model::append_timeline(mem_.state.timeline, *found->info);
+}
+
+/// FINISHING: true if signals are announced, which takes a word from each of them.
+bool step_judge::announce_outputs() {
+  take_dynamic_outputs();
+  if (!mem_.definition().signal_outputs && dynamic_outputs_.empty())
+    return false;
+  auto outputs = all_outputs();
+  if (broken_)
+    return true;
+  if (!outputs) {
+    internal_failure(outputs.error());
+    return true;
+  }
+  if (outputs->empty())
+    return false;
+  // The work is done: no timeout can be meant for what is left.
+  disarm(timer_kind::step_timeout, mem_.state.timeout_due);
+  disarm(timer_kind::sleep, mem_.state.wake_due);
+  std::int64_t position = 0;
+  for (auto& x : *outputs) {
+    announce_signal order;
+    order.by = signal_listener{mem_.id, mem_.state.step_uuid, position++};
+    order.what.name = x.name;
+    order.what.params = x.params;
+    order.what.payload = x.payload;
+    if (!order.what.payload)
+      order.what.payload.emplace();
+    order.what.payload->set("signal_source", source_of(mem_));
+    out_.sends.push_back({signal_entity(x.name), make_message(std::move(order))});
+  }
+  mem_.state.outputs.emplace();
+  mem_.state.outputs->outputs = std::move(*outputs);
+  changed_ = true;
+  return true;
+}
+
+void step_judge::on_announced(const signal_announced& x) {
+  auto& state = mem_.state;
+  if (state.state.status != step_status::finishing || x.token != state.step_uuid || !state.outputs)
+    return;
+  auto& all = *state.outputs->outputs;
+  auto& one = all.at(static_cast<std::size_t>(x.position));
+  one.signal_id = x.seq_id;
+  if (x.time != 0)
+    one.announce_time = x.time;
+  changed_ = true;
+  if (!std::all_of(all.begin(), all.end(), [](auto& y) { return y.signal_id.has_value(); }))
+    return;
+  state.outputs->info = model::log_event(around_.now, model::log_level::info,
+                                         "Signal step outputs have been completed.");
+  end(step_status::succeeded);
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,16 @@
+#pragma once
+
+#include "runtime/engine/messages/outcome.hpp"
+#include "runtime/engine/trigger/state.hpp"
+
+namespace tutti::engine {
+
+/// One instance of each signal of a trigger, by name in the order of the definition.
+using trigger_match = ordered_map<std::pair<std::int64_t, model::signal_values>>;
+
+/// The start that a match gives (spec 06 §4.4, third queue). An error says why there is none: the
+/// condition is false, or it or a param cannot be evaluated. Nothing of the run is known to them.
+result<start_run> start_of(const std::string& workflow_id, const trigger_state& trigger,
+                           const trigger_match& match, const surroundings& around);
+
+} // namespace tutti::engine

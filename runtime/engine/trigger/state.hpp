@@ -1,0 +1,85 @@
+#pragma once
+
+#include "runtime/engine/messages/outcome.hpp"
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+/// The signal triggers of a workflow that are in force (spec 06 §4). Owned by the entity
+/// `triggers`, in the shard of the workflow. Signals tell it of each instance; it starts a run when
+/// there is one of each signal of a trigger, by a request id that the instances make.
+namespace tutti::engine {
+
+/// How far a trigger is with one of its signals.
+struct trigger_signal {
+  std::string name;
+  bool watched = false; ///< the signal tells of each instance behind `used`
+  /// Instances up to this one take part in no match any more.
+  std::int64_t used = 0;
+  std::int64_t since = 0; ///< the newest instance when the trigger began to listen
+
+  bool operator==(const trigger_signal&) const = default;
+
+  template <class self = trigger_signal>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "name", &self::name), field(2, "watched", &self::watched),
+                      field(3, "used", &self::used), field(4, "since", &self::since));
+  }
+};
+
+/// The row of a trigger.
+struct trigger_state {
+  std::string uuid;
+  model::signal_trigger definition;
+  std::vector<trigger_signal> signals; ///< in the order of the definition
+  std::int64_t matches = 0;            ///< how often all signals were there
+  std::int64_t skipped = 0;            ///< of these, how often no run was started
+  std::string why_skipped;             ///< the last time
+  std::int64_t last_time = 0;          ///< of the last match
+  /// When the timer fires that forgets old candidates; 0 = there is none.
+  std::int64_t forget_due = 0;
+  /// Candidates that were stored without a time count as of this one; 0 = none was met.
+  std::int64_t undated_time = 0;
+
+  template <class self = trigger_state>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "uuid", &self::uuid), field(2, "definition", &self::definition),
+                      field(3, "signals", &self::signals), field(4, "matches", &self::matches),
+                      field(5, "skipped", &self::skipped),
+                      field(6, "why_skipped", &self::why_skipped),
+                      field(7, "last_time", &self::last_time),
+                      field(8, "forget_due", &self::forget_due),
+                      field(9, "undated_time", &self::undated_time));
+  }
+};
+
+/// The row of an instance that waits for those of the other signals of its trigger.
+struct trigger_candidate {
+  std::string join; ///< its values of the join keys; see `join_text`
+  model::signal_values params;
+  std::int64_t time = 0; ///< when it came; 0 in rows of older releases
+
+  template <class self = trigger_candidate>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "join", &self::join),
+                      model::field(2, "params", &self::params),
+                      model::field(3, "time", &self::time));
+  }
+};
+
+struct triggers_memory {
+  entity_id id;
+  std::map<std::string, trigger_state> triggers; ///< by uuid
+  std::vector<std::uint64_t> waiters; ///< clients that wait until all signals are watched
+};
+
+/// Judges a message and folds the consequences into `memory`.
+result<outcome> decide(triggers_memory& memory, const message& what, const surroundings& around);
+
+result<triggers_memory> load_triggers(const entity_id& id, const row_reader& rows);
+
+} // namespace tutti::engine

@@ -1,0 +1,44 @@
+#pragma once
+
+#include "runtime/engine/views/size.hpp"
+#include "runtime/engine/views/views.hpp"
+
+#include <boost/json.hpp>
+
+namespace tutti::engine::views {
+
+/// The ids of one page, by the rules of spec 05 §1.8.
+struct page_range {
+  std::int64_t lowest = 1;  ///< that exists (E)
+  std::int64_t highest = 0; ///< that exists (L); 0 = none
+  std::int64_t from = 0;    ///< the highest of the page
+  std::int64_t to = 0;      ///< the lowest of the page
+  bool empty = true;
+};
+
+/// `highest` 0 means that there is nothing at all; so does one below `lowest`.
+page_range range_of(const page_request& asked, std::int64_t highest, std::int64_t lowest = 1);
+
+enum class page_order : std::uint8_t {
+  newest_first,
+  oldest_first
+};
+
+/// Makes the element with an id; null if there is none.
+using element_reader = std::function<json_result(std::int64_t id, page_budget& budget)>;
+
+/// `page_info`, `total_count` and `elements`. Reads away from the cursor, skips ids without an
+/// element, and ends early when the budget is used up; the cursors say where to go on.
+json_result read_page(const page_request& asked, page_range range, page_order order,
+                      const element_reader& element);
+
+/// Whether a row of a shard belongs to a list.
+using row_filter = std::function<bool(shard_no, std::string_view key, std::string_view value)>;
+
+/// The lowest `count` keys in [begin, end) over all shards, in order. Each shard is read up to its
+/// first `count` wanted rows at most. @pre `count > 0`
+result<std::vector<std::string>> lowest_keys(const shard_reader& from, const std::string& begin,
+                                             std::string end, std::size_t count,
+                                             const row_filter& wanted = {});
+
+} // namespace tutti::engine::views

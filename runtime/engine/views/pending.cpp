@@ -1,0 +1,91 @@
+#include "runtime/engine/views/rows.hpp"
+
+/// Runs that their workflow has made and their own shard has not heard of yet.
+namespace tutti::engine::views {
+
+namespace {
+
+/// The order is among the newest letters of the workflow's shard.
+constexpr int letters_read_max = 1000;
+
+/// The order to make the run, if it is on its way.
+result<std::optional<create_run>> order_of(const shard_reader& from, const run_name& name) {
+  auto run = instance_entity(name.workflow_id, name.instance_id, name.run_id);
+  auto& reader = from.of(workflow_entity(name.workflow_id));
+  std::optional<create_run> found;
+  for (auto table : {'O', 'M'}) {
+    auto left = letters_read_max;
+    auto [begin, end] = rows::table(table);
+    if (table == 'O') {
+      auto to = shard_of(run, from.shards);
+      begin = rows::outbox(to, 0);
+      end = rows::outbox(to + 1, 0);
+    }
+    auto ok = reader.scan_back(begin, end, [&](std::string_view, std::string_view value) {
+      auto letter = decode_envelope(value);
+      auto* order = letter && letter->to == run ? std::get_if<create_run>(letter->what.get())
+                                                : nullptr;
+      if (order)
+        found = *order;
+      return !found && --left > 0;
+    });
+    if (!ok)
+      return ok.error();
+    if (found)
+      break;
+  }
+  return found;
+}
+
+/// What the workflow itself remembers of a run.
+run_spec spec_of(const run_name& name, const run_summary& summary, const workflow_state& state) {
+  run_spec spec;
+  spec.workflow_id = name.workflow_id;
+  spec.instance_id = name.instance_id;
+  spec.run_id = name.run_id;
+  spec.uuid = summary.uuid;
+  spec.create_time = spec.request_time = summary.create_time;
+  spec.version_id = summary.version_id;
+  spec.internal_id = state.internal_id;
+  spec.correlation_id = name.workflow_id + ":" + std::to_string(name.instance_id) + ":1";
+  if (auto& owner = state.snapshot.properties.owner)
+    spec.properties.owner = owner->name;
+  spec.properties.create_time = state.snapshot.create_time.value_or(0);
+  return spec;
+}
+
+} // namespace
+
+result<run_view> read_pending(const shard_reader& from, const run_name& name) {
+  auto summary = read_summary(from, name);
+  if (!summary)
+    return summary.error();
+  auto state = read_workflow(from, name.workflow_id);
+  if (!state)
+    return state.error();
+  if (!*summary || !*state)
+    return unknown_run(name);
+  auto version = read_version(from, name.workflow_id, (*summary)->version_id);
+  if (!version)
+    return version.error();
+  if (!*version)
+    return unknown_run(name);
+  auto definition = compile(std::move((*version)->workflow));
+  if (!definition)
+    return definition.error();
+  auto order = order_of(from, name);
+  if (!order)
+    return order.error();
+  auto spec = *order ? std::move((*order)->spec) : spec_of(name, **summary, **state);
+  run_view view;
+  view.name = name;
+  view.run = std::make_shared<const run_context>(std::move(spec), std::move(*definition), nullptr);
+  view.state.status = (*summary)->status;
+  view.state.start_time = (*summary)->start_time;
+  view.state.end_time = (*summary)->end_time;
+  view.pending = !*order;
+  view.in_dag = dag_of_run(*view.run);
+  return view;
+}
+
+} // namespace tutti::engine::views

@@ -1,0 +1,124 @@
+#include "runtime/engine/permit/rows.hpp"
+#include "runtime/engine/permit/state.hpp"
+#include "runtime/engine/views/rows.hpp"
+#include "runtime/model/json.hpp"
+
+/// Tag permits, and who waits for them (spec 05 §7).
+namespace tutti::engine::views {
+
+namespace {
+
+/// Steps that are named as holders of a tag.
+constexpr std::size_t holders_told_max = 3;
+/// Steps in a line that are counted, at the price of a row each.
+constexpr std::int64_t ahead_told_max = 1000;
+
+const row_reader& reader_of(const shard_reader& from) {
+  return from.of(permits_entity());
+}
+
+std::string steps(std::int64_t n, std::string_view one, std::string_view many) {
+  return std::to_string(n) + " " + std::string{n == 1 ? one : many};
+}
+
+/// `[wf][1][1][a], [wf][2][1][a] and 3 more`.
+result<std::string> holders_text(const row_reader& reader, const std::string& tag,
+                                 std::int64_t used) {
+  std::string out;
+  std::size_t told = 0;
+  auto [from, to] = rows::tag_places(tag, true);
+  auto ok = reader.scan(from, to, [&](std::string_view, std::string_view value) {
+    if (auto who = model::decode<attempt_name>(value))
+      out += (out.empty() ? "" : ", ") + to_string(who->step);
+    return ++told < holders_told_max;
+  });
+  if (!ok)
+    return ok.error();
+  auto more = used - static_cast<std::int64_t>(told);
+  return more > 0 ? out + " and " + std::to_string(more) + " more" : out;
+}
+
+result<std::string> ahead_text(const row_reader& reader, const tag_request& wish) {
+  std::int64_t ahead = 0;
+  auto ok = reader.scan(rows::tag_places(wish.missing, false).first,
+                        rows::tag_place(wish.missing, false, wish.number),
+                        [&](auto, auto) { return ++ahead < ahead_told_max; });
+  if (!ok)
+    return ok.error();
+  if (ahead == 0)
+    return std::string{"it is the next one"};
+  return (ahead == ahead_told_max ? "at least " : "")
+         + steps(ahead, "step is ahead of it", "steps are ahead of it");
+}
+
+json::object tag_json(std::string_view tag, const tag_use& x) {
+  json::object out{{"tag", text(tag)}};
+  if (auto limit = x.limit())
+    out["max_allowed"] = *limit;
+  out["running"] = x.used;
+  out["waiting"] = x.waiting;
+  return out;
+}
+
+} // namespace
+
+json_result tag_permit(const shard_reader& from, const std::string& tag) {
+  auto row = read_row<model::tag_permit>(reader_of(from), rows::tag_permit(tag));
+  if (!row)
+    return row.error();
+  if (!*row)
+    return error{ec::not_found, "No tag permit found for tag " + tag};
+  return model::to_json(**row);
+}
+
+json_result tags_in_use(const shard_reader& from, std::int64_t first, const std::string& cursor) {
+  json::array elements;
+  auto more = false;
+  std::optional<error> broken;
+  auto [begin, end] = rows::table('u');
+  // Keys end with a zero byte: the next one is behind it.
+  auto ok = reader_of(from).scan(cursor.empty() ? begin : rows::tag_use(cursor) + '\0', end,
+                                 [&](std::string_view key, std::string_view value) {
+                                   more = static_cast<std::int64_t>(elements.size()) == first;
+                                   auto use = model::decode<tag_use>(value);
+                                   if (!use)
+                                     broken = use.error();
+                                   else if (!more)
+                                     elements.push_back(tag_json(rows::first_text(key), *use));
+                                   return !more && !broken;
+                                 });
+  if (!ok)
+    return ok.error();
+  if (broken)
+    return *broken;
+  json::object info{{"end_cursor", nullptr}, {"has_next_page", more}};
+  if (!elements.empty())
+    info["end_cursor"] = elements.back().as_object()["tag"];
+  return json::value(
+    json::object{{"page_info", std::move(info)}, {"elements", std::move(elements)}});
+}
+
+std::string permits_text(const shard_reader& from, const entity_id& step, std::int64_t attempt) {
+  auto& reader = reader_of(from);
+  auto wish = read_row<tag_request>(reader, rows::tag_request({step, attempt}));
+  if (!wish)
+    return wish.error().message;
+  if (!*wish)
+    return "it has just asked for its tags";
+  if ((*wish)->held)
+    return "it has got its tags, and is about to start";
+  auto& tag = (*wish)->missing;
+  auto use = read_row<tag_use>(reader, rows::tag_use(tag));
+  auto holders = use && *use ? holders_text(reader, tag, (*use)->used) : result<std::string>{""};
+  auto ahead = ahead_text(reader, **wish);
+  if (!use || !holders || !ahead)
+    return "it waits for tag [" + tag + "]";
+  auto limit = *use ? (*use)->limit().value_or(0) : 0;
+  auto out = "at most " + steps(limit, "step", "steps") + " with tag [" + tag
+             + "] may run at a time";
+  if (!holders->empty())
+    out += "; now " + *holders;
+  return out + "; " + *ahead;
+}
+
+} // namespace tutti::engine::views

@@ -1,0 +1,227 @@
+#include "runtime/engine/views/page.hpp"
+#include "runtime/engine/views/rows.hpp"
+
+#include <algorithm>
+#include <charconv>
+
+namespace tutti::engine::views {
+
+using model::step_status;
+
+namespace {
+
+/// What a person watching wants to read: why it failed, or what it waits for.
+bool tells_message(step_status x) {
+  switch (x) {
+    case step_status::not_created:
+    case step_status::running:
+    case step_status::finishing:
+    case step_status::succeeded:
+    case step_status::skipped:
+    case step_status::disabled:
+    case step_status::unsatisfied:
+      return false;
+    default:
+      return true;
+  }
+}
+
+json::object loop_json(const foreach_state& loop) {
+  json::object counts;
+  for (auto& [status, n] : iteration_counts(loop))
+    counts[to_string(status)] = n;
+  return {{"inline_workflow_id", text(loop.inline_id)},
+          {"total", loop.total},
+          {"launched", loop.next},
+          {"counts", std::move(counts)}};
+}
+
+json::object step_json(const model::step& definition, const step_state& attempt) {
+  auto& state = attempt.state;
+  json::object out{{"step_id", text(definition.id)}, {"type", text(to_string(definition.type))}};
+  auto status = attempt.attempt == 0 ? step_status::not_created : state.status;
+  out["status"] = text(to_string(status));
+  if (attempt.attempt == 0)
+    return out;
+  out["attempt"] = attempt.attempt;
+  put_time(out, "start_time", state.start_time.value_or(0));
+  put_time(out, "end_time", state.end_time.value_or(0));
+  if (tells_message(status))
+    if (auto message = model::is_terminal(status) || model::is_retryable(status)
+                         ? failure_message(attempt)
+                         : last_message(attempt.timeline);
+        !message.empty())
+      out["message"] = text(message);
+  if (attempt.loop)
+    out["foreach"] = loop_json(*attempt.loop);
+  if (attempt.repeat)
+    out["while"] = json::object{{"inline_workflow_id", text(attempt.repeat->inline_id)},
+                                {"launched", attempt.repeat->last},
+                                {"running", attempt.repeat->running}};
+  if (attempt.child && attempt.child->instance_id != 0)
+    out["subworkflow"] = json::object{{"workflow_id", text(attempt.child->workflow_id)},
+                                      {"instance_id", attempt.child->instance_id},
+                                      {"run_id", attempt.child->run_id}};
+  return out;
+}
+
+/// A step that an earlier run finished and this one does not run.
+const carried_step* carried(const run_view& view, std::size_t at) {
+  if (view.in_dag[at])
+    return nullptr;
+  auto& all = view.run->spec.carried;
+  auto found = std::find_if(all.begin(), all.end(),
+                            [&](auto& x) { return x.step_id == view.steps()[at].id; });
+  return found == all.end() ? nullptr : &*found;
+}
+
+json::object carried_json(const model::step& definition, const carried_step& x) {
+  json::object out{{"step_id", text(definition.id)}, {"type", text(to_string(definition.type))}};
+  out["status"] = text(to_string(x.status));
+  put_time(out, "start_time", x.start_time);
+  put_time(out, "end_time", x.end_time);
+  return out;
+}
+
+} // namespace
+
+json_result progress(const shard_reader& from, const run_name& name, time_ms now) {
+  auto view = read_run(from, name);
+  if (!view)
+    return view.error();
+  auto attempts = latest_attempts(from, *view);
+  if (!attempts)
+    return attempts.error();
+  json::object out{{"workflow_id", text(view->name.workflow_id)},
+                   {"workflow_instance_id", view->name.instance_id},
+                   {"workflow_run_id", view->name.run_id},
+                   {"status", text(to_string(view->state.status))},
+                   {"create_time", view->run->spec.create_time}};
+  put_time(out, "start_time", view->state.start_time);
+  put_time(out, "end_time", view->state.end_time);
+  out["now"] = now;
+  json::array steps;
+  for (std::size_t i = 0; i < attempts->size(); ++i)
+    if (auto* old = carried(*view, i))
+      steps.push_back(carried_json(view->steps()[i], *old));
+    else
+      steps.push_back(step_json(view->steps()[i], (*attempts)[i]));
+  out["steps"] = std::move(steps);
+  return json::value(std::move(out));
+}
+
+// -- all workflows --------------------------------------------------------------------------------
+
+namespace {
+
+struct listed_run {
+  run_name name;
+  std::int64_t place = 0; ///< in the queue; 0 = runs
+};
+
+/// `place:instance:run:workflow`. With the place in it, the next page need not count the queue.
+std::string cursor_of(const listed_run& x) {
+  return std::to_string(x.place) + ":" + std::to_string(x.name.instance_id) + ":"
+         + std::to_string(x.name.run_id) + ":" + x.name.workflow_id;
+}
+
+/// An empty cursor lies in front of all runs.
+result<listed_run> read_cursor(std::string_view cursor) {
+  constexpr std::int64_t number_max = std::int64_t{1} << 62U;
+  listed_run out;
+  if (cursor.empty())
+    return out;
+  const auto* at = cursor.data();
+  const auto* end = at + cursor.size();
+  for (auto* part : {&out.place, &out.name.instance_id, &out.name.run_id}) {
+    const auto read = std::from_chars(at, end, *part);
+    if (read.ec != std::errc{} || read.ptr == end || *read.ptr != ':' || *part < 0
+        || *part > number_max)
+      return error{ec::bad_request, "cursor [" + std::string{cursor}
+                                      + "] is not the end_cursor of a page of active runs"};
+    at = read.ptr + 1;
+  }
+  out.name.workflow_id.assign(at, end);
+  return out;
+}
+
+/// Fills `out` up to `count` with the queued or the running runs behind `last`.
+status list_runs(const shard_reader& from, bool queued, listed_run last, std::size_t count,
+                 std::vector<listed_run>& out) {
+  if (out.size() == count)
+    return unit{};
+  const auto key_of = queued ? rows::queued : rows::active;
+  auto keys
+    = lowest_keys(from,
+                  key_of(last.name.workflow_id, last.name.instance_id, last.name.run_id) + '\0',
+                  rows::table(queued ? 'Q' : 'A').second, count - out.size());
+  if (!keys)
+    return keys.error();
+  for (const auto& key : *keys)
+    if (auto parts = rows::parse_run_key(key)) {
+      const auto place = parts->workflow_id == last.name.workflow_id ? last.place + 1 : 1;
+      last = {{std::move(parts->workflow_id), parts->instance_id, parts->run_id},
+              queued ? place : 0};
+      out.push_back(last);
+    }
+  return unit{};
+}
+
+/// The status and times come from the run itself where it is known already.
+result<json::object> active_json(const shard_reader& from, const listed_run& run) {
+  auto& name = run.name;
+  auto summary = read_summary(from, name);
+  if (!summary)
+    return summary.error();
+  auto state
+    = read_row<run_state>(from.of(instance_entity(name.workflow_id, name.instance_id, name.run_id)),
+                          rows::run_state(name.workflow_id, name.instance_id, name.run_id));
+  if (!state)
+    return state.error();
+  auto now = state->value_or(run_state{});
+  json::object out{{"workflow_id", text(name.workflow_id)},
+                   {"workflow_instance_id", name.instance_id},
+                   {"workflow_run_id", name.run_id},
+                   {"status", text(to_string(now.status))}};
+  put_time(out, "create_time", *summary ? (*summary)->create_time : 0);
+  put_time(out, "start_time", now.start_time);
+  if (run.place != 0)
+    out["message"] = text("waits in the queue at place " + std::to_string(run.place));
+  else if (now.ending)
+    out["message"] = text("ends: " + std::string{to_string(now.ending->kind)} + " by ["
+                          + now.ending->caller + "]");
+  else
+    out["message"] = now.launched ? "runs" : "is about to begin";
+  return out;
+}
+
+} // namespace
+
+json_result active_runs(const shard_reader& from, std::int64_t first, std::string_view cursor) {
+  auto last = read_cursor(cursor);
+  if (!last)
+    return last.error();
+  const auto most = static_cast<std::size_t>(first);
+  const auto in_queue = last->place != 0;
+  std::vector<listed_run> found;
+  if (!in_queue)
+    if (auto ok = list_runs(from, false, *last, most + 1, found); !ok)
+      return ok.error();
+  if (auto ok = list_runs(from, true, in_queue ? *last : listed_run{}, most + 1, found); !ok)
+    return ok.error();
+  json::object info{{"end_cursor", nullptr}, {"has_next_page", found.size() > most}};
+  found.resize(std::min(found.size(), most));
+  if (!found.empty())
+    info["end_cursor"] = text(cursor_of(found.back()));
+  json::array elements;
+  for (const auto& run : found) {
+    auto one = active_json(from, run);
+    if (!one)
+      return one.error();
+    elements.push_back(std::move(*one));
+  }
+  return json::value(
+    json::object{{"page_info", std::move(info)}, {"elements", std::move(elements)}});
+}
+
+} // namespace tutti::engine::views

@@ -1,0 +1,118 @@
+#include "runtime/base/text.hpp"
+#include "runtime/engine/views/page.hpp"
+#include "runtime/engine/views/rows.hpp"
+
+/// Finding runs: of an instance, of a workflow or loop, and by request id.
+namespace tutti::engine::views {
+
+namespace {
+
+/// The lowest and the highest instance id of a workflow, or of a loop.
+struct id_range {
+  std::int64_t lowest = 1;
+  std::int64_t highest = 0;
+};
+
+result<id_range> instance_ids(const shard_reader& from, const std::string& workflow_id) {
+  if (is_inline(workflow_id)) {
+    auto loop = read_loop_view(from, workflow_id);
+    if (!loop)
+      return loop.error();
+    if (!*loop)
+      return id_range{};
+    return id_range{1, counts_of((*loop)->step).highest};
+  }
+  auto state = read_workflow(from, workflow_id);
+  if (!state)
+    return state.error();
+  if (!*state)
+    return id_range{};
+  return id_range{(*state)->deleted_instance_id + 1, (*state)->latest_instance_id};
+}
+
+/// Null if there is no such run.
+json_result run_element(const shard_reader& from, const run_name& name, bool aggregated,
+                        page_budget& budget) {
+  auto view = read_run(from, name);
+  if (!view && view.error().code == ec::not_found)
+    return json::value{};
+  if (!view)
+    return view.error();
+  auto one = instance_json(from, *view, {false, aggregated}, &budget);
+  if (!one)
+    return one.error();
+  return json::value(std::move(*one));
+}
+
+/// A restarted run tells what the runs before it had come to, not what it did itself (spec 04a
+/// §10).
+json_result run_with_sum_before(const shard_reader& from, const run_name& name,
+                                page_budget& budget) {
+  auto one = run_element(from, name, false, budget);
+  if (!one || one->is_null() || name.run_id == 1)
+    return one;
+  auto before = read_run(from, {name.workflow_id, name.instance_id, name.run_id - 1});
+  if (!before && before.error().code == ec::not_found)
+    return one;
+  if (!before)
+    return before.error();
+  auto progress = progress_so_far(from, *before);
+  if (!progress)
+    return progress.error();
+  one->as_object()["aggregated_info"] = aggregated_info(*before, progress->briefs);
+  return one;
+}
+
+} // namespace
+
+json_result runs(const shard_reader& from, const std::string& workflow_id, std::int64_t instance_id,
+                 const page_request& page) {
+  auto latest = latest_run(from, workflow_id, instance_id);
+  if (!latest)
+    return latest.error();
+  return read_page(page, range_of(page, *latest), page_order::newest_first,
+                   [&](std::int64_t run, page_budget& budget) {
+                     return run_with_sum_before(from, {workflow_id, instance_id, run}, budget);
+                   });
+}
+
+json_result instances(const shard_reader& from, const std::string& workflow_id,
+                      const page_request& page, bool aggregated) {
+  auto ids = instance_ids(from, workflow_id);
+  if (!ids)
+    return ids.error();
+  // The page is of the newest, but in the order of their numbers: so clients know it.
+  return read_page(page, range_of(page, ids->highest, ids->lowest), page_order::oldest_first,
+                   [&](std::int64_t id, page_budget& budget) {
+                     return run_element(from, {workflow_id, id, 0}, aggregated, budget);
+                   });
+}
+
+json_result run_of_request(const shard_reader& from, const std::string& workflow_id,
+                           std::string_view request_id) {
+  const error unknown{ec::not_found, "no run of workflow [" + workflow_id + "] has the request id ["
+                                       + std::string{request_id} + "]"};
+  auto run = read_row<rows::run_reference>(from.of(workflow_entity(workflow_id)),
+                                           rows::request(workflow_id, lower(request_id)));
+  if (!run)
+    return run.error();
+  if (!*run)
+    return unknown;
+  const run_name name{workflow_id, (*run)->instance_id, (*run)->run_id};
+  auto summary = read_summary(from, name);
+  if (!summary)
+    return summary.error();
+  if (!*summary)
+    return unknown;
+  auto now = status_of_run(from, name);
+  if (!now)
+    return now.error();
+  return json::value(json::object{{"workflow_id", text(workflow_id)},
+                                  {"workflow_version_id", (*summary)->version_id},
+                                  {"workflow_instance_id", name.instance_id},
+                                  {"workflow_run_id", name.run_id},
+                                  {"workflow_uuid", text((*summary)->uuid)},
+                                  {"status", text(to_string(*now))}});
+}
+
+} // namespace tutti::engine::views

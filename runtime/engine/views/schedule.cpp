@@ -1,0 +1,137 @@
+#include "runtime/cron/schedule.hpp"
+#include "runtime/engine/schedule/state.hpp"
+#include "runtime/engine/views/rows.hpp"
+
+#include <algorithm>
+
+/// When workflows run next by their time triggers, and why not.
+namespace tutti::engine::views {
+
+namespace {
+
+using model::time_trigger;
+
+bool is_disabled(const workflow_state& state) {
+  return state.snapshot.properties.time_trigger_disabled.value_or(false);
+}
+
+/// `cron 0 5 * * * in UTC`, as people write it.
+std::string name_of_trigger(const time_trigger& x) {
+  if (x.type == model::time_trigger_type::interval)
+    return "every " + x.interval.value_or("?");
+  auto what = x.type == model::time_trigger_type::cron ? "cron " + x.cron.value_or("?")
+              : x.expression                           ? std::string{to_string(*x.expression)}
+                                                       : std::string{"?"};
+  auto zone = x.timezone.value_or("");
+  return what + " in " + (zone.empty() ? "UTC" : zone);
+}
+
+/// What keeps all triggers from firing; empty = nothing.
+std::string obstacle(const workflow_state& state) {
+  if (state.active_version == 0)
+    return "no version of the workflow is active; activate one and it fires from then on";
+  if (is_disabled(state))
+    return "the property time_trigger_disabled is true; set it to false and it fires from then on";
+  return {};
+}
+
+/// What becomes of the next run that a trigger starts.
+std::string next_run_text(const workflow_state& state) {
+  if (state.paused)
+    return "the next run is queued; the workflow is paused, 'tutti resume " + state.workflow_id
+           + "' lets its runs begin";
+  const auto strategy = state.snapshot.properties.run_strategy.value_or(model::run_strategy{});
+  const auto rule = strategy.rule;
+  const auto by = "run strategy " + std::string{to_string(rule)};
+  if (rule == model::run_rule::strict_sequential && state.blocking_failures > 0)
+    return "the next run is queued; " + by
+           + " lets nothing begin before the failed runs are restarted or unblocked";
+  const auto limit = rule == model::run_rule::parallel ? strategy.workflow_concurrency : 1;
+  if (rule == model::run_rule::last_only || state.active_count + state.queued_count < limit)
+    return "the next run begins by itself";
+  return "the next run begins by itself if earlier runs have made room; else " + by
+         + (rule == model::run_rule::first_only ? " stops it" : " queues it");
+}
+
+json::object trigger_reason(const workflow_state& state, const time_trigger& trigger,
+                            const schedule_state* schedule, std::size_t at) {
+  json::object out{{"subject", "time trigger"}};
+  auto name = name_of_trigger(trigger);
+  auto say = [&](std::string_view waits_for, const std::string& message) {
+    out["waits_for"] = text(waits_for);
+    out["message"] = text(name + ": " + message);
+  };
+  if (auto why = obstacle(state); !why.empty()) {
+    say(state.active_version == 0 ? "activation" : "properties", why);
+    return out;
+  }
+  if (!schedule || at >= schedule->triggers.size()) {
+    say("time", "it begins now");
+    return out;
+  }
+  auto& x = schedule->triggers[at];
+  if (x.next == 0) {
+    say("nothing", "there is no run behind the last one");
+    return out;
+  }
+  auto held = !schedule->held_up.empty() && x.next <= schedule->due;
+  if (held)
+    say("room", "a run is due and could not begin: " + schedule->held_up);
+  else
+    say("time", next_run_text(state));
+  put_time(out, "since", x.last > schedule->subscribed ? x.last : 0);
+  put_time(out, "until", held ? schedule->due : x.next);
+  return out;
+}
+
+} // namespace
+
+result<std::optional<schedule_state>> read_schedule(const shard_reader& from,
+                                                    const std::string& workflow_id) {
+  return read_row<schedule_state>(from.of(workflow_entity(workflow_id)),
+                                  rows::schedule(workflow_id));
+}
+
+result<std::vector<std::int64_t>> next_runs(const shard_reader& from, const workflow_state& state,
+                                            const model::workflow& definition, time_ms now) {
+  std::vector<std::int64_t> out;
+  if (!definition.time_triggers || is_disabled(state))
+    return out;
+  auto schedule = read_schedule(from, state.workflow_id);
+  if (!schedule)
+    return schedule.error();
+  auto subscribed = *schedule ? (*schedule)->subscribed : now;
+  for (auto& x : *definition.time_triggers) {
+    auto made = cron::make_schedule(cron::trigger_of(x), state.workflow_id, subscribed);
+    if (auto next = made ? made->next(now) : std::nullopt)
+      out.push_back(*next);
+  }
+  return out;
+}
+
+json_result why_workflow(const shard_reader& from, const std::string& workflow_id) {
+  auto state = read_workflow(from, workflow_id);
+  if (!state)
+    return state.error();
+  if (!*state)
+    return error{ec::not_found,
+                 "Workflow [" + workflow_id + "] has not been created yet or has been deleted."};
+  auto& x = **state;
+  auto version = read_version(from, workflow_id,
+                              x.active_version != 0 ? x.active_version : x.latest_version);
+  if (!version)
+    return version.error();
+  auto schedule = read_schedule(from, workflow_id);
+  if (!schedule)
+    return schedule.error();
+  json::array reasons;
+  if (*version && (*version)->workflow.time_triggers) {
+    auto& triggers = *(*version)->workflow.time_triggers;
+    for (std::size_t i = 0; i < triggers.size(); ++i)
+      reasons.push_back(trigger_reason(x, triggers[i], *schedule ? &**schedule : nullptr, i));
+  }
+  return json::value(
+    json::object{{"workflow_id", text(workflow_id)}, {"reasons", std::move(reasons)}});
+}
+
+} // namespace tutti::engine::views

@@ -1,0 +1,31 @@
+#include "runtime/engine/workflow/processor.hpp"
+
+namespace tutti::engine::workflow_rules {
+
+/// A paused workflow takes starts and lets none of them begin (spec 04d §10).
+status judge::on_pause(const pause_workflow& x) {
+  auto& state = mem_.state;
+  if (state.latest_version == 0)
+    return refuse(not_found(state.workflow_id));
+  model::timeline_event event;
+  event.timestamp = around_.now;
+  event.type = model::timeline_type::action;
+  event.action = x.paused ? "PAUSE" : "RESUME";
+  event.author = x.caller;
+  auto name = "workflow [" + state.workflow_id + "]";
+  if (x.paused == state.paused)
+    event.message = "Nothing was done, as " + name + " is " + (x.paused ? "" : "not ") + "paused";
+  else if (x.paused)
+    event.message = "Paused " + name + ": queued runs wait, running ones go on";
+  else
+    event.message = "Resumed " + name + ", which has " + std::to_string(state.queued_count)
+                    + " queued runs";
+  if (x.paused != state.paused) {
+    happen(pause_changed{x.paused});
+    note(x.caller, event.message);
+  }
+  todo_.out.answer = workflow_acted{state.workflow_id, 0, std::move(event)};
+  return dequeue();
+}
+
+} // namespace tutti::engine::workflow_rules

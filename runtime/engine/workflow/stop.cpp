@@ -1,0 +1,106 @@
+#include "runtime/engine/workflow/processor.hpp"
+
+namespace tutti::engine::workflow_rules {
+
+using model::run_rule;
+using model::run_status;
+
+namespace {
+
+/// The name of a caller goes to each run that is ended, so its size has a bound.
+std::string clipped_caller(const std::string& name) {
+  std::size_t size = 256;
+  if (name.size() <= size)
+    return name;
+  // Not in the middle of a character of UTF-8.
+  while (size > 0 && (static_cast<unsigned char>(name[size]) & 0xC0U) == 0x80U)
+    --size;
+  return name.substr(0, size) + "...";
+}
+
+} // namespace
+
+status judge::on_stop_all(const stop_workflow& x) {
+  auto& state = mem_.state;
+  if (state.stops && state.stops->orders.size() >= queue_stops_max)
+    return refuse({ec::overloaded, "workflow [" + state.workflow_id + "] is carrying out "
+                                     + std::to_string(state.stops->orders.size())
+                                     + " orders to end its queue; try again later"});
+  auto as = x.kind == stop_kind::kill ? run_status::failed : run_status::stopped;
+  auto caller = clipped_caller(x.caller);
+  auto why = "All workflow instances of workflow id [" + state.workflow_id
+             + "] are terminated to status [" + std::string{to_string(as)} + "] by the caller ["
+             + caller + "]";
+  terminate_run how{x.kind, caller, false, why};
+  queue_stop order;
+  order.how = how;
+  order.client = around_.client;
+  order.answer_text = "Terminated [" + std::to_string(mem_.queue.size())
+                      + "] queued instances and terminating [" + std::to_string(mem_.running.size())
+                      + "] running instances";
+  if (auto ok = stop_queue(std::move(order)); !ok)
+    return ok;
+  // The run strategy bounds their number.
+  for (auto run : mem_.running)
+    terminate(run, how);
+  return unit{};
+}
+
+/// The run that a client's action is about: the latest of the instance. None: refused already.
+result<std::optional<run_id>> judge::action_target(std::int64_t instance, std::int64_t run) {
+  auto name = "[" + mem_.state.workflow_id + "][" + std::to_string(instance) + "]";
+  auto latest = latest_run(instance);
+  if (!latest)
+    return latest.error();
+  std::optional<error> why;
+  if (!*latest)
+    why = error{ec::not_found, "Workflow instance " + name + " has not been created yet"};
+  else if (run != 0 && run != (*latest)->second)
+    why = error{ec::bad_request, "Cannot take the action on run [" + std::to_string(run)
+                                   + "] of workflow instance " + name + ": the latest run is ["
+                                   + std::to_string((*latest)->second) + "]"};
+  if (!why)
+    return latest;
+  todo_.out.refusal = std::move(why);
+  return std::optional<run_id>{};
+}
+
+status judge::on_stop(const stop_instance& x) {
+  auto& state = mem_.state;
+  auto target_run = action_target(x.instance_id, x.run_id);
+  if (!target_run)
+    return target_run.error();
+  if (!*target_run)
+    return unit{};
+  auto run = **target_run;
+  auto name = "[" + state.workflow_id + "][" + std::to_string(x.instance_id) + "]";
+  auto summary = summary_of(run);
+  if (!summary)
+    return summary.error();
+  auto now = summary->value_or(run_summary{});
+  auto target = x.kind == stop_kind::kill ? run_status::failed : run_status::stopped;
+  model::timeline_event event = model::log_event(around_.now, model::log_level::info,
+                                                 "User [" + x.caller + "] take an action to "
+                                                   + std::string{to_string(x.kind)}
+                                                   + " the running workflow instance run");
+  // The list of runs does not follow each one; what is not queued and has not ended runs.
+  auto shown = now.status == run_status::created && !now.queued ? run_status::in_progress
+                                                                : now.status;
+  instance_acted done{state.workflow_id, run.first, run.second, shown, false, event, {}};
+  if (now.status == target)
+    done.completed = true;
+  else if (is_terminal(now.status))
+    return refuse({ec::bad_request, "Cannot " + std::string{to_string(x.kind)}
+                                      + " workflow instance " + name + ": it has ended as "
+                                      + std::string{to_string(now.status)}});
+  else if (now.queued) {
+    end_queued(run, now, {x.kind, x.caller, false, event.message}, state.clearings);
+    done.status = target;
+    done.completed = true;
+  } else
+    terminate(run, {x.kind, x.caller, false, {}});
+  todo_.out.answer = std::move(done);
+  return unit{};
+}
+
+} // namespace tutti::engine::workflow_rules

@@ -1,0 +1,76 @@
+#include "runtime/engine/signal/match.hpp"
+#include "runtime/engine/workflow/processor.hpp"
+
+#include <algorithm>
+
+/// Signal triggers: which are in force, and what becomes of the starts that they give (spec 06 §4).
+namespace tutti::engine::workflow_rules {
+
+/// Tells the triggers of the active version, unless there are none and were none.
+status judge::set_triggers() {
+  auto& state = mem_.state;
+  set_signal_triggers order;
+  if (state.active_version != 0
+      && !state.snapshot.properties.signal_trigger_disabled.value_or(false)) {
+    auto definition = definition_of(state.active_version);
+    if (!definition)
+      return definition.error();
+    order.triggers
+      = (*definition)->workflow.signal_triggers.value_or(std::vector<model::signal_trigger>{});
+  }
+  if (order.triggers.empty() && !state.signal_triggers)
+    return unit{};
+  happen(triggers_set{!order.triggers.empty()});
+  todo_.out.sends.push_back({triggers_entity(state.workflow_id), make_message(std::move(order))});
+  return unit{};
+}
+
+namespace {
+
+bool has_trigger(const model::workflow& definition, const model::initiator& by) {
+  auto uuid = by.trigger_uuid.value_or("");
+  if (by.type == model::initiator_type::time)
+    return !uuid.empty() && uuid == time_trigger_uuid(definition);
+  auto all = definition.signal_triggers.value_or(std::vector<model::signal_trigger>{});
+  return std::any_of(all.begin(), all.end(), [&](auto& x) { return trigger_uuid(x) == uuid; });
+}
+
+bool is_disabled(const model::properties& now, model::initiator_type trigger) {
+  return (trigger == model::initiator_type::time ? now.time_trigger_disabled
+                                                 : now.signal_trigger_disabled)
+    .value_or(false);
+}
+
+} // namespace
+
+/// What has to be true of a start in the name of a trigger, whoever asks (spec 04a §3). The trigger
+/// may be of a version that is active no more, or was switched off while its start was on the way.
+result<std::optional<error>> judge::trigger_flaw(const start_run& x, std::int64_t version) {
+  auto& by = x.request.initiator;
+  if (by.type != model::initiator_type::time && by.type != model::initiator_type::signal)
+    return std::optional<error>{};
+  auto& id = mem_.state.workflow_id;
+  auto what = "Cannot start workflow version [" + id + "][" + std::to_string(version)
+              + "] by the trigger [" + by.trigger_uuid.value_or("") + "]: ";
+  if (version != mem_.state.active_version)
+    return std::optional{error{ec::bad_request, what + "the version is not active"}};
+  auto definition = definition_of(version);
+  if (!definition)
+    return definition.error();
+  if (!has_trigger((*definition)->workflow, by))
+    return std::optional{error{ec::conflict, what + "the active version has no such trigger"}};
+  if (is_disabled(mem_.state.snapshot.properties, by.type))
+    return std::optional{error{ec::unprocessable, "Trigger type [" + std::string{to_string(by.type)}
+                                                    + "] is disabled for the workflow [" + id
+                                                    + "]"}};
+  return std::optional<error>{};
+}
+
+/// Nobody waits for the answer to a trigger's start: what is wrong with it stands in the timeline.
+void judge::note_refused_trigger(const start_run& x, const error& why) {
+  if (x.request.initiator.type == model::initiator_type::signal)
+    note("maestro", "Signal trigger [" + x.request.initiator.trigger_uuid.value_or("")
+                      + "] could not start a run: " + why.message);
+}
+
+} // namespace tutti::engine::workflow_rules
