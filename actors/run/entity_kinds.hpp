@@ -1,17 +1,17 @@
 #pragma once
 
-#include "runtime/engine/breakpoint/state.hpp"
-#include "runtime/engine/loop/state.hpp"
-#include "runtime/engine/membership/state.hpp"
-#include "runtime/engine/output_data/state.hpp"
-#include "runtime/engine/permit/state.hpp"
-#include "runtime/engine/purge/state.hpp"
-#include "runtime/engine/run/state.hpp"
-#include "runtime/engine/signal/state.hpp"
-#include "runtime/engine/step/state.hpp"
-#include "runtime/engine/template/state.hpp"
-#include "runtime/engine/trigger/state.hpp"
-#include "runtime/engine/workflow/state.hpp"
+#include "runtime/engine/breakpoint/entity.hpp"
+#include "runtime/engine/loop/entity.hpp"
+#include "runtime/engine/membership/entity.hpp"
+#include "runtime/engine/output_data/entity.hpp"
+#include "runtime/engine/permit/entity.hpp"
+#include "runtime/engine/purge/entity.hpp"
+#include "runtime/engine/run/entity.hpp"
+#include "runtime/engine/signal/entity.hpp"
+#include "runtime/engine/step/entity.hpp"
+#include "runtime/engine/template/entity.hpp"
+#include "runtime/engine/trigger/entity.hpp"
+#include "runtime/engine/workflow/entity.hpp"
 
 #include <optional>
 #include <string>

@@ -1,4 +1,4 @@
-#include "runtime/engine/breakpoint/state.hpp"
+#include "runtime/engine/breakpoint/entity.hpp"
 
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/model/stored.hpp"

@@ -60,10 +60,6 @@ const breakpoint* find_breakpoint(const breakpoints_state& from, std::string_vie
 /// What clients of the original read when they resume an attempt that is not held.
 error not_held(const entity_id& step, std::int64_t version_id, std::int64_t attempt);
 
-/// Judges a message and folds the consequences into `memory`. `rows` must show what this entity
-/// wrote before, applied or not.
-result<outcome> decide(breakpoints_memory& memory, const message& what, const surroundings& around);
-
 result<breakpoints_memory> load_breakpoints(const entity_id& id, const row_reader& rows);
 
 } // namespace tutti::engine

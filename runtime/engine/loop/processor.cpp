@@ -1,4 +1,4 @@
-#include "runtime/engine/loop/state.hpp"
+#include "runtime/engine/loop/entity.hpp"
 
 #include "runtime/base/overload.hpp"
 #include "runtime/engine/loop/iteration_restart.hpp"

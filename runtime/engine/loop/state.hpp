@@ -49,8 +49,6 @@ struct loop_part_memory {
   loop_ptr loop; ///< null until the first order
 };
 
-result<outcome> decide(loop_part_memory& memory, const message& what, const surroundings& around);
-
 result<loop_part_memory> load_loop_part(const entity_id& id, const row_reader& rows);
 
 } // namespace tutti::engine

@@ -11,10 +11,6 @@ struct cluster_memory {
   cluster::membership members;
 };
 
-/// Judges a `cluster_order` and folds the consequences into `memory`; other messages change
-/// nothing. Answers `cluster_changed`.
-result<outcome> decide(cluster_memory& memory, const message& what, const surroundings& around);
-
 result<cluster_memory> load_cluster(const row_reader& rows);
 
 } // namespace tutti::engine

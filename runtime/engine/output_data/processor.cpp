@@ -1,4 +1,4 @@
-#include "runtime/engine/output_data/state.hpp"
+#include "runtime/engine/output_data/entity.hpp"
 
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/model/stored.hpp"

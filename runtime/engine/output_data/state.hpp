@@ -34,9 +34,6 @@ struct output_data_memory {
   std::optional<output_data_state> state; ///< nothing is uploaded
 };
 
-/// Judges a message and folds the consequences into `memory`.
-result<outcome> decide(output_data_memory& memory, const message& what, const surroundings& around);
-
 result<output_data_memory> load_output_data(const entity_id& id, const row_reader& rows);
 
 } // namespace tutti::engine

@@ -1,4 +1,4 @@
-#include "runtime/engine/permit/state.hpp"
+#include "runtime/engine/permit/entity.hpp"
 
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/permit/rows.hpp"

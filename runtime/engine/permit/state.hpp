@@ -78,10 +78,6 @@ struct permits_memory {
   permits_state state;
 };
 
-/// Judges a message and folds the consequences into `memory`. `rows` must show what this entity
-/// wrote before, applied or not.
-result<outcome> decide(permits_memory& memory, const message& what, const surroundings& around);
-
 result<permits_memory> load_permits(const entity_id& id, const row_reader& rows);
 
 } // namespace tutti::engine

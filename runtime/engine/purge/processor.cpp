@@ -1,4 +1,4 @@
-#include "runtime/engine/purge/state.hpp"
+#include "runtime/engine/purge/entity.hpp"
 
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"

@@ -31,10 +31,6 @@ struct purge_memory {
   std::optional<purge_state> state; ///< none: nothing to do
 };
 
-/// Judges a message and folds the consequences into `memory`. Each call looks at no more than
-/// `deletion_rows_max` rows.
-result<outcome> decide(purge_memory& memory, const message& what, const surroundings& around);
-
 result<purge_memory> load_purge(const entity_id& id, const row_reader& rows);
 
 } // namespace tutti::engine

@@ -95,9 +95,6 @@ struct instance_memory {
   bool from_rows = false;              ///< made from rows, and nothing was handled since
 };
 
-/// Judges a message and folds the consequences into `memory`.
-result<outcome> decide(instance_memory& memory, const message& what, const surroundings& around);
-
 /// Makes the memory of a run from its rows and those of its steps.
 result<instance_memory> load_instance(const entity_id& id, const row_reader& rows);
 

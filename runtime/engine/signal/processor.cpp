@@ -1,4 +1,4 @@
-#include "runtime/engine/signal/state.hpp"
+#include "runtime/engine/signal/entity.hpp"
 
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/signal/match.hpp"

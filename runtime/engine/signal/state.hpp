@@ -57,9 +57,6 @@ struct signal_memory {
   const std::string& name() const { return id.workflow_id; }
 };
 
-/// Judges a message and folds the consequences into `memory`.
-result<outcome> decide(signal_memory& memory, const message& what, const surroundings& around);
-
 result<signal_memory> load_signal(const entity_id& id, const row_reader& rows);
 
 /// An instance that there is. `ec::corrupt` if there is none.

@@ -1,4 +1,4 @@
-#include "runtime/engine/step/state.hpp"
+#include "runtime/engine/step/entity.hpp"
 
 #include "runtime/base/overload.hpp"
 #include "runtime/engine/rows/rows.hpp"

@@ -306,9 +306,6 @@ struct step_memory {
   const model::step& definition() const;
 };
 
-/// Judges a message and folds the consequences into `memory` (see workflow_core.hpp for why).
-result<outcome> decide(step_memory& memory, const message& what, const surroundings& around);
-
 /// Judges a message to a step of which nothing is left, deleted with its workflow for example: the
 /// end of its job is nobody's, so the executor may forget it, and permits go back. Nothing where
 /// that is an error.

@@ -1,4 +1,4 @@
-#include "runtime/engine/template/state.hpp"
+#include "runtime/engine/template/entity.hpp"
 
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"

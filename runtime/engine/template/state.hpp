@@ -15,10 +15,6 @@ struct template_memory {
   std::map<std::string, model::job_template> versions; ///< at home only
 };
 
-/// Judges a message and folds the consequences into `memory`. Time and author of a version are in
-/// the message.
-result<outcome> decide(template_memory& memory, const message& what, const surroundings& around);
-
 result<template_memory> load_template(const entity_id& id, const row_reader& rows);
 
 } // namespace tutti::engine

@@ -1,4 +1,4 @@
-#include "runtime/engine/trigger/state.hpp"
+#include "runtime/engine/trigger/entity.hpp"
 
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/signal/match.hpp"

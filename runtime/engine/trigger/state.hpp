@@ -77,9 +77,6 @@ struct triggers_memory {
   std::vector<std::uint64_t> waiters; ///< clients that wait until all signals are watched
 };
 
-/// Judges a message and folds the consequences into `memory`.
-result<outcome> decide(triggers_memory& memory, const message& what, const surroundings& around);
-
 result<triggers_memory> load_triggers(const entity_id& id, const row_reader& rows);
 
 } // namespace tutti::engine

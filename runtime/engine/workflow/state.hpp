@@ -281,12 +281,6 @@ struct workflow_decision {
   outcome out;
 };
 
-/// Judges a message and folds what happened into `memory` as it goes, so that one message may
-/// have several consequences. A refusal of a client's request is in `out.refusal`; it changes
-/// nothing. An error means that rows cannot be read: `memory` must be made anew.
-result<workflow_decision> decide(workflow_memory& memory, const message& what,
-                                 const surroundings& around);
-
 /// Folds a fact into the memory. Total.
 void evolve(workflow_memory& memory, const workflow_event& event, time_ms now);
 

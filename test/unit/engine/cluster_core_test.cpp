@@ -1,4 +1,4 @@
-#include "runtime/engine/membership/state.hpp"
+#include "runtime/engine/membership/entity.hpp"
 
 #include <doctest/doctest.h>
 

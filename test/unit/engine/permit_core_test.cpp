@@ -1,5 +1,5 @@
 #include "runtime/engine/permit/rows.hpp"
-#include "runtime/engine/permit/state.hpp"
+#include "runtime/engine/permit/entity.hpp"
 #include "test/support/engine_world.hpp"
 
 using namespace tutti;

@@ -1,0 +1,13 @@
+#pragma once
+
+#include "runtime/engine/breakpoint/state.hpp"
+
+#include <variant>
+
+namespace tutti::engine {
+
+/// Judges a message and folds the consequences into `memory`. `rows` must show what this entity
+/// wrote before, applied or not.
+result<outcome> decide(breakpoints_memory& memory, const message& what, const surroundings& around);
+
+} // namespace tutti::engine

@@ -1,0 +1,38 @@
+#include "runtime/engine/machine/processor.hpp"
+
+namespace tutti::engine {
+
+void processor::write_bytes(std::string key, std::string bytes) {
+  invariant(!key.empty(), "a key begins with its table");
+  out_.rows.push_back({std::move(key), std::move(bytes)});
+}
+
+void processor::erase_row(std::string key) {
+  invariant(!key.empty(), "a key begins with its table");
+  out_.rows.push_back({std::move(key), std::nullopt});
+}
+
+void processor::send(entity_id to, message_ptr what) {
+  invariant(what != nullptr, "an envelope holds a message");
+  out_.sends.push_back({std::move(to), std::move(what)});
+}
+
+void processor::arm(timer_kind kind, time_ms due, std::int64_t generation) {
+  out_.timers.push_back({.arm = true, .kind = kind, .due = due, .generation = generation});
+}
+
+void processor::disarm(timer_kind kind, time_ms due, std::int64_t generation) {
+  out_.timers.push_back({.arm = false, .kind = kind, .due = due, .generation = generation});
+}
+
+status processor::refuse(error why) {
+  out_.refusal = std::move(why);
+  return unit{};
+}
+
+status processor::postpone() {
+  out_.not_yet = true;
+  return unit{};
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,98 @@
+#pragma once
+
+#include "runtime/base/invariant.hpp"
+#include "runtime/engine/messages/outcome.hpp"
+#include "runtime/engine/rows/read_row.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+namespace tutti::engine {
+
+/// The base of every state machine. A processor lives for one decision: it changes the memory of
+/// its entity in place and collects the consequences in an `outcome`.
+///
+/// A derived class names its messages, `using inbox = std::variant<...>`, and has a public
+/// `status on(const M&)` for each. An error voids the decision, and the memory is loaded again.
+class processor {
+public:
+  explicit processor(const surroundings& ctx) : ctx_(ctx) {}
+
+  /// Handles a message that is not in the inbox. Such a message changes nothing.
+  status on_foreign(const message&) { return unit{}; }
+
+  /// Runs after the handler. A derived class checks its invariants and writes its state here.
+  status finish() { return unit{}; }
+
+  outcome take() { return std::move(out_); }
+
+protected:
+  /// Does not see what this decision has written.
+  template <class T>
+  result<std::optional<T>> read_row(std::string_view key) const {
+    return engine::read_row<T>(*ctx_.rows, key);
+  }
+
+  template <class T>
+  void write_row(std::string key, const T& value) {
+    write_bytes(std::move(key), model::encode(value));
+  }
+
+  void write_bytes(std::string key, std::string bytes);
+  void erase_row(std::string key);
+
+  template <class Message>
+  void send(entity_id to, Message what) {
+    send(std::move(to), make_message(std::move(what)));
+  }
+
+  void send(entity_id to, message_ptr what);
+
+  void arm(timer_kind kind, time_ms due, std::int64_t generation = 0);
+
+  /// `due` is the time that the timer was armed for.
+  void disarm(timer_kind kind, time_ms due, std::int64_t generation = 0);
+
+  /// Answers the client with an error. The decision itself succeeds.
+  status refuse(error why);
+
+  /// Asks for the message again a little later, because a row that it needs is not applied yet.
+  status postpone();
+
+  const surroundings& ctx_;
+  outcome out_;
+};
+
+namespace detail {
+
+template <class Processor, class... Messages>
+status dispatch(Processor& self, const message& what, const std::variant<Messages...>*) {
+  status handled = unit{};
+  auto offer = [&](const auto* one) {
+    if (one)
+      handled = self.on(*one);
+    return one != nullptr;
+  };
+  if ((offer(std::get_if<Messages>(&what)) || ...))
+    return handled;
+  return self.on_foreign(what);
+}
+
+} // namespace detail
+
+/// Makes one decision. It does not compile if a message of the inbox has no handler.
+template <class Processor>
+result<outcome> process(Processor self, const message& what) {
+  const typename Processor::inbox* inbox = nullptr;
+  if (auto handled = detail::dispatch(self, what, inbox); !handled)
+    return handled.error();
+  if (auto finished = self.finish(); !finished)
+    return finished.error();
+  return self.take();
+}
+
+} // namespace tutti::engine
