@@ -12,7 +12,7 @@
 #include <vector>
 
 /// What nodes say to each other about shards, beside consensus: stored records in frames of a link
-/// (docs/protocol.md). Append members only.
+/// (docs/develop/protocol.md). Append members only.
 namespace tutti::actors {
 
 /// Kinds of frames. Sent: append only.

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 /// When a group rests, what wakes it, and who follows a leader whose node is gone
-/// (docs/decisions/0014-groups-at-rest.md).
+/// (docs/develop/decisions/0014-groups-at-rest.md).
 namespace tutti::actors {
 
 /// Something happens. Of a leader that rested the others hear first: it must not count their

@@ -7,7 +7,7 @@
 #include <vector>
 
 /// What the ends of a link say to one another themselves. Sent as stored records: fields are added,
-/// never changed (docs/protocol.md).
+/// never changed (docs/develop/protocol.md).
 namespace tutti::link {
 
 using node_no = std::uint64_t;

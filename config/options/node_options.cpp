@@ -80,7 +80,7 @@ lines engine_lines() {
     path(
       "default-params", &self::default_params,
       "YAML file with params that all workflows or steps have, beside or in place of those of the "
-      "system; see docs/operations.md."),
+      "system; see docs/operate/node.md."),
     integer("foreach-iterations-max", &self::foreach_iterations_max, {1, 100'000'000},
             "Iterations of one foreach step."),
     integer("foreach-concurrency-max", &self::foreach_concurrency_max, {1, 100'000},
