@@ -1,6 +1,6 @@
 #pragma once
 
-#include "runtime/engine/run/state.hpp"
+#include "runtime/engine/run/entity.hpp"
 #include "runtime/engine/step/state.hpp"
 
 #include <optional>

@@ -2,7 +2,7 @@
 
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/rows/rows.hpp"
-#include "runtime/engine/workflow/state.hpp"
+#include "runtime/engine/workflow/entity.hpp"
 
 #include <map>
 #include <optional>
