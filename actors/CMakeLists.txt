@@ -1,5 +1,5 @@
 file(GLOB actors_sources CONFIGURE_DEPENDS wire/*.cpp run/*.cpp journal/*.cpp worker/*.cpp
-  http/*.cpp link/*.cpp cluster/*.cpp node/*.cpp client/*.cpp remote/*.cpp)
+  http/*.cpp routes/*.cpp link/*.cpp cluster/*.cpp node/*.cpp client/*.cpp remote/*.cpp)
 tutti_library(tutti_actors
   SOURCES ${actors_sources}
   USES tutti_engine tutti_storage tutti_config CAF::core CAF::io Boost::url spdlog::spdlog

@@ -1,4 +1,4 @@
-file(GLOB runtime_sources CONFIGURE_DEPENDS base/*.cpp model/*.cpp params/*.cpp dsl/*.cpp
+file(GLOB_RECURSE runtime_sources CONFIGURE_DEPENDS base/*.cpp model/*.cpp params/*.cpp dsl/*.cpp
   cluster/*.cpp sel/*.cpp cron/*.cpp zones/*.cpp)
 file(GLOB engine_sources CONFIGURE_DEPENDS engine/*/*.cpp jobs/*.cpp)
 find_package(date REQUIRED)

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "runtime/model/json_codec.hpp"
+#include "runtime/model/json/codec.hpp"
 
 namespace tutti::model {
 

@@ -1,8 +1,8 @@
 #include "runtime/sel/calls.hpp"
 
 #include "runtime/sel/call_rules.hpp"
-#include "runtime/sel/date_text.hpp"
 #include "runtime/sel/hash_map.hpp"
+#include "runtime/sel/time/date_text.hpp"
 
 #include <algorithm>
 

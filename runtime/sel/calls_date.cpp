@@ -1,6 +1,6 @@
 #include "runtime/sel/call_rules.hpp"
-#include "runtime/sel/date_cells.hpp"
-#include "runtime/sel/date_math.hpp"
+#include "runtime/sel/time/date_cells.hpp"
+#include "runtime/sel/time/date_math.hpp"
 
 #include <algorithm>
 #include <iterator>

@@ -1,5 +1,5 @@
 #include "runtime/sel/call_rules.hpp"
-#include "runtime/sel/regex_use.hpp"
+#include "runtime/sel/regex/use.hpp"
 #include "runtime/sel/text_format.hpp"
 #include "runtime/sel/text_forms.hpp"
 

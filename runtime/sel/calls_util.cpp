@@ -1,7 +1,7 @@
 #include "runtime/sel/call_rules.hpp"
-#include "runtime/sel/date_cells.hpp"
-#include "runtime/sel/date_math.hpp"
 #include "runtime/sel/text_forms.hpp"
+#include "runtime/sel/time/date_cells.hpp"
+#include "runtime/sel/time/date_math.hpp"
 
 #include <algorithm>
 #include <cstdlib>

@@ -1,9 +1,9 @@
 #include "runtime/sel/text_format.hpp"
 
 #include "runtime/sel/call_rules.hpp"
-#include "runtime/sel/date_cells.hpp"
 #include "runtime/sel/format_number.hpp"
 #include "runtime/sel/text_forms.hpp"
+#include "runtime/sel/time/date_cells.hpp"
 
 #include <algorithm>
 #include <limits>

@@ -1,10 +1,10 @@
 #include "runtime/sel/text_forms.hpp"
 
-#include "runtime/sel/calendar.hpp"
-#include "runtime/sel/date_text.hpp"
 #include "runtime/sel/failure.hpp"
 #include "runtime/sel/hash_map.hpp"
-#include "runtime/sel/zone.hpp"
+#include "runtime/sel/time/calendar.hpp"
+#include "runtime/sel/time/date_text.hpp"
+#include "runtime/sel/time/zone.hpp"
 
 #include <algorithm>
 #include <cmath>

@@ -1,4 +1,4 @@
-#include "runtime/model/json_codec.hpp"
+#include "runtime/model/json/codec.hpp"
 #include "test/support/places.hpp"
 #include "tools/codec/models.hpp"
 #include "tools/codec/roundtrip.hpp"

@@ -1,4 +1,4 @@
-#include "runtime/model/json_codec.hpp"
+#include "runtime/model/json/codec.hpp"
 #include "runtime/model/validate.hpp"
 #include "test/support/places.hpp"
 

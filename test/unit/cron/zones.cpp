@@ -1,4 +1,4 @@
-#include "runtime/sel/zone.hpp"
+#include "runtime/sel/time/zone.hpp"
 #include "test/unit/cron/runs.hpp"
 
 #include <algorithm>

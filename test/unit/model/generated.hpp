@@ -5,7 +5,7 @@
 #include "runtime/model/iteration_view.hpp"
 #include "runtime/model/job_template.hpp"
 #include "runtime/model/json.hpp"
-#include "runtime/model/json_enums.hpp"
+#include "runtime/model/json/enums.hpp"
 #include "runtime/model/responses.hpp"
 #include "runtime/model/stored.hpp"
 #include "runtime/model/summaries.hpp"
