@@ -1,0 +1,35 @@
+"""How the server hands out the files of its web interface."""
+
+import gzip
+
+import pytest
+
+
+def fetch(node, path, **headers):
+    return node.call("GET", path, headers={k.replace("_", "-"): v for k, v in headers.items()}, base="")
+
+
+@pytest.mark.parametrize("path", ["/", "/w", "/w/a.b/212.2/fit/store=318/model", "/s/sales/daily", "/cluster"])
+def test_the_url_of_each_page_can_be_opened_directly(node, path):
+    page = fetch(node, path)
+    assert page.status == 200
+    assert page.headers["Content-Type"].startswith("text/html")
+    assert "default-src 'self'" in page.headers["Content-Security-Policy"]
+
+
+@pytest.mark.parametrize("path", ["/assets/none.js", "/workflows", "/api/v3/none"])
+def test_other_paths_are_not_found(node, path):
+    assert fetch(node, path).status == 404
+
+
+def test_an_unchanged_file_is_not_sent_again(node):
+    assert fetch(node, "/", If_None_Match=fetch(node, "/").headers["ETag"]).status == 304
+    assert fetch(node, "/", If_None_Match='"other"').status == 200
+
+
+def test_files_are_compressed_only_for_clients_that_accept_it(node):
+    plain = fetch(node, "/").body
+    if b"built without its web interface" in plain:
+        pytest.skip("the server was built without Node.js")
+    assert gzip.decompress(fetch(node, "/", Accept_Encoding="br, GZIP;q=0.5").body) == plain
+    assert fetch(node, "/", Accept_Encoding="gzip;q=0.0, br").body == plain
