@@ -47,11 +47,13 @@ find_package(spdlog REQUIRED)
 find_package(CAF REQUIRED)
 
 include(TuttiTargets)
+include(TuttiEmbed)
 
 # Lowest layer first: a folder may only use folders above its own line.
 add_subdirectory(runtime)
 add_subdirectory(storage)
 add_subdirectory(config)
+add_subdirectory(web)
 add_subdirectory(actors)
 add_subdirectory(tools)
 

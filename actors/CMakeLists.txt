@@ -3,7 +3,7 @@ file(GLOB actors_sources CONFIGURE_DEPENDS wire/*.cpp run/*.cpp journal/*.cpp wo
 tutti_library(tutti_actors
   SOURCES ${actors_sources}
   USES tutti_engine tutti_storage tutti_config CAF::core CAF::io Boost::url spdlog::spdlog
-    OpenSSL::SSL OpenSSL::Crypto CURL::libcurl
+    OpenSSL::SSL OpenSSL::Crypto CURL::libcurl tutti_web_files
   # A third of the time of a file that knows actors.
   PRECOMPILE <actors/wire/shard_messages.hpp> <caf/actor_system.hpp> <caf/send.hpp>
     <caf/typed_event_based_actor.hpp>)

@@ -2,6 +2,7 @@
 
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
+#include "actors/routes/web_files.hpp"
 
 #include <charconv>
 #include <limits>
@@ -37,6 +38,8 @@ api::api(api_deps deps) {
 }
 
 void api::operator()(request asked, responder answer) const {
+  if (auto file = serve_web_file(asked))
+    return answer(std::move(*file));
   std::shared_ptr<std::atomic<std::int64_t>> age_ms;
   if (auto* stale = find_value(asked.query, "stale");
       stale && *stale == "true" && asked.method == "GET") {

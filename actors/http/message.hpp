@@ -36,6 +36,10 @@ struct request {
   std::string origin;
   std::string fetch_site;
   std::string fetch_mode;
+  /// Headers of caches and event streams; empty when absent.
+  std::string accept_encoding{}; ///< in lower case
+  std::string if_none_match{};
+  std::string last_event_id{};
 };
 
 /// Which limit of the server a request counts against.
@@ -56,6 +60,9 @@ struct response {
   /// More headers, such as `Allow`. Line breaks in them are sent as blanks.
   name_values headers;
 };
+
+/// Whether the answer may have `Content-Encoding: gzip`.
+bool accepts_gzip(const request& asked);
 
 /// The first value of a name, or null.
 const std::string* find_value(const name_values& in, std::string_view name);

@@ -95,6 +95,12 @@ private:
           message.fetch_site = lower(header_text(plain(value)));
         else if (beast::iequals(name_text, "sec-fetch-mode"))
           message.fetch_mode = lower(header_text(plain(value)));
+        else if (beast::iequals(name_text, "accept-encoding"))
+          message.accept_encoding = lower(header_text(plain(value)));
+        else if (beast::iequals(name_text, "if-none-match"))
+          message.if_none_match = header_text(plain(value));
+        else if (beast::iequals(name_text, "last-event-id"))
+          message.last_event_id = header_text(plain(value));
     }
   }
 

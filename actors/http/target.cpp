@@ -66,6 +66,17 @@ status read_query(std::string_view query, name_values& into) {
 
 } // namespace
 
+bool accepts_gzip(const request& asked) {
+  std::string_view entry = asked.accept_encoding;
+  const auto at = entry.find("gzip");
+  if (at == std::string_view::npos)
+    return false;
+  entry = entry.substr(at, entry.find(',', at) - at);
+  // A weight of zero forbids it.
+  return entry.find("q=") == std::string_view::npos
+         || entry.find_first_of("123456789") != std::string_view::npos;
+}
+
 const std::string* find_value(const name_values& in, std::string_view name) {
   for (const auto& [key, value] : in)
     if (key == name)

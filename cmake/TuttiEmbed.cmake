@@ -1,0 +1,40 @@
+# tutti_embed(NAME FOLDER [DEPENDS file...])
+#
+# Makes the library tutti_NAME with all files below FOLDER. It defines, sorted by name,
+#
+#   std::span<const tutti::embedded_file> tutti::NAME();
+#
+# DEPENDS is for a folder that the build fills: it names what changes with it.
+function(tutti_embed name folder)
+  cmake_parse_arguments(arg "" "" "DEPENDS" ${ARGN})
+  if(NOT arg_DEPENDS)
+    file(GLOB_RECURSE arg_DEPENDS CONFIGURE_DEPENDS ${folder}/*)
+  endif()
+  set(source ${CMAKE_CURRENT_BINARY_DIR}/${name}.cpp)
+  # The list changes when a file is removed, which no time stamp shows.
+  file(CONFIGURE OUTPUT ${source}.list CONTENT "${arg_DEPENDS}" @ONLY)
+  add_custom_command(OUTPUT ${source}
+    COMMAND ${CMAKE_COMMAND} -Dname=${name} -Dfolder=${folder} -Dsource=${source}
+      -P ${CMAKE_CURRENT_FUNCTION_LIST_FILE}
+    DEPENDS ${arg_DEPENDS} ${source}.list ${CMAKE_CURRENT_FUNCTION_LIST_FILE}
+    VERBATIM)
+  tutti_library(tutti_${name} SOURCES ${source})
+endfunction()
+
+if(CMAKE_SCRIPT_MODE_FILE)
+  file(GLOB_RECURSE files RELATIVE ${folder} ${folder}/*)
+  set(count 0)
+  foreach(file ${files})
+    set(symbol tutti_${name}_${count})
+    file(SIZE ${folder}/${file} size)
+    file(SHA1 ${folder}/${file} digest)
+    # The assembler reads megabytes at once; an array of numbers would take the compiler seconds.
+    string(APPEND data "asm(R\"(.pushsection .rodata\n.globl ${symbol}\n.hidden ${symbol}\n"
+      "${symbol}: .incbin \"${folder}/${file}\"\n.popsection)\");\nextern \"C\" const char ${symbol}[];\n")
+    string(APPEND entries "    embedded_file{\"${file}\", {${symbol}, ${size}}, \"${digest}\"},\n")
+    math(EXPR count "${count} + 1")
+  endforeach()
+  file(WRITE ${source} "#include \"runtime/base/embedded_file.hpp\"\n#include <array>\n#include <span>\n${data}"
+    "namespace tutti {\nstd::span<const embedded_file> ${name}() {\n"
+    "  static constexpr std::array<embedded_file, ${count}> all{\n${entries}  };\n  return all;\n}\n}\n")
+endif()
