@@ -160,7 +160,7 @@ push_verdict judge_push(const model::workflow_create_request& asked, const model
                         const engine::template_reader& templates, std::string_view caller,
                         const params::operator_defaults* default_params) {
   push_verdict verdict;
-  if (model::json_text(asked).size() > bounds.request_bytes_max) {
+  if (std::ssize(model::json_text(asked)) > bounds.definition_max_bytes) {
     verdict.invalid = error{ec::bad_request, validation_failure};
     return verdict;
   }

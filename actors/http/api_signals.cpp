@@ -35,10 +35,10 @@ void announce(const api_deps& deps, const request& asked, const responder& to) {
     return to(to_response(body.error()));
   if (auto flaw = model::name_flaw(body->name))
     return to(to_response({ec::bad_request, validation_failure, {"name " + *flaw}}));
-  if (auto size = asked.body.size(); size > deps.limits.request_bytes_max)
+  if (auto size = std::ssize(asked.body); size > deps.limits.definition_max_bytes)
     return to(to_response({ec::bad_request, "signal [" + body->name + "] has "
                                               + std::to_string(size) + " bytes, more than "
-                                              + std::to_string(deps.limits.request_bytes_max)}));
+                                              + std::to_string(deps.limits.definition_max_bytes)}));
   engine::announce_signal order;
   order.request = deps.make_uuid();
   order.what.name = body->name;

@@ -2,6 +2,7 @@
 
 #include "actors/run/entity.hpp"
 #include "actors/wire/shard_messages.hpp"
+#include "runtime/base/limits.hpp"
 
 #include <caf/actor_system.hpp>
 
@@ -21,7 +22,7 @@ struct keeper_limits {
   /// Timers kept in memory; the later ones are only rows.
   std::size_t timer_window = 4096;
   /// An entity that heard nothing for so long leaves memory.
-  std::int64_t passivate_after_ms = 10'000;
+  std::int64_t passivate_after_ms = policy::passivate_after_ms;
   /// Letters to another node that are not confirmed after this pause are sent again.
   std::int64_t letters_patience_ms = 2'000;
   /// Bytes of letters that are on their way to one shard at a time; a larger letter goes alone.

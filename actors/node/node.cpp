@@ -227,15 +227,7 @@ status node::spawn() {
 
   const auto language = process_language();
   auto limits = std::make_shared<engine::engine_options>();
-  limits->foreach_iterations_max = options_.foreach_iterations_max;
-  limits->foreach_concurrency_max = options_.foreach_concurrency_max;
-  limits->default_step_concurrency = options_.step_concurrency;
-  limits->queued_starts_max = options_.queued_starts_max;
-  limits->params_max_chars = options_.params_max_chars;
-  limits->leaf_steps_max = options_.leaf_steps_max;
-  limits->depth_max = options_.nesting_depth_max;
-  limits->run_params_max = options_.run_params_max;
-  limits->signal_retention_ms = options_.signal_retention_ms;
+  limits->set_limits(options_);
   limits->shards = shards_;
   limits->environment = options_.environment;
   limits->kubernetes = static_cast<bool>(pods_);

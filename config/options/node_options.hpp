@@ -1,6 +1,7 @@
 #pragma once
 
 #include "config/options/option.hpp"
+#include "runtime/base/limits.hpp"
 
 #include <cstdint>
 #include <string>
@@ -15,7 +16,7 @@ std::int64_t memory_of_machine();
 
 /// What an operator can set for one node, the program `tuttid`. Components get their own
 /// small struct from it, never the whole.
-struct node_options {
+struct node_options : workflow_limits {
   std::string data;
   endpoint http{"127.0.0.1", 8080};
   std::string config;
@@ -34,23 +35,11 @@ struct node_options {
   std::int64_t shards = 64;
   /// 0: one for each core.
   std::int64_t workers = 0;
-  std::int64_t steps_max = 1000;
-  std::int64_t definition_max_bytes = 262'144;
-  bool strict_push = true;
-  std::int64_t params_max_chars = 750'000;
   std::string default_params;
-  std::int64_t foreach_iterations_max = 1'000'000;
-  std::int64_t foreach_concurrency_max = 1000;
-  std::int64_t step_concurrency = 0;
-  std::int64_t queued_starts_max = 1'000'000;
-  std::int64_t leaf_steps_max = 10'000'000;
-  std::int64_t nesting_depth_max = 10;
-  std::int64_t run_params_max = 128;
   std::string environment = "test";
   std::int64_t timers_in_memory = 4096;
   std::int64_t entities_in_memory = 24'000;
-  std::int64_t passivate_after_ms = 60'000;
-  std::int64_t signal_retention_ms = 400LL * 24 * 3600 * 1000;
+  std::int64_t passivate_after_ms = policy::passivate_after_ms;
 
   std::int64_t process_slots = process_slots_of_machine();
   std::int64_t process_memory_bytes = memory_of_machine();

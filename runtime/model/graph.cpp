@@ -170,9 +170,9 @@ constexpr std::string_view duplicate_ids = "[workflow step definitions] contain 
 flaw steps_flaw(const workflow& x, const limits& bounds) {
   if (x.steps.empty())
     return "[workflow step definitions] cannot be null or empty";
-  if (auto n = count(x.steps); n > bounds.step_count_max)
+  if (auto n = count(x.steps); n > static_cast<std::size_t>(bounds.steps_max))
     return "[workflow step list] is too large [" + std::to_string(n) + "] and over the size limit ["
-           + std::to_string(bounds.step_count_max) + "]";
+           + std::to_string(bounds.steps_max) + "]";
   id_set seen;
   if (!duplicate_id(x.steps, seen).empty())
     return std::string{duplicate_ids};

@@ -232,6 +232,8 @@ struct step_runtime_state {
   }
 };
 
+/// The initial values are part of the stored format: they are what an absent member means, and
+/// never change. The defaults for new steps are in `runtime/base/limits.hpp`.
 struct step_retry {
   std::int64_t error_retries = 0;
   std::int64_t error_retry_limit = 2;

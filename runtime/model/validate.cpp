@@ -266,7 +266,7 @@ void check_run_params(findings& out, const std::optional<param_map>& params,
                       const std::string& place = "runParams") {
   if (!params)
     return;
-  auto count_max = out.bounds().run_param_count_max;
+  auto count_max = static_cast<std::size_t>(out.bounds().run_params_max);
   out.add(place, params->size() > count_max,
           "[run params] cannot have more than " + std::to_string(count_max)
             + " params - rejected count is [" + std::to_string(params->size()) + "]");

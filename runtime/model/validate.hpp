@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/base/error.hpp"
+#include "runtime/base/limits.hpp"
 #include "runtime/model/definition.hpp"
 #include "runtime/model/instance.hpp"
 #include "runtime/model/job_template.hpp"
@@ -16,28 +17,17 @@
 /// What a request must fulfil beyond being readable (spec 01, 05 §1.6).
 namespace tutti::model {
 
-/// The defaults are those of spec 01 §14, except where 00 promises more.
-struct limits {
-  std::size_t request_bytes_max = 262'144;      ///< of the request written again
-  std::size_t step_count_max = 1'000;           ///< nested steps and loops counted
-  std::int64_t iteration_count_max = 1'000'000; ///< of one foreach or while
-  std::int64_t foreach_concurrency_max = 500;
+/// The operator's limits, and the fixed ones that requests are checked against.
+struct limits : workflow_limits {
   std::int64_t concurrency_max = 1'000; ///< of steps and of workflow instances
   std::int64_t instance_step_concurrency_max = 999;
-  std::int64_t depth_max = 10;                  ///< a child of this depth is refused
-  std::int64_t leaf_step_count_max = 1'000'000; ///< in the tree of one instance
   std::size_t start_batch_max = 10;
-  std::size_t run_param_count_max = 128;
-  std::size_t params_text_max = 750'000;       ///< characters of evaluated params as JSON
   std::size_t description_length_max = 16'384; ///< UTF-16 units
-  std::int64_t retry_max = 99;
-  std::int64_t retry_wait_max_s = 86'400;
-  std::int64_t timeout_max_ms = 120LL * 86'400'000;
-  std::int64_t timeout_default_ms = 10LL * 86'400'000;
+  std::int64_t retry_max = policy::retry_limit_max;
+  std::int64_t retry_wait_max_s = policy::retry_wait_max_s;
+  std::int64_t timeout_max_ms = policy::timeout_max_ms;
   std::int64_t trigger_interval_min_ms = 120'000;
   std::size_t signal_name_count_max = 8; ///< per signal trigger
-  /// Cycles inside loops and expressions that do not parse are refused (spec 02 §14.1).
-  bool strict_push = true;
 };
 
 /// All violations, each as `<java-style path> <text>`, for example

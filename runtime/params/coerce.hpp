@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/base/error.hpp"
+#include "runtime/base/limits.hpp"
 #include "runtime/model/param.hpp"
 
 #include <cstdint>
@@ -12,7 +13,7 @@
 namespace tutti::params {
 
 /// Characters that the parameters of one workflow run or step may have as JSON.
-inline constexpr std::size_t size_max = 750'000;
+inline constexpr std::size_t size_max = workflow_limits{}.params_max_chars;
 
 /// What the API tells about an implicit conversion: a meta member of the parameter.
 struct conversion_note {

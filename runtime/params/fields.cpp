@@ -1,5 +1,6 @@
 #include "runtime/params/fields.hpp"
 
+#include "runtime/base/limits.hpp"
 #include "runtime/model/durations.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/interpolate.hpp"
@@ -15,9 +16,6 @@ namespace {
 using model::parsable_long;
 
 using member = std::optional<parsable_long> model::backoff::*;
-
-constexpr std::int64_t retry_limit_max = 99;
-constexpr std::int64_t retry_seconds_max = 86'400;
 
 class workflow_scope final : public scope {
 public:
@@ -72,23 +70,23 @@ error out_of_range(std::string_view name, const parsable_long& x, std::int64_t f
 struct retry_field {
   std::string_view name;
   member at;
-  std::int64_t exponential; ///< default
-  std::int64_t fixed;       ///< default; 0 = the fixed back-off has no such member
+  std::int64_t by_default;
+  bool in_fixed; ///< the fixed back-off has this member, too
   bool duration;            ///< seconds; otherwise a count
 };
 
 using model::backoff;
 
 constexpr std::array<retry_field, 9> retry_fields{{
-  {"error_retry_backoff_in_secs", &backoff::error_retry_backoff_in_secs, 60, 60, true},
-  {"error_retry_exponent", &backoff::error_retry_exponent, 2, 0, false},
-  {"error_retry_limit_in_secs", &backoff::error_retry_limit_in_secs, 600, 0, true},
-  {"platform_retry_backoff_in_secs", &backoff::platform_retry_backoff_in_secs, 60, 60, true},
-  {"platform_retry_exponent", &backoff::platform_retry_exponent, 2, 0, false},
-  {"platform_retry_limit_in_secs", &backoff::platform_retry_limit_in_secs, 3600, 0, true},
-  {"timeout_retry_backoff_in_secs", &backoff::timeout_retry_backoff_in_secs, 60, 60, true},
-  {"timeout_retry_exponent", &backoff::timeout_retry_exponent, 2, 0, false},
-  {"timeout_retry_limit_in_secs", &backoff::timeout_retry_limit_in_secs, 3600, 0, true},
+  {"error_retry_backoff_in_secs", &backoff::error_retry_backoff_in_secs, policy::error_retry.first_wait_s, true, true},
+  {"error_retry_exponent", &backoff::error_retry_exponent, policy::error_retry.exponent, false, false},
+  {"error_retry_limit_in_secs", &backoff::error_retry_limit_in_secs, policy::error_retry.wait_max_s, false, true},
+  {"platform_retry_backoff_in_secs", &backoff::platform_retry_backoff_in_secs, policy::platform_retry.first_wait_s, true, true},
+  {"platform_retry_exponent", &backoff::platform_retry_exponent, policy::platform_retry.exponent, false, false},
+  {"platform_retry_limit_in_secs", &backoff::platform_retry_limit_in_secs, policy::platform_retry.wait_max_s, false, true},
+  {"timeout_retry_backoff_in_secs", &backoff::timeout_retry_backoff_in_secs, policy::timeout_retry.first_wait_s, true, true},
+  {"timeout_retry_exponent", &backoff::timeout_retry_exponent, policy::timeout_retry.exponent, false, false},
+  {"timeout_retry_limit_in_secs", &backoff::timeout_retry_limit_in_secs, policy::timeout_retry.wait_max_s, false, true},
 }};
 
 status read_limit(std::string_view name, const std::optional<parsable_long>& x, const inputs& in,
@@ -101,8 +99,8 @@ status read_limit(std::string_view name, const std::optional<parsable_long>& x, 
   auto count = model::count_of(*plain);
   if (!count)
     return count.error();
-  if (*count < 0 || *count > retry_limit_max)
-    return out_of_range(name, *x, *count, 0, retry_limit_max);
+  if (*count < 0 || *count > policy::retry_limit_max)
+    return out_of_range(name, *x, *count, 0, policy::retry_limit_max);
   out = *count;
   return unit{};
 }
@@ -121,8 +119,8 @@ result<std::int64_t> read_wait(const retry_field& field, const parsable_long& x,
   if (!ms)
     return ms;
   auto seconds = *ms / 1000;
-  if (seconds < 1 || seconds > retry_seconds_max)
-    return out_of_range(field.name, x, seconds, 1, retry_seconds_max);
+  if (seconds < 1 || seconds > policy::retry_wait_max_s)
+    return out_of_range(field.name, x, seconds, 1, policy::retry_wait_max_s);
   return seconds;
 }
 
@@ -131,11 +129,11 @@ status read_backoff(const model::backoff& policy, const inputs& in, model::backo
   out = {};
   out.type = policy.type;
   for (const auto& field : retry_fields) {
-    if (fixed && field.fixed == 0)
+    if (fixed && !field.in_fixed)
       continue;
     const auto& set = policy.*(field.at);
     auto& target = out.*(field.at);
-    target = parsable_long{fixed ? field.fixed : field.exponential};
+    target = parsable_long{field.by_default};
     if (!set)
       continue;
     auto number = read_wait(field, *set, in);
@@ -161,38 +159,12 @@ status read_policy(const model::retry_policy& policy, const inputs& in, model::s
 
 model::step_retry make_default_retry() {
   model::step_retry out;
+  out.error_retry_limit = policy::error_retry.limit;
+  out.platform_retry_limit = policy::platform_retry.limit;
+  out.timeout_retry_limit = policy::timeout_retry.limit;
   for (const auto& field : retry_fields)
-    out.backoff.*(field.at) = parsable_long{field.exponential};
+    out.backoff.*(field.at) = parsable_long{field.by_default};
   return out;
-}
-
-std::int64_t number_in(const model::backoff& x, const retry_field& field) {
-  const auto& set = x.*(field.at);
-  const auto* number = set ? std::get_if<std::int64_t>(&set->v) : nullptr;
-  return number ? *number : field.exponential;
-}
-
-/// Position of the three members of a kind of failure in `retry_fields`.
-std::size_t fields_of(model::step_status failure) {
-  switch (failure) {
-    case model::step_status::platform_failed:
-      return 3;
-    case model::step_status::timeout_failed:
-      return 6;
-    default:
-      return 0;
-  }
-}
-
-std::int64_t consumed(const model::step_retry& x, model::step_status failure) {
-  switch (failure) {
-    case model::step_status::platform_failed:
-      return x.platform_retries;
-    case model::step_status::timeout_failed:
-      return x.timeout_retries;
-    default:
-      return x.error_retries;
-  }
 }
 
 } // namespace
@@ -212,7 +184,7 @@ result<std::int64_t> timeout_ms(const parsable_long& x, const model::param_map& 
   if (!ms)
     return error{ec::unprocessable,
                  "timeout [" + model::written(x) + "] cannot be read: " + ms.error().message};
-  if (*ms <= 0 || *ms > timeout_max_ms)
+  if (*ms <= 0 || *ms > policy::timeout_max_ms)
     return error{ec::unprocessable, "timeout [" + std::to_string(*ms) + "ms]/[" + model::written(x)
                                       + "] cannot be non-positive or more than system limit: "
                                         "120 days"};
@@ -234,19 +206,6 @@ resolved_retry resolve_retry(const std::optional<model::retry_policy>& policy,
 const model::step_retry& default_retry() {
   static const auto instance = make_default_retry();
   return instance;
-}
-
-std::int64_t backoff_ms(const model::step_retry& retry, model::step_status failure) {
-  auto at = fields_of(failure);
-  auto wait = number_in(retry.backoff, retry_fields[at]);
-  if (retry.backoff.type == model::backoff_type::fixed)
-    return wait * 1000;
-  auto exponent = number_in(retry.backoff, retry_fields[at + 1]);
-  auto limit = number_in(retry.backoff, retry_fields[at + 2]);
-  for (auto n = consumed(retry, failure); n > 0 && wait > 0 && wait < limit && exponent != 1; --n)
-    if (__builtin_mul_overflow(wait, exponent, &wait))
-      return limit * 1000;
-  return std::min(wait, limit) * 1000;
 }
 
 } // namespace tutti::params

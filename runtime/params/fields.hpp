@@ -12,9 +12,6 @@
 /// Fields of definitions that may hold `${name}`; only workflow parameters count (spec 02 §13).
 namespace tutti::params {
 
-inline constexpr std::int64_t default_timeout_ms = 10LL * 24 * 3600 * 1000;
-inline constexpr std::int64_t timeout_max_ms = 120LL * 24 * 3600 * 1000;
-
 /// The text of a field with its references replaced. `instance`, if given, answers for the
 /// parameters that the system derives.
 result<std::string> field_text(const std::string& text, const model::param_map& workflow_params,
@@ -37,9 +34,5 @@ resolved_retry resolve_retry(const std::optional<model::retry_policy>& policy,
 
 /// The retry rules of a step without a policy.
 const model::step_retry& default_retry();
-
-/// How long to wait before the next attempt, by the kind of failure and the retries consumed so
-/// far. @pre `is_retryable(failure)`
-std::int64_t backoff_ms(const model::step_retry& retry, model::step_status failure);
 
 } // namespace tutti::params

@@ -1,39 +1,17 @@
 #include "runtime/params/limits.hpp"
 
+#include "runtime/model/validate.hpp"
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/json_size.hpp"
 #include "runtime/params/kinds.hpp"
 
 #include <algorithm>
-#include <array>
 #include <string>
 
 namespace tutti::params {
 
-namespace {
-
-constexpr std::array<std::string_view, 17> reserved_names{"maestro",
-                                                          "Maestro",
-                                                          "MAESTRO",
-                                                          "scheduler",
-                                                          "Scheduler",
-                                                          "SCHEDULER",
-                                                          "util",
-                                                          "Util",
-                                                          "UTIL",
-                                                          "params",
-                                                          "Params",
-                                                          "PARAMS",
-                                                          "AUTH_BLOB",
-                                                          "AUTH_DATA",
-                                                          "AUTH_ACTING_ON_BEHALF_OF_BLOB",
-                                                          "AUTH_TRIGGERING_ON_BEHALF_OF_BLOB",
-                                                          "AUTHORIZED_MANAGERS"};
-
-} // namespace
-
 bool is_reserved_name(std::string_view name) {
-  return std::find(reserved_names.begin(), reserved_names.end(), name) != reserved_names.end();
+  return model::is_reserved_param(name);
 }
 
 status check_run_params(const model::param_map& x, std::size_t max) {

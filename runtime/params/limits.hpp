@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/base/error.hpp"
+#include "runtime/base/limits.hpp"
 #include "runtime/model/param.hpp"
 #include "runtime/params/coerce.hpp"
 
@@ -9,7 +10,7 @@
 /// Limits of parameters (spec 02 §2, §15).
 namespace tutti::params {
 
-inline constexpr std::size_t run_params_default_max = 128;
+inline constexpr std::size_t run_params_default_max = workflow_limits{}.run_params_max;
 
 /// Names that run and restart parameters cannot have.
 bool is_reserved_name(std::string_view name);

@@ -31,17 +31,6 @@ bool begins_with_brace(std::string_view text) {
   return first != std::string_view::npos && text[first] == '{';
 }
 
-model::limits server_limits() {
-  const config::node_options defaults;
-  model::limits bounds;
-  bounds.step_count_max = static_cast<std::size_t>(defaults.steps_max);
-  bounds.iteration_count_max = defaults.foreach_iterations_max;
-  bounds.foreach_concurrency_max = defaults.foreach_concurrency_max;
-  bounds.leaf_step_count_max = defaults.leaf_steps_max;
-  bounds.depth_max = defaults.nesting_depth_max;
-  return bounds;
-}
-
 std::vector<std::string> findings_of(const error& why) {
   if (!why.details.empty())
     return why.details;
@@ -75,7 +64,7 @@ std::vector<std::string> hint_texts(const result<model::workflow_create_request>
     texts.push_back(std::move(x));
   // The answer of a server does not name the reason: Maestro's does not (spec 05 §1.6).
   const auto size = model::json_text(*request).size();
-  const auto most = server_limits().request_bytes_max;
+  const auto most = static_cast<std::size_t>(workflow_limits{}.definition_max_bytes);
   if (size > most)
     texts.push_back(
       "it has " + std::to_string(size) + " bytes as JSON, and a server takes "
@@ -89,7 +78,7 @@ std::vector<std::string> hint_texts(const result<model::workflow_create_request>
 std::vector<std::string> judged(const result<model::workflow_create_request>& request) {
   if (!request)
     return findings_of(request.error());
-  auto verdict = http::judge_push(*request, server_limits(), *actors::process_language(),
+  auto verdict = http::judge_push(*request, model::limits{}, *actors::process_language(),
                                   wall_clock_ms());
   if (verdict.invalid)
     return findings_of(*verdict.invalid);

@@ -18,7 +18,7 @@ namespace {
 constexpr std::size_t name_chars_max = 63;
 /// A pod that nobody ends any more runs for so long beyond the timeout of its step.
 constexpr std::int64_t orphan_extra_s = 300;
-constexpr std::int64_t default_timeout_s = 10LL * 24 * 3600;
+constexpr std::int64_t default_timeout_s = policy::default_timeout_ms / 1000;
 
 /// What the param says, with the defaults filled in.
 result<model::kubernetes_command> command_of(const step_state& attempt,

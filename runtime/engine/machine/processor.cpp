@@ -30,6 +30,11 @@ status processor::refuse(error why) {
   return unit{};
 }
 
+void processor::refuse_client(std::uint64_t client, error why) {
+  out_.client = client;
+  out_.refusal = std::move(why);
+}
+
 status processor::postpone() {
   out_.not_yet = true;
   return unit{};

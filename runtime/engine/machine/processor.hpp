@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <variant>
 
@@ -18,6 +19,7 @@ namespace tutti::engine {
 ///
 /// A derived class names its messages, `using inbox = std::variant<...>`, and has a public
 /// `status on(const M&)` for each. An error voids the decision, and the memory is loaded again.
+/// A handler that has no error to return may be `void`.
 class processor {
 public:
   explicit processor(const surroundings& ctx) : ctx_(ctx) {}
@@ -60,6 +62,9 @@ protected:
   /// Answers the client with an error. The decision itself succeeds.
   status refuse(error why);
 
+  /// Refuses a request that another entity has passed on for `client`.
+  void refuse_client(std::uint64_t client, error why);
+
   /// Asks for the message again a little later, because a row that it needs is not applied yet.
   status postpone();
 
@@ -73,9 +78,13 @@ template <class Processor, class... Messages>
 status dispatch(Processor& self, const message& what, const std::variant<Messages...>*) {
   status handled = unit{};
   auto offer = [&](const auto* one) {
-    if (one)
+    if (!one)
+      return false;
+    if constexpr (std::is_void_v<decltype(self.on(*one))>)
+      self.on(*one);
+    else
       handled = self.on(*one);
-    return one != nullptr;
+    return true;
   };
   if ((offer(std::get_if<Messages>(&what)) || ...))
     return handled;

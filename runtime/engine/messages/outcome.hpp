@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/base/limits.hpp"
 #include "runtime/base/value_members.hpp"
 #include "runtime/engine/messages/message.hpp"
 #include "runtime/engine/rows/row_reader.hpp"
@@ -366,27 +367,15 @@ struct outcome {
 // -- surroundings ---------------------------------------------------------------------------------
 
 /// Limits an operator can set; see config/options.
-struct engine_options {
-  std::int64_t foreach_iterations_max = 1'000'000;
-  std::int64_t foreach_concurrency_max = 1000;
-  std::int64_t default_concurrency = 20; ///< C of spec 01 §3.2
-  /// Steps of a workflow, and of one step of it, that run at a time where the definition does not
-  /// say; 0 = any number.
-  std::int64_t default_step_concurrency = 0;
-  std::int64_t queued_starts_max = 1'000'000;
-  std::int64_t params_max_chars = 750'000;
-  std::int64_t depth_max = 10;
-  std::int64_t leaf_steps_max = 10'000'000;
-  std::int64_t run_params_max = 128;
+struct engine_options : workflow_limits {
+  std::int64_t default_concurrency = 20; ///< iterations at a time, if a foreach does not say
   std::int64_t group_info = 3;
   /// A deleted workflow can still be read for this long.
   std::int64_t deletion_delay_ms = 2000;
   /// Rows that a deletion removes at a time, and the pause between two times.
   std::int64_t deletion_rows_max = 250;
   std::int64_t deletion_pause_ms = 25;
-  /// Instances of signals are kept for so long, and the newest ones of each name for ever. 0: all
-  /// are kept for ever.
-  std::int64_t signal_retention_ms = 400LL * 24 * 3600 * 1000;
+  /// The newest instances of each signal outlive `signal_retention_ms`.
   std::int64_t signals_kept = 10;
   shard_no shards = 64;
   /// What `params.getExecutionEnvironment()` answers.

@@ -141,10 +141,6 @@ model::step_retry retry_of(const model::step& definition, const run_context& run
   return params::resolve_retry(definition.retry_policy, run.params(), &facts).retry;
 }
 
-std::int64_t backoff_ms(const model::step_retry& retry, model::step_status failure) {
-  return params::backoff_ms(retry, failure);
-}
-
 result<model::param_map> merge_outputs(model::param_map own, const std::string& outputs_json,
                                        const step_scope& in) {
   const params::output_rules rules{true, static_cast<std::size_t>(in.params_max_chars),

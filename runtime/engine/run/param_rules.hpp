@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/base/limits.hpp"
 #include "runtime/engine/rows/row_reader.hpp"
 #include "runtime/engine/run/spec.hpp"
 #include "runtime/params/evaluator.hpp"
@@ -27,7 +28,7 @@ struct step_scope {
   std::int64_t attempt = 1;
   const std::string* step_uuid = nullptr;
   time_ms now = 0;
-  std::int64_t params_max_chars = 750'000;
+  std::int64_t params_max_chars = workflow_limits{}.params_max_chars;
   const params::expression_evaluator* language = nullptr; ///< as in `surroundings`
   /// Where job templates are; null: there are none.
   const row_reader* rows = nullptr;
@@ -72,9 +73,6 @@ result<std::int64_t> step_timeout_ms(const model::step& definition, const run_co
 
 /// Retry counters and limits of a first attempt; a bad policy gives the defaults (spec 04b §5.3).
 model::step_retry retry_of(const model::step& definition, const run_context& run);
-
-/// Milliseconds until the next attempt after a failure of the given kind (spec 04b §5.3).
-std::int64_t backoff_ms(const model::step_retry& retry, model::step_status failure);
 
 /// Merges what a job reported into the step's parameters (spec 02 §11).
 result<model::param_map> merge_outputs(model::param_map own, const std::string& outputs_json,

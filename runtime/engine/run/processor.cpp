@@ -17,7 +17,6 @@ bool run_state::operator==(const run_state&) const = default;
 
 namespace {
 
-constexpr std::int64_t default_timeout_ms = 10LL * 24 * 3600 * 1000;
 
 } // namespace
 
@@ -132,7 +131,7 @@ void instance_judge::begin() {
                                             "Workflow instance is dequeued."));
     // Iterations have no timeout of their own: their loop's run has one.
     mem_.state.timeout_due = around_.now
-                             + (spec.timeout_ms > 0 ? spec.timeout_ms : default_timeout_ms);
+                             + (spec.timeout_ms > 0 ? spec.timeout_ms : policy::default_timeout_ms);
     out_.timers.push_back({true, timer_kind::run_timeout, mem_.state.timeout_due, 0});
   }
   if (spec.partial && spec.start_steps.empty())

@@ -39,7 +39,7 @@ bool outranks(const terminate_run& next, const terminate_run& now) {
   return now.of_step ? !next.from_ancestor : next.kind == stop_kind::kill;
 }
 
-void step_judge::on_act(const act_on_step& x) {
+void step_processor::on(const act_on_step& x) {
   // Its run has told it to begin, and that is still on its way.
   if (mem_.state.attempt == 0) {
     out_.not_yet = true;
@@ -48,26 +48,21 @@ void step_judge::on_act(const act_on_step& x) {
   auto status = mem_.state.state.status;
   auto action = std::string{model::to_string(x.action)};
   if (over() && !model::is_retryable(status))
-    return refuse(x.client,
+    return refuse_client(x.client,
                   {ec::bad_request, "Cannot manually " + action + " the step " + to_string(mem_.id)
                                       + " as it is in a terminal state ["
                                       + std::string{model::to_string(status)} + "]"});
   if (mem_.state.ending && !is_own_timeout(*mem_.state.ending))
-    return refuse(x.client,
+    return refuse_client(x.client,
                   {ec::conflict, "There is an ongoing action for this step " + to_string(mem_.id)
                                    + " and please try it again later."});
   if (!x.waits)
     out_.late_answers.emplace_back(x.client, acted(false));
   mem_.state.client = x.waits ? x.client : 0;
-  carry_out({kind_of(x.action), x.caller, false, std::string{step_action_reason}, true});
+  carry_out({.kind = kind_of(x.action), .caller = x.caller, .reason = std::string{step_action_reason}, .of_step = true});
 }
 
-void step_judge::refuse(std::uint64_t client, error why) {
-  out_.client = client;
-  out_.refusal = std::move(why);
-}
-
-step_acted step_judge::acted(bool with_state) const {
+step_acted step_processor::acted(bool with_state) const {
   step_acted out;
   out.what.workflow_id = mem_.id.workflow_id;
   out.what.workflow_instance_id = mem_.id.instance_id;
@@ -80,7 +75,7 @@ step_acted step_judge::acted(bool with_state) const {
 }
 
 /// Whoever waits for the end of the step has it now.
-void step_judge::tell_client() {
+void step_processor::tell_client() {
   if (auto client = std::exchange(mem_.state.client, 0); client != 0)
     out_.late_answers.emplace_back(client, acted(true));
 }

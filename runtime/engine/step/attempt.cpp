@@ -1,6 +1,7 @@
 #include "runtime/engine/job/notebook.hpp"
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/step/processor.hpp"
+#include "runtime/engine/step/retry.hpp"
 #include "runtime/params/coerce.hpp"
 
 #include <algorithm>
@@ -17,20 +18,10 @@ namespace {
 constexpr std::int64_t default_sleep_s = 3;
 /// Longer than any run may last, and short enough for arithmetic with clocks.
 constexpr std::int64_t sleep_s_max = 100LL * 365 * 24 * 3600;
-constexpr std::int64_t default_timeout_ms = 10LL * 24 * 3600 * 1000;
-
-void count_retry(model::step_retry& retry, step_status failure) {
-  if (failure == step_status::user_failed)
-    ++retry.error_retries;
-  else if (failure == step_status::platform_failed)
-    ++retry.platform_retries;
-  else
-    ++retry.timeout_retries;
-}
 
 } // namespace
 
-void step_judge::on_start(const start_step& x) {
+void step_processor::on(const start_step& x) {
   // A repeated order finds the attempt that the first one made.
   if (mem_.state.attempt >= (x.again ? x.again->attempt : 1))
     return;
@@ -40,12 +31,13 @@ void step_judge::on_start(const start_step& x) {
   }
   mem_.state.satisfied = x.satisfied;
   mem_.state.attempt = 1;
+  mem_.state.retry = initial_retry();
   mem_.state.again = x.again;
   auto at = mem_.run->workflow->position(mem_.id.step_id);
   mem_.state.step_instance_id = static_cast<std::int64_t>(at) + 3;
   // A step that nobody chose has nothing to stop, and no restart must take it for incomplete.
   if (x.ending && x.satisfied) {
-    mem_.state.step_uuid = around_.make_uuid();
+    mem_.state.step_uuid = ctx_.make_uuid();
     move(step_status::created);
     end_by(*x.ending);
     return;
@@ -54,7 +46,7 @@ void step_judge::on_start(const start_step& x) {
 }
 
 /// The attempt after one that had ended for good (spec 04b §5.1, §5.2).
-void step_judge::begin_by_hand(const start_step& x) {
+void step_processor::begin_by_hand(const start_step& x) {
   auto retry = mem_.state.retry;
   begin_next_attempt(mem_.state.state.status);
   mem_.state.retry = retry;
@@ -66,14 +58,14 @@ void step_judge::begin_by_hand(const start_step& x) {
 }
 
 /// A restart says that the step is to be passed over (spec 04b §3.2 (b)).
-bool step_judge::is_skipped() const {
+bool step_processor::is_skipped() const {
   auto* skipped = skipped_steps(*mem_.run, mem_.state.again);
   return skipped && skipped->contains(mem_.id.step_id);
 }
 
 /// Takes a CREATED attempt as far as it gets (spec 04b §3.2).
-void step_judge::begin_attempt() {
-  mem_.state.step_uuid = around_.make_uuid();
+void step_processor::begin_attempt() {
+  mem_.state.step_uuid = ctx_.make_uuid();
   move(step_status::created);
   if (mem_.state.again && mem_.state.again->attempt == mem_.state.attempt)
     note(model::log_level::info, restart_note(mem_.state.again->caller));
@@ -93,7 +85,7 @@ void step_judge::begin_attempt() {
 }
 
 /// CREATED to WAITING_FOR_PERMITS; false if the step failed on the way, or waits for something.
-bool step_judge::prepare() {
+bool step_processor::prepare() {
   auto& definition = mem_.definition();
   if (definition.timeout) {
     auto timeout = step_timeout_ms(definition, *mem_.run);
@@ -114,7 +106,7 @@ bool step_judge::prepare() {
 }
 
 /// What no breakpoint holds: to WAITING_FOR_PERMITS.
-bool step_judge::pass_gates() {
+bool step_processor::pass_gates() {
   move(step_status::waiting_for_signals);
   if (!has_signals())
     return false;
@@ -123,12 +115,12 @@ bool step_judge::pass_gates() {
 }
 
 /// From WAITING_FOR_PERMITS on.
-void step_judge::run_attempt() {
+void step_processor::run_attempt() {
   if (!asks_for_permits())
     begin_work();
 }
 
-void step_judge::begin_work() {
+void step_processor::begin_work() {
   move(step_status::starting);
   switch (mem_.definition().type) {
     case model::step_type::noop:
@@ -145,9 +137,9 @@ void step_judge::begin_work() {
       begin_pod();
       break;
     case model::step_type::notebook:
-      if (around_.options->kubernetes)
+      if (ctx_.options->kubernetes)
         begin_pod();
-      else if (auto ok = check_local_notebook(mem_, *around_.options); !ok)
+      else if (auto ok = check_local_notebook(mem_, *ctx_.options); !ok)
         fail_at_once(ok.error().message);
       else
         begin_job();
@@ -172,7 +164,7 @@ void step_judge::begin_work() {
   }
 }
 
-void step_judge::begin_sleep() {
+void step_processor::begin_sleep() {
   move(step_status::running);
   auto seconds = default_sleep_s;
   if (auto* p = mem_.params ? mem_.params->find("sleep_seconds") : nullptr;
@@ -188,56 +180,47 @@ void step_judge::begin_sleep() {
     }
     seconds = *read;
   }
-  mem_.state.wake_due = around_.now + std::clamp<std::int64_t>(seconds, 0, sleep_s_max) * 1000;
-  arm(timer_kind::sleep, mem_.state.wake_due);
+  mem_.state.wake_due = ctx_.now + std::clamp<std::int64_t>(seconds, 0, sleep_s_max) * 1000;
+  set_timer(timer_kind::sleep, mem_.state.wake_due);
   arm_timeout();
   out_.at_rest = true;
 }
 
 // -- timers ---------------------------------------------------------------------------------------
 
-void step_judge::arm(timer_kind kind, time_ms due) {
-  out_.timers.push_back({true, kind, due, mem_.state.attempt});
+void step_processor::set_timer(timer_kind kind, time_ms due) {
+  arm(kind, due, mem_.state.attempt);
 }
 
 /// Where a timeout was asked for; steps that wait for a timer or for children have no other.
-void step_judge::arm_timeout() {
+void step_processor::arm_timeout() {
   if (mem_.state.timeout_ms == 0)
     return;
-  mem_.state.timeout_due = around_.now + mem_.state.timeout_ms;
-  arm(timer_kind::step_timeout, mem_.state.timeout_due);
+  mem_.state.timeout_due = ctx_.now + mem_.state.timeout_ms;
+  set_timer(timer_kind::step_timeout, mem_.state.timeout_due);
 }
 
 /// What works outside has a timeout also where none was asked for.
-void step_judge::arm_long_timeout() {
-  auto timeout = mem_.state.timeout_ms > 0 ? mem_.state.timeout_ms : default_timeout_ms;
-  mem_.state.timeout_due = around_.now + timeout;
-  arm(timer_kind::step_timeout, mem_.state.timeout_due);
+void step_processor::arm_long_timeout() {
+  auto timeout = mem_.state.timeout_ms > 0 ? mem_.state.timeout_ms : policy::default_timeout_ms;
+  mem_.state.timeout_due = ctx_.now + timeout;
+  set_timer(timer_kind::step_timeout, mem_.state.timeout_due);
 }
 
-void step_judge::disarm(timer_kind kind, std::int64_t& due) {
+void step_processor::clear_timer(timer_kind kind, std::int64_t& due) {
   if (due != 0)
-    out_.timers.push_back({false, kind, due, mem_.state.attempt});
+    disarm(kind, due, mem_.state.attempt);
   due = 0;
 }
 
-void step_judge::on_timer(const timer_fired& x) {
+void step_processor::on(const timer_fired& x) {
   if (x.generation != mem_.state.attempt)
     return;
   auto status = mem_.state.state.status;
   switch (x.kind) {
     case timer_kind::sleep:
-      if (status == step_status::running && mem_.state.wake_due == x.due) {
-        mem_.state.wake_due = 0;
-        if (mem_.state.http)
-          on_call_timer();
-        else
-          succeed();
-      } else if (status == step_status::starting && mem_.state.wake_due == x.due) {
-        mem_.state.wake_due = 0;
-        changed_ = true;
-        order_job_again();
-      }
+      if (mem_.state.wake_due == x.due)
+        on_wake();
       break;
     case timer_kind::step_timeout:
       if (mem_.state.timeout_due == x.due && !over()) {
@@ -247,21 +230,38 @@ void step_judge::on_timer(const timer_fired& x) {
       break;
     case timer_kind::retry:
       if (model::is_retryable(status) && mem_.state.wake_due == x.due)
-        retry_after(status);
+        start_next_attempt(status);
       break;
     default:
       break;
   }
 }
 
+/// The timer `sleep` ends three kinds of wait: a sleep step, the pause between two HTTP calls, and
+/// the pause after the executor had no capacity for a job.
+void step_processor::on_wake() {
+  const auto current = mem_.state.state.status;
+  if (current != step_status::running && current != step_status::starting)
+    return;
+  mem_.state.wake_due = 0;
+  if (current == step_status::starting) {
+    changed_ = true;
+    order_job_again();
+  } else if (mem_.state.http) {
+    on_call_timer();
+  } else {
+    succeed();
+  }
+}
+
 /// The next attempt after a retryable failure (spec 04b §5.1).
-void step_judge::retry_after(step_status failure) {
+void step_processor::start_next_attempt(step_status failure) {
   begin_next_attempt(failure);
   begin_attempt();
 }
 
 /// What an attempt takes over from the one before, which ended as `failure`.
-void step_judge::begin_next_attempt(step_status failure) {
+void step_processor::begin_next_attempt(step_status failure) {
   step_state next;
   next.attempt = mem_.state.attempt + 1;
   next.step_instance_id = mem_.state.step_instance_id;

@@ -21,8 +21,8 @@ entity_id breakpoints_of(const step_memory& mem, const surroundings& around) {
 
 /// Asks whether the attempt is held, if its workflow has a breakpoint at this step. The breakpoints
 /// decide, not the row: it may be old.
-bool step_judge::meets_breakpoint() {
-  auto row = around_.rows->get(rows::breakpoints(mem_.run->defining_workflow()));
+bool step_processor::meets_breakpoint() {
+  auto row = ctx_.rows->get(rows::breakpoints(mem_.run->defining_workflow()));
   if (row && !*row)
     return false;
   auto known = row ? model::decode<breakpoints_state>(**row)
@@ -35,28 +35,26 @@ bool step_judge::meets_breakpoint() {
     return false;
   mem_.state.at_breakpoint = true;
   changed_ = true;
-  out_.sends.push_back({breakpoints_of(mem_, around_),
-                        make_message(attempt_at_breakpoint{mem_.id, mem_.state.attempt,
-                                                           mem_.run->version_id(), false})});
+  send(breakpoints_of(mem_, ctx_), attempt_at_breakpoint{mem_.id, mem_.state.attempt,
+                                                           mem_.run->version_id(), false});
   return true;
 }
 
 /// Where the attempt ends or goes on, and the breakpoints have not said so themselves.
-void step_judge::leave_breakpoint() {
+void step_processor::leave_breakpoint() {
   if (!mem_.state.at_breakpoint)
     return;
   mem_.state.at_breakpoint = false;
-  out_.sends.push_back({breakpoints_of(mem_, around_),
-                        make_message(attempt_at_breakpoint{mem_.id, mem_.state.attempt,
-                                                           mem_.run->version_id(), true})});
+  send(breakpoints_of(mem_, ctx_), attempt_at_breakpoint{mem_.id, mem_.state.attempt,
+                                                           mem_.run->version_id(), true});
 }
 
-void step_judge::on_hold(const hold_attempt& x) {
+void step_processor::on(const hold_attempt& x) {
   auto here = mem_.state.at_breakpoint && x.attempt == mem_.state.attempt;
   auto paused = here && mem_.state.state.status == step_status::paused;
-  if (around_.client != 0) {
+  if (ctx_.client != 0) {
     if (!paused)
-      return refuse(around_.client, not_held(mem_.id, mem_.run->version_id(), x.attempt));
+      return refuse_client(ctx_.client, not_held(mem_.id, mem_.run->version_id(), x.attempt));
     out_.answer = acted(false);
     leave_breakpoint();
   }

@@ -12,7 +12,7 @@ using model::step_status;
 
 // Runs that belong to a step: loops and subworkflows.
 
-bool step_judge::has_children() const {
+bool step_processor::has_children() const {
   auto& state = mem_.state;
   if (state.child)
     return !state.child->ended;
@@ -35,7 +35,7 @@ std::string not_ended_note(const step_memory& mem) {
 
 } // namespace
 
-void step_judge::end_children(const terminate_run& how) {
+void step_processor::end_children(const terminate_run& how) {
   if (mem_.state.loop) {
     note(model::log_level::warn, not_ended_note(mem_));
     terminate_loop(mem_, how, out_);
@@ -46,7 +46,7 @@ void step_judge::end_children(const terminate_run& how) {
     terminate_subworkflow(*mem_.state.child, how, out_);
 }
 
-void step_judge::on_iterations(const iterations_ended& x) {
+void step_processor::on(const iterations_ended& x) {
   if (over())
     return;
   if (mem_.state.loop)
@@ -58,24 +58,23 @@ void step_judge::on_iterations(const iterations_ended& x) {
 // -- limits ---------------------------------------------------------------------------------------
 
 /// Counted where the tree has its root (spec 04a §6).
-bool step_judge::too_many_leaves() const {
+bool step_processor::too_many_leaves() const {
   return mem_.run->initiator().ancestors.empty()
-         && leaves_of(mem_.state).total() > around_.options->leaf_steps_max;
+         && leaves_of(mem_.state).total() > ctx_.options->leaf_steps_max;
 }
 
-void step_judge::refuse_leaves() {
+void step_processor::refuse_leaves() {
   note(model::log_level::error, "The loop has run more than "
-                                  + std::to_string(around_.options->leaf_steps_max)
+                                  + std::to_string(ctx_.options->leaf_steps_max)
                                   + " leaf steps (option leaf-steps-max): its run is stopped");
-  out_.sends.push_back(
-    {run_of(mem_.id), make_message(terminate_run{stop_kind::stop, "maestro_end", false,
-                                                 "The loop has too many leaf steps."})});
+  send(run_of(mem_.id), terminate_run{stop_kind::stop, "maestro_end", false,
+                                                 "The loop has too many leaf steps."});
 }
 
 // -- foreach --------------------------------------------------------------------------------------
 
-void step_judge::begin_foreach() {
-  auto loop = begin_loop(mem_, around_);
+void step_processor::begin_foreach() {
+  auto loop = begin_loop(mem_, ctx_);
   if (!loop) {
     detail(loop.error(), "Failed to start foreach workflow step runtime with an error");
     fail_for_good(step_status::fatally_failed);
@@ -84,13 +83,13 @@ void step_judge::begin_foreach() {
   mem_.state.loop = std::move(*loop);
   move(step_status::running);
   arm_timeout();
-  launch_target(mem_, around_, out_);
-  launch_iterations(mem_, around_, out_);
+  launch_target(mem_, ctx_, out_);
+  launch_iterations(mem_, ctx_, out_);
   if (loop_is_over(mem_))
     finish_foreach();
 }
 
-void step_judge::on_foreach_iterations(const iterations_ended& x) {
+void step_processor::on_foreach_iterations(const iterations_ended& x) {
   auto& loop = *mem_.state.loop;
   auto failed_before = !loop.failed.empty();
   auto too_many_before = too_many_leaves();
@@ -107,7 +106,7 @@ void step_judge::on_foreach_iterations(const iterations_ended& x) {
     note(model::log_level::info, "An iteration failed: the others are ended (FAIL_IMMEDIATELY)");
     terminate_loop(mem_, {stop_kind::kill, "maestro", true, "An iteration has failed."}, out_);
   }
-  launch_iterations(mem_, around_, out_);
+  launch_iterations(mem_, ctx_, out_);
   if (!loop_is_over(mem_))
     return;
   if (mem_.state.ending)
@@ -117,16 +116,16 @@ void step_judge::on_foreach_iterations(const iterations_ended& x) {
 }
 
 /// A client restarts an iteration, or what is below it, while others run (spec 04c §3.6).
-void step_judge::on_restart_iteration(const restart_iteration& x) {
+void step_processor::on(const restart_iteration& x) {
   step_again order{mem_.id.step_id, mem_.state.attempt, x.restart, x.run_params, x.caller};
   auto below = restart_below_step(*mem_.run, order, mem_.id.step_id);
-  if (auto why = refuse_again(mem_, below, around_))
-    return refuse(x.client, std::move(*why));
+  if (auto why = refuse_again(mem_, below, ctx_))
+    return refuse_client(x.client, std::move(*why));
   auto iteration = target_of(below);
-  launch_again(mem_, std::move(below), around_, out_);
+  launch_again(mem_, std::move(below), ctx_, out_);
   // Its failure may have been all that kept others from beginning.
-  launch_iterations(mem_, around_, out_);
-  auto event = model::log_event(around_.now, model::log_level::info, restart_note(x.caller));
+  launch_iterations(mem_, ctx_, out_);
+  auto event = model::log_event(ctx_.now, model::log_level::info, restart_note(x.caller));
   note(event.level, event.message + " for its iteration [" + std::to_string(iteration) + "]");
   auto& run = mem_.run->spec;
   out_.late_answers.emplace_back(x.client,
@@ -135,7 +134,7 @@ void step_judge::on_restart_iteration(const restart_iteration& x) {
                                          std::move(event), mem_.id.step_id, mem_.state.attempt});
 }
 
-void step_judge::finish_foreach() {
+void step_processor::finish_foreach() {
   auto result = loop_result(*mem_.state.loop);
   if (result == step_status::succeeded) {
     succeed();
@@ -150,9 +149,9 @@ void step_judge::finish_foreach() {
 
 // -- while ----------------------------------------------------------------------------------------
 
-void step_judge::begin_while() {
+void step_processor::begin_while() {
   move(step_status::running);
-  auto loop = begin_repeat(mem_, around_);
+  auto loop = begin_repeat(mem_, ctx_);
   if (!loop) {
     detail(loop.error(), "Failed to start while step runtime with an error");
     fail_for_good(step_status::fatally_failed);
@@ -164,9 +163,9 @@ void step_judge::begin_while() {
 }
 
 /// Runs the next iteration if the condition says so, else ends.
-void step_judge::go_round() {
+void step_processor::go_round() {
   changed_ = true;
-  auto goes_on = launch_next(mem_, scope(), around_, out_);
+  auto goes_on = launch_next(mem_, scope(), ctx_, out_);
   if (!goes_on) {
     detail(goes_on.error(), "Failed to execute while step runtime with an error");
     fail_for_good(step_status::fatally_failed);
@@ -180,7 +179,7 @@ void step_judge::go_round() {
   succeed();
 }
 
-void step_judge::on_while_iteration(const iterations_ended& x) {
+void step_processor::on_while_iteration(const iterations_ended& x) {
   auto& loop = *mem_.state.repeat;
   auto too_many_before = too_many_leaves();
   if (!count_iteration(loop, x))
@@ -214,14 +213,14 @@ void step_judge::on_while_iteration(const iterations_ended& x) {
 
 // -- subworkflow and template ---------------------------------------------------------------------
 
-void step_judge::begin_child() {
+void step_processor::begin_child() {
   move(step_status::running);
   arm_timeout();
   order_child(false);
 }
 
-void step_judge::order_child(bool replacement) {
-  auto child = order_subworkflow(mem_, around_, out_, replacement);
+void step_processor::order_child(bool replacement) {
+  auto child = order_subworkflow(mem_, ctx_, out_, replacement);
   if (child) {
     mem_.state.child = std::move(*child);
     return;
@@ -230,7 +229,7 @@ void step_judge::order_child(bool replacement) {
   fail_for_good(step_status::fatally_failed);
 }
 
-void step_judge::on_child(const child_news& x) {
+void step_processor::on(const child_news& x) {
   auto& child = mem_.state.child;
   if (!child || child->request != x.request || over() || child->ended)
     return;
@@ -264,13 +263,13 @@ void step_judge::on_child(const child_news& x) {
   }
 }
 
-void step_judge::on_child_refused(const child_news& x) {
+void step_processor::on_child_refused(const child_news& x) {
   mem_.state.child.reset();
   if (mem_.state.ending) {
     end_as_asked();
     return;
   }
-  auto deleted = old_child_is_deleted(mem_, x, *around_.rows);
+  auto deleted = old_child_is_deleted(mem_, x, *ctx_.rows);
   if (!deleted) {
     broken_ = deleted.error();
     return;
@@ -287,7 +286,7 @@ void step_judge::on_child_refused(const child_news& x) {
   fail_for_good(step_status::fatally_failed);
 }
 
-void step_judge::on_child_ended() {
+void step_processor::on_child_ended() {
   auto status = *mem_.state.child->ended;
   auto told = status == model::run_status::succeeded ? std::string_view{"DONE"}
               : status == model::run_status::failed  ? std::string_view{"FATAL_ERROR"}

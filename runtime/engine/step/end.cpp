@@ -1,6 +1,7 @@
 #include "runtime/engine/step/action.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/questions.hpp"
+#include "runtime/engine/step/retry.hpp"
 
 #include <utility>
 
@@ -12,7 +13,7 @@ using model::step_status;
 
 /// A timed-out job is ended first: the next attempt must not run beside it. (The original leaves
 /// it running, a weakness: spec 04b §6.)
-void step_judge::on_timeout() {
+void step_processor::on_timeout() {
   changed_ = true;
   if (mem_.state.ending)
     return;
@@ -31,7 +32,7 @@ void step_judge::on_timeout() {
 
 // -- ends -----------------------------------------------------------------------------------------
 
-void step_judge::succeed() {
+void step_processor::succeed() {
   move(step_status::finishing);
   if (!announce_outputs())
     end(step_status::succeeded);
@@ -54,43 +55,37 @@ std::string pause_text(std::int64_t ms) {
 } // namespace
 
 /// A failure that the system may try again (spec 04b §5.2).
-void step_judge::fail(step_status kind, const std::string& why) {
-  if (mem_.state.default_retry)
-    mem_.state.default_retry = false;
-  auto& retry = mem_.state.retry;
+void step_processor::fail(step_status kind, const std::string& why) {
+  mem_.state.default_retry = false;
   if (!why.empty())
     note(model::log_level::error, why);
-  auto left = kind == step_status::user_failed ? retry.error_retry_limit - retry.error_retries
-              : kind == step_status::platform_failed
-                ? retry.platform_retry_limit - retry.platform_retries
-                : retry.timeout_retry_limit - retry.timeout_retries;
-  if (!retry.retryable || left <= 0) {
+  const auto pause = next_retry_delay_ms(mem_.state.retry, kind);
+  if (!pause) {
     if (kind == step_status::timeout_failed)
       note(model::log_level::info, "Step instance is timed out.");
     fail_for_good(kind == step_status::timeout_failed ? step_status::timed_out
                                                       : step_status::fatally_failed);
     return;
   }
-  auto pause = backoff_ms(retry, kind);
-  note(model::log_level::info, "Retrying task in [" + pause_text(pause) + "]");
-  disarm(timer_kind::step_timeout, mem_.state.timeout_due);
-  disarm(timer_kind::sleep, mem_.state.wake_due);
+  note(model::log_level::info, "Retrying task in [" + pause_text(*pause) + "]");
+  clear_timer(timer_kind::step_timeout, mem_.state.timeout_due);
+  clear_timer(timer_kind::sleep, mem_.state.wake_due);
   give_back_permits();
   move(kind);
-  mem_.state.wake_due = around_.now + pause;
-  arm(timer_kind::retry, mem_.state.wake_due);
+  mem_.state.wake_due = ctx_.now + *pause;
+  set_timer(timer_kind::retry, mem_.state.wake_due);
   out_.at_rest = true;
 }
 
 /// A failure that another attempt would only repeat.
-void step_judge::fail_at_once(const std::string& why) {
+void step_processor::fail_at_once(const std::string& why) {
   mem_.state.default_retry = false;
   note(model::log_level::error, why);
   fail_for_good(step_status::fatally_failed);
 }
 
 /// FATALLY_FAILED obeys the failure mode, TIMED_OUT does not (spec 04b §8).
-void step_judge::fail_for_good(step_status kind) {
+void step_processor::fail_for_good(step_status kind) {
   auto mode = mem_.definition().failure_mode.value_or(model::failure_mode::fail_after_running);
   mem_.state.retry.retryable = false;
   if (kind != step_status::fatally_failed || mem_.state.ignore_failure_mode
@@ -101,22 +96,22 @@ void step_judge::fail_for_good(step_status kind) {
   move(kind);
   note(model::log_level::info, "Step is failed but marked as COMPLETED_WITH_ERROR because its "
                                "failure mode is IGNORE_FAILURE.");
-  stamp(mem_.state.state, step_status::completed_with_error, around_.now);
+  stamp(mem_.state.state, step_status::completed_with_error, ctx_.now);
   end(step_status::completed_with_error);
 }
 
-void step_judge::internal_failure(const error& why) {
+void step_processor::internal_failure(const error& why) {
   detail(why, "marked as INTERNALLY_FAILED");
   end(step_status::internally_failed);
 }
 
-void step_judge::end(step_status as) {
+void step_processor::end(step_status as) {
   forget_signals();
   if (mem_.state.state.status != as)
     move(as);
-  disarm(timer_kind::step_timeout, mem_.state.timeout_due);
+  clear_timer(timer_kind::step_timeout, mem_.state.timeout_due);
   // A pending retry never gets here: it makes the next attempt first.
-  disarm(timer_kind::sleep, mem_.state.wake_due);
+  clear_timer(timer_kind::sleep, mem_.state.wake_due);
   mem_.state.external = false;
   mem_.state.ending.reset();
   leave_breakpoint();
@@ -129,7 +124,7 @@ void step_judge::end(step_status as) {
   out_.at_rest = true;
 }
 
-void step_judge::evaluate_conditions(bool satisfied) {
+void step_processor::evaluate_conditions(bool satisfied) {
   auto& successors = mem_.definition().transition.successors;
   if (successors.empty())
     return;
@@ -145,7 +140,7 @@ void step_judge::evaluate_conditions(bool satisfied) {
       mem_.state.conditions.set(to, true);
       continue;
     }
-    step_functions host{mem_, around_, false};
+    step_functions host{mem_, ctx_, false};
     auto in = scope();
     in.host = &host;
     if (!mem_.state.state.wait_permit_time && !early) {
@@ -162,7 +157,7 @@ void step_judge::evaluate_conditions(bool satisfied) {
       // A condition that cannot be evaluated fails the step after it had succeeded (04b §7).
       // Clients see the results of those before it; the run does not.
       detail(value.error(), "marked as INTERNALLY_FAILED");
-      stamp(mem_.state.state, step_status::internally_failed, around_.now);
+      stamp(mem_.state.state, step_status::internally_failed, ctx_.now);
       return;
     }
     mem_.state.conditions.set(to, *value);
@@ -172,7 +167,7 @@ void step_judge::evaluate_conditions(bool satisfied) {
 }
 
 /// Of a step that was skipped early, the params that its conditions needed are kept (spec 04b §7).
-void step_judge::keep_used(model::param_map early) {
+void step_processor::keep_used(model::param_map early) {
   model::param_map used;
   for (auto& [name, x] : early)
     if (x.evaluated_time)
@@ -184,13 +179,13 @@ void step_judge::keep_used(model::param_map early) {
   params_changed_ = true;
 }
 
-void step_judge::tell_instance() {
+void step_processor::tell_instance() {
   step_ended news;
   news.step_id = mem_.id.step_id;
   news.attempt = mem_.state.attempt;
   news.status = mem_.state.state.status;
   news.start_time = mem_.state.state.start_time.value_or(0);
-  news.end_time = mem_.state.state.end_time.value_or(around_.now);
+  news.end_time = mem_.state.state.end_time.value_or(ctx_.now);
   news.conditions = mem_.state.conditions;
   news.leaves = leaves_of(mem_.state);
   news.failure_mode
@@ -198,13 +193,13 @@ void step_judge::tell_instance() {
   news.ignore_failure_mode = mem_.state.ignore_failure_mode;
   news.params = mem_.params;
   news.step_uuid = mem_.state.step_uuid;
-  out_.sends.push_back({run_of(mem_.id), make_message(std::move(news))});
+  send(run_of(mem_.id), std::move(news));
 }
 
 // -- stop, kill, timeout --------------------------------------------------------------------------
 
 /// The status that an action leads to: an ancestor's action stops, whatever it is (04d §2.2).
-void step_judge::end_by(const terminate_run& how) {
+void step_processor::end_by(const terminate_run& how) {
   if (how.from_ancestor || how.kind == stop_kind::stop) {
     end(step_status::stopped);
     return;
@@ -226,7 +221,7 @@ void step_judge::end_by(const terminate_run& how) {
 }
 
 /// What runs has ended because it was told to: the step follows.
-void step_judge::end_as_asked() {
+void step_processor::end_as_asked() {
   auto how = *mem_.state.ending;
   if (mem_.state.loop)
     note(model::log_level::info, "Stopped all iterations because foreach step is terminated");
@@ -237,14 +232,15 @@ void step_judge::end_as_asked() {
 }
 
 /// Orders the end of what the attempt runs outside; news will say when that is over.
-void step_judge::end_outside() {
+void step_processor::end_outside() {
   if (mem_.state.pod)
     remove_pod();
   else
     end_job();
 }
 
-void step_judge::on_terminate(const terminate_run& how) {
+void step_processor::on(const terminate_step& x) {
+  const auto& how = x.how;
   if (mem_.state.attempt == 0 || (over() && !model::is_retryable(mem_.state.state.status)))
     return;
   if (mem_.state.ending && !outranks(how, *mem_.state.ending))
@@ -253,13 +249,13 @@ void step_judge::on_terminate(const terminate_run& how) {
 }
 
 /// @pre the attempt has not ended, or waits for the next one
-void step_judge::carry_out(const terminate_run& how) {
+void step_processor::carry_out(const terminate_run& how) {
   changed_ = true;
   if (auto status = mem_.state.state.status; model::is_retryable(status)) {
     // One more attempt is made and ended at once (spec 04b §15 (d)).
-    disarm(timer_kind::retry, mem_.state.wake_due);
+    clear_timer(timer_kind::retry, mem_.state.wake_due);
     begin_next_attempt(status);
-    mem_.state.step_uuid = around_.make_uuid();
+    mem_.state.step_uuid = ctx_.make_uuid();
     move(step_status::created);
     // Only from there a step can be skipped (spec 04b §15 (e)).
     if (how.kind == stop_kind::skip)

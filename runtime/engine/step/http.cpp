@@ -26,21 +26,21 @@ std::string call_note(const model::http_step_request& what) {
 
 } // namespace
 
-void step_judge::begin_calls() {
+void step_processor::begin_calls() {
   move(step_status::running);
   mem_.state.http.emplace();
   arm_long_timeout();
   next_call();
 }
 
-void step_judge::next_call() {
+void step_processor::next_call() {
   ++mem_.state.http->calls;
   changed_ = true;
   order_call();
 }
 
 /// Orders the call that is to be made now. The same order may come again after a restart.
-void step_judge::order_call() {
+void step_processor::order_call() {
   static const model::param_map none;
   auto request = http_request_of(mem_.params ? *mem_.params : none);
   if (!request)
@@ -51,7 +51,7 @@ void step_judge::order_call() {
   if (http.calls == 1 && !mem_.state.external)
     note(model::log_level::info, call_note(*request));
   end_call_wait();
-  http.timeout_left_ms = std::max<std::int64_t>(1, mem_.state.timeout_due - around_.now);
+  http.timeout_left_ms = std::max<std::int64_t>(1, mem_.state.timeout_due - ctx_.now);
   mem_.state.external = true;
   out_.effects.emplace_back(call_http{mem_.state.step_uuid, http.calls,
                                       request->method.value_or("GET"),
@@ -61,7 +61,7 @@ void step_judge::order_call() {
 }
 
 /// The time for another call has come, or a call was under way when the shard changed hands.
-void step_judge::on_call_timer() {
+void step_processor::on_call_timer() {
   changed_ = true;
   if (mem_.state.external)
     order_call();
@@ -69,25 +69,25 @@ void step_judge::on_call_timer() {
     next_call();
 }
 
-void step_judge::resume_call() {
+void step_processor::resume_call() {
   call_after(takeover_pause_ms);
 }
 
 /// What would end the same way if it were tried again.
-void step_judge::fail_call(const error& why) {
+void step_processor::fail_call(const error& why) {
   detail(why, headline);
   fail_for_good(step_status::fatally_failed);
 }
 
-void step_judge::call_after(std::int64_t pause_ms) {
-  disarm(timer_kind::sleep, mem_.state.wake_due);
+void step_processor::call_after(std::int64_t pause_ms) {
+  clear_timer(timer_kind::sleep, mem_.state.wake_due);
   changed_ = true;
-  mem_.state.wake_due = around_.now + pause_ms;
-  arm(timer_kind::sleep, mem_.state.wake_due);
+  mem_.state.wake_due = ctx_.now + pause_ms;
+  set_timer(timer_kind::sleep, mem_.state.wake_due);
   out_.at_rest = true;
 }
 
-void step_judge::on_answer(const http_answered& x) {
+void step_processor::on(const http_answered& x) {
   auto& http = mem_.state.http;
   // A late word, or one that came twice.
   if (over() || !http || !mem_.state.external || x.step_uuid != mem_.state.step_uuid
@@ -98,13 +98,13 @@ void step_judge::on_answer(const http_answered& x) {
   end_call_wait();
   mem_.state.external = false;
   changed_ = true;
-  disarm(timer_kind::sleep, mem_.state.wake_due);
+  clear_timer(timer_kind::sleep, mem_.state.wake_due);
   switch (x.outcome) {
     case http_answered::outcome_type::answered:
       judge_answer(x);
       break;
     case http_answered::outcome_type::busy:
-      disarm(timer_kind::step_timeout, mem_.state.timeout_due);
+      clear_timer(timer_kind::step_timeout, mem_.state.timeout_due);
       call_after(busy_pause_ms);
       break;
     case http_answered::outcome_type::unreachable:
@@ -117,17 +117,17 @@ void step_judge::on_answer(const http_answered& x) {
 }
 
 /// The timeout of the step stands still while its call waits for a slot.
-void step_judge::on_call_queued(const http_answered& x) {
+void step_processor::on_call_queued(const http_answered& x) {
   changed_ = true;
   if (x.message.empty())
     return end_call_wait();
   mem_.state.http->wait_reason = x.message;
-  disarm(timer_kind::step_timeout, mem_.state.timeout_due);
+  clear_timer(timer_kind::step_timeout, mem_.state.timeout_due);
   out_.at_rest = true;
 }
 
 /// Lets the timeout go on where it stood still.
-void step_judge::end_call_wait() {
+void step_processor::end_call_wait() {
   auto& http = *mem_.state.http;
   http.wait_reason.clear();
   if (mem_.state.timeout_due != 0)
@@ -135,11 +135,11 @@ void step_judge::end_call_wait() {
   // A node of an earlier release has written the row.
   if (http.timeout_left_ms == 0)
     return arm_long_timeout();
-  mem_.state.timeout_due = around_.now + http.timeout_left_ms;
-  arm(timer_kind::step_timeout, mem_.state.timeout_due);
+  mem_.state.timeout_due = ctx_.now + http.timeout_left_ms;
+  set_timer(timer_kind::step_timeout, mem_.state.timeout_due);
 }
 
-void step_judge::judge_answer(const http_answered& x) {
+void step_processor::judge_answer(const http_answered& x) {
   auto& http = *mem_.state.http;
   auto judged = judge_call(x, *mem_.params, scope());
   // A step that asks again and again tells what is new; else its timeline would hold nothing else.
@@ -183,7 +183,7 @@ void step_judge::judge_answer(const http_answered& x) {
 }
 
 /// Nobody waits any more for the answer to the call that is under way, if there is one.
-void step_judge::drop_call() {
+void step_processor::drop_call() {
   if (!mem_.state.http || !mem_.state.external)
     return;
   mem_.state.external = false;

@@ -20,15 +20,15 @@ constexpr std::int32_t command_not_found = 127;
 
 } // namespace
 
-void step_judge::begin_job() {
+void step_processor::begin_job() {
   mem_.state.external = true;
   send_launch();
 }
 
-void step_judge::send_launch(bool again) {
+void step_processor::send_launch(bool again) {
   // A process that may be running already is not refused any more.
   std::vector<std::string> unset;
-  auto job = make_job(mem_, *around_.options, again ? nullptr : &unset);
+  auto job = make_job(mem_, *ctx_.options, again ? nullptr : &unset);
   if (!job && job.error().code == ec::too_large)
     return fail_at_once(job.error().message);
   if (!job) {
@@ -45,7 +45,7 @@ void step_judge::send_launch(bool again) {
   out_.effects.emplace_back(std::move(*job));
 }
 
-void step_judge::on_job(const job_update& x) {
+void step_processor::on(const job_update& x) {
   auto known = x.step_uuid == mem_.state.step_uuid && !over() && mem_.state.external;
   if (!known) {
     // A late word of an attempt that is over: let the executor forget it.
@@ -66,29 +66,29 @@ void step_judge::on_job(const job_update& x) {
 }
 
 /// The timeout counts from here: waiting for a slot or for memory is not the step's doing.
-void step_judge::on_job_started() {
+void step_processor::on_job_started() {
   if (mem_.state.state.status != step_status::starting)
     return;
   move(step_status::running);
-  disarm(timer_kind::sleep, mem_.state.wake_due);
-  disarm(timer_kind::step_timeout, mem_.state.timeout_due);
+  clear_timer(timer_kind::sleep, mem_.state.wake_due);
+  clear_timer(timer_kind::step_timeout, mem_.state.timeout_due);
   arm_long_timeout();
 }
 
 /// The refusal may be that of an earlier order, so it does not prove that nothing runs.
-void step_judge::on_job_refused() {
+void step_processor::on_job_refused() {
   if (mem_.state.state.status != step_status::starting || mem_.state.wake_due != 0)
     return;
   if (mem_.state.ending)
     return order_job_again();
-  const auto waited = around_.now - mem_.state.state.start_time.value_or(around_.now);
-  mem_.state.wake_due = around_.now
+  const auto waited = ctx_.now - mem_.state.state.start_time.value_or(ctx_.now);
+  mem_.state.wake_due = ctx_.now
                         + std::clamp(waited / 8, refused_pause_min_ms, refused_pause_max_ms);
   changed_ = true;
-  arm(timer_kind::sleep, mem_.state.wake_due);
+  set_timer(timer_kind::sleep, mem_.state.wake_due);
 }
 
-void step_judge::end_job() {
+void step_processor::end_job() {
   // No executor has a job that was refused, so none would tell its end.
   if (mem_.state.wake_due != 0)
     order_job_again();
@@ -96,11 +96,11 @@ void step_judge::end_job() {
     out_.effects.emplace_back(terminate_job{mem_.state.step_uuid});
 }
 
-void step_judge::on_job_ended(const job_update& x) {
+void step_processor::on_job_ended(const job_update& x) {
   using phase = job_update::phase_type;
   out_.effects.emplace_back(forget_job{x.step_uuid});
   mem_.state.external = false;
-  disarm(timer_kind::sleep, mem_.state.wake_due);
+  clear_timer(timer_kind::sleep, mem_.state.wake_due);
   if (mem_.state.state.status == step_status::starting)
     move(step_status::running);
   if (mem_.state.ending) {
@@ -135,7 +135,7 @@ void step_judge::on_job_ended(const job_update& x) {
 }
 
 /// After a restart of the shard only work outside needs a word: everything else waits for a row.
-void step_judge::on_resume() {
+void step_processor::on(const resume_entity&) {
   if (!mem_.state.external || over())
     return;
   if (mem_.state.pod)
@@ -146,7 +146,7 @@ void step_judge::on_resume() {
   // start.
   const auto waits = mem_.state.state.status == step_status::starting;
   if (waits && mem_.state.timeout_due != 0) {
-    disarm(timer_kind::step_timeout, mem_.state.timeout_due);
+    clear_timer(timer_kind::step_timeout, mem_.state.timeout_due);
     changed_ = true;
   } else if (!waits && mem_.state.timeout_due == 0 && !mem_.state.ending) {
     arm_long_timeout();
@@ -155,9 +155,9 @@ void step_judge::on_resume() {
   order_job_again();
 }
 
-void step_judge::order_job_again() {
+void step_processor::order_job_again() {
   changed_ = changed_ || mem_.state.wake_due != 0;
-  disarm(timer_kind::sleep, mem_.state.wake_due);
+  clear_timer(timer_kind::sleep, mem_.state.wake_due);
   send_launch(true);
   if (mem_.state.ending)
     out_.effects.emplace_back(terminate_job{mem_.state.step_uuid});

@@ -22,13 +22,13 @@ bool changes_steps(const params::operator_defaults* x, model::step_type type) {
 } // namespace
 
 /// EVALUATING_PARAMS to WAITING_FOR_PERMITS; false if the step failed, or waits for values.
-bool step_judge::evaluate_params() {
+bool step_processor::evaluate_params() {
   auto& definition = mem_.definition();
   auto& questions = mem_.state.questions;
   auto in = scope();
   if ((definition.params && !definition.params->empty()) || definition.sub_type || in.run_params
       || in.restart_params || changes_steps(in.default_params, definition.type)) {
-    step_functions host{mem_, around_, true};
+    step_functions host{mem_, ctx_, true};
     in.host = &host;
     auto params = evaluate_step_params(in);
     if (host.broken()) {
@@ -56,16 +56,16 @@ bool step_judge::evaluate_params() {
   return true;
 }
 
-void step_judge::forget_answers() {
+void step_processor::forget_answers() {
   for (auto& x : mem_.answers)
-    out_.rows.push_back({rows::answer(mem_.id, x.first.first, x.first.second), std::nullopt});
+    erase_row(rows::answer(mem_.id, x.first.first, x.first.second));
   mem_.answers.clear();
   mem_.state.questions.clear();
 }
 
 /// Another step wants to know where the values below this one lie.
-void step_judge::on_ask(const ask_values& x) {
-  out_.sends.push_back({x.asker, make_message(place_of_values(mem_, x))});
+void step_processor::on(const ask_values& x) {
+  send(x.asker, place_of_values(mem_, x));
   out_.at_rest = mem_.state.attempt == 0 || over();
 }
 
@@ -81,7 +81,7 @@ std::int64_t size_of(const std::vector<model::param>& values) {
 
 } // namespace
 
-void step_judge::on_values(const values_told& x) {
+void step_processor::on(const values_told& x) {
   auto& questions = mem_.state.questions;
   auto number = static_cast<std::size_t>(x.question);
   if (over() || x.step_uuid != mem_.state.step_uuid || number >= questions.size())
@@ -92,19 +92,19 @@ void step_judge::on_values(const values_told& x) {
       return;
     take_place(question, x);
     // More than params may have is refused without being fetched.
-    if (question.total > around_.options->params_max_chars)
+    if (question.total > ctx_.options->params_max_chars)
       question.parts = 0;
   } else {
     if (!mem_.answers.emplace(std::pair{x.question, x.chunk}, x.values).second)
       return;
-    out_.rows.push_back({rows::answer(mem_.id, x.question, x.chunk), model::encode(x.values)});
+    write_row(rows::answer(mem_.id, x.question, x.chunk), x.values);
     ++question.told;
     question.size += size_of(x.values);
   }
   changed_ = true;
-  if (question.size > around_.options->params_max_chars) {
+  if (question.size > ctx_.options->params_max_chars) {
     internal_failure({ec::bad_request, "params." + question.function + " gives more than "
-                                         + std::to_string(around_.options->params_max_chars)
+                                         + std::to_string(ctx_.options->params_max_chars)
                                          + " characters (option params-max-chars)"});
     return;
   }

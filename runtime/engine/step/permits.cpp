@@ -61,25 +61,24 @@ std::vector<wanted_tag> tags_of(const step_memory& mem, const engine_options& op
 } // namespace
 
 /// False if there is nothing to ask for.
-bool step_judge::asks_for_permits() {
-  auto tags = tags_of(mem_, *around_.options);
-  if (tags.empty() || !all_speak(permits_protocol, around_))
+bool step_processor::asks_for_permits() {
+  auto tags = tags_of(mem_, *ctx_.options);
+  if (tags.empty() || !all_speak(permits_protocol, ctx_))
     return false;
   mem_.state.permits = permit_state::asked;
   changed_ = true;
-  out_.sends.push_back(
-    {permits_entity(), make_message(ask_permits{{mem_.id, mem_.state.attempt},
+  send(permits_entity(), ask_permits{{mem_.id, mem_.state.attempt},
                                                 std::move(tags),
-                                                steps_above(mem_.run->initiator())})});
+                                                steps_above(mem_.run->initiator())});
   return true;
 }
 
-void step_judge::on_permits(const permits_given& x) {
+void step_processor::on(const permits_given& x) {
   auto& state = mem_.state;
   auto mine = x.attempt == state.attempt && state.permits != permit_state::none;
   if (!mine) {
     // It has ended in the meantime. That they are given back twice does no harm.
-    out_.sends.push_back({permits_entity(), make_message(return_permits{{mem_.id, x.attempt}})});
+    send(permits_entity(), return_permits{{mem_.id, x.attempt}});
     return;
   }
   if (state.permits == permit_state::held)
@@ -90,12 +89,11 @@ void step_judge::on_permits(const permits_given& x) {
 }
 
 /// At each end of an attempt, whether it has got them or not.
-void step_judge::give_back_permits() {
+void step_processor::give_back_permits() {
   if (mem_.state.permits == permit_state::none)
     return;
   mem_.state.permits = permit_state::none;
-  out_.sends.push_back(
-    {permits_entity(), make_message(return_permits{{mem_.id, mem_.state.attempt}})});
+  send(permits_entity(), return_permits{{mem_.id, mem_.state.attempt}});
 }
 
 } // namespace tutti::engine

@@ -19,8 +19,8 @@ constexpr auto pod_job_type = "Kubernetes";
 
 } // namespace
 
-void step_judge::begin_pod() {
-  if (!around_.options->kubernetes)
+void step_processor::begin_pod() {
+  if (!ctx_.options->kubernetes)
     return fail_at_once(no_kubernetes);
   auto& pod = mem_.state.pod.emplace();
   if (mem_.definition().type == model::step_type::notebook) {
@@ -34,7 +34,7 @@ void step_judge::begin_pod() {
   order_pod();
 }
 
-void step_judge::order_pod() {
+void step_processor::order_pod() {
   auto order = make_pod(mem_);
   if (!order)
     return internal_failure(order.error());
@@ -44,7 +44,7 @@ void step_judge::order_pod() {
   out_.at_rest = true;
 }
 
-void step_judge::resume_pod() {
+void step_processor::resume_pod() {
   if (mem_.state.ending)
     remove_pod();
   else
@@ -52,11 +52,11 @@ void step_judge::resume_pod() {
 }
 
 /// `deleted` comes back, also where there never was one.
-void step_judge::remove_pod() {
+void step_processor::remove_pod() {
   out_.effects.emplace_back(end_remote{mem_.state.step_uuid, mem_.state.pod->name, true});
 }
 
-void step_judge::on_pod(const pod_update& x) {
+void step_processor::on(const pod_update& x) {
   using phase = pod_update::phase_type;
   auto& pod = mem_.state.pod;
   // A late word, or one that came twice.
@@ -77,7 +77,7 @@ void step_judge::on_pod(const pod_update& x) {
       if (x.has_ended) {
         // The job has kept its time, however long its log takes.
         pod->created = true;
-        disarm(timer_kind::step_timeout, mem_.state.timeout_due);
+        clear_timer(timer_kind::step_timeout, mem_.state.timeout_due);
       }
       out_.at_rest = true;
       break;
@@ -91,20 +91,20 @@ void step_judge::on_pod(const pod_update& x) {
 }
 
 /// The attempt waits for nothing outside any more; the pod stays as it is.
-void step_judge::leave_pod() {
+void step_processor::leave_pod() {
   mem_.state.external = false;
   out_.effects.emplace_back(end_remote{mem_.state.step_uuid, mem_.state.pod->name, false});
 }
 
 /// Its end counts when it is known what the job has uploaded.
-void step_judge::on_pod_ended(const pod_update& x) {
+void step_processor::on_pod_ended(const pod_update& x) {
   auto& pod = *mem_.state.pod;
   pod.created = pod.ended = true;
   pod.succeeded = x.phase == pod_update::phase_type::succeeded;
   pod.last_lines = x.last_lines;
   pod.message = x.message;
   pod.outputs_json = x.outputs_json;
-  disarm(timer_kind::step_timeout, mem_.state.timeout_due);
+  clear_timer(timer_kind::step_timeout, mem_.state.timeout_due);
   if (!x.warning.empty())
     note(model::log_level::warn, x.warning);
   leave_pod();
@@ -117,7 +117,7 @@ void step_judge::on_pod_ended(const pod_update& x) {
 }
 
 /// Somebody has deleted it, or it never came to be.
-void step_judge::on_pod_lost(const pod_update& x) {
+void step_processor::on_pod_lost(const pod_update& x) {
   leave_pod();
   if (mem_.state.pod->created)
     ask_uploads(true);
@@ -127,13 +127,12 @@ void step_judge::on_pod_lost(const pod_update& x) {
 }
 
 /// With `forget` nobody wants to know.
-void step_judge::ask_uploads(bool forget) {
-  out_.sends.push_back({output_data_entity(pod_job_type, mem_.state.pod->name),
-                        make_message(ask_output_data{mem_.id, mem_.state.step_uuid, forget})});
+void step_processor::ask_uploads(bool forget) {
+  send(output_data_entity(pod_job_type, mem_.state.pod->name), ask_output_data{mem_.id, mem_.state.step_uuid, forget});
 }
 
 /// What the pod has printed comes after what the job uploaded, and wins.
-void step_judge::on_output_data(const output_data_told& x) {
+void step_processor::on(const output_data_told& x) {
   auto& pod = mem_.state.pod;
   if (over() || !pod || !pod->ended || x.step_uuid != mem_.state.step_uuid
       || mem_.state.state.status != step_status::running)
@@ -155,7 +154,7 @@ void step_judge::on_output_data(const output_data_told& x) {
 // -- reports of jobs ------------------------------------------------------------------------------
 
 /// Merges the params; false if that has failed the step.
-bool step_judge::take_outputs(const std::string& outputs_json) {
+bool step_processor::take_outputs(const std::string& outputs_json) {
   if (outputs_json.empty())
     return true;
   auto merged = merge_outputs(mem_.params ? *mem_.params : model::param_map{}, outputs_json,
@@ -172,7 +171,7 @@ bool step_judge::take_outputs(const std::string& outputs_json) {
 }
 
 /// Artifacts count also where the job has failed.
-void step_judge::take_artifacts(const std::string& outputs_json) {
+void step_processor::take_artifacts(const std::string& outputs_json) {
   if (outputs_json.find("\"artifacts\"") == std::string::npos)
     return;
   auto read = model::parse_json<model::output_data>(outputs_json);
@@ -186,7 +185,7 @@ void step_judge::take_artifacts(const std::string& outputs_json) {
 }
 
 /// A failure of what the step ran. The job may have said that another try is no use.
-void step_judge::fail_by_job(const std::string& why) {
+void step_processor::fail_by_job(const std::string& why) {
   auto* artifact = mem_.state.artifacts ? mem_.state.artifacts->find("maestro_retry") : nullptr;
   auto* retry = artifact ? std::get_if<model::retry_artifact>(&artifact->v) : nullptr;
   if (!retry || retry->retryable)

@@ -1,7 +1,8 @@
 #pragma once
 
+#include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/run/param_rules.hpp"
-#include "runtime/engine/step/state.hpp"
+#include "runtime/engine/step/entity.hpp"
 
 #include <optional>
 #include <string>
@@ -11,18 +12,33 @@
 namespace tutti::engine {
 
 /// One call of `decide`.
-class step_judge {
+class step_processor : public processor {
 public:
-  step_judge(step_memory& memory, const surroundings& around) : mem_(memory), around_(around) {}
+  using inbox = step_inbox;
 
-  outcome handle(const message& what);
+  step_processor(step_memory& memory, const surroundings& ctx) : processor(ctx), mem_(memory), attempt_before_(memory.state.attempt), external_before_(memory.state.external) {}
 
-  bool changed() const { return changed_; }
+  void on(const start_step& x);
+  void on(const terminate_step& x);
+  void on(const act_on_step& x);
+  void on(const hold_attempt& x);
+  void on(const timer_fired& x);
+  void on(const job_update& x);
+  void on(const pod_update& x);
+  void on(const output_data_told& x);
+  void on(const http_answered& x);
+  void on(const iterations_ended& x);
+  void on(const restart_iteration& x);
+  void on(const child_news& x);
+  void on(const ask_values& x);
+  void on(const values_told& x);
+  void on(const resume_entity&);
+  void on(const signal_came& x);
+  void on(const signal_announced& x);
+  void on(const bypass_signals& x);
+  void on(const permits_given& x);
 
-  bool params_changed() const { return params_changed_; }
-
-  /// Rows could not be read; what was decided does not count.
-  const std::optional<error>& broken() const { return broken_ ? broken_ : failed_lookup_; }
+  status finish();
 
 private:
   bool over() const { return model::is_terminal(mem_.state.state.status); }
@@ -32,30 +48,11 @@ private:
   /// As clients know it: a headline, and the failure with its kind below.
   void detail(const error& why, std::string headline);
   step_scope scope() const;
+  /// A param of a completed step, or null. The pointer is good until the next call.
+  const model::param* find_upstream(std::string_view step_id, std::string_view name) const;
+  void check_invariants() const;
 
-  // -- messages (step_core, step_jobs, step_children, step_end) -----------------------------------
-
-  void on_start(const start_step& x);
-  void on_terminate(const terminate_run& how);
-  void on_act(const act_on_step& x);
-  void on_hold(const hold_attempt& x);
-  void on_timer(const timer_fired& x);
-  void on_job(const job_update& x);
-  void on_pod(const pod_update& x);
-  void on_output_data(const output_data_told& x);
-  void on_answer(const http_answered& x);
-  void on_iterations(const iterations_ended& x);
-  void on_restart_iteration(const restart_iteration& x);
-  void on_child(const child_news& x);
-  void on_ask(const ask_values& x);
-  void on_values(const values_told& x);
-  void on_resume();
-  void on_signal(const signal_came& x);
-  void on_announced(const signal_announced& x);
-  void on_bypass(const bypass_signals& x);
-  void on_permits(const permits_given& x);
-
-  // -- the way of an attempt (step_attempt) -------------------------------------------------------
+  // -- the way of an attempt (attempt.cpp) --------------------------------------------------------
 
   void begin_attempt();
   void begin_by_hand(const start_step& x);
@@ -67,18 +64,19 @@ private:
   void run_attempt();
   void begin_work();
   void begin_sleep();
+  void on_wake();
   void begin_next_attempt(model::step_status failure);
-  void retry_after(model::step_status failure);
-  void arm(timer_kind kind, time_ms due);
+  void start_next_attempt(model::step_status failure);
+  void set_timer(timer_kind kind, time_ms due);
   void arm_timeout();
   void arm_long_timeout();
-  void disarm(timer_kind kind, std::int64_t& due);
+  void clear_timer(timer_kind kind, std::int64_t& due);
 
-  // -- breakpoints (step_breakpoint) --------------------------------------------------------------
+  // -- breakpoints (breakpoint.cpp) ---------------------------------------------------------------
 
   bool meets_breakpoint();
   void leave_breakpoint();
-  // -- signals (step_signals) ---------------------------------------------------------------------
+  // -- signals (signals.cpp) ----------------------------------------------------------------------
 
   bool take_dependencies();
   result<model::signal_dependency>
@@ -91,12 +89,12 @@ private:
   result<std::vector<model::signal_output>> all_outputs();
   result<model::signal_output> evaluate_output(const model::signal_output_definition& x);
 
-  // -- permits (step_permits) ---------------------------------------------------------------------
+  // -- permits (permits.cpp) ----------------------------------------------------------------------
 
   bool asks_for_permits();
   void give_back_permits();
 
-  // -- jobs (step_jobs) ---------------------------------------------------------------------------
+  // -- jobs (jobs.cpp) ----------------------------------------------------------------------------
 
   void begin_job();
   void send_launch(bool again = false);
@@ -106,7 +104,7 @@ private:
   void on_job_refused();
   void on_job_ended(const job_update& x);
 
-  // -- pods, and what jobs of any kind report (step_pods) -----------------------------------------
+  // -- pods, and what jobs of any kind report (pods.cpp) ------------------------------------------
 
   void begin_pod();
   void order_pod();
@@ -120,7 +118,7 @@ private:
   void take_artifacts(const std::string& outputs_json);
   void fail_by_job(const std::string& why);
 
-  // -- HTTP calls (step_http) ---------------------------------------------------------------------
+  // -- HTTP calls (http.cpp) ----------------------------------------------------------------------
 
   void begin_calls();
   void next_call();
@@ -134,7 +132,7 @@ private:
   void judge_answer(const http_answered& x);
   void drop_call();
 
-  // -- children (step_children) -------------------------------------------------------------------
+  // -- children (children.cpp) --------------------------------------------------------------------
 
   void begin_child();
   void order_child(bool replacement);
@@ -152,7 +150,7 @@ private:
   void refuse_leaves();
   bool too_many_leaves() const;
 
-  // -- ends (step_end) ----------------------------------------------------------------------------
+  // -- ends (end.cpp) -----------------------------------------------------------------------------
 
   void succeed();
   void fail(model::step_status kind, const std::string& why);
@@ -169,20 +167,20 @@ private:
   void keep_used(model::param_map early);
   void tell_instance();
 
-  // -- clients (step_action) ----------------------------------------------------------------------
+  // -- clients (action.cpp) -----------------------------------------------------------------------
 
-  void refuse(std::uint64_t client, error why);
   step_acted acted(bool with_state) const;
   void tell_client();
 
   step_memory& mem_;
-  const surroundings& around_;
-  outcome out_;
+  std::int64_t attempt_before_;
+  bool external_before_;
   bool changed_ = false;
   bool params_changed_ = false;
-  std::optional<error> broken_;
+  std::optional<error> broken_; ///< a row could not be read, which voids the decision
   /// A param of another step could not be read, which is not the same as a missing one.
   mutable std::optional<error> failed_lookup_;
+  mutable std::optional<model::param> upstream_param_; ///< what `find_upstream` made last
   std::vector<model::param> dynamic_outputs_; ///< signals that the job asked for when it ended
 };
 

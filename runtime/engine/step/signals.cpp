@@ -70,12 +70,12 @@ result<step_state> attempt_with_dependencies(entity_id step, const row_reader& r
 /// Evaluated once for a step of a run: later attempts take them over. Later runs keep those that
 /// were matched or bypassed, and evaluate the others with their own params. False if the step
 /// failed.
-bool step_judge::take_dependencies() {
+bool step_processor::take_dependencies() {
   auto& definition = mem_.definition();
   auto& state = mem_.state;
   if (!definition.signal_dependencies || state.dependencies)
     return true;
-  auto before = attempt_with_dependencies(mem_.id, *around_.rows);
+  auto before = attempt_with_dependencies(mem_.id, *ctx_.rows);
   if (!before) {
     broken_ = before.error();
     return false;
@@ -103,13 +103,13 @@ bool step_judge::take_dependencies() {
 
 /// With the params of the workflow and of steps before, not with those of the step itself.
 result<model::signal_dependency>
-step_judge::evaluate_dependency(const model::signal_dependency_definition& x) {
+step_processor::evaluate_dependency(const model::signal_dependency_definition& x) {
   model::param_map entries;
   if (x.match_params)
     for (auto& [name, wanted] : *x.match_params)
       entries.set(name, wanted.param);
   entries.set(std::string{name_key}, literal(x.name));
-  step_functions host{mem_, around_, false};
+  step_functions host{mem_, ctx_, false};
   auto in = scope();
   in.host = &host;
   auto values = evaluate_entries("signal_dependencies", entries, in, nullptr);
@@ -157,32 +157,28 @@ void each_pending(const step_state& state, Visit visit) {
 } // namespace
 
 /// Whether it may go on; else it waits, as a row here and one at each signal.
-bool step_judge::has_signals() {
+bool step_processor::has_signals() {
   auto all = true;
   each_pending(mem_.state, [&](auto& x, std::int64_t position) {
     all = false;
-    out_.sends.push_back(
-      {signal_entity(x.name),
-       make_message(watch_signal{{mem_.id, mem_.state.step_uuid, position},
-                                 x.match_params.value_or(signal_conditions{})})});
+    send(signal_entity(x.name), watch_signal{{mem_.id, mem_.state.step_uuid, position},
+                                 x.match_params.value_or(signal_conditions{})});
   });
   out_.at_rest = out_.at_rest || !all;
   return all;
 }
 
 /// The attempt ends while it waits: the signals need not tell it any more.
-void step_judge::forget_signals() {
+void step_processor::forget_signals() {
   if (mem_.state.state.status != step_status::waiting_for_signals)
     return;
   each_pending(mem_.state, [&](auto& x, std::int64_t position) {
-    out_.sends.push_back(
-      {signal_entity(x.name),
-       make_message(unwatch_signal{{mem_.id, mem_.state.step_uuid, position},
-                                   x.match_params.value_or(signal_conditions{})})});
+    send(signal_entity(x.name), unwatch_signal{{mem_.id, mem_.state.step_uuid, position},
+                                   x.match_params.value_or(signal_conditions{})});
   });
 }
 
-void step_judge::on_signal(const signal_came& x) {
+void step_processor::on(const signal_came& x) {
   auto& state = mem_.state;
   if (state.state.status != step_status::waiting_for_signals || x.token != state.step_uuid)
     return;
@@ -201,13 +197,13 @@ void step_judge::on_signal(const signal_came& x) {
     out_.at_rest = true;
 }
 
-void step_judge::go_on_behind_signals() {
+void step_processor::go_on_behind_signals() {
   move(step_status::evaluating_params);
   if (evaluate_params())
     run_attempt();
 }
 
-void step_judge::on_bypass(const bypass_signals& x) {
+void step_processor::on(const bypass_signals& x) {
   auto& state = mem_.state;
   if (state.state.status != step_status::waiting_for_signals) {
     out_.refusal = error{ec::bad_request,
@@ -221,13 +217,13 @@ void step_judge::on_bypass(const bypass_signals& x) {
     if (!is_done(dependency))
       dependency.status = signal_match_status::skipped;
   state.dependencies->info
-    = model::log_event(around_.now, model::log_level::info,
+    = model::log_event(ctx_.now, model::log_level::info,
                        "Signal step dependencies have been bypassed by user [" + x.caller + "]");
   changed_ = true;
   go_on_behind_signals();
   out_.answer = signals_bypassed{
     mem_.id, state.attempt, state.state,
-    model::log_event(around_.now, model::log_level::info,
+    model::log_event(ctx_.now, model::log_level::info,
                      "User [" + x.caller + "] take action [BYPASS_STEP_DEPENDENCIES] on the step")};
 }
 
@@ -282,14 +278,14 @@ model::signal_output dynamic_output(const model::param& x) {
 
 } // namespace
 
-result<model::signal_output> step_judge::evaluate_output(const model::signal_output_definition& x) {
+result<model::signal_output> step_processor::evaluate_output(const model::signal_output_definition& x) {
   model::param_map entries;
   for (auto* part : {&x.payload, &x.params})
     if (*part)
       for (auto& [name, param] : **part)
         entries.set(name, param);
   entries.set(std::string{name_key}, literal(x.name));
-  step_functions host{mem_, around_, false};
+  step_functions host{mem_, ctx_, false};
   auto in = scope();
   in.host = &host;
   auto values = evaluate_entries("signal_outputs", entries, in, mem_.params.get());
@@ -317,7 +313,7 @@ result<model::signal_output> step_judge::evaluate_output(const model::signal_out
   return out;
 }
 
-result<std::vector<model::signal_output>> step_judge::all_outputs() {
+result<std::vector<model::signal_output>> step_processor::all_outputs() {
   std::vector<model::signal_output> out;
   auto add = [&](result<model::signal_output> x) -> status {
     if (!x)
@@ -341,11 +337,11 @@ result<std::vector<model::signal_output>> step_judge::all_outputs() {
 }
 
 /// The artifact by which a job asks for signals (spec 06 §5.3).
-void step_judge::take_dynamic_outputs() {
+void step_processor::take_dynamic_outputs() {
   auto& reported = mem_.state.artifacts;
   auto* artifact = reported ? reported->find("maestro_dynamic_output") : nullptr;
   auto* found = artifact ? std::get_if<model::dynamic_output_artifact>(&artifact->v) : nullptr;
-  if (!found || !all_speak(signals_protocol, around_))
+  if (!found || !all_speak(signals_protocol, ctx_))
     return;
   dynamic_outputs_ = found->signal_outputs.value_or(std::vector<model::param>{});
   if (found->info)
@@ -353,7 +349,7 @@ void step_judge::take_dynamic_outputs() {
 }
 
 /// FINISHING: true if signals are announced, which takes a word from each of them.
-bool step_judge::announce_outputs() {
+bool step_processor::announce_outputs() {
   take_dynamic_outputs();
   if (!mem_.definition().signal_outputs && dynamic_outputs_.empty())
     return false;
@@ -367,8 +363,8 @@ bool step_judge::announce_outputs() {
   if (outputs->empty())
     return false;
   // The work is done: no timeout can be meant for what is left.
-  disarm(timer_kind::step_timeout, mem_.state.timeout_due);
-  disarm(timer_kind::sleep, mem_.state.wake_due);
+  clear_timer(timer_kind::step_timeout, mem_.state.timeout_due);
+  clear_timer(timer_kind::sleep, mem_.state.wake_due);
   std::int64_t position = 0;
   for (auto& x : *outputs) {
     announce_signal order;
@@ -379,7 +375,7 @@ bool step_judge::announce_outputs() {
     if (!order.what.payload)
       order.what.payload.emplace();
     order.what.payload->set("signal_source", source_of(mem_));
-    out_.sends.push_back({signal_entity(x.name), make_message(std::move(order))});
+    send(signal_entity(x.name), std::move(order));
   }
   mem_.state.outputs.emplace();
   mem_.state.outputs->outputs = std::move(*outputs);
@@ -387,7 +383,7 @@ bool step_judge::announce_outputs() {
   return true;
 }
 
-void step_judge::on_announced(const signal_announced& x) {
+void step_processor::on(const signal_announced& x) {
   auto& state = mem_.state;
   if (state.state.status != step_status::finishing || x.token != state.step_uuid || !state.outputs)
     return;
@@ -399,7 +395,7 @@ void step_judge::on_announced(const signal_announced& x) {
   changed_ = true;
   if (!std::all_of(all.begin(), all.end(), [](auto& y) { return y.signal_id.has_value(); }))
     return;
-  state.outputs->info = model::log_event(around_.now, model::log_level::info,
+  state.outputs->info = model::log_event(ctx_.now, model::log_level::info,
                                          "Signal step outputs have been completed.");
   end(step_status::succeeded);
 }

@@ -230,7 +230,7 @@ struct step_state {
   bool satisfied = true;
   model::step_runtime_state state;
   model::step_retry retry;
-  bool default_retry = true; ///< `retry` is untouched and not stored
+  bool default_retry = true; ///< no policy or failure has touched `retry` yet
   std::int64_t timeout_ms = 0;
   std::int64_t timeout_due = 0; ///< armed timers: needed to disarm them
   std::int64_t wake_due = 0;    ///< sleep or retry

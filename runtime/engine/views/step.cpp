@@ -1,5 +1,6 @@
 #include "runtime/engine/run/carried_leaves.hpp"
 #include "runtime/engine/run/trace_context.hpp"
+#include "runtime/engine/step/retry.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/params/defaults.hpp"
@@ -120,11 +121,8 @@ bool is_restartable(step_status x) {
 }
 
 json::value retry_json(const step_state& attempt) {
-  // Untouched rules are not stored.
-  auto retry = attempt.retry == model::step_retry{} ? params::default_retry() : attempt.retry;
-  // A first failure without a policy stores the counters only.
-  if (retry.backoff == model::backoff{})
-    retry.backoff = params::default_retry().backoff;
+  auto retry = attempt.retry;
+  retry.backoff = effective_backoff(attempt.retry);
   if (is_restartable(attempt.state.status))
     retry.retryable = false;
   return model::to_json(retry);

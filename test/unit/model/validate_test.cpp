@@ -51,7 +51,7 @@ TEST_CASE("an empty workflow lacks steps and id") {
 
 TEST_CASE("steps are counted with the nested ones") {
   limits bounds;
-  bounds.step_count_max = 2;
+  bounds.steps_max = 2;
   CHECK(
     found(of_steps(loop("l", "i", node("a") + "," + node("b"))), bounds)
     == lines{"workflow.steps [workflow step list] is too large [3] and over the size limit [2]"});
@@ -153,8 +153,8 @@ TEST_CASE("loops have a condition and a bounded concurrency") {
     R"({"while":{"id":"l","params":{"loop_params":{"type":"MAP","value":{}}},"steps":[]}})");
   CHECK(found(x) == lines{"workflow.steps[0].condition may not be null"});
   auto y = of_steps(loop("l", "i", ""));
-  y.steps[0].concurrency = 501;
-  CHECK(found(y) == lines{"workflow.steps[0].concurrency must be less than or equal to 500"});
+  y.steps[0].concurrency = 1001;
+  CHECK(found(y) == lines{"workflow.steps[0].concurrency must be less than or equal to 1000"});
 }
 
 TEST_CASE("tags have good names, each once") {

@@ -1,0 +1,41 @@
+#pragma once
+
+#include "runtime/engine/views/rows.hpp"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace tutti::engine::views::reasons {
+
+/// Why a run or a step is where it is.
+struct reason {
+  std::string_view subject = "step";
+  std::string step_id;
+  std::string_view waits_for = "nothing";
+  std::string message;
+  std::int64_t since = 0;
+  std::int64_t until = 0;
+  /// It does more than work or sleep, so the steps above it repeat this reason.
+  bool held_up = false;
+};
+
+inline std::string number(std::int64_t n, std::string_view one, std::string_view many) {
+  return std::to_string(n) + " " + std::string{n == 1 ? one : many};
+}
+
+inline std::string with_detail(std::string sentence, const std::string& detail) {
+  return detail.empty() ? sentence : sentence + ": " + detail;
+}
+
+/// Why a run has not begun.
+result<reason> queue_reason(const shard_reader& from, const run_view& view);
+
+/// Each signal that has not come, and how to announce one that will do.
+std::string signals_text(const step_state& attempt);
+
+/// One reason for each step at `positions`. The steps share one budget of reads in runs below them.
+std::vector<reason> of_steps(const shard_reader& from, const run_view& view, const std::vector<step_state>& attempts, const std::vector<std::size_t>& positions);
+
+} // namespace tutti::engine::views::reasons

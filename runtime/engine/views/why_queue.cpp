@@ -1,0 +1,78 @@
+#include "runtime/engine/views/why.hpp"
+
+namespace tutti::engine::views::reasons {
+
+namespace {
+
+/// Rows that are counted from each end of a queue.
+constexpr std::int64_t places_counted_max = 10'000;
+
+/// The place of a run from one end of its workflow's queue, from 1; 0 = too far from there.
+result<std::int64_t> place_in_queue(const shard_reader& from, const run_name& name,
+                                    bool from_back) {
+  auto own = rows::queued(name.workflow_id, name.instance_id, name.run_id);
+  auto [begin, end] = rows::range_of_prefix(rows::workflow_prefix('Q', name.workflow_id));
+  std::int64_t place = 1;
+  auto count = [&](std::string_view, std::string_view) { return ++place <= places_counted_max; };
+  auto& reader = from.of(workflow_entity(name.workflow_id));
+  auto ok = from_back ? reader.scan(own + '\0', end, count) : reader.scan(begin, own, count);
+  if (!ok)
+    return ok.error();
+  return place <= places_counted_max ? place : 0;
+}
+
+result<std::string> place_text(const shard_reader& from, const run_name& name,
+                               std::int64_t queued) {
+  for (const auto from_back : {false, true}) {
+    auto place = place_in_queue(from, name, from_back);
+    if (!place)
+      return place.error();
+    if (*place != 0)
+      return "place " + std::to_string(from_back ? queued + 1 - *place : *place);
+  }
+  return "a place behind the first " + std::to_string(places_counted_max);
+}
+
+std::string queue_text(const workflow_state& state, const std::string& place) {
+  if (state.paused)
+    return "the workflow is paused; 'tutti resume " + state.workflow_id
+           + "' lets its runs begin, and this one has " + place + " of "
+           + std::to_string(state.queued_count) + " in the queue";
+  auto strategy = state.snapshot.properties.run_strategy.value_or(model::run_strategy{});
+  auto limit = strategy.rule == model::run_rule::parallel ? strategy.workflow_concurrency : 1;
+  auto out = "run strategy " + std::string{to_string(strategy.rule)} + " lets "
+             + number(limit, "run", "runs") + " go on at a time; "
+             + number(state.active_count, "run is", "runs are") + " running, and this one has "
+             + place + " of " + std::to_string(state.queued_count) + " in the queue";
+  if (strategy.rule == model::run_rule::strict_sequential && state.blocking_failures > 0)
+    out += "; nothing may begin before "
+           + number(state.blocking_failures, "failed run is", "failed runs are")
+           + " restarted or unblocked";
+  return out;
+}
+
+} // namespace
+
+result<reason> queue_reason(const shard_reader& from, const run_view& view) {
+  reason out{"run", {}, "queue", {}, view.run->spec.create_time, 0};
+  auto& name = view.name;
+  auto queued = from.of(workflow_entity(name.workflow_id))
+                  .get(rows::queued(name.workflow_id, name.instance_id, name.run_id));
+  if (!queued)
+    return queued.error();
+  if (!*queued) {
+    out.message = "its turn has come, and it is about to begin";
+    return out;
+  }
+  auto state = read_workflow(from, view.name.workflow_id);
+  if (!state)
+    return state.error();
+  auto place = place_text(from, name, *state ? (*state)->queued_count : 0);
+  if (!place)
+    return place.error();
+  out.held_up = true;
+  out.message = queue_text(state->value_or(workflow_state{}), *place);
+  return out;
+}
+
+} // namespace tutti::engine::views::reasons

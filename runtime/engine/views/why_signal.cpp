@@ -1,0 +1,64 @@
+#include "runtime/engine/views/why.hpp"
+#include "runtime/model/json.hpp"
+
+namespace tutti::engine::views::reasons {
+
+namespace {
+
+std::string conditions_text(const model::signal_dependency& x) {
+  std::string out;
+  if (x.match_params)
+    for (auto& [name, wanted] : *x.match_params)
+      out += (out.empty() ? " with " : " and ") + name + " " + std::string{to_string(*wanted.op)}
+             + " " + model::json_text(*wanted.value);
+  return out;
+}
+
+/// A value that fulfils a condition.
+std::string fitting_text(const model::signal_match_param& wanted) {
+  if (auto* text = std::get_if<std::string>(&wanted.value->v))
+    return wanted.op == model::signal_operator::greater ? *text + "0" : *text;
+  auto number = std::get<std::int64_t>(wanted.value->v);
+  auto off = wanted.op == model::signal_operator::greater ? 1
+             : wanted.op == model::signal_operator::less  ? -1
+                                                          : 0;
+  return std::to_string(number + off);
+}
+
+/// Words for a shell.
+std::string command_text(const model::signal_dependency& x) {
+  auto word = [](const std::string& text) {
+    auto plain = text.find_first_not_of("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                                        "0123456789_-./=")
+                 == std::string::npos;
+    if (text.find_first_of("$`\"\\!") == std::string::npos)
+      return plain ? text : "\"" + text + "\"";
+    // A shell would expand these inside double quotes.
+    std::string quoted = "'";
+    for (const char c : text)
+      quoted += c == '\'' ? std::string{"'\\''"} : std::string(1, c);
+    return quoted + "'";
+  };
+  auto out = word(x.name);
+  if (x.match_params)
+    for (auto& [name, wanted] : *x.match_params)
+      out += " -p " + word(name + "=" + fitting_text(wanted));
+  return out;
+}
+
+} // namespace
+
+std::string signals_text(const step_state& attempt) {
+  constexpr std::size_t shown_max = 5;
+  std::string out;
+  std::size_t count = 0;
+  for (auto& x : *attempt.dependencies->dependencies)
+    if (x.status == model::signal_match_status::pending && ++count <= shown_max)
+      out += (out.empty() ? "it waits for signal [" : "; and for signal [") + x.name + "]"
+             + conditions_text(x) + "; 'tutti signal " + command_text(x) + "' announces one";
+  if (count > shown_max)
+    out += "; and for " + std::to_string(count - shown_max) + " more";
+  return out;
+}
+
+} // namespace tutti::engine::views::reasons

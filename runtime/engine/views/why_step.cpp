@@ -1,0 +1,367 @@
+#include "runtime/engine/loop/foreach.hpp"
+#include "runtime/engine/run/restart_path.hpp"
+#include "runtime/engine/step/retry.hpp"
+#include "runtime/engine/views/why.hpp"
+
+#include <algorithm>
+
+namespace tutti::engine::views::reasons {
+
+using model::step_status;
+
+namespace {
+
+/// What a look into a loop may cost: each iteration is a few reads.
+constexpr std::int64_t iterations_looked_at_max = 100;
+/// Runs below that one answer reads in search of causes, over all steps and levels.
+constexpr std::int64_t runs_below_max = 2000;
+/// Finding a place in a queue counts as this many runs below.
+constexpr std::int64_t queue_cost = 100;
+
+/// For each step, the one that keeps it from running in this run, or `npos`: a step above it, or
+/// itself, that has failed for good or that a restart leaves alone.
+std::vector<std::size_t> blockers_of(const run_view& view,
+                                     const std::vector<step_state>& attempts) {
+  std::vector<std::size_t> out(attempts.size(), compiled_workflow::npos);
+  std::vector<std::size_t> open;
+  const auto dormant = dormant_roots(*view.run, view.in_dag);
+  for (std::size_t i = 0; i < attempts.size(); ++i) {
+    const auto x = attempts[i].state.status;
+    const auto failed = model::is_terminal(x) && !model::is_complete(x) && !model::is_retryable(x);
+    if (view.in_dag[i] && (attempts[i].attempt == 0 ? dormant[i] : failed)) {
+      out[i] = i;
+      open.push_back(i);
+    }
+  }
+  for (std::size_t i = 0; i < open.size(); ++i)
+    for (auto child : view.run->workflow->dag.children[open[i]])
+      if (view.in_dag[child] && out[child] == compiled_workflow::npos) {
+        out[child] = out[open[i]];
+        open.push_back(child);
+      }
+  return out;
+}
+
+/// What holds up a run below a step; empty if it just works. `reads_left` bounds the search.
+std::string cause_in(const shard_reader& from, const run_name& name, std::int64_t& reads_left);
+
+class step_reasons {
+public:
+  step_reasons(const shard_reader& from, const run_view& view,
+               const std::vector<step_state>& attempts, std::int64_t& reads_left)
+    : from_(from),
+      view_(view),
+      attempts_(attempts),
+      blockers_(blockers_of(view, attempts)),
+      reads_left_(reads_left) {}
+
+  reason of(std::size_t at) const {
+    auto& attempt = attempts_[at];
+    reason out;
+    out.step_id = view_.steps()[at].id;
+    if (!view_.in_dag[at])
+      outside(out);
+    else if (attempt.attempt == 0 && will_not_run(at))
+      blocked(out, at);
+    else if (attempt.attempt == 0)
+      not_created(out, at);
+    else if (model::is_retryable(attempt.state.status))
+      in_back_off(out, attempt);
+    else if (model::is_terminal(attempt.state.status))
+      ended(out, attempt);
+    else if (attempt.ending)
+      ending(out, attempt);
+    else
+      active(out, at);
+    if (out.waits_for == "iterations" || out.waits_for == "subworkflow")
+      add_cause_below(out, attempt);
+    else
+      out.held_up = is_held_up(out, attempt);
+    return out;
+  }
+
+private:
+  static bool is_held_up(const reason& x, const step_state& attempt) {
+    if (x.waits_for == "process")
+      return attempt.wake_due != 0 || attempt.state.status == step_status::starting;
+    return attempt.attempt != 0 && x.waits_for != "nothing" && x.waits_for != "timer";
+  }
+
+  void add_cause_below(reason& out, const step_state& attempt) const {
+    if (const auto below = run_below(attempt))
+      add_cause(out, *below, "");
+  }
+
+  void add_cause(reason& out, const run_name& below, const std::string& label) const {
+    const auto cause = cause_in(from_, below, reads_left_);
+    if (cause.empty())
+      return;
+    out.message += "; " + label + cause;
+    out.held_up = true;
+  }
+
+  bool will_not_run(std::size_t at) const {
+    return view_.state.launched && !is_terminal(view_.state.status)
+           && (view_.state.ending || blockers_[at] != compiled_workflow::npos);
+  }
+
+  void blocked(reason& out, std::size_t at) const {
+    out.message = "it will not run: ";
+    const auto by = blockers_[at];
+    if (by == compiled_workflow::npos) {
+      out.message += "the run is being ended";
+      return;
+    }
+    auto& step = view_.steps()[by];
+    if (attempts_[by].attempt == 0) {
+      out.message += "this run restarts another step, and [" + step.id
+                     + "] needs a restart of its own";
+      return;
+    }
+    const auto usual = model::failure_mode::fail_after_running;
+    const auto in_place = !view_.state.ending && step.failure_mode.value_or(usual) == usual;
+    out.message += "[" + step.id + "] is " + std::string{to_string(attempts_[by].state.status)}
+                   + "; restart " + (in_place ? "that step while the run goes on, or " : "")
+                   + "the run when it has ended";
+  }
+
+  void outside(reason& out) const {
+    auto& all = view_.run->spec.carried;
+    auto old = std::find_if(all.begin(), all.end(),
+                            [&](auto& x) { return x.step_id == out.step_id; });
+    out.message = "this run does not run it";
+    if (old == all.end() || old->status == step_status::not_created)
+      return;
+    out.message += ": it ended as " + std::string{to_string(old->status)} + " in run "
+                   + std::to_string(old->run_id);
+    out.since = old->end_time;
+  }
+
+  void not_created(reason& out, std::size_t at) const {
+    auto over = is_terminal(view_.state.status);
+    std::string names;
+    for (auto parent : view_.run->workflow->dag.parents[at]) {
+      auto& x = attempts_[parent];
+      if (!view_.in_dag[parent] || (x.attempt != 0 && model::is_complete(x.state.status)))
+        continue;
+      auto status = x.attempt == 0 ? step_status::not_created : x.state.status;
+      names += (names.empty() ? "[" : ", [") + view_.steps()[parent].id + "] is "
+               + std::string{to_string(status)};
+    }
+    if (!over)
+      out.waits_for = view_.state.launched ? "predecessors" : "queue";
+    if (!names.empty())
+      out.message = over ? "it never started: " + names : "not complete yet: " + names;
+    else if (over)
+      out.message = "it never started, as the run ended before";
+    else
+      out.message = view_.state.launched ? "all predecessors are complete; it is about to start"
+                                         : "the run has not begun";
+  }
+
+  static void in_back_off(reason& out, const step_state& attempt) {
+    out.waits_for = "retry";
+    out.message = with_detail("attempt " + std::to_string(attempt.attempt) + " ended as "
+                                + std::string{to_string(attempt.state.status)},
+                              failure_message(attempt.timeline));
+    out.message += "; " + number(retries_left(attempt.retry, attempt.state.status), "try is", "tries are") + " left";
+    out.since = attempt.state.end_time.value_or(0);
+    out.until = attempt.wake_due;
+  }
+
+  void ended(reason& out, const step_state& attempt) const {
+    out.message = with_detail("it ended as " + std::string{to_string(attempt.state.status)},
+                              attempt.state.status == step_status::succeeded
+                                ? std::string{}
+                                : failure_message(attempt));
+    if (attempt.loop && !attempt.loop->failed.empty())
+      out.message += failures_text(*attempt.loop);
+    else if (attempt.state.status != step_status::succeeded)
+      if (auto below = failure_below(from_, attempt); !below.empty())
+        out.message += "; " + below;
+    out.since = attempt.state.end_time.value_or(0);
+  }
+
+  static void ending(reason& out, const step_state& attempt) {
+    out.waits_for = "ending";
+    out.message = std::string{to_string(attempt.ending->kind)} + " by [" + attempt.ending->caller
+                  + "]: ";
+    if (attempt.loop)
+      out.message += number(running_count(*attempt.loop), "iteration has", "iterations have")
+                     + " not ended yet";
+    else if (auto below = wait_below(attempt))
+      out.message += below->message;
+    else if (attempt.pod)
+      out.message += attempt.pod->message.empty() ? "its pod is being deleted"
+                                                  : "its pod waits: " + attempt.pod->message;
+    else
+      out.message += "the process has not ended yet";
+    if (!attempt.timeline.empty())
+      out.since = attempt.timeline.back().timestamp;
+  }
+
+  void active(reason& out, std::size_t at) const {
+    auto& attempt = attempts_[at];
+    auto& state = attempt.state;
+    out.since = state.execute_time.value_or(state.start_time.value_or(0));
+    if (attempt.at_breakpoint) {
+      out.waits_for = "breakpoint";
+      out.message = breakpoint_text(from_, view_, out.step_id);
+      out.since = state.pause_time.value_or(0);
+    } else if (state.status == step_status::waiting_for_signals) {
+      out.waits_for = "signal";
+      out.message = signals_text(attempt);
+      out.since = state.wait_signal_time.value_or(0);
+    } else if (state.status == step_status::waiting_for_permits) {
+      auto& run = view_.name;
+      out.waits_for = "permit";
+      out.message
+        = permits_text(from_,
+                       step_entity(run.workflow_id, run.instance_id, run.run_id, out.step_id),
+                       attempt.attempt);
+      out.since = state.wait_permit_time.value_or(0);
+    } else if (state.status == step_status::finishing && attempt.outputs) {
+      out.waits_for = "signal";
+      out.message = "its work is done; the signals that it announces have not answered yet";
+      out.since = state.finish_time.value_or(0);
+    } else if (auto below = wait_below(attempt)) {
+      out.waits_for = below->waits_for;
+      out.message = below->message;
+    } else if (attempt.loop) {
+      out.waits_for = "iterations";
+      out.message = loop_text(*attempt.loop);
+      add_waits(out, *attempt.loop);
+    } else if (attempt.pod) {
+      out.waits_for = "pod";
+      out.message = pod_text(*attempt.pod);
+      out.until = attempt.timeout_due;
+    } else if (attempt.http) {
+      out.waits_for = "http";
+      out.message = calls_text(attempt);
+      out.until = attempt.external ? attempt.timeout_due : attempt.wake_due;
+    } else if (view_.steps()[at].type == model::step_type::sleep) {
+      out.waits_for = "timer";
+      out.message = "it sleeps";
+      out.until = attempt.wake_due;
+    } else if (attempt.wake_due != 0) {
+      out.waits_for = "process";
+      out.message = "the executor has no room; it is asked again";
+      out.until = attempt.wake_due;
+    } else {
+      out.waits_for = "process";
+      out.message = state.status == step_status::starting
+                      ? "its process has not begun yet: it waits for a process slot or for memory"
+                      : "its process runs";
+      out.until = attempt.timeout_due;
+      if (out.until != 0)
+        out.message += "; the step times out at the time told";
+      else if (state.status == step_status::starting)
+        out.message += "; the timeout of the step counts from its begin";
+    }
+  }
+
+  static std::string loop_text(const foreach_state& loop) {
+    auto running = running_count(loop);
+    auto out = number(running, "iteration runs", "iterations run") + ", "
+               + std::to_string(loop.total - loop.next) + " of " + std::to_string(loop.total)
+               + " are left to begin; at most " + std::to_string(loop.limit) + " run at a time"
+               + (loop.strict ? " in strict order" : "");
+    if (!loop.failed.empty())
+      out += "; " + std::to_string(loop.failed.count()) + " failed, so no more begin";
+    return out;
+  }
+
+  /// What the oldest running iterations wait for, with one example of each kind.
+  void add_waits(reason& out, const foreach_state& loop) const {
+    // Half of what is left, so that the levels below get a share.
+    auto waits = waits_of(from_, loop,
+                          std::clamp<std::int64_t>(reads_left_ / 2, 1, iterations_looked_at_max));
+    reads_left_ -= waits.looked_at;
+    auto part = waits.looked_at < running_count(loop)
+                  ? " of the first " + std::to_string(waits.looked_at) + " that run"
+                  : std::string{};
+    auto say = [&](std::int64_t n, const std::string& what) {
+      out.message += "; " + number(n, "iteration", "iterations") + part
+                     + (n == 1 ? " waits " : " wait ") + what;
+      out.held_up = true;
+    };
+    auto add_example = [&](std::int64_t i) {
+      add_cause(out, run_of_iteration(loop, i), "iteration " + std::to_string(i) + ", ");
+    };
+    if (waits.waiting > 0) {
+      say(waits.waiting, "for a retry, the next one at the time told; " + waits.example);
+      out.until = waits.next;
+    }
+    for (const auto& [held_as, numbers] : waits.held) {
+      say(std::ssize(numbers), held_as == step_status::paused                ? "at a breakpoint"
+                               : held_as == step_status::waiting_for_signals ? "for a signal"
+                                                                             : "for a tag");
+      add_example(numbers.front());
+    }
+    if (!out.held_up && !waits.others.empty())
+      add_example(waits.others.front());
+  }
+
+  /// `: 11-13, 20 of 30; iteration 11, step [a] is FATALLY_FAILED: …`
+  std::string failures_text(const foreach_state& loop) const {
+    constexpr std::size_t shown_max = 5;
+    std::string out;
+    std::size_t shown = 0;
+    for (auto& [first, last] : loop.failed.intervals()) {
+      if (shown++ == shown_max) {
+        out += ", ...";
+        break;
+      }
+      out += (out.empty() ? ": " : ", ") + std::to_string(first)
+             + (first == last ? "" : "-" + std::to_string(last));
+    }
+    out += " of " + std::to_string(loop.total);
+    auto example = first_failure(from_, loop);
+    return example.empty() ? out : out + "; " + example;
+  }
+
+  const shard_reader& from_;
+  const run_view& view_;
+  const std::vector<step_state>& attempts_;
+  std::vector<std::size_t> blockers_;
+  std::int64_t& reads_left_;
+};
+
+std::string cause_in(const shard_reader& from, const run_name& name, std::int64_t& reads_left) {
+  if (--reads_left < 0)
+    return {};
+  auto view = read_run(from, name);
+  if (!view || is_terminal(view->state.status))
+    return {};
+  if (!view->state.launched) {
+    reads_left -= queue_cost;
+    auto queue = queue_reason(from, *view);
+    return queue && queue->held_up ? "it has not begun: " + queue->message : std::string{};
+  }
+  auto attempts = latest_attempts(from, *view);
+  if (!attempts)
+    return {};
+  const step_reasons steps{from, *view, *attempts, reads_left};
+  for (std::size_t i = 0; i < attempts->size(); ++i) {
+    const auto x = (*attempts)[i].state.status;
+    if ((*attempts)[i].attempt == 0 || (model::is_terminal(x) && !model::is_retryable(x)))
+      continue;
+    if (auto one = steps.of(i); one.held_up)
+      return "step [" + one.step_id + "]: " + one.message;
+  }
+  return {};
+}
+
+} // namespace
+
+std::vector<reason> of_steps(const shard_reader& from, const run_view& view, const std::vector<step_state>& attempts, const std::vector<std::size_t>& positions) {
+  auto reads_left = runs_below_max;
+  const step_reasons steps{from, view, attempts, reads_left};
+  std::vector<reason> out;
+  out.reserve(positions.size());
+  for (const auto at : positions)
+    out.push_back(steps.of(at));
+  return out;
+}
+
+} // namespace tutti::engine::views::reasons
