@@ -69,33 +69,35 @@ lines engine_lines() {
     integer("workers", &self::workers, {0, 1024},
             "Threads of the scheduler; 0: one for each core."),
     integer<self>("steps-max", &self::steps_max, {1, 100'000},
-            "Steps of one definition, nested ones counted."),
-    bytes<self>("definition-max-bytes", &self::definition_max_bytes, {kb, 64 * mb},
-          "Largest definition, written as compact JSON; the request body has a limit of its own."),
+                  "Steps of one definition, nested ones counted."),
+    bytes<self>(
+      "definition-max-bytes", &self::definition_max_bytes, {kb, 64 * mb},
+      "Largest definition, written as compact JSON; the request body has a limit of its own."),
     boolean<self>("strict-push", &self::strict_push,
-            "Refuse definitions with cycles inside loops or expressions that do not parse, "
-            "instead of failing the run."),
+                  "Refuse definitions with cycles inside loops or expressions that do not parse, "
+                  "instead of failing the run."),
     integer<self>("params-max-chars", &self::params_max_chars, {1000, 100'000'000},
-            "Characters of all evaluated params of one run."),
+                  "Characters of all evaluated params of one run."),
     path(
       "default-params", &self::default_params,
       "YAML file with params that all workflows or steps have, beside or in place of those of the "
       "system; see docs/operate/node.md."),
     integer<self>("foreach-iterations-max", &self::foreach_iterations_max, {1, 100'000'000},
-            "Iterations of one foreach step."),
+                  "Iterations of one foreach step."),
     integer<self>("foreach-concurrency-max", &self::foreach_concurrency_max, {1, 100'000},
-            "Iterations of one foreach step that may run at a time."),
-    integer<self>("step-concurrency", &self::default_step_concurrency, {0, 1000},
-            "Steps of one workflow that may run at a time where its 'step_concurrency' is not set; "
-            "0: any number."),
+                  "Iterations of one foreach step that may run at a time."),
+    integer<self>(
+      "step-concurrency", &self::default_step_concurrency, {0, 1000},
+      "Steps of one workflow that may run at a time where its 'step_concurrency' is not set; "
+      "0: any number."),
     integer<self>("queued-starts-max", &self::queued_starts_max, {1, 100'000'000},
-            "Accepted starts that may wait for their turn; more are refused."),
-    integer<self>("leaf-steps-max", &self::leaf_steps_max, {1, 1'000'000'000},
-            "Leaf steps in the whole tree of one instance; beyond it the instance is stopped."),
-    integer<self>("nesting-depth-max", &self::depth_max, {2, 100},
-            "Levels of loops inside loops."),
+                  "Accepted starts that may wait for their turn; more are refused."),
+    integer<self>(
+      "leaf-steps-max", &self::leaf_steps_max, {1, 1'000'000'000},
+      "Leaf steps in the whole tree of one instance; beyond it the instance is stopped."),
+    integer<self>("nesting-depth-max", &self::depth_max, {2, 100}, "Levels of loops inside loops."),
     integer<self>("run-params-max", &self::run_params_max, {0, 10'000},
-            "Run params of one start or restart request."),
+                  "Run params of one start or restart request."),
     text("environment", &self::environment, 100,
          "What expressions get from 'params.getExecutionEnvironment()'."),
     integer("timers-in-memory", &self::timers_in_memory, {16, 1'000'000},
@@ -104,9 +106,10 @@ lines engine_lines() {
             "Workflows, runs and steps in memory over all shards; idle ones leave over it."),
     duration("passivate-after", &self::passivate_after_ms, {second, day},
              "A run that is idle for this long leaves memory until something happens to it."),
-    duration<self>("signal-retention", &self::signal_retention_ms, {0, 3650 * day},
-             "Instances of signals are forgotten after this time, except the newest ten of each "
-             "name; 0s keeps all."),
+    duration<self>(
+      "signal-retention", &self::signal_retention_ms, {0, 3650 * day},
+      "Instances of signals are forgotten after this time, except the newest ten of each "
+      "name; 0s keeps all."),
   };
 }
 

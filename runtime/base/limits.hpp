@@ -19,7 +19,7 @@ struct workflow_limits {
   std::int64_t default_step_concurrency = 0; ///< 0 = any number
   std::int64_t queued_starts_max = 1'000'000;
   std::int64_t leaf_steps_max = 10'000'000;
-  std::int64_t depth_max = 10; ///< a child of this depth is refused
+  std::int64_t depth_max = 10;                           ///< a child of this depth is refused
   std::int64_t signal_retention_ms = 400LL * 86'400'000; ///< 0 = for ever
 
   /// Takes over the limits of another struct, and leaves the members of a derived one alone.

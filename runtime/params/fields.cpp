@@ -71,22 +71,31 @@ struct retry_field {
   std::string_view name;
   member at;
   std::int64_t by_default;
-  bool in_fixed; ///< the fixed back-off has this member, too
+  bool in_fixed;            ///< the fixed back-off has this member, too
   bool duration;            ///< seconds; otherwise a count
 };
 
 using model::backoff;
 
 constexpr std::array<retry_field, 9> retry_fields{{
-  {"error_retry_backoff_in_secs", &backoff::error_retry_backoff_in_secs, policy::error_retry.first_wait_s, true, true},
-  {"error_retry_exponent", &backoff::error_retry_exponent, policy::error_retry.exponent, false, false},
-  {"error_retry_limit_in_secs", &backoff::error_retry_limit_in_secs, policy::error_retry.wait_max_s, false, true},
-  {"platform_retry_backoff_in_secs", &backoff::platform_retry_backoff_in_secs, policy::platform_retry.first_wait_s, true, true},
-  {"platform_retry_exponent", &backoff::platform_retry_exponent, policy::platform_retry.exponent, false, false},
-  {"platform_retry_limit_in_secs", &backoff::platform_retry_limit_in_secs, policy::platform_retry.wait_max_s, false, true},
-  {"timeout_retry_backoff_in_secs", &backoff::timeout_retry_backoff_in_secs, policy::timeout_retry.first_wait_s, true, true},
-  {"timeout_retry_exponent", &backoff::timeout_retry_exponent, policy::timeout_retry.exponent, false, false},
-  {"timeout_retry_limit_in_secs", &backoff::timeout_retry_limit_in_secs, policy::timeout_retry.wait_max_s, false, true},
+  {"error_retry_backoff_in_secs", &backoff::error_retry_backoff_in_secs,
+   policy::error_retry.first_wait_s, true, true},
+  {"error_retry_exponent", &backoff::error_retry_exponent, policy::error_retry.exponent, false,
+   false},
+  {"error_retry_limit_in_secs", &backoff::error_retry_limit_in_secs, policy::error_retry.wait_max_s,
+   false, true},
+  {"platform_retry_backoff_in_secs", &backoff::platform_retry_backoff_in_secs,
+   policy::platform_retry.first_wait_s, true, true},
+  {"platform_retry_exponent", &backoff::platform_retry_exponent, policy::platform_retry.exponent,
+   false, false},
+  {"platform_retry_limit_in_secs", &backoff::platform_retry_limit_in_secs,
+   policy::platform_retry.wait_max_s, false, true},
+  {"timeout_retry_backoff_in_secs", &backoff::timeout_retry_backoff_in_secs,
+   policy::timeout_retry.first_wait_s, true, true},
+  {"timeout_retry_exponent", &backoff::timeout_retry_exponent, policy::timeout_retry.exponent,
+   false, false},
+  {"timeout_retry_limit_in_secs", &backoff::timeout_retry_limit_in_secs,
+   policy::timeout_retry.wait_max_s, false, true},
 }};
 
 status read_limit(std::string_view name, const std::optional<parsable_long>& x, const inputs& in,

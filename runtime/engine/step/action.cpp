@@ -48,18 +48,21 @@ void step_processor::on(const act_on_step& x) {
   auto status = mem_.state.state.status;
   auto action = std::string{model::to_string(x.action)};
   if (over() && !model::is_retryable(status))
-    return refuse_client(x.client,
-                  {ec::bad_request, "Cannot manually " + action + " the step " + to_string(mem_.id)
+    return refuse_client(x.client, {ec::bad_request,
+                                    "Cannot manually " + action + " the step " + to_string(mem_.id)
                                       + " as it is in a terminal state ["
                                       + std::string{model::to_string(status)} + "]"});
   if (mem_.state.ending && !is_own_timeout(*mem_.state.ending))
-    return refuse_client(x.client,
-                  {ec::conflict, "There is an ongoing action for this step " + to_string(mem_.id)
-                                   + " and please try it again later."});
+    return refuse_client(x.client, {ec::conflict, "There is an ongoing action for this step "
+                                                    + to_string(mem_.id)
+                                                    + " and please try it again later."});
   if (!x.waits)
     out_.late_answers.emplace_back(x.client, acted(false));
   mem_.state.client = x.waits ? x.client : 0;
-  carry_out({.kind = kind_of(x.action), .caller = x.caller, .reason = std::string{step_action_reason}, .of_step = true});
+  carry_out({.kind = kind_of(x.action),
+             .caller = x.caller,
+             .reason = std::string{step_action_reason},
+             .of_step = true});
 }
 
 step_acted step_processor::acted(bool with_state) const {

@@ -35,8 +35,8 @@ bool step_processor::meets_breakpoint() {
     return false;
   mem_.state.at_breakpoint = true;
   changed_ = true;
-  send(breakpoints_of(mem_, ctx_), attempt_at_breakpoint{mem_.id, mem_.state.attempt,
-                                                           mem_.run->version_id(), false});
+  send(breakpoints_of(mem_, ctx_),
+       attempt_at_breakpoint{mem_.id, mem_.state.attempt, mem_.run->version_id(), false});
   return true;
 }
 
@@ -45,8 +45,8 @@ void step_processor::leave_breakpoint() {
   if (!mem_.state.at_breakpoint)
     return;
   mem_.state.at_breakpoint = false;
-  send(breakpoints_of(mem_, ctx_), attempt_at_breakpoint{mem_.id, mem_.state.attempt,
-                                                           mem_.run->version_id(), true});
+  send(breakpoints_of(mem_, ctx_),
+       attempt_at_breakpoint{mem_.id, mem_.state.attempt, mem_.run->version_id(), true});
 }
 
 void step_processor::on(const hold_attempt& x) {

@@ -67,8 +67,8 @@ void step_processor::refuse_leaves() {
   note(model::log_level::error, "The loop has run more than "
                                   + std::to_string(ctx_.options->leaf_steps_max)
                                   + " leaf steps (option leaf-steps-max): its run is stopped");
-  send(run_of(mem_.id), terminate_run{stop_kind::stop, "maestro_end", false,
-                                                 "The loop has too many leaf steps."});
+  send(run_of(mem_.id),
+       terminate_run{stop_kind::stop, "maestro_end", false, "The loop has too many leaf steps."});
 }
 
 // -- foreach --------------------------------------------------------------------------------------

@@ -68,8 +68,8 @@ bool step_processor::asks_for_permits() {
   mem_.state.permits = permit_state::asked;
   changed_ = true;
   send(permits_entity(), ask_permits{{mem_.id, mem_.state.attempt},
-                                                std::move(tags),
-                                                steps_above(mem_.run->initiator())});
+                                     std::move(tags),
+                                     steps_above(mem_.run->initiator())});
   return true;
 }
 

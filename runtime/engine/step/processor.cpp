@@ -1,4 +1,4 @@
-#include "runtime/engine/step/entity.hpp"
+#include "runtime/engine/step/processor.hpp"
 
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
@@ -6,7 +6,7 @@
 #include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/run/state.hpp"
-#include "runtime/engine/step/processor.hpp"
+#include "runtime/engine/step/entity.hpp"
 
 namespace tutti::engine {
 
@@ -19,8 +19,7 @@ void step_processor::move(step_status to) {
 }
 
 void step_processor::note(model::log_level level, std::string text) {
-  model::append_timeline(mem_.state.timeline,
-                         model::log_event(ctx_.now, level, std::move(text)));
+  model::append_timeline(mem_.state.timeline, model::log_event(ctx_.now, level, std::move(text)));
   changed_ = true;
 }
 
@@ -29,11 +28,14 @@ void step_processor::detail(const error& why, std::string headline) {
   changed_ = true;
 }
 
-const model::param* step_processor::find_upstream(std::string_view step_id, std::string_view name) const {
-  auto id = step_entity(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id, std::string{step_id});
+const model::param* step_processor::find_upstream(std::string_view step_id,
+                                                  std::string_view name) const {
+  auto id = step_entity(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id,
+                        std::string{step_id});
   // A step that a restarted run does not repeat lies in the run that did it.
   for (const auto& x : mem_.run->spec.carried)
-    if (x.step_id == step_id && x.run_id != 0 && model::is_complete(x.status) && !is_in_dag(*mem_.run, step_id))
+    if (x.step_id == step_id && x.run_id != 0 && model::is_complete(x.status)
+        && !is_in_dag(*mem_.run, step_id))
       id.run_id = x.run_id;
   auto keep = [this](std::optional<model::param> made) {
     upstream_param_ = std::move(made);
@@ -78,9 +80,11 @@ step_scope step_processor::scope() const {
 
 void step_processor::check_invariants() const {
   const auto& x = mem_.state;
-  invariant(x.attempt == attempt_before_ || x.attempt == attempt_before_ + 1, "attempts are numbered without gaps");
+  invariant(x.attempt == attempt_before_ || x.attempt == attempt_before_ + 1,
+            "attempts are numbered without gaps");
   invariant(!over() || x.state.end_time.has_value(), "an attempt that has ended has an end time");
-  invariant(!model::is_retryable(x.state.status) || x.wake_due != 0, "an attempt that waits for a retry has a timer");
+  invariant(!model::is_retryable(x.state.status) || x.wake_due != 0,
+            "an attempt that waits for a retry has a timer");
   invariant(!x.loop || !x.repeat, "a step is not both a foreach and a while");
 }
 

@@ -16,7 +16,11 @@ class step_processor : public processor {
 public:
   using inbox = step_inbox;
 
-  step_processor(step_memory& memory, const surroundings& ctx) : processor(ctx), mem_(memory), attempt_before_(memory.state.attempt), external_before_(memory.state.external) {}
+  step_processor(step_memory& memory, const surroundings& ctx)
+    : processor(ctx),
+      mem_(memory),
+      attempt_before_(memory.state.attempt),
+      external_before_(memory.state.external) {}
 
   void on(const start_step& x);
   void on(const terminate_step& x);

@@ -21,29 +21,41 @@ struct retry_members {
 
 retry_members retry_members_of(model::step_status failure) {
   switch (failure) {
-case model::step_status::user_failed:
-return {.used = &model::step_retry::error_retries, .limit = &model::step_retry::error_retry_limit, .first_wait_s = &model::backoff::error_retry_backoff_in_secs, .exponent = &model::backoff::error_retry_exponent, .wait_max_s = &model::backoff::error_retry_limit_in_secs};
-case model::step_status::platform_failed:
-return {.used = &model::step_retry::platform_retries, .limit = &model::step_retry::platform_retry_limit, .first_wait_s = &model::backoff::platform_retry_backoff_in_secs, .exponent = &model::backoff::platform_retry_exponent, .wait_max_s = &model::backoff::platform_retry_limit_in_secs};
-default:
-return {.used = &model::step_retry::timeout_retries, .limit = &model::step_retry::timeout_retry_limit, .first_wait_s = &model::backoff::timeout_retry_backoff_in_secs, .exponent = &model::backoff::timeout_retry_exponent, .wait_max_s = &model::backoff::timeout_retry_limit_in_secs};
-}
+    case model::step_status::user_failed:
+      return {.used = &model::step_retry::error_retries,
+              .limit = &model::step_retry::error_retry_limit,
+              .first_wait_s = &model::backoff::error_retry_backoff_in_secs,
+              .exponent = &model::backoff::error_retry_exponent,
+              .wait_max_s = &model::backoff::error_retry_limit_in_secs};
+    case model::step_status::platform_failed:
+      return {.used = &model::step_retry::platform_retries,
+              .limit = &model::step_retry::platform_retry_limit,
+              .first_wait_s = &model::backoff::platform_retry_backoff_in_secs,
+              .exponent = &model::backoff::platform_retry_exponent,
+              .wait_max_s = &model::backoff::platform_retry_limit_in_secs};
+    default:
+      return {.used = &model::step_retry::timeout_retries,
+              .limit = &model::step_retry::timeout_retry_limit,
+              .first_wait_s = &model::backoff::timeout_retry_backoff_in_secs,
+              .exponent = &model::backoff::timeout_retry_exponent,
+              .wait_max_s = &model::backoff::timeout_retry_limit_in_secs};
+  }
 }
 
 /// What an absent back-off means. These numbers are part of the stored format and never change.
 const model::backoff& absent_backoff() {
   static const auto instance = [] {
     model::backoff out;
-out.error_retry_backoff_in_secs = model::parsable_long{std::int64_t{60}};
-out.error_retry_exponent = model::parsable_long{std::int64_t{2}};
-out.error_retry_limit_in_secs = model::parsable_long{std::int64_t{600}};
-out.platform_retry_backoff_in_secs = model::parsable_long{std::int64_t{60}};
-out.platform_retry_exponent = model::parsable_long{std::int64_t{2}};
-out.platform_retry_limit_in_secs = model::parsable_long{std::int64_t{3600}};
-out.timeout_retry_backoff_in_secs = model::parsable_long{std::int64_t{60}};
-out.timeout_retry_exponent = model::parsable_long{std::int64_t{2}};
-out.timeout_retry_limit_in_secs = model::parsable_long{std::int64_t{3600}};
-return out;
+    out.error_retry_backoff_in_secs = model::parsable_long{std::int64_t{60}};
+    out.error_retry_exponent = model::parsable_long{std::int64_t{2}};
+    out.error_retry_limit_in_secs = model::parsable_long{std::int64_t{600}};
+    out.platform_retry_backoff_in_secs = model::parsable_long{std::int64_t{60}};
+    out.platform_retry_exponent = model::parsable_long{std::int64_t{2}};
+    out.platform_retry_limit_in_secs = model::parsable_long{std::int64_t{3600}};
+    out.timeout_retry_backoff_in_secs = model::parsable_long{std::int64_t{60}};
+    out.timeout_retry_exponent = model::parsable_long{std::int64_t{2}};
+    out.timeout_retry_limit_in_secs = model::parsable_long{std::int64_t{3600}};
+    return out;
   }();
   return instance;
 }
@@ -87,7 +99,8 @@ std::int64_t retries_left(const model::step_retry& retry, model::step_status fai
   return retry.*kind.limit - retry.*kind.used;
 }
 
-std::optional<std::int64_t> next_retry_delay_ms(const model::step_retry& retry, model::step_status failure) {
+std::optional<std::int64_t> next_retry_delay_ms(const model::step_retry& retry,
+                                                model::step_status failure) {
   if (!retry.retryable || retries_left(retry, failure) <= 0)
     return std::nullopt;
   return backoff_seconds(retry, retry_members_of(failure)) * 1000;

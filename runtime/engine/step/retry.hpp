@@ -20,7 +20,8 @@ const model::backoff& effective_backoff(const model::step_retry& retry);
 std::int64_t retries_left(const model::step_retry& retry, model::step_status failure);
 
 /// The wait before the next attempt, or nothing if the step has failed for good.
-std::optional<std::int64_t> next_retry_delay_ms(const model::step_retry& retry, model::step_status failure);
+std::optional<std::int64_t> next_retry_delay_ms(const model::step_retry& retry,
+                                                model::step_status failure);
 
 /// Spends one retry, when the next attempt begins.
 void count_retry(model::step_retry& retry, model::step_status failure);

@@ -162,7 +162,7 @@ bool step_processor::has_signals() {
   each_pending(mem_.state, [&](auto& x, std::int64_t position) {
     all = false;
     send(signal_entity(x.name), watch_signal{{mem_.id, mem_.state.step_uuid, position},
-                                 x.match_params.value_or(signal_conditions{})});
+                                             x.match_params.value_or(signal_conditions{})});
   });
   out_.at_rest = out_.at_rest || !all;
   return all;
@@ -174,7 +174,7 @@ void step_processor::forget_signals() {
     return;
   each_pending(mem_.state, [&](auto& x, std::int64_t position) {
     send(signal_entity(x.name), unwatch_signal{{mem_.id, mem_.state.step_uuid, position},
-                                   x.match_params.value_or(signal_conditions{})});
+                                               x.match_params.value_or(signal_conditions{})});
   });
 }
 
@@ -278,7 +278,8 @@ model::signal_output dynamic_output(const model::param& x) {
 
 } // namespace
 
-result<model::signal_output> step_processor::evaluate_output(const model::signal_output_definition& x) {
+result<model::signal_output>
+step_processor::evaluate_output(const model::signal_output_definition& x) {
   model::param_map entries;
   for (auto* part : {&x.payload, &x.params})
     if (*part)

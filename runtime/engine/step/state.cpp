@@ -121,9 +121,9 @@ result<step_memory> load_step(const entity_id& id, run_ptr run, const row_reader
     auto row = read_row<model::param_map>(reader, rows::step_params(id, mem.state.attempt));
     if (!row)
       return row.error();
-if (*row)
-mem.params = std::make_shared<const model::param_map>(std::move(**row));
-}
+    if (*row)
+      mem.params = std::make_shared<const model::param_map>(std::move(**row));
+  }
   return mem;
 }
 

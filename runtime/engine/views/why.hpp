@@ -36,6 +36,8 @@ result<reason> queue_reason(const shard_reader& from, const run_view& view);
 std::string signals_text(const step_state& attempt);
 
 /// One reason for each step at `positions`. The steps share one budget of reads in runs below them.
-std::vector<reason> of_steps(const shard_reader& from, const run_view& view, const std::vector<step_state>& attempts, const std::vector<std::size_t>& positions);
+std::vector<reason> of_steps(const shard_reader& from, const run_view& view,
+                             const std::vector<step_state>& attempts,
+                             const std::vector<std::size_t>& positions);
 
 } // namespace tutti::engine::views::reasons

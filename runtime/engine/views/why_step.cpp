@@ -164,7 +164,9 @@ private:
     out.message = with_detail("attempt " + std::to_string(attempt.attempt) + " ended as "
                                 + std::string{to_string(attempt.state.status)},
                               failure_message(attempt.timeline));
-    out.message += "; " + number(retries_left(attempt.retry, attempt.state.status), "try is", "tries are") + " left";
+    out.message
+      += "; " + number(retries_left(attempt.retry, attempt.state.status), "try is", "tries are")
+         + " left";
     out.since = attempt.state.end_time.value_or(0);
     out.until = attempt.wake_due;
   }
@@ -354,7 +356,9 @@ std::string cause_in(const shard_reader& from, const run_name& name, std::int64_
 
 } // namespace
 
-std::vector<reason> of_steps(const shard_reader& from, const run_view& view, const std::vector<step_state>& attempts, const std::vector<std::size_t>& positions) {
+std::vector<reason> of_steps(const shard_reader& from, const run_view& view,
+                             const std::vector<step_state>& attempts,
+                             const std::vector<std::size_t>& positions) {
   auto reads_left = runs_below_max;
   const step_reasons steps{from, view, attempts, reads_left};
   std::vector<reason> out;
