@@ -3,6 +3,7 @@
 #include "runtime/cron/schedule.hpp"
 #include "runtime/cron/zone.hpp"
 #include "runtime/zones/zone_rules.hpp"
+#include "runtime/cron/due.hpp"
 
 namespace tutti::cron {
 
@@ -66,6 +67,9 @@ std::vector<std::string> violations(const model::workflow& x, std::int64_t now_m
 }
 
 std::vector<std::string> violations(const model::properties& x) {
+  if (x.due && !x.due->empty())
+    if (const auto due = parse_due(*x.due); !due)
+      return {"properties.due " + due.error().message};
   if (!x.alerting || !x.alerting->tct || !x.alerting->tct->completed_by_hour)
     return {};
   const auto zone = x.alerting->tct->tz.value_or("");

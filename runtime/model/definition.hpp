@@ -312,6 +312,8 @@ struct properties {
   std::optional<bool> time_trigger_disabled;
   std::optional<std::string> description;
   std::optional<std::vector<tag>> tags;
+  /// The time of day by which a run should have ended: `11:00` or `11:00 Europe/Berlin`.
+  std::optional<std::string> due;
 
   bool operator==(const properties&) const = default;
 
@@ -324,7 +326,8 @@ struct properties {
                       field(5, "alerting_disabled", &self::alerting_disabled),
                       field(6, "signal_trigger_disabled", &self::signal_trigger_disabled),
                       field(7, "time_trigger_disabled", &self::time_trigger_disabled),
-                      field(8, "description", &self::description), field(9, "tags", &self::tags));
+                      field(8, "description", &self::description), field(9, "tags", &self::tags),
+ field(50, "due", &self::due));
   }
 
   template <class self = properties>

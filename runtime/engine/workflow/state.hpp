@@ -35,6 +35,8 @@ struct run_summary {
   std::int64_t after_stop = 0;
   /// Stored size of the spec of a run that had to queue; 0 = not known.
   std::int64_t spec_bytes = 0;
+  std::int64_t planned_time = 0; ///< of its time trigger; 0 = it has none
+  std::int64_t due_time = 0;     ///< by when it should have ended; 0 = no deadline
 
   bool operator==(const run_summary&) const = default;
 
@@ -47,7 +49,7 @@ struct run_summary {
       field(5, "version_id", &self::version_id), field(6, "create_time", &self::create_time),
       field(7, "start_time", &self::start_time), field(8, "end_time", &self::end_time),
       field(9, "clearings", &self::clearings), field(10, "after_stop", &self::after_stop),
-      field(11, "spec_bytes", &self::spec_bytes));
+      field(11, "spec_bytes", &self::spec_bytes), field(50, "planned_time", &self::planned_time), field(51, "due_time", &self::due_time));
   }
 };
 
@@ -110,6 +112,10 @@ struct workflow_state {
   std::optional<workflow_deletion> deletion;
   /// Instances up to this number belong to deleted workflows of this id.
   std::int64_t deleted_instance_id = 0;
+  /// The run with the highest numbers that has ended, and how.
+  std::int64_t last_ended_instance = 0;
+  std::int64_t last_ended_run = 0;
+  model::run_status last_status = model::run_status::created;
   bool signal_triggers = false; ///< some are in force
   bool paused = false;          ///< queued runs wait, also where there is room
   /// Of all versions; none: not known (step_tags.hpp).
@@ -137,6 +143,7 @@ struct workflow_state {
       field(14, "note_count", &self::note_count), field(15, "clearings", &self::clearings),
       field(16, "deletion", &self::deletion),
       field(17, "deleted_instance_id", &self::deleted_instance_id),
+field(50, "last_ended_instance", &self::last_ended_instance), field(51, "last_ended_run", &self::last_ended_run), field(52, "last_status", &self::last_status),
       field(40, "signal_triggers", &self::signal_triggers),
       field(41, "step_tags", &self::step_tags), field(42, "paused", &self::paused),
       field(43, "stops", &self::stops), field(44, "last_stop_number", &self::last_stop_number));

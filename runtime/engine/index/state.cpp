@@ -1,0 +1,119 @@
+#include "runtime/engine/index/state.hpp"
+
+#include "runtime/base/text.hpp"
+#include "runtime/engine/rows/row_key.hpp"
+
+#include <algorithm>
+
+namespace tutti::engine {
+
+namespace {
+
+void add_signal_link(catalog_entry& entry, signal_link link) {
+  constexpr std::size_t links_max = 500;
+  const auto same = [&](const auto& x) { return x.signal == link.signal && x.role == link.role; };
+  // A name with a reference in it is only known when the step runs.
+  if (entry.links.size() < links_max && link.signal.find("${") == std::string::npos
+      && std::none_of(entry.links.begin(), entry.links.end(), same))
+    entry.links.push_back(std::move(link));
+}
+
+void add_step_links(catalog_entry& entry, const std::vector<model::step>& steps) {
+  for (const auto& step : steps) {
+    if (step.signal_outputs)
+      for (const auto& x : *step.signal_outputs)
+        add_signal_link(entry, {x.name, signal_role::announces, step.id});
+    if (step.signal_dependencies)
+      for (const auto& x : *step.signal_dependencies)
+        add_signal_link(entry, {x.name, signal_role::awaited, step.id});
+    if (step.steps)
+      add_step_links(entry, *step.steps);
+  }
+}
+
+} // namespace
+
+catalog_entry catalog_entry_of(const workflow_state& state, const model::workflow& definition) {
+  const auto& properties = state.snapshot.properties;
+  catalog_entry entry;
+  entry.name = definition.name.value_or("");
+  if (properties.owner)
+    entry.owner = properties.owner->name;
+  for (const auto* tags : {&properties.tags, &definition.tags})
+    if (*tags)
+      for (const auto& tag : **tags)
+        entry.tags.push_back(tag.name);
+  std::sort(entry.tags.begin(), entry.tags.end());
+  entry.tags.erase(std::unique(entry.tags.begin(), entry.tags.end()), entry.tags.end());
+  entry.paused = state.paused;
+  if (definition.signal_triggers)
+    for (const auto& trigger : *definition.signal_triggers)
+      if (trigger.definitions)
+        for (const auto& x : *trigger.definitions)
+          add_signal_link(entry, {.signal = x.first, .role = signal_role::triggers});
+  entry.expected = properties.due && !entry.links.empty()
+                   && (!definition.time_triggers || definition.time_triggers->empty());
+  add_step_links(entry, definition.steps);
+  return entry;
+}
+
+namespace rows {
+
+namespace {
+
+key_builder ended_builder(model::run_status status, bool late, time_ms time) {
+  key_builder out{'Y'};
+  out.key.reserve(64);
+  out.key += static_cast<char>(status);
+  out.key += static_cast<char>(late);
+  out.number(time);
+  return out;
+}
+
+} // namespace
+
+std::string ended_run(std::string_view workflow_id, std::int64_t instance, std::int64_t run,
+                      const run_summary& summary) {
+  const auto late = summary.start_time - planned_start(summary) >= late_start_ms
+                    || (summary.due_time != 0 && summary.end_time > summary.due_time);
+  auto out = ended_builder(summary.status, late, summary.end_time);
+  return std::move(out.text(workflow_id).number(instance).number(run).key);
+}
+
+std::string ended_from(model::run_status status, bool late, time_ms time) {
+  return ended_builder(status, late, time).key;
+}
+
+std::optional<ended_key> parse_ended_key(std::string_view key) {
+  constexpr auto run_at = ended_prefix_size + 8;
+  auto run = key.size() > run_at ? parse_run_key("S" + std::string{key.substr(run_at)})
+                                 : std::nullopt;
+  if (!run)
+    return std::nullopt;
+  return ended_key{.status = static_cast<model::run_status>(key[1]),
+                   .end_time = static_cast<time_ms>(read_number(key, ended_prefix_size)),
+                   .run = std::move(*run)};
+}
+
+std::string catalog(std::string_view workflow_id) {
+  return key_builder{'d'}.text(workflow_id).key;
+}
+
+std::string facet_prefix(facet kind, std::string_view value) {
+  key_builder out{'e'};
+  out.key += static_cast<char>(kind);
+  value = value.substr(0, value.find('\0'));
+  return out.text(kind == facet::signal ? std::string{value} : lower(value)).key;
+}
+
+std::string facet_of(facet kind, std::string_view value, std::string_view workflow_id) {
+  return facet_prefix(kind, value).append(workflow_id) + '\0';
+}
+
+std::string next_start(time_ms time, std::string_view workflow_id) {
+  return key_builder{'3'}.number(time).text(workflow_id).key;
+}
+
+} // namespace rows
+
+} // namespace tutti::engine

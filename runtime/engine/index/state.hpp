@@ -1,0 +1,108 @@
+#pragma once
+
+#include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/workflow/state.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+/// Secondary indexes over workflows and runs. They lie in the shard of the workflow and change in
+/// the same batch as the rows that they point to. Readers check each entry against those rows.
+namespace tutti::engine {
+
+/// What workflows can be looked up by. Stored: never change a letter.
+enum class facet : char {
+  owner = 'o',
+  tag = 't',
+  paused = 'p',
+  last_status = 's', ///< of the newest instance that has ended, unless it succeeded
+  expected = 'x',    ///< has a `due` and is started by signals alone
+  signal = 'g',      ///< announces the signal, waits for it or is triggered by it
+};
+
+/// Stored: append only.
+enum class signal_role : std::uint8_t {
+  announces = 0,
+  triggers = 1,
+  awaited = 2,
+};
+
+struct signal_link {
+  std::string signal;
+  signal_role role = signal_role::announces;
+  std::string step_id{};
+
+  bool operator==(const signal_link&) const = default;
+
+  template <class self = signal_link>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "signal", &self::signal), field(2, "role", &self::role),
+                      field(3, "step_id", &self::step_id));
+  }
+};
+
+/// What lists need of a workflow and its default version, without the size of a definition.
+struct catalog_entry {
+  std::string name;
+  std::string owner;
+  std::vector<std::string> tags;
+  std::vector<signal_link> links;
+  bool paused = false;
+  bool expected = false;
+
+  bool operator==(const catalog_entry&) const = default;
+
+  template <class self = catalog_entry>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "name", &self::name), field(2, "owner", &self::owner),
+                      field(3, "tags", &self::tags), field(4, "links", &self::links),
+                      field(5, "paused", &self::paused), field(6, "expected", &self::expected));
+  }
+};
+
+catalog_entry catalog_entry_of(const workflow_state& state, const model::workflow& definition);
+
+/// When a run should have begun.
+inline time_ms planned_start(const run_summary& run) {
+  return run.planned_time != 0 ? run.planned_time : run.create_time;
+}
+
+/// A run that began this long after its planned start is indexed as late. Part of the format.
+inline constexpr std::int64_t late_start_ms = 1000;
+
+inline constexpr model::run_status end_statuses[]
+  = {model::run_status::failed, model::run_status::timed_out, model::run_status::stopped,
+     model::run_status::succeeded};
+
+namespace rows {
+
+/// Y: status, late or not, end time, workflow, instance, run. The value is the start time.
+std::string ended_run(std::string_view workflow_id, std::int64_t instance, std::int64_t run,
+                      const run_summary& summary);
+/// In front of the runs that ended at `time` or later.
+std::string ended_from(model::run_status status, bool late, time_ms time);
+/// The bytes of a key of Y in front of its time.
+inline constexpr std::size_t ended_prefix_size = 3;
+
+struct ended_key {
+  model::run_status status = model::run_status::succeeded;
+  time_ms end_time = 0;
+  run_key run;
+};
+
+std::optional<ended_key> parse_ended_key(std::string_view key);
+
+std::string catalog(std::string_view workflow_id); ///< d: catalog_entry
+/// e: empty. The workflow id follows this prefix as a text.
+std::string facet_prefix(facet kind, std::string_view value = {});
+std::string facet_of(facet kind, std::string_view value, std::string_view workflow_id);
+std::string next_start(time_ms time, std::string_view workflow_id); ///< 3: empty
+
+} // namespace rows
+
+} // namespace tutti::engine

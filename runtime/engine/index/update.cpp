@@ -1,0 +1,102 @@
+#include "runtime/engine/index/update.hpp"
+
+#include "runtime/cron/due.hpp"
+#include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/rows/row_key.hpp"
+
+#include <algorithm>
+#include <set>
+
+namespace tutti::engine {
+
+namespace {
+
+std::set<std::string> facet_keys(const std::string& id, const std::optional<catalog_entry>& entry) {
+  if (!entry)
+    return {};
+  std::set keys{rows::facet_of(facet::owner, entry->owner, id)};
+  for (const auto& tag : entry->tags)
+    keys.insert(rows::facet_of(facet::tag, tag, id));
+  for (const auto& link : entry->links)
+    keys.insert(rows::facet_of(facet::signal, link.signal, id));
+  if (entry->paused)
+    keys.insert(rows::facet_of(facet::paused, {}, id));
+  if (entry->expected)
+    keys.insert(rows::facet_of(facet::expected, {}, id));
+  return keys;
+}
+
+std::string last_status_key(const std::string& id, model::run_status last) {
+  return rows::facet_of(facet::last_status, to_string(last), id);
+}
+
+} // namespace
+
+status index_workflow(const workflow_state& state, const model::workflow* definition,
+                      const row_reader& reader, std::vector<row_change>& out) {
+  const auto& id = state.workflow_id;
+  const auto before = read_row<catalog_entry>(reader, rows::catalog(id));
+  if (!before)
+    return before.error();
+  std::optional<catalog_entry> after;
+  if (definition)
+    after = catalog_entry_of(state, *definition);
+  else
+    for (const auto last : end_statuses)
+      out.push_back({last_status_key(id, last), std::nullopt});
+  auto stale = facet_keys(id, *before);
+  for (const auto& key : facet_keys(id, after))
+    if (stale.erase(key) == 0)
+      out.push_back({key, std::string{}});
+  for (const auto& key : stale)
+    out.push_back({key, std::nullopt});
+  // An unchanged entry is written too: the event stream learns of the change from it.
+  out.push_back({rows::catalog(id), after ? std::optional{model::encode(*after)} : std::nullopt});
+  return unit{};
+}
+
+void index_run(workflow_state& state, std::int64_t instance, std::int64_t run,
+               const run_summary& summary, std::vector<row_change>& out) {
+  if (!is_terminal(summary.status))
+    return;
+  const auto& id = state.workflow_id;
+  out.push_back({rows::ended_run(id, instance, run, summary),
+                 rows::key_builder{'\0'}.number(summary.start_time).key.substr(1)});
+  if (std::pair{instance, run} < std::pair{state.last_ended_instance, state.last_ended_run})
+    return;
+  state.last_ended_instance = instance;
+  state.last_ended_run = run;
+  const auto before = std::exchange(state.last_status, summary.status);
+  if (before == summary.status)
+    return;
+  if (is_terminal(before) && before != model::run_status::succeeded)
+    out.push_back({last_status_key(id, before), std::nullopt});
+  if (summary.status != model::run_status::succeeded)
+    out.push_back({last_status_key(id, summary.status), std::string{}});
+}
+
+void index_next_start(std::string_view workflow_id, time_ms before, time_ms after,
+                      std::vector<row_change>& out) {
+  if (before != 0 && before != after)
+    out.push_back({rows::next_start(before, workflow_id), std::nullopt});
+  if (after != 0)
+    out.push_back({rows::next_start(after, workflow_id), std::string{}});
+}
+
+void plan_run(run_summary& summary, const run_spec& spec, const workflow_state& state,
+              const model::workflow& definition) {
+  const auto fired = std::clamp<time_ms>(spec.initiator.trigger_time.value_or(0), 0,
+                                         summary.create_time);
+  if (spec.run_id == 1)
+    summary.planned_time = fired;
+  const auto& due = state.snapshot.properties.due;
+  if (!due)
+    return;
+  // A restart keeps the deadline of its instance.
+  const auto begin = spec.run_id > 1 && spec.run_ts > 0 ? std::min(spec.run_ts, summary.create_time)
+                                                        : planned_start(summary);
+  if (const auto deadline = cron::parse_due(*due, first_timezone_of(definition)))
+    summary.due_time = deadline->next(begin);
+}
+
+} // namespace tutti::engine

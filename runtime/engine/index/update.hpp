@@ -1,0 +1,29 @@
+#pragma once
+
+#include "runtime/engine/index/state.hpp"
+
+#include <vector>
+
+/// Keeps the indexes up to date. Each function appends to the rows of a decision and may be
+/// repeated without harm.
+namespace tutti::engine {
+
+/// After a change of version, properties or pause. `definition` is the default version, or null
+/// when the workflow is deleted.
+status index_workflow(const workflow_state& state, const model::workflow* definition,
+                      const row_reader& reader, std::vector<row_change>& out);
+
+/// Does nothing unless the run has ended. The caller writes `state`, and erases
+/// `rows::ended_run` together with the summary.
+void index_run(workflow_state& state, std::int64_t instance, std::int64_t run,
+               const run_summary& summary, std::vector<row_change>& out);
+
+/// After a change of the next start by a time trigger; 0 = there is none.
+void index_next_start(std::string_view workflow_id, time_ms before, time_ms after,
+                      std::vector<row_change>& out);
+
+/// Notes in the summary of a new run when it should have begun, and by when it should end.
+void plan_run(run_summary& summary, const run_spec& spec, const workflow_state& state,
+              const model::workflow& definition);
+
+} // namespace tutti::engine
