@@ -19,6 +19,7 @@ constexpr std::array kind_names{name{"step"}, name{"subworkflow"}, name{"foreach
 constexpr std::array failure_mode_names{name{"FAIL_AFTER_RUNNING"}, name{"FAIL_IMMEDIATELY"},
                                         name{"IGNORE_FAILURE"}};
 
+constexpr std::array run_result_names{name{"FAILURE"}, name{"SUCCESS"}};
 constexpr std::array criticality_names{name{"CRITICAL"}, name{"HIGH"}, name{"MEDIUM"}, name{"LOW"}};
 
 constexpr std::array rule_names{name{"SEQUENTIAL"}, name{"STRICT_SEQUENTIAL"},
@@ -39,6 +40,10 @@ std::string_view to_string(step_kind x) {
 
 std::string_view to_string(failure_mode x) {
   return name_in(failure_mode_names, x);
+}
+
+std::string_view to_string(run_result x) {
+  return name_in(run_result_names, x);
 }
 
 std::string_view to_string(criticality x) {
@@ -63,6 +68,10 @@ std::optional<step_kind> parse_step_kind(std::string_view any_case) {
 
 std::optional<failure_mode> parse_failure_mode(std::string_view any_case) {
   return find_any_case<failure_mode>(failure_mode_names, any_case);
+}
+
+std::optional<run_result> parse_run_result(std::string_view any_case) {
+  return find_any_case<run_result>(run_result_names, any_case);
 }
 
 std::optional<criticality> parse_criticality(std::string_view any_case) {

@@ -58,6 +58,12 @@ enum class criticality : std::uint8_t {
   low = 3
 };
 
+/// What a run amounts to, for steps that run after it. Stored: append only.
+enum class run_result : std::uint8_t {
+  failure = 0, ///< FAILED or TIMED_OUT
+  success = 1,
+};
+
 enum class run_rule : std::uint8_t {
   sequential = 0,
   strict_sequential = 1,
@@ -73,11 +79,13 @@ std::string_view to_string(step_kind x);
 std::string_view to_string(failure_mode x);
 std::string_view to_string(criticality x);
 std::string_view to_string(run_rule x);
+std::string_view to_string(run_result x);
 std::optional<step_type> parse_step_type(std::string_view any_case);
 std::optional<step_kind> parse_step_kind(std::string_view any_case);
 std::optional<failure_mode> parse_failure_mode(std::string_view any_case);
 std::optional<criticality> parse_criticality(std::string_view any_case);
 std::optional<run_rule> parse_run_rule(std::string_view any_case);
+std::optional<run_result> parse_run_result(std::string_view any_case);
 
 struct run_strategy {
   run_rule rule = run_rule::sequential;
@@ -201,6 +209,10 @@ struct step {
   std::optional<bool> strict_ordering;
   std::optional<std::string> condition;
   std::optional<std::vector<step>> steps; ///< body of a foreach or while
+  /// Failed iterations after which a foreach begins no more: a number, `10%` or `all`.
+  std::optional<parsable_long> max_failures;
+  /// Makes the step a hook: it runs after all others if the run has this result.
+  std::optional<run_result> runs_on;
 
   bool operator==(const step&) const = default;
 
@@ -217,7 +229,7 @@ struct step {
       field(11, "tags", &self::tags), field(12, "timeout", &self::timeout),
       field(18, "concurrency", &self::concurrency),
       field(19, "strict_ordering", &self::strict_ordering),
-      field(20, "condition", &self::condition),
+      field(70, "max_failures", &self::max_failures), field(71, "runs_on", &self::runs_on), field(20, "condition", &self::condition),
       field(22, "signal_dependencies", &self::signal_dependencies),
       field(23, "signal_outputs", &self::signal_outputs), field(15, "params", &self::params),
       field(21, "steps", &self::steps));

@@ -165,6 +165,26 @@ std::string find_cycle(const std::vector<step>& steps, bool nested) {
   return found;
 }
 
+/// Steps with `runs_on` stand beside the graph of the top level.
+flaw hook_flaw(const std::vector<step>& steps, bool in_loop) {
+  for (const auto& x : steps) {
+    if (auto inner = hook_flaw(body_of(x), true))
+      return inner;
+    if (!x.runs_on)
+      continue;
+    const auto start = "[workflow step definitions] step [" + x.id
+                       + "] runs after all others (runs_on, on_failure, on_success), so ";
+    if (in_loop || x.kind != step_kind::step)
+      return start + "it must be a plain job outside of loops";
+    const auto leads_here = [&](const step& y) { return y.transition.successors.contains(x.id); };
+    if (!x.transition.successors.empty() || std::any_of(steps.begin(), steps.end(), leads_here))
+      return start + "no transition may lead to it or from it";
+    if (std::all_of(steps.begin(), steps.end(), [](const step& y) { return y.runs_on; }))
+      return start + "the workflow needs an ordinary step, too";
+  }
+  return std::nullopt;
+}
+
 constexpr std::string_view duplicate_ids = "[workflow step definitions] contain duplicate step ids";
 
 flaw steps_flaw(const workflow& x, const limits& bounds) {
@@ -177,6 +197,8 @@ flaw steps_flaw(const workflow& x, const limits& bounds) {
   if (!duplicate_id(x.steps, seen).empty())
     return std::string{duplicate_ids};
   if (auto found = unknown_successor(x.steps))
+    return found;
+  if (auto found = hook_flaw(x.steps, false))
     return found;
   return wrong_predecessors(x.steps);
 }

@@ -6,6 +6,8 @@
 
 namespace tutti::engine {
 
-result<outcome> decide(loop_part_memory& memory, const message& what, const surroundings& around);
+using loop_inbox = std::variant<run_ended, report_iterations, run_iterations, run_iteration_again, terminate_iterations, ask_values>;
+
+result<outcome> decide(loop_part_memory& memory, const message& what, const surroundings& ctx);
 
 } // namespace tutti::engine

@@ -7,12 +7,13 @@
 
 #include <algorithm>
 #include <bit>
+#include "runtime/engine/loop/concurrency.hpp"
 
 namespace tutti::engine {
 
-loop_spec spec_of_foreach(const step_memory& mem, const surroundings& around) {
+loop_spec spec_of_foreach(const step_memory& mem, const surroundings& ctx) {
   auto& loop = *mem.state.loop;
-  auto spec = make_loop_spec(mem, loop.inline_id, loop.inline_run, loop.target, around.now);
+  auto spec = make_loop_spec(mem, loop.inline_id, loop.inline_run, loop.target, ctx.now);
   static const model::param_map none;
   if (auto values = loop_values_of(mem.params ? *mem.params : none, mem.id.step_id))
     spec.loop_values = std::move(*values);
@@ -21,17 +22,6 @@ loop_spec spec_of_foreach(const step_memory& mem, const surroundings& around) {
 }
 
 namespace {
-
-/// C of spec 01 §3.2: the most iterations at a time beside the loop's own concurrency.
-std::int64_t tree_limit(const run_context& run, const engine_options& options) {
-  auto& step_concurrency = run.properties().step_concurrency;
-  auto tree = run.tree_concurrency();
-  if (step_concurrency && tree)
-    return std::min(*step_concurrency, *tree);
-  if (step_concurrency)
-    return *step_concurrency;
-  return tree.value_or(options.default_concurrency);
-}
 
 chunk_running& running_of(foreach_state& loop, std::int64_t chunk) {
   auto i = std::lower_bound(loop.running.begin(), loop.running.end(), chunk,
@@ -57,17 +47,6 @@ void add_bits(interval_set& set, std::int64_t chunk, std::uint64_t bits) {
       return;
     bits &= ~0ULL << (first + run);
   }
-}
-
-/// Room in the window: plain counting, or, with strict ordering, the span from the oldest running
-/// iteration on (spec 04c §3.2 item 4).
-std::int64_t room(const foreach_state& loop) {
-  auto used = running_count(loop);
-  if (loop.strict && used > 0) {
-    auto& oldest = loop.running.front();
-    used = std::max(used, loop.next - (oldest.chunk * chunk_size + std::countr_zero(oldest.bits)));
-  }
-  return std::max<std::int64_t>(0, loop.limit - used);
 }
 
 using member = interval_set foreach_state::*;
@@ -106,7 +85,7 @@ std::int64_t next_kept(const foreach_state& loop, std::int64_t x) {
 }
 
 /// What succeeded stays, or, when one iteration is asked for, all others that have ended. They are
-/// matched by position (spec 04c §3.4).
+/// matched by position.
 status keep_ended(foreach_state& loop, foreach_state before, std::int64_t target) {
   if (before.inline_id != loop.inline_id)
     return unit{};
@@ -134,28 +113,28 @@ status keep_ended(foreach_state& loop, foreach_state before, std::int64_t target
 
 /// Iterations of one chunk, `first..last`.
 void order_iterations(step_memory& mem, std::int64_t first, std::int64_t last,
-                      const surroundings& around, outcome& out) {
+                      const surroundings& ctx, outcome& out) {
   auto& loop = *mem.state.loop;
   auto chunk = (first - 1) / chunk_size;
   auto to = loop_part_entity(loop.inline_id, chunk, loop.inline_run);
   run_iterations order;
   order.first = first;
   order.last = last;
-  if (seed(loop.seeded, shard_of(to, around.options->shards)))
-    order.spec = spec_of_foreach(mem, around);
+  if (seed(loop.seeded, shard_of(to, ctx.options->shards)))
+    order.spec = spec_of_foreach(mem, ctx);
   out.sends.push_back({std::move(to), make_message(std::move(order))});
   mark_running(loop, first, last);
 }
 
 } // namespace
 
-void tell_part(step_memory& mem, std::int64_t chunk, const surroundings& around, outcome& out) {
+void tell_part(step_memory& mem, std::int64_t chunk, const surroundings& ctx, outcome& out) {
   auto& loop = *mem.state.loop;
   auto to = loop_part_entity(loop.inline_id, chunk, loop.inline_run);
-  if (!seed(loop.seeded, shard_of(to, around.options->shards)))
+  if (!seed(loop.seeded, shard_of(to, ctx.options->shards)))
     return;
   out.sends.push_back(
-    {std::move(to), make_message(run_iterations{1, 0, spec_of_foreach(mem, around), {}})});
+    {std::move(to), make_message(run_iterations{1, 0, spec_of_foreach(mem, ctx), {}})});
 }
 
 void mark_running(foreach_state& loop, std::int64_t first, std::int64_t last) {
@@ -173,45 +152,42 @@ void forget_end(foreach_state& loop, std::int64_t iteration) {
     (loop.*set).remove(iteration);
 }
 
-result<foreach_state> begin_loop(const step_memory& mem, const surroundings& around) {
+result<foreach_state> begin_loop(const step_memory& mem, const surroundings& ctx) {
   auto& definition = mem.definition();
   auto& run = *mem.run;
   auto depth = static_cast<std::int64_t>(run.initiator().ancestors.size()) + 1;
-  if (depth >= around.options->depth_max)
+  if (depth >= ctx.options->depth_max)
     return error{ec::bad_request, "foreach step " + to_string(mem.id) + " would nest "
                                     + std::to_string(depth) + " levels deep; the limit is "
-                                    + std::to_string(around.options->depth_max)};
+                                    + std::to_string(ctx.options->depth_max)};
   static const model::param_map none;
   auto values
     = loop_values_of(mem.params ? *mem.params : none,
                      model::step_identity(mem.id.step_id, mem.state.attempt, mem.state.step_uuid));
   if (!values)
     return values.error();
-  auto total = iteration_count(*values, around.options->foreach_iterations_max);
+  auto total = iteration_count(*values, ctx.options->foreach_iterations_max);
   if (!total)
     return total.error();
   auto leaves
     = static_cast<std::int64_t>(std::count_if(definition.steps->begin(), definition.steps->end(),
                                               [](auto& x) { return !has_runs_below(x.type); }));
-  if (leaves > 0 && *total > around.options->leaf_steps_max / leaves)
+  if (leaves > 0 && *total > ctx.options->leaf_steps_max / leaves)
     return error{ec::bad_request,
                  "foreach step " + to_string(mem.id) + " would run " + std::to_string(*total)
                    + " × " + std::to_string(leaves) + " leaf steps; an instance may have "
-                   + std::to_string(around.options->leaf_steps_max) + " (option leaf-steps-max)"};
+                   + std::to_string(ctx.options->leaf_steps_max) + " (option leaf-steps-max)"};
   foreach_state loop;
   loop.inline_id = model::foreach_workflow_id(place_of_loop(mem));
   // A restarted run makes new runs of its iterations.
-  auto number = next_loop_run(mem.id, mem.state.attempt, *around.rows);
+  auto number = next_loop_run(mem.id, mem.state.attempt, *ctx.rows);
   if (!number)
     return number.error();
   loop.inline_run = *number;
   loop.total = *total;
   loop.strict = definition.strict_ordering.value_or(false);
-  loop.limit = tree_limit(run, *around.options);
-  if (definition.concurrency)
-    loop.limit = std::min(loop.limit, *definition.concurrency);
-  loop.limit = std::min(loop.limit, around.options->foreach_concurrency_max);
-  auto before = loop_before(mem, *around.rows, [](auto& x) { return x.loop.has_value(); });
+  loop.limit = concurrency_limit(definition, run, *ctx.options);
+  auto before = loop_before(mem, *ctx.rows, [](auto& x) { return x.loop.has_value(); });
   if (!before)
     return before.error();
   auto below = restart_of_loop(mem, loop.inline_id);
@@ -233,26 +209,26 @@ result<foreach_state> begin_loop(const step_memory& mem, const surroundings& aro
   return loop;
 }
 
-void launch_target(step_memory& mem, const surroundings& around, outcome& out) {
+void launch_target(step_memory& mem, const surroundings& ctx, outcome& out) {
   auto target = mem.state.loop->target;
   if (target == 0)
     return;
-  tell_part(mem, 0, around, out);
-  order_iterations(mem, target, target, around, out);
+  tell_part(mem, 0, ctx, out);
+  order_iterations(mem, target, target, ctx, out);
 }
 
-void launch_iterations(step_memory& mem, const surroundings& around, outcome& out) {
+void launch_iterations(step_memory& mem, const surroundings& ctx, outcome& out) {
   auto& loop = *mem.state.loop;
   if (mem.state.ending || !loop.failed.empty())
     return;
   if (loop.ancestor_iterations > 0)
-    tell_part(mem, 0, around, out);
+    tell_part(mem, 0, ctx, out);
   // The first order to each shard carries the loop's params, and all orders must fit into one entry
   // of the log. Those that are left over follow with the next report.
   constexpr std::size_t specs_bytes_max = std::size_t{24} << 20U;
   std::size_t spec_bytes = 0;
   std::size_t specs = 0;
-  for (auto slots = room(loop); slots > 0 && (specs + 1) * spec_bytes <= specs_bytes_max;) {
+  for (auto slots = free_slots(loop); slots > 0 && (specs + 1) * spec_bytes <= specs_bytes_max;) {
     // Kept iterations of earlier runs are passed over.
     loop.next = std::min(next_free(loop, loop.next + 1) - 1, loop.total);
     if (loop.next == loop.total)
@@ -260,7 +236,7 @@ void launch_iterations(step_memory& mem, const surroundings& around, outcome& ou
     auto kept = next_kept(loop, loop.next + 1);
     auto until = kept == 0 ? loop.total : std::min(kept - 1, loop.total);
     auto n = std::min({slots, until - loop.next, chunk_size - loop.next % chunk_size});
-    order_iterations(mem, loop.next + 1, loop.next + n, around, out);
+    order_iterations(mem, loop.next + 1, loop.next + n, ctx, out);
     loop.next += n;
     slots -= n;
     const auto& order = out.sends.back();

@@ -272,6 +272,8 @@ struct run_ended {
   /// Of an iteration of a while: what its steps make of the loop values if it has succeeded, else
   /// what it began with.
   model::value_map values;
+  /// An iteration succeeded although a step in it or below it failed (IGNORE_FAILURE).
+  bool with_errors = false;
 
   template <class self = run_ended>
   static constexpr auto fields() {
@@ -280,7 +282,7 @@ struct run_ended {
                       field(2, "run_id", &self::run_id), field(3, "status", &self::status),
                       field(4, "start_time", &self::start_time),
                       field(5, "end_time", &self::end_time), field(6, "leaves", &self::leaves),
-                      field(7, "values", &self::values));
+                      field(7, "values", &self::values), field(70, "with_errors", &self::with_errors));
   }
 };
 
@@ -401,6 +403,7 @@ struct step_ended {
   // For the steps behind it, if they begin before this is on disk; not stored.
   std::shared_ptr<const model::param_map> params;
   std::string step_uuid;
+  std::string failure; ///< why it is not complete
 
   template <class self = step_ended>
   static constexpr auto fields() {
@@ -410,7 +413,7 @@ struct step_ended {
                       field(5, "end_time", &self::end_time),
                       field(6, "conditions", &self::conditions), field(7, "leaves", &self::leaves),
                       field(8, "failure_mode", &self::failure_mode),
-                      field(9, "ignore_failure_mode", &self::ignore_failure_mode));
+                      field(9, "ignore_failure_mode", &self::ignore_failure_mode), field(70, "failure", &self::failure));
   }
 };
 
@@ -443,6 +446,7 @@ struct iterations_ended {
   leaf_counts leaves;
   /// Of a while: the loop values after the iteration, or of one that did not succeed.
   model::value_map values;
+  std::uint64_t with_errors = 0; ///< those of `succeeded` with an ignored failure
 
   template <class self = iterations_ended>
   static constexpr auto fields() {
@@ -450,7 +454,7 @@ struct iterations_ended {
     return field_list(field(1, "chunk", &self::chunk), field(2, "succeeded", &self::succeeded),
                       field(3, "failed", &self::failed), field(4, "stopped", &self::stopped),
                       field(5, "timed_out", &self::timed_out), field(6, "leaves", &self::leaves),
-                      field(7, "values", &self::values));
+                      field(7, "values", &self::values), field(70, "with_errors", &self::with_errors));
   }
 };
 

@@ -4,8 +4,8 @@ namespace tutti::engine {
 
 using model::step_instance_action;
 
-/// A client's action on one step (spec 04d §4). The step knows whether it can be done.
-status instance_judge::on_act(const act_on_step& x) {
+/// A client's action on one step. The step knows whether it can be done.
+status run_processor::on(const act_on_step& x) {
   auto run = to_string(mem_.id);
   if (!mem_.run)
     return refuse({ec::not_found, "Workflow instance run " + run + " has not been created yet"});
@@ -25,10 +25,8 @@ status instance_judge::on_act(const act_on_step& x) {
     return refuse({ec::not_found, "workflow instance " + run + "'s step instance [" + x.step_id
                                     + "][latest] not found (either not created or deleted)"});
   auto order = x;
-  order.client = around_.client;
-  out_.sends.push_back(
-    {step_entity(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id, x.step_id),
-     make_message(std::move(order))});
+  order.client = ctx_.client;
+  send(step_entity(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id, x.step_id), std::move(order));
   return unit{};
 }
 

@@ -2,6 +2,7 @@
 
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/rows/read_row.hpp"
 
 namespace tutti::engine {
 
@@ -20,15 +21,7 @@ result<step_state> load_latest_attempt(const entity_id& step, const row_reader& 
 }
 
 result<std::optional<run_spec>> load_run_spec(const entity_id& id, const row_reader& reader) {
-  auto row = reader.get(rows::run_spec(id.workflow_id, id.instance_id, id.run_id));
-  if (!row)
-    return row.error();
-  if (!*row)
-    return std::optional<run_spec>{};
-  auto spec = model::decode<run_spec>(**row);
-  if (!spec)
-    return error{ec::corrupt, "spec of run " + to_string(run_of(id)) + ": " + spec.error().message};
-  return std::optional{std::move(*spec)};
+  return read_row<run_spec>(reader, rows::run_spec(id.workflow_id, id.instance_id, id.run_id));
 }
 
 result<std::int64_t> previous_run_id(const entity_id& id, const row_reader& reader) {

@@ -1,76 +1,86 @@
 #pragma once
 
+#include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/run/entity.hpp"
 #include "runtime/engine/step/state.hpp"
-
 #include <optional>
 #include <string>
 
-/// The inside of `decide` for runs, shared by the files that hold its parts.
 namespace tutti::engine {
 
-/// One call of `decide`.
-class instance_judge {
+/// Decides for one run of an instance, or of an iteration.
+class run_processor : public processor {
 public:
-  instance_judge(instance_memory& memory, const surroundings& around)
-    : mem_(memory),
-      around_(around) {}
+  using inbox = run_inbox;
 
-  outcome take() { return std::move(out_); }
+  run_processor(instance_memory& memory, const surroundings& ctx);
 
-  status handle(const message& what);
+  status on(const step_ended& x);
+  status on(const create_run& x);
+  status on(const launch_run& x);
+  status on(const terminate_run& x);
+  status on(const timer_fired& x);
+  status on(const act_on_step& x);
+  status on(const restart_instance& x);
+  status on(const await_end& x);
+  status on(const note_run& x);
+  status on(const ask_values& x);
+  status finish();
 
 private:
-  status dispatch(const message& what);
-  status on_create(const create_run& x);
-  status on_launch(const launch_run& x);
-  status on_step_ended(const step_ended& x);
-  status on_terminate(const terminate_run& x);
-  status on_timer(const timer_fired& x);
-  status on_act(const act_on_step& x);
-  status on_restart(const restart_instance& x);
-  status adopt_success(const restart_instance& x);
-  status restart_step(const restart_instance& x);
-  void begin_again(std::size_t at, const step_state& before, const restart_instance& x);
-  status on_await();
-  status on_note(const note_run& x);
-  status on_ask(const ask_values& x);
-  result<bool> end_is_applied() const;
-
   bool over() const { return is_terminal(mem_.state.status); }
 
-  /// An order overtook the one that makes the run, which waits for a row: try again later.
-  error not_here_yet() const {
-    return {ec::unavailable, "run " + to_string(mem_.id) + " is not made yet"};
-  }
+  const model::step& definition_at(std::size_t at) const { return mem_.run->workflow->workflow.steps[at]; }
 
-  status refuse(error why) {
-    out_.refusal = std::move(why);
-    return unit{};
-  }
+  entity_id step_at(std::size_t at) const;
+  void move(model::run_status to);
+  void note(model::log_level level, std::string text);
+  /// The error for a message that overtook `create_run`; it is delivered again.
+  error not_here_yet() const;
 
+  // -- launch.cpp ---------------------------------------------------------------------------------
+
+  result<run_ptr> context_of(const create_run& x) const;
   void begin();
+
+  // -- next_steps.cpp -----------------------------------------------------------------------------
+
+  void act_on_loaded_steps();
   void start_all_ready();
-  void catch_up();
   void start_ready(std::size_t at);
-  void stop_running(const terminate_run& how);
+  void send_start(std::size_t at, start_step request);
+  void remember_params(const step_ended& x);
+
+  // -- stop.cpp -----------------------------------------------------------------------------------
+
+  void stop_steps(terminate_run how);
   void fail_immediately(const std::string& step_id);
-  void finish_if_done();
-  void finish(model::run_status own);
+  void limit_leaves();
+  model::timeline_event ended_in_queue(const terminate_run& x, model::run_status as,
+                                       const std::string& asked) const;
+
+  // -- end.cpp ------------------------------------------------------------------------------------
+
+  void end_if_done();
+  void end_run(model::run_status own);
   model::run_status own_result() const;
   void tell_parent();
   void tell_step();
-  model::timeline_event ended_in_queue(const terminate_run& x, model::run_status as,
-                                       const std::string& asked) const;
+
+  // -- restart.cpp --------------------------------------------------------------------------------
+
+  status adopt_success(const restart_instance& x);
+  status restart_step(const restart_instance& x);
+  void begin_again(std::size_t at, const step_state& before, const restart_instance& x);
+
+  // -- requests.cpp -------------------------------------------------------------------------------
+
+  result<bool> end_is_applied() const;
   instance_acted ended_answer() const;
-  void write_state();
-  result<run_ptr> context_of(const create_run& x) const;
 
   instance_memory& mem_;
-  const surroundings& around_;
-  outcome out_;
-  /// Rows that could not be read on the way.
-  std::optional<error> broken_;
+  bool changed_ = false; ///< `finish` writes the state
+  std::optional<error> broken_; ///< a failed read, which voids the decision
 };
 
 } // namespace tutti::engine

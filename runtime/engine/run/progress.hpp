@@ -2,7 +2,7 @@
 
 #include "runtime/engine/run/state.hpp"
 
-/// How far the steps of a run are: the inside of `instance_core`.
+/// How far the steps of a run are.
 namespace tutti::engine {
 
 /// Makes the progress of all steps of a run that has not begun.

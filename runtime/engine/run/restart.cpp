@@ -16,7 +16,7 @@ namespace tutti::engine {
 using model::run_status;
 using model::step_status;
 
-// Restarts: of a run that has ended, and of a step while its run goes on (spec 04d §5).
+// Restarts: of a run that has ended, and of a step while its run goes on.
 
 namespace {
 
@@ -33,10 +33,10 @@ error bad(std::string why) {
 }
 
 /// What a client gives to the run or step that it restarts.
-status check_given(const restart_instance& x, const surroundings& around) {
+status check_given(const restart_instance& x, const surroundings& ctx) {
   if (!x.restart || x.child)
     return unit{};
-  auto most = static_cast<std::size_t>(around.options->run_params_max);
+  auto most = static_cast<std::size_t>(ctx.options->run_params_max);
   if (x.restart->restart_params)
     if (auto ok = params::check_run_params(*x.restart->restart_params, most); !ok)
       return ok;
@@ -50,23 +50,23 @@ status check_given(const restart_instance& x, const surroundings& around) {
 } // namespace
 
 /// A child that has succeeded has nothing left to run: its step goes on with it as it is.
-status instance_judge::adopt_success(const restart_instance& x) {
-  auto leaves = leaves_before(mem_.run, *around_.rows);
+status run_processor::adopt_success(const restart_instance& x) {
+  auto leaves = leaves_before(mem_.run, *ctx_.rows);
   if (!leaves)
     return leaves.error();
   leaves->add(mem_.state.leaves);
   auto spec = mem_.run->spec;
   spec.initiator = x.initiator;
-  out_.sends.push_back(child_ended(spec, x.child->request, mem_.state.status, std::move(*leaves)));
+  send(child_ended(spec, x.child->request, mem_.state.status, std::move(*leaves)));
   out_.at_rest = true;
   return unit{};
 }
 
-status instance_judge::on_restart(const restart_instance& x) {
+status run_processor::on(const restart_instance& x) {
   if (!mem_.run)
     return refuse(
       {ec::not_found, "Workflow instance run " + to_string(mem_.id) + " has not been created yet"});
-  if (auto ok = check_given(x, around_); !ok)
+  if (auto ok = check_given(x, ctx_); !ok)
     return refuse(ok.error());
   if (!over() && step_of(x) && !x.child)
     return restart_step(x);
@@ -90,11 +90,10 @@ status instance_judge::on_restart(const restart_instance& x) {
     return adopt_success(x);
   std::vector<bool> in_dag = dag_of_run(*mem_.run);
   auto view = aggregated_view(*mem_.run, mem_.state.steps, in_dag);
-  auto next = build_restart(*mem_.run, view, mem_.state.status, x, around_);
+  auto next = build_restart(*mem_.run, view, mem_.state.status, x, ctx_);
   if (!next)
     return refuse(next.error());
-  out_.sends.push_back({workflow_entity(mem_.id.workflow_id),
-                        make_message(admit_restart{std::move(*next), around_.client})});
+  send(workflow_entity(mem_.id.workflow_id), admit_restart{std::move(*next), ctx_.client});
   out_.at_rest = true;
   return unit{};
 }
@@ -123,7 +122,7 @@ bool may_begin_again(step_status x) {
 
 } // namespace
 
-status instance_judge::restart_step(const restart_instance& x) {
+status run_processor::restart_step(const restart_instance& x) {
   auto& id = *step_of(x);
   auto at = mem_.run->workflow->position(id);
   auto step = step_entity(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id, id);
@@ -144,14 +143,12 @@ status instance_judge::restart_step(const restart_instance& x) {
   }
   if (!progress.ended && x.restart->restart_path.size() > 1
       && mem_.run->workflow->workflow.steps[at].type == model::step_type::foreach) {
-    if (!all_speak(actions_protocol, around_))
+    if (!all_speak(actions_protocol, ctx_))
       return refuse(not_all_know());
-    out_.sends.push_back(
-      {std::move(step),
-       make_message(restart_iteration{*x.restart, x.run_params, x.caller, around_.client})});
+    send(std::move(step), restart_iteration{*x.restart, x.run_params, x.caller, ctx_.client});
     return unit{};
   }
-  auto latest = load_step(step, mem_.run, *around_.rows);
+  auto latest = load_step(step, mem_.run, *ctx_.rows);
   if (!latest)
     return latest.error();
   auto status = latest->state.state.status;
@@ -159,8 +156,7 @@ status instance_judge::restart_step(const restart_instance& x) {
     return refuse(not_restartable(step, progress.ended ? progress.brief.status : status));
   // Its rows must have reached the end that this run knows of.
   if (latest->state.attempt != progress.brief.attempt || !may_begin_again(status)) {
-    out_.not_yet = true;
-    return unit{};
+    return postpone();
   }
   if (ends_others(mem_.run->workflow->workflow.steps[at]))
     return refuse(bad("Cannot manually RESTART the step " + to_string(step)
@@ -169,7 +165,7 @@ status instance_judge::restart_step(const restart_instance& x) {
   return unit{};
 }
 
-void instance_judge::begin_again(std::size_t at, const step_state& before,
+void run_processor::begin_again(std::size_t at, const step_state& before,
                                  const restart_instance& x) {
   auto& step = mem_.steps[at];
   auto& spec = mem_.run->spec;
@@ -187,19 +183,18 @@ void instance_judge::begin_again(std::size_t at, const step_state& before,
   order.run = mem_.run;
   order.upstream = mem_.params;
   order.again = std::move(again);
-  out_.sends.push_back({step_entity(spec.workflow_id, spec.instance_id, spec.run_id, id),
-                        make_message(std::move(order))});
+  send(step_entity(spec.workflow_id, spec.instance_id, spec.run_id, id), std::move(order));
   started done{spec.workflow_id,
                mem_.run->version_id(),
                spec.instance_id,
                spec.run_id,
                spec.uuid,
                start_status::created,
-               model::log_event(around_.now, model::log_level::info, restart_note(x.caller)),
+               model::log_event(ctx_.now, model::log_level::info, restart_note(x.caller)),
                id,
                before.attempt + 1};
   out_.answer = std::move(done);
-  write_state();
+  changed_ = true;
 }
 
 } // namespace tutti::engine

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cassert>
+#include "runtime/engine/rows/read_row.hpp"
 
 namespace tutti::engine {
 
@@ -82,14 +83,12 @@ entity_id parent_step(const model::initiator& x) {
 
 result<loop_ptr> load_loop(const std::string& inline_id, std::int64_t run,
                            const row_reader& reader) {
-  auto row = reader.get(rows::loop(inline_id, run));
+  auto row = read_row<loop_spec>(reader, rows::loop(inline_id, run));
   if (!row)
     return row.error();
   if (!*row)
     return error{ec::unavailable, "loop [" + inline_id + "] is not in this shard yet"};
-  auto spec = model::decode<loop_spec>(**row);
-  if (!spec)
-    return spec.error();
+  auto& spec = *row;
   auto body = compile(spec->body);
   if (!body)
     return body.error();
@@ -103,15 +102,13 @@ result<run_ptr> load_context(const run_spec& spec, const row_reader& reader) {
       return loop.error();
     return std::make_shared<const run_context>(spec, (*loop)->body, *loop);
   }
-  auto row = reader.get(rows::definition(spec.workflow_id, spec.internal_id, spec.version_id));
+  auto row = read_row<model::workflow>(reader, rows::definition(spec.workflow_id, spec.internal_id, spec.version_id));
   if (!row)
     return row.error();
   if (!*row)
     return error{ec::unavailable, "version " + std::to_string(spec.version_id) + " of workflow ["
                                     + spec.workflow_id + "] is not in this shard yet"};
-  auto definition = model::decode<model::workflow>(**row);
-  if (!definition)
-    return definition.error();
+  auto& definition = *row;
   auto made = compile(std::move(*definition));
   if (!made)
     return made.error();
@@ -119,15 +116,13 @@ result<run_ptr> load_context(const run_spec& spec, const row_reader& reader) {
 }
 
 result<run_ptr> load_run(const entity_id& run, const row_reader& reader) {
-  auto row = reader.get(rows::run_spec(run.workflow_id, run.instance_id, run.run_id));
+  auto row = read_row<run_spec>(reader, rows::run_spec(run.workflow_id, run.instance_id, run.run_id));
   if (!row)
     return row.error();
   if (!*row)
     return error{ec::not_found,
                  "Workflow instance run " + to_string(run) + " has not been created yet"};
-  auto spec = model::decode<run_spec>(**row);
-  if (!spec)
-    return spec.error();
+  auto& spec = *row;
   return load_context(*spec, reader);
 }
 

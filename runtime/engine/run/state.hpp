@@ -81,6 +81,7 @@ struct step_progress {
   bool selected = false;
   /// A root that a restart of another step leaves alone (spec 04a §8).
   bool dormant = false;
+  std::string failure; ///< why it has ended and is not complete
 };
 
 struct instance_memory {

@@ -51,6 +51,10 @@ struct foreach_state {
   interval_set again;
   /// The highest number of a run among those that ever began again; 0 = none did.
   std::int64_t last_run = 0;
+  /// Those of `succeeded` in which a step failed with IGNORE_FAILURE.
+  interval_set with_errors;
+  /// What `max_failures` stands for; 0 = the definition has none.
+  std::int64_t failures_max = 0;
 
   bool operator==(const foreach_state&) const = default;
 
@@ -67,7 +71,7 @@ struct foreach_state {
                       field(13, "leaves", &self::leaves),
                       field(14, "ancestor_iterations", &self::ancestor_iterations),
                       field(15, "target", &self::target), field(30, "again", &self::again),
-                      field(31, "last_run", &self::last_run));
+                      field(31, "last_run", &self::last_run), field(70, "with_errors", &self::with_errors), field(71, "failures_max", &self::failures_max));
   }
 };
 

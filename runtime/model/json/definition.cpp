@@ -31,7 +31,7 @@ constexpr std::string_view step_order[] = {"id",
                                            "failure_mode",
                                            "retry_policy",
                                            "tags",
-                                           "timeout",
+                                           "timeout", "runs_on",
                                            "signal_dependencies",
                                            "signal_outputs",
                                            "params"};
@@ -42,7 +42,7 @@ constexpr std::string_view subworkflow_order[] = {
 
 constexpr std::string_view foreach_order[]
   = {"id",      "name",        "description",     "transition",          "failure_mode",   "tags",
-     "timeout", "concurrency", "strict_ordering", "signal_dependencies", "signal_outputs", "params",
+     "timeout", "concurrency", "strict_ordering", "max_failures", "signal_dependencies", "signal_outputs", "params",
      "steps"};
 
 constexpr std::string_view while_order[]

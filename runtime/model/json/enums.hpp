@@ -24,6 +24,7 @@ TUTTI_JSON_ENUM(alert_granularity, parse_alert_granularity);
 TUTTI_JSON_ENUM(alert_type, parse_alert_type);
 TUTTI_JSON_ENUM(backoff_type, parse_backoff_type);
 TUTTI_JSON_ENUM(criticality, parse_criticality);
+TUTTI_JSON_ENUM(run_result, parse_run_result);
 TUTTI_JSON_ENUM(db_operation, parse_db_operation);
 TUTTI_JSON_ENUM(failure_mode, parse_failure_mode);
 TUTTI_JSON_ENUM(initiator_type, parse_initiator_type);

@@ -6,10 +6,13 @@
 #include "runtime/engine/step/state.hpp"
 
 #include <algorithm>
+#include "runtime/engine/rows/read_row.hpp"
 
 namespace tutti::engine {
 
 using model::step_status;
+
+bool run_state::operator==(const run_state&) const = default;
 
 void release_children(instance_memory& mem, std::size_t at, const ordered_map<bool>& conditions) {
   for (auto child : mem.run->workflow->dag.children[at]) {
@@ -102,31 +105,24 @@ void take_progress(instance_memory& mem, std::size_t at, const step_state& state
 }
 
 /// Reads what the rows of the steps say. That may be newer than the messages that were handled;
-/// `catch_up` draws the consequences with the next message, and a message that tells of an end
+/// the processor draws the consequences with the next message, and a message that tells of an end
 /// that is known already changes nothing.
 status read_progress(instance_memory& mem, const row_reader& reader) {
   auto& spec = mem.run->spec;
   auto& steps = mem.run->workflow->workflow.steps;
   std::vector<step_state> latest(steps.size());
-  std::optional<error> broken;
   auto [from, to]
     = rows::range_of_prefix(rows::steps_prefix(spec.workflow_id, spec.instance_id, spec.run_id));
   auto id_at = from.size();
-  auto ok = reader.scan(from, to, [&](std::string_view key, std::string_view value) {
+  auto ok = scan_rows<step_state>(reader, from, to, [&](std::string_view key, step_state&& state) {
     auto at = mem.run->workflow->position(key.substr(id_at, key.find('\0', id_at) - id_at));
-    auto state = model::decode<step_state>(value);
-    if (!state || at == compiled_workflow::npos) {
-      broken = error{ec::corrupt, "row of a step of run " + to_string(mem.id)};
-      return false;
-    }
+    invariant(at != compiled_workflow::npos, "a step with a row is in the definition of its run");
     // Attempts come in order, so the last one stays.
-    latest[at] = std::move(*state);
+    latest[at] = std::move(state);
     return true;
   });
   if (!ok)
-    return ok.error();
-  if (broken)
-    return *broken;
+    return ok;
   for (std::size_t i = 0; i < steps.size(); ++i)
     if (latest[i].attempt != 0 || is_to_begin_again(mem, steps[i].id, 0))
       take_progress(mem, i, latest[i]);
@@ -138,15 +134,12 @@ status read_progress(instance_memory& mem, const row_reader& reader) {
 result<instance_memory> load_instance(const entity_id& id, const row_reader& reader) {
   instance_memory mem;
   mem.id = id;
-  auto row = reader.get(rows::run_state(id.workflow_id, id.instance_id, id.run_id));
-  if (!row)
-    return row.error();
-  if (!*row)
-    return mem;
-  auto state = model::decode<run_state>(**row);
+  auto state = read_row<run_state>(reader, rows::run_state(id.workflow_id, id.instance_id, id.run_id));
   if (!state)
-    return error{ec::corrupt, "row of run " + to_string(id) + ": " + state.error().message};
-  mem.state = std::move(*state);
+    return state.error();
+  if (!*state)
+    return mem;
+  mem.state = std::move(**state);
   auto run = load_run(id, reader);
   if (!run)
     return run.error();

@@ -1,0 +1,87 @@
+#include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/run/processor.hpp"
+#include "runtime/engine/run/progress.hpp"
+#include <algorithm>
+
+namespace tutti::engine {
+
+using model::run_status;
+
+result<run_ptr> run_processor::context_of(const create_run& x) const {
+  if (x.spec.iteration && x.loop)
+    return std::make_shared<const run_context>(x.spec, x.loop->body, x.loop);
+  if (x.compiled)
+    return std::make_shared<const run_context>(x.spec, x.compiled, nullptr);
+  if (x.definition) {
+    auto made = compile(*x.definition);
+    if (!made)
+      return made.error();
+    return std::make_shared<const run_context>(x.spec, *made, nullptr);
+  }
+  return load_context(x.spec, *ctx_.rows);
+}
+
+status run_processor::on(const create_run& x) {
+  if (mem_.run)
+    return unit{};
+  auto run = context_of(x);
+  if (!run)
+    return run.error();
+  mem_.run = std::move(*run);
+  set_up_steps(mem_);
+  auto& spec = mem_.run->spec;
+  write_row(rows::run_spec(spec.workflow_id, spec.instance_id, spec.run_id), spec);
+  if (x.definition)
+    write_row(rows::definition(spec.workflow_id, spec.internal_id, spec.version_id), *x.definition);
+  if (x.ended_as) {
+    move(*x.ended_as);
+    mem_.state.end_time = std::max(ctx_.now, spec.create_time);
+    if (*x.ended_as != run_status::failed)
+      mem_.state.start_time = mem_.state.end_time;
+    if (x.failure)
+      model::append_timeline(mem_.state.timeline, *x.failure);
+    if (!x.note.empty())
+      note(model::log_level::info, x.note);
+    tell_step();
+    out_.at_rest = true;
+    return unit{};
+  }
+  if (x.launch)
+    begin();
+  else
+    out_.at_rest = true;
+  changed_ = true;
+  return unit{};
+}
+
+status run_processor::on(const launch_run&) {
+  if (!mem_.run)
+    return not_here_yet();
+  if (mem_.state.launched || over())
+    return unit{};
+  begin();
+  return unit{};
+}
+
+void run_processor::begin() {
+  mem_.state.launched = true;
+  move(run_status::in_progress);
+  auto& spec = mem_.run->spec;
+  // The workflow may be led by another node, whose clock is ahead.
+  mem_.state.start_time = std::max(ctx_.now, spec.create_time);
+  if (!spec.iteration) {
+    note(model::log_level::info,
+                                            "Workflow instance is dequeued.");
+    // Iterations have no timeout of their own: their loop's run has one.
+    mem_.state.timeout_due = ctx_.now
+                             + (spec.timeout_ms > 0 ? spec.timeout_ms : policy::default_timeout_ms);
+    arm(timer_kind::run_timeout, mem_.state.timeout_due);
+  }
+  if (spec.partial && spec.start_steps.empty())
+    note(model::log_level::info,
+        "All steps are complete, so none runs again. Restart a step, or from the beginning.");
+  start_all_ready();
+}
+
+} // namespace tutti::engine

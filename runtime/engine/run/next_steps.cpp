@@ -1,0 +1,93 @@
+#include "runtime/engine/run/processor.hpp"
+#include "runtime/engine/run/progress.hpp"
+
+namespace tutti::engine {
+
+using model::step_status;
+
+void run_processor::start_all_ready() {
+  for (std::size_t i = 0; i < mem_.steps.size(); ++i)
+    if (mem_.steps[i].in_dag && mem_.steps[i].parents_left == 0 && !mem_.steps[i].dormant)
+      start_ready(i);
+  end_if_done();
+}
+
+/// The rows from which this memory was made may know more than was acted on.
+void run_processor::act_on_loaded_steps() {
+  if (!mem_.run || !mem_.state.launched || over())
+    return;
+  auto& steps = mem_.run->workflow->workflow.steps;
+  for (std::size_t i = 0; i < mem_.steps.size(); ++i)
+    if (mem_.steps[i].ends_all)
+      fail_immediately(steps[i].id);
+  start_all_ready();
+}
+
+void run_processor::start_ready(std::size_t at) {
+  auto& step = mem_.steps[at];
+  if (step.started)
+    return;
+  auto selected = is_selected(mem_, at, *ctx_.rows);
+  if (!selected) {
+    broken_ = selected.error();
+    return;
+  }
+  start_step request;
+  request.satisfied = *selected;
+  request.ending = mem_.state.ending;
+  send_start(at, std::move(request));
+}
+
+void run_processor::send_start(std::size_t at, start_step request) {
+  auto& step = mem_.steps[at];
+  invariant(!step.started, "a run starts a step once");
+  step.started = true;
+  step.brief.status = step_status::created;
+  ++mem_.running;
+  request.run = mem_.run;
+  request.upstream = mem_.params;
+  // The memory before this one may have sent the same request, and the step has rows by now.
+  request.fresh = !mem_.from_rows;
+  send(step_at(at), std::move(request));
+}
+
+status run_processor::on(const step_ended& x) {
+  if (!mem_.run || over())
+    return unit{};
+  auto at = mem_.run->workflow->position(x.step_id);
+  if (at == compiled_workflow::npos || mem_.steps[at].ended
+      || is_to_begin_again(mem_, x.step_id, x.attempt))
+    return unit{};
+  auto& step = mem_.steps[at];
+  step.ended = true;
+  step.brief = {x.status, x.attempt, x.start_time, x.end_time};
+  --mem_.running;
+  mem_.leaves.add(x.leaves);
+  remember_params(x);
+  auto fatal = x.status == step_status::fatally_failed && !x.ignore_failure_mode;
+  if (fatal && x.failure_mode == model::failure_mode::fail_immediately)
+    fail_immediately(x.step_id);
+  limit_leaves();
+  if (is_complete(x.status)) {
+    release_children(mem_, at, x.conditions);
+    for (auto child : mem_.run->workflow->dag.children[at])
+      if (mem_.steps[child].in_dag && mem_.steps[child].parents_left == 0)
+        start_ready(child);
+  }
+  end_if_done();
+  return unit{};
+}
+
+void run_processor::remember_params(const step_ended& x) {
+// Only a complete step is final: any other may be restarted in this run, with other values.
+  if (is_complete(x.status)
+      && ((x.params && !x.params->empty()) || mem_.run->workflow->asks_of_steps)) {
+    // Steps that were started hold the old list, so a new one is made.
+    auto next = mem_.params ? std::make_shared<step_params>(*mem_.params)
+                            : std::make_shared<step_params>();
+    next->push_back({x.step_id, x.params, x.status, x.end_time, x.attempt, x.step_uuid});
+    mem_.params = std::move(next);
+  }
+  }
+
+} // namespace tutti::engine
