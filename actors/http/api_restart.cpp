@@ -1,6 +1,6 @@
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
-#include "runtime/engine/messages/restart_point.hpp"
+#include "runtime/engine/views/restart_point.hpp"
 
 /// Restarts of instances and of single steps (spec 05 §4.8, §5.6). Both begin where the way up from
 /// what was asked for ends.

@@ -1,7 +1,7 @@
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
-#include "runtime/engine/messages/restart_point.hpp"
 #include "runtime/engine/step/action.hpp"
+#include "runtime/engine/views/restart_point.hpp"
 
 #include <atomic>
 #include <memory>

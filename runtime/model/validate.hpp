@@ -31,7 +31,7 @@ struct limits : workflow_limits {
 };
 
 /// All violations, each as `<java-style path> <text>`, for example
-/// `workflow.steps[0].concurrency must be less than or equal to 500`. Time triggers, signals and
+/// `workflow.steps[0].concurrency must be less than or equal to 1000`. Time triggers, signals and
 /// alerting are checked by the modules that know them.
 std::vector<std::string> violations(const workflow_create_request& x, const limits& bounds = {});
 std::vector<std::string> violations(const properties& x, const limits& bounds = {});

@@ -55,7 +55,7 @@ run_at iteration(const world& w, std::int64_t number, const std::string& loop = 
   return at;
 }
 
-std::string policy(const world& w, const run_at& of) {
+std::string policy_of(const world& w, const run_at& of) {
   return std::string{w.view(of).at("run_config").as_object().at("policy").as_string()};
 }
 
@@ -81,9 +81,9 @@ TEST_CASE("G11: a restart of a step inside an ended child makes one new run of t
   CHECK(path(w, 1)
         == R"([{"workflow_id":"child","instance_id":1,"step_id":"a"},)"
            R"({"workflow_id":"wf","instance_id":1,"step_id":"s"}])");
-  CHECK(policy(w, 1) == "RESTART_FROM_SPECIFIC");
+  CHECK(policy_of(w, 1) == "RESTART_FROM_SPECIFIC");
   CHECK(w.steps(child(1, 2)) == "a#1 STARTING, b NC");
-  CHECK(policy(w, child(1, 2)) == "RESTART_FROM_SPECIFIC");
+  CHECK(policy_of(w, child(1, 2)) == "RESTART_FROM_SPECIFIC");
   w.done("a", child());
   CHECK(w.steps(child()) == "a#1 SUCCEEDED, b#1 SUCCEEDED");
   CHECK(w.run({1, 2}) == "SUCCEEDED");
@@ -114,7 +114,7 @@ TEST_CASE("G11: a restart of a child begins at the instance at the top, and its 
         == "CREATED");
   CHECK(w.run({1, 2}) == "IN_PROGRESS");
   CHECK(w.view().at("params").as_object().at("ok").as_object().at("evaluated_result") == "none");
-  CHECK(policy(w, child()) == "RESTART_FROM_INCOMPLETE");
+  CHECK(policy_of(w, child()) == "RESTART_FROM_INCOMPLETE");
   CHECK(w.step_param("a", "command", child()) == R"("now")");
   w.done("a", child());
   CHECK(w.run({1, 2}) == "SUCCEEDED");
@@ -161,7 +161,7 @@ TEST_CASE("G12: with the parent still running its step begins again in the same 
   CHECK(got->step_id == "s");
   CHECK(got->attempt == 2);
   CHECK(w.attempts("s") == "#1 FATALLY_FAILED, #2 RUNNING");
-  CHECK(policy(w, child(1, 2)) == "RESTART_FROM_SPECIFIC");
+  CHECK(policy_of(w, child(1, 2)) == "RESTART_FROM_SPECIFIC");
   w.done("a", child());
   w.done("b");
   CHECK(w.run({1, 1}) == "SUCCEEDED");
@@ -175,7 +175,7 @@ TEST_CASE("G12: a subworkflow step that begins again by itself goes on with its 
   w.start();
   w.kill(child());
   CHECK(w.restart_step("s") == "CREATED");
-  CHECK(policy(w, child(1, 2)) == "RESTART_FROM_INCOMPLETE");
+  CHECK(policy_of(w, child(1, 2)) == "RESTART_FROM_INCOMPLETE");
   w.done("a", child());
   CHECK(w.restart_step("s") == "400");
   w.done("b");
@@ -217,7 +217,7 @@ TEST_CASE("E15: a restart of a step of one iteration runs that one, then those n
   CHECK(w.loop("f").at("foreach_run_id") == 2);
   CHECK(w.loop("f").at("ancestor_iteration_count") == 3);
   CHECK(w.details("f") == R"({"IN_PROGRESS":[3],"SUCCEEDED":[[1,2]]})");
-  CHECK(policy(w, iteration(w, 3)) == "RESTART_FROM_SPECIFIC");
+  CHECK(policy_of(w, iteration(w, 3)) == "RESTART_FROM_SPECIFIC");
   CHECK(path(w, iteration(w, 3)).ends_with(R"("instance_id":3,"step_id":"s"}])"));
   w.done("s", iteration(w, 3));
   w.done("s", iteration(w, 4));
@@ -352,7 +352,7 @@ TEST_CASE("E15: the path goes through loops inside loops") {
   w.done("s", inner(2, 2));
   REQUIRE(w.run() == "FAILED");
   CHECK(w.restart_step("s", inner(2, 1)) == "CREATED");
-  CHECK(policy(w, iteration(w, 2)) == "RESTART_FROM_SPECIFIC");
+  CHECK(policy_of(w, iteration(w, 2)) == "RESTART_FROM_SPECIFIC");
   CHECK(w.details("g", iteration(w, 2)) == R"({"IN_PROGRESS":[1],"SUCCEEDED":[2]})");
   w.done("s", inner(2, 1));
   CHECK(w.run({1, 2}) == "SUCCEEDED");

@@ -9,7 +9,7 @@ using namespace tutti::scenario;
 
 namespace {
 
-beyond_yaml policy(const std::string& json) {
+beyond_yaml retries(const std::string& json) {
   return {.retry = {{"a", json}}};
 }
 
@@ -61,7 +61,7 @@ TEST_CASE("B5: the last user error is fatal") {
 
 TEST_CASE("B5: without retries the first user error is fatal") {
   world w;
-  w.push(one_job(), policy(R"({"error_retry_limit": 0})"));
+  w.push(one_job(), retries(R"({"error_retry_limit": 0})"));
   w.start();
   w.user_error("a");
   CHECK(w.attempts("a") == "#1 FATALLY_FAILED");
@@ -89,7 +89,7 @@ TEST_CASE("B6: user errors and platform errors are counted apart") {
 
 TEST_CASE("B7: a fixed back-off stays the same up to the limit") {
   world w;
-  w.push(one_job(), policy(R"({"error_retry_limit": 10,
+  w.push(one_job(), retries(R"({"error_retry_limit": 10,
     "backoff": {"type": "FIXED_BACKOFF", "error_retry_backoff_in_secs": 1}})"));
   w.start();
   for (auto i = 0; i < 10; ++i) {
@@ -102,7 +102,7 @@ TEST_CASE("B7: a fixed back-off stays the same up to the limit") {
 
 TEST_CASE("B8: the back-off doubles up to its cap") {
   world w;
-  w.push(one_job(), policy(R"({"error_retry_limit": 9})"));
+  w.push(one_job(), retries(R"({"error_retry_limit": 9})"));
   w.start();
   for (auto seconds : {60, 120, 240, 480, 600, 600}) {
     w.user_error("a");
@@ -135,7 +135,7 @@ TEST_CASE("B8: the timeline tells the back-off in hours, minutes and seconds") {
 
 TEST_CASE("B9: a retry policy that cannot be evaluated gives the default one") {
   world w;
-  w.push(one_job(), policy(R"({"error_retry_limit": "${missing}"})"));
+  w.push(one_job(), retries(R"({"error_retry_limit": "${missing}"})"));
   w.start();
   CHECK(w.has_job("a"));
   CHECK(w.step_retry("a", "error_retry_limit") == 2);

@@ -1,10 +1,13 @@
 #!/usr/bin/env python3
 """Fails if a file includes a header of a folder it must not know, or if code that gets time and
-randomness as arguments asks the process for them."""
+randomness as arguments asks the process for them, or if a folder has too many sources."""
 
+import collections
+import functools
 import pathlib
 import re
 import sys
+from collections.abc import Iterator
 
 # Folder -> folders it may include besides itself. The longest match counts.
 MAY_USE = {
@@ -67,6 +70,8 @@ AMBIENT = re.compile(
     r"|std::(?:time|clock|rand|srand)(?=\s*\()|s?rand(?=\s*\(\s*\))|time(?=\s*\(\s*(?:nullptr|NULL|0|&)))\b"
     r"|(?<![\w.>:])::(?:time|clock|rand|getpid)(?=\s*\()")
 COMMENT_OR_TEXT = re.compile(r'//[^\n]*|/\*.*?\*/|"(?:[^"\\\n]|\\.)*"|\'(?:[^\'\\\n]|\\.)\'', re.S)
+SOURCES_PER_FOLDER_MAX = 60
+ROOM = re.compile(r"runtime/engine/(\w+)/")
 OURS = re.compile(r'^#include "((?:\w+/)+\w+\.hpp)"', re.M)
 THEIRS = re.compile(r"^#\s*include <([\w+/-]+)[./]", re.M)
 
@@ -94,10 +99,57 @@ def ambient(path):
         for word in AMBIENT.findall(line):
             yield f"{name}:{number}: {word} is an argument in runtime/, never asked for"
 
+def room_of(name: str) -> str | None:
+    match = ROOM.match(name)
+    return match[1] if match else None
+
+@functools.cache
+def includes(name: str) -> list[str]:
+    path = pathlib.Path(name)
+    return OURS.findall(path.read_text()) if path.exists() else []
+
+def reachable(name: str) -> dict[str, str]:
+    """Maps each header that a file gets, directly or not, to a file that includes it."""
+    found: dict[str, str] = {}
+    pending = [name]
+    while pending:
+        current = pending.pop()
+        for header in includes(current):
+            if header not in found:
+                found[header] = current
+                pending.append(header)
+    return found
+
+def broken_room_rule(room: str, header: str) -> str | None:
+    other = room_of(header)
+    if other in (None, room):
+        return None
+    if other == "views":
+        return "no room uses views"
+    if room == "views" and header.endswith(("/entity.hpp", "/processor.hpp")):
+        return "views read states, never what decides"
+    if other != "machine" and header.endswith("/processor.hpp"):
+        return "a processor is private to its room"
+    return None
+
+def room_problems(name: str) -> Iterator[str]:
+    if room := room_of(name):
+        for header, by in reachable(name).items():
+            if rule := broken_room_rule(room, header):
+                way = "" if by == name else f" (through {by})"
+                yield f"{name}: must not include {header}{way}: {rule}"
+
+def crowded(files: list[pathlib.Path]) -> Iterator[str]:
+    for folder, count in collections.Counter(path.parent for path in files).items():
+        if count > SOURCES_PER_FOLDER_MAX:
+            yield f"{folder}: has {count} sources, more than {SOURCES_PER_FOLDER_MAX}"
+
 def main():
     tops = sorted({rule.split("/")[0] for rule in MAY_USE})
     files = [p for top in tops for p in pathlib.Path(top).rglob("*.?pp")]
     found = [line for path in files for line in [*problems(path), *ambient(path)]]
+    found += [line for path in files for line in room_problems(path.as_posix())]
+    found += crowded(files)
     print("\n".join(found) or f"{len(files)} files keep to their layers")
     return 1 if found else 0
 

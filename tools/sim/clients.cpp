@@ -1,10 +1,10 @@
 #include "tools/sim/clients.hpp"
 
 #include "runtime/base/log.hpp"
-#include "runtime/engine/messages/restart_point.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/step/state.hpp"
+#include "runtime/engine/views/restart_point.hpp"
 #include "runtime/engine/views/views.hpp"
 #include "tools/sim/all_rows.hpp"
 #include "tools/sim/definitions.hpp"

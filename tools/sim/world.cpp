@@ -2,10 +2,10 @@
 
 #include "actors/node/uuid.hpp"
 #include "runtime/base/overload.hpp"
-#include "runtime/engine/messages/restart_point.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/step/state.hpp"
+#include "runtime/engine/views/restart_point.hpp"
 #include "runtime/engine/workflow/state.hpp"
 #include "runtime/sel/evaluator.hpp"
 #include "tools/sim/calls.hpp"

@@ -62,4 +62,9 @@ error not_held(const entity_id& step, std::int64_t version_id, std::int64_t atte
 
 result<breakpoints_memory> load_breakpoints(const entity_id& id, const row_reader& rows);
 
+/// `[workflow][version][instance][run][step][attempt]`, as errors name a breakpoint.
+std::string breakpoint_identifier(const std::string& workflow_id, std::int64_t version,
+                                  std::int64_t instance, std::int64_t run, const std::string& step,
+                                  std::int64_t attempt);
+
 } // namespace tutti::engine

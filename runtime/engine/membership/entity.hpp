@@ -6,8 +6,10 @@
 
 namespace tutti::engine {
 
-/// Judges a `cluster_order` and folds the consequences into `memory`; other messages change
+using membership_inbox = std::variant<cluster_order>;
+
+/// Processes a `cluster_order` and folds the consequences into `memory`; other messages change
 /// nothing. Answers `cluster_changed`.
-result<outcome> decide(cluster_memory& memory, const message& what, const surroundings& around);
+result<outcome> decide(cluster_memory& memory, const message& what, const surroundings& ctx);
 
 } // namespace tutti::engine

@@ -1,6 +1,6 @@
-#include "runtime/engine/membership/entity.hpp"
+#include "runtime/engine/machine/processor.hpp"
 
-#include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/membership/entity.hpp"
 
 namespace tutti::engine {
 
@@ -13,40 +13,38 @@ cluster_changed answer_of(const cluster::membership& now, cluster::node_no about
   return out;
 }
 
+class membership_processor : public processor {
+public:
+  using inbox = membership_inbox;
+
+  membership_processor(cluster_memory& memory, const surroundings& ctx)
+    : processor(ctx),
+      mem_(memory) {}
+
+  status on(const cluster_order& x) {
+    auto change = cluster::decide(mem_.members, x.what, ctx_.now);
+    if (!change)
+      return refuse(change.error());
+    for (auto& row : change->rows) {
+      if (auto ok = cluster::evolve(mem_.members, row); !ok)
+        return ok;
+      if (row.value)
+        write_bytes(std::move(row.key), std::move(*row.value));
+      else
+        erase_row(std::move(row.key));
+    }
+    out_.answer = answer_of(mem_.members, change->node);
+    return unit{};
+  }
+
+private:
+  cluster_memory& mem_;
+};
+
 } // namespace
 
-result<outcome> decide(cluster_memory& memory, const message& what, const surroundings& around) {
-  outcome out;
-  auto* order = std::get_if<cluster_order>(&what);
-  if (!order)
-    return out;
-  auto change = cluster::decide(memory.members, order->what, around.now);
-  if (!change) {
-    out.refusal = change.error();
-    return out;
-  }
-  for (auto& row : change->rows) {
-    if (auto ok = cluster::evolve(memory.members, row); !ok)
-      return ok.error();
-    out.rows.push_back({std::move(row.key), std::move(row.value)});
-  }
-  out.answer = answer_of(memory.members, change->node);
-  return out;
-}
-
-result<cluster_memory> load_cluster(const row_reader& rows) {
-  cluster_memory out;
-  status read{unit{}};
-  auto [first, last] = rows::table(cluster::membership_table);
-  auto ok = rows.scan(first, last, [&](std::string_view key, std::string_view value) {
-    read = cluster::evolve(out.members, {std::string{key}, std::string{value}});
-    return read.has_value();
-  });
-  if (!ok)
-    return ok.error();
-  if (!read)
-    return read.error();
-  return out;
+result<outcome> decide(cluster_memory& memory, const message& what, const surroundings& ctx) {
+  return process(membership_processor{memory, ctx}, what);
 }
 
 } // namespace tutti::engine

@@ -6,8 +6,10 @@
 
 namespace tutti::engine {
 
-/// Judges a message and folds the consequences into `memory`. `rows` must show what this entity
+using permit_inbox = std::variant<ask_permits, return_permits, change_tag_permit, resume_entity>;
+
+/// Processes a message and folds the consequences into `memory`. `rows` must show what this entity
 /// wrote before, applied or not.
-result<outcome> decide(permits_memory& memory, const message& what, const surroundings& around);
+result<outcome> decide(permits_memory& memory, const message& what, const surroundings& ctx);
 
 } // namespace tutti::engine

@@ -1,8 +1,8 @@
-#include "runtime/engine/permit/entity.hpp"
+#include "runtime/engine/machine/processor.hpp"
 
 #include "runtime/engine/machine/slice_budget.hpp"
+#include "runtime/engine/permit/entity.hpp"
 #include "runtime/engine/permit/rows.hpp"
-#include "runtime/model/stored.hpp"
 
 #include <algorithm>
 #include <deque>
@@ -34,38 +34,117 @@ std::size_t bytes_to_hold(const attempt_name& who, const tag_request& x) {
 }
 
 /// One call of `decide`. Rows that it has changed are looked up here first.
-class permit_judge {
+class permit_processor : public processor {
 public:
-  permit_judge(permits_memory& memory, const surroundings& around)
-    : mem_(memory),
-      state_(memory.state),
-      around_(around) {}
+  using inbox = permit_inbox;
 
-  void handle(const message& what) {
-    if (auto* wish = std::get_if<ask_permits>(&what))
-      on_ask(*wish);
-    else if (auto* end = std::get_if<return_permits>(&what))
-      on_return(*end);
-    else if (auto* change = std::get_if<change_tag_permit>(&what))
-      on_change(*change);
-    else if (std::holds_alternative<resume_entity>(what)) {
-      goes_on_ = false;
-      serve();
+  permit_processor(permits_memory& memory, const surroundings& ctx)
+    : processor(ctx),
+      mem_(memory),
+      state_(memory.state),
+      before_(memory.state) {}
+
+  void on(const ask_permits& x) {
+    auto& mine = request(x.who);
+    if (mine.now) {
+      if (mine.now->held)
+        tell(x.who);
+      return;
     }
+    tag_request made;
+    for (auto& wanted : x.tags)
+      if (!has(made.tags, wanted.name)) {
+        made.tags.push_back(wanted.name);
+        take_limit(wanted);
+      }
+    for (auto& who : x.above)
+      hand_down(who, made.tags);
+    // Whoever waits for a tag that got free has asked before.
+    serve();
+    made.number = ++state_.last;
+    made.time = ctx_.now;
+    mine.now = std::move(made);
+    settle(x.who, mine);
   }
 
-  const std::optional<error>& broken() const { return broken_; }
+  void on(const return_permits& what) {
+    if (what.only) {
+      hand_down(what.who, *what.only);
+      serve();
+      return;
+    }
+    auto& x = request(what.who);
+    if (!x.now)
+      return;
+    auto gone = std::exchange(x.now, std::nullopt);
+    x.changed = true;
+    if (gone->held)
+      for (auto& name : gone->tags)
+        release(name, gone->number);
+    else
+      leave_line(gone->missing, gone->number);
+    serve();
+  }
 
-  outcome take(const permits_state& before) {
-    for (auto& [name, x] : tags_)
-      if (!(x.now == x.before))
-        write(rows::tag_use(name), is_idle(x.now) ? nullptr : &x.now);
-    for (auto& [key, x] : requests_)
-      if (x.changed)
-        write(key, x.now ? &*x.now : nullptr);
-    if (!(state_ == before))
-      write(rows::permits(), &state_);
-    return std::move(out_);
+  void on(const change_tag_permit& x) {
+    auto name = x.request.tag.value_or("");
+    auto key = rows::tag_permit(name);
+    auto known = read<model::tag_permit>(key);
+    tag_permit_changed done;
+    done.what.tag = name;
+    if (x.remove) {
+      tag(name).now.permit.reset();
+      if (known)
+        erase_row(std::move(key));
+      if (x.with_subtags)
+        remove_subtags(name, x);
+    } else {
+      auto limit = std::to_string(x.request.max_allowed);
+      auto text = "User [" + x.author.name + "]"
+                  + (known ? " updated the tag permit to the new limit [" + limit + "]"
+                           : " created the tag permit with limit [" + limit + "]");
+      done.what.max_allowed = x.request.max_allowed;
+      done.what.extras = x.request.extras;
+      done.what.timeline = known ? std::move(known->timeline) : std::nullopt;
+      if (!done.what.timeline)
+        done.what.timeline.emplace();
+      model::append_timeline(done.what.timeline->events,
+                             model::log_event(ctx_.now, model::log_level::info, text));
+      tag(name).now.permit = x.request.max_allowed;
+      write_row(std::move(key), done.what);
+    }
+    out_.answer = std::move(done);
+    free_.insert(name);
+    serve();
+  }
+
+  void on(const resume_entity&) {
+    goes_on_ = false;
+    serve();
+  }
+
+  status finish() {
+    if (broken_)
+      return *broken_;
+    for (const auto& [name, x] : tags_) {
+      if (x.now == x.before)
+        continue;
+      invariant(x.now.used >= 0, "a tag is released only by its holders");
+      invariant(x.now.waiting >= 0, "a request leaves only a line that it stands in");
+      if (is_idle(x.now))
+        erase_row(rows::tag_use(name));
+      else
+        write_row(rows::tag_use(name), x.now);
+    }
+    for (const auto& [key, x] : requests_) {
+      if (x.changed && x.now)
+        write_row(key, *x.now);
+      else if (x.changed)
+        erase_row(key);
+    }
+    if (state_ != before_)
+      write_row(rows::permits(), state_);
+    return unit{};
   }
 
 private:
@@ -87,88 +166,14 @@ private:
     bool over = false;
   };
 
-  // -- messages -----------------------------------------------------------------------------------
-
-  void on_ask(const ask_permits& x) {
-    auto& mine = request(x.who);
-    if (mine.now) {
-      if (mine.now->held)
-        tell(x.who);
-      return;
-    }
-    tag_request made;
-    for (auto& wanted : x.tags)
-      if (!has(made.tags, wanted.name)) {
-        made.tags.push_back(wanted.name);
-        take_limit(wanted);
-      }
-    for (auto& who : x.above)
-      hand_down(who, made.tags);
-    // Whoever waits for a tag that got free has asked before.
-    serve();
-    made.number = ++state_.last;
-    made.time = around_.now;
-    mine.now = std::move(made);
-    settle(x.who, mine);
-  }
-
-  void on_return(const return_permits& what) {
-    if (what.only) {
-      hand_down(what.who, *what.only);
-      serve();
-      return;
-    }
-    auto& x = request(what.who);
-    if (!x.now)
-      return;
-    auto gone = std::exchange(x.now, std::nullopt);
-    x.changed = true;
-    if (gone->held)
-      for (auto& name : gone->tags)
-        release(name, gone->number);
-    else
-      leave_line(gone->missing, gone->number);
-    serve();
-  }
-
-  void on_change(const change_tag_permit& x) {
-    auto name = x.request.tag.value_or("");
-    auto key = rows::tag_permit(name);
-    auto known = read<model::tag_permit>(key);
-    tag_permit_changed done;
-    done.what.tag = name;
-    if (x.remove) {
-      tag(name).now.permit.reset();
-      if (known)
-        out_.rows.push_back({std::move(key), std::nullopt});
-      if (x.with_subtags)
-        remove_subtags(name, x);
-    } else {
-      auto limit = std::to_string(x.request.max_allowed);
-      auto text = "User [" + x.author.name + "]"
-                  + (known ? " updated the tag permit to the new limit [" + limit + "]"
-                           : " created the tag permit with limit [" + limit + "]");
-      done.what.max_allowed = x.request.max_allowed;
-      done.what.extras = x.request.extras;
-      done.what.timeline = known ? std::move(known->timeline) : std::nullopt;
-      if (!done.what.timeline)
-        done.what.timeline.emplace();
-      model::append_timeline(done.what.timeline->events,
-                             model::log_event(around_.now, model::log_level::info, text));
-      tag(name).now.permit = x.request.max_allowed;
-      write(std::move(key), &done.what);
-    }
-    out_.answer = std::move(done);
-    free_.insert(name);
-    serve();
-  }
+  // -- limits -------------------------------------------------------------------------------------
 
   /// Removes a slice of the limits, and sends the order again if more may be left.
   void remove_subtags(const std::string& name, const change_tag_permit& order) {
     auto [from, to] = rows::tag_permits_with_prefix(name + ":");
     slice_budget budget{looked_at_max};
     std::vector<std::string> found;
-    auto ok = around_.rows->scan(from, to, [&](std::string_view key, std::string_view) {
+    auto ok = ctx_.rows->scan(from, to, [&](std::string_view key, std::string_view) {
       found.emplace_back(rows::first_text(key));
       return budget.spend(key.size());
     });
@@ -176,11 +181,11 @@ private:
       broken_ = ok.error();
     for (auto& subtag : found) {
       tag(subtag).now.permit.reset();
-      out_.rows.push_back({rows::tag_permit(subtag), std::nullopt});
+      erase_row(rows::tag_permit(subtag));
       free_.insert(subtag);
     }
     if (!budget.has_room())
-      out_.sends.push_back({mem_.id, make_message(order)});
+      send(mem_.id, order);
   }
 
   // -- tags ---------------------------------------------------------------------------------------
@@ -214,17 +219,18 @@ private:
 
   void release(const std::string& name, std::int64_t number) {
     --tag(name).now.used;
-    out_.rows.push_back({rows::tag_place(name, true, number), std::nullopt});
+    erase_row(rows::tag_place(name, true, number));
     free_.insert(name);
   }
 
   void leave_line(const std::string& name, std::int64_t number) {
     --tag(name).now.waiting;
-    out_.rows.push_back({rows::tag_place(name, false, number), std::nullopt});
+    erase_row(rows::tag_place(name, false, number));
   }
 
   /// All tags of a request at once, or a place in the line of the first that is missing.
   void settle(const attempt_name& who, known_request& x) {
+    invariant(x.now && !x.now->held, "a request gets its tags once");
     auto& wish = *x.now;
     x.changed = true;
     auto missing = std::find_if(wish.tags.begin(), wish.tags.end(), [&](auto& name) {
@@ -234,19 +240,17 @@ private:
     wish.missing = wish.held ? std::string{} : *missing;
     if (!wish.held) {
       ++tag(wish.missing).now.waiting;
-      write(rows::tag_place(wish.missing, false, wish.number), &who);
+      write_row(rows::tag_place(wish.missing, false, wish.number), who);
       return;
     }
     for (auto& name : wish.tags) {
       ++tag(name).now.used;
-      write(rows::tag_place(name, true, wish.number), &who);
+      write_row(rows::tag_place(name, true, wish.number), who);
     }
     tell(who);
   }
 
-  void tell(const attempt_name& who) {
-    out_.sends.push_back({who.step, make_message(permits_given{who.attempt})});
-  }
+  void tell(const attempt_name& who) { send(who.step, permits_given{who.attempt}); }
 
   // -- lines --------------------------------------------------------------------------------------
 
@@ -282,7 +286,7 @@ private:
       if (tag(x.tag).now.has_room() && fill(x))
         state_.open.push_back(x.tag);
     if (!std::exchange(goes_on_, true))
-      out_.sends.push_back({mem_.id, make_message(resume_entity{})});
+      send(mem_.id, resume_entity{});
   }
 
   /// The line with the oldest request, of those whose tag can be had; null if there is none.
@@ -302,17 +306,13 @@ private:
     auto& use = tag(x.tag).now;
     auto most = use.limit() ? std::min(*use.limit() - use.used, places_read_max) : places_read_max;
     auto [from, to] = rows::tag_places(x.tag, false);
-    auto ok = around_.rows->scan(x.behind.empty() ? from : x.behind + '\0', to,
-                                 [&](std::string_view key, std::string_view value) {
-                                   x.behind = key;
-                                   auto who = model::decode<attempt_name>(value);
-                                   if (who)
-                                     x.places.emplace_back(rows::place_number(key),
-                                                           std::move(*who));
-                                   else
-                                     broken_ = who.error();
-                                   return who && --most > 0;
-                                 });
+    if (!x.behind.empty())
+      from = x.behind + '\0';
+    auto ok = scan_rows<attempt_name>(*ctx_.rows, from, to, [&](auto key, attempt_name who) {
+      x.behind = key;
+      x.places.emplace_back(rows::place_number(key), std::move(who));
+      return --most > 0;
+    });
     if (!ok)
       broken_ = ok.error();
     x.over = most > 0;
@@ -339,28 +339,16 @@ private:
 
   template <class T>
   std::optional<T> read(const std::string& key) {
-    auto row = around_.rows->get(key);
-    auto x = row && *row ? model::decode<T>(**row) : result<T>{T{}};
-    if (!row)
-      broken_ = row.error();
-    else if (!x)
-      broken_ = x.error();
-    else if (*row)
-      return std::move(*x);
+    auto row = read_row<T>(key);
+    if (row)
+      return std::move(*row);
+    broken_ = row.error();
     return std::nullopt;
-  }
-
-  /// Null erases the row.
-  template <class T>
-  void write(std::string key, const T* value) {
-    out_.rows.push_back(
-      {std::move(key), value ? std::optional{model::encode(*value)} : std::nullopt});
   }
 
   permits_memory& mem_;
   permits_state& state_;
-  const surroundings& around_;
-  outcome out_;
+  permits_state before_;
   std::optional<error> broken_; ///< rows could not be read: what was decided does not count
   std::map<std::string, known_tag> tags_;
   std::map<std::string, known_request> requests_; ///< by key
@@ -371,27 +359,8 @@ private:
 
 } // namespace
 
-result<outcome> decide(permits_memory& memory, const message& what, const surroundings& around) {
-  auto before = memory.state;
-  permit_judge j{memory, around};
-  j.handle(what);
-  if (j.broken())
-    return *j.broken();
-  return j.take(before);
-}
-
-result<permits_memory> load_permits(const entity_id& id, const row_reader& reader) {
-  permits_memory mem{id, {}};
-  auto row = reader.get(rows::permits());
-  if (!row)
-    return row.error();
-  if (!*row)
-    return mem;
-  auto state = model::decode<permits_state>(**row);
-  if (!state)
-    return error{ec::corrupt, "row of the tag permits: " + state.error().message};
-  mem.state = std::move(*state);
-  return mem;
+result<outcome> decide(permits_memory& memory, const message& what, const surroundings& ctx) {
+  return process(permit_processor{memory, ctx}, what);
 }
 
 } // namespace tutti::engine

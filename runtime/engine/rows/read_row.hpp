@@ -28,6 +28,23 @@ result<std::optional<T>> read_row(const row_reader& reader, std::string_view key
   return std::optional<T>{std::move(*value)};
 }
 
+/// The last row in [from, to), or nothing if there is none.
+template <class T>
+result<std::optional<T>> read_last_row(const row_reader& reader, std::string_view from,
+                                       std::string_view to) {
+  result<std::optional<T>> found{std::optional<T>{}};
+  auto scanned = reader.scan_back(from, to, [&](std::string_view key, std::string_view bytes) {
+    if (auto value = model::decode<T>(bytes))
+      found = std::optional<T>{std::move(*value)};
+    else
+      found = corrupt_row(key, value.error());
+    return false;
+  });
+  if (!scanned)
+    return scanned.error();
+  return found;
+}
+
 /// Calls `visit(key, T&&)` for the rows in [from, to), in order, until it returns false.
 template <class T, class Visitor>
 status scan_rows(const row_reader& reader, std::string_view from, std::string_view to,

@@ -6,7 +6,10 @@
 
 namespace tutti::engine {
 
-/// Judges a message and folds the consequences into `memory`.
-result<outcome> decide(signal_memory& memory, const message& what, const surroundings& around);
+using signal_inbox = std::variant<announce_signal, watch_signal, unwatch_signal, search_signal,
+                                  tell_signal, timer_fired>;
+
+/// Processes a message and folds the consequences into `memory`.
+result<outcome> decide(signal_memory& memory, const message& what, const surroundings& ctx);
 
 } // namespace tutti::engine

@@ -1,12 +1,12 @@
-#include "runtime/engine/signal/entity.hpp"
+#include "runtime/engine/machine/processor.hpp"
 
 #include "runtime/engine/machine/slice_budget.hpp"
+#include "runtime/engine/signal/entity.hpp"
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/signal/retention.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/signal/search.hpp"
 #include "runtime/model/json.hpp"
-#include "runtime/model/stored.hpp"
 
 #include <boost/json/object.hpp>
 #include <boost/json/value.hpp>
@@ -20,11 +20,6 @@ namespace {
 
 /// Listeners that are looked at with one message.
 constexpr std::size_t told_max = 250;
-
-error missing(const std::string& name, std::int64_t seq_id) {
-  return {ec::corrupt,
-          "instance " + std::to_string(seq_id) + " of signal [" + name + "] has no row"};
-}
 
 error already_there(const model::signal_instance& x) {
   auto shown = model::to_json(x).as_object();
@@ -41,49 +36,25 @@ error already_there(const model::signal_instance& x) {
 }
 
 /// One call of `decide`.
-class signal_judge {
+class signal_processor : public processor {
 public:
-  signal_judge(signal_memory& memory, const surroundings& around) : mem_(memory), around_(around) {}
+  using inbox = signal_inbox;
 
-  status handle(const message& what) {
-    if (auto* order = std::get_if<announce_signal>(&what))
-      return on_announce(*order);
-    if (auto* wish = std::get_if<watch_signal>(&what))
-      return on_watch(*wish);
-    if (auto* wish = std::get_if<unwatch_signal>(&what))
-      return on_unwatch({wish->by, wish->conditions});
-    if (auto* search = std::get_if<search_signal>(&what))
-      return on_search(*search);
-    if (std::holds_alternative<tell_signal>(what)) {
-      mem_.state.telling = false;
-      return tell();
-    }
-    if (auto* timer = std::get_if<timer_fired>(&what))
-      return forget_instances(mem_, *timer, around_, out_);
-    return unit{}; // Nothing else is meant for a signal.
-  }
+  signal_processor(signal_memory& memory, const surroundings& ctx)
+    : processor(ctx),
+      mem_(memory),
+      before_(memory.state) {}
 
-  result<outcome> take(const signal_state& before) {
-    if (auto ok = plan_forgetting(mem_, around_, out_); !ok)
-      return ok.error();
-    if (!(mem_.state == before))
-      out_.rows.push_back({rows::signal(mem_.name()), model::encode(mem_.state)});
-    return std::move(out_);
-  }
-
-private:
-  // -- instances ----------------------------------------------------------------------------------
-
-  status on_announce(const announce_signal& x) {
+  status on(const announce_signal& x) {
     auto& name = mem_.name();
     stored_signal next{x.what, x.request};
     next.what.name = name;
-    next.what.create_time = around_.now;
+    next.what.create_time = ctx_.now;
     if (next.what.request_time == 0)
-      next.what.request_time = around_.now;
+      next.what.request_time = ctx_.now;
     if (next.what.instance_id.empty())
       next.what.instance_id = instance_id_of(name, next.what.params);
-    auto row = around_.rows->get(rows::signal_request(name, next.what.instance_id));
+    auto row = read_row<std::int64_t>(rows::signal_request(name, next.what.instance_id));
     if (!row)
       return row.error();
     if (*row)
@@ -98,12 +69,56 @@ private:
     return tell();
   }
 
+  status on(const watch_signal& x) {
+    if (is_step(x.by))
+      return search(x, signal_search{mem_.state.latest, {}, 0}, false);
+    send(x.by.who, signal_watched{x.by.token, mem_.name(), mem_.state.latest});
+    return add(x);
+  }
+
+  status on(const unwatch_signal& x) {
+    auto key = rows::signal_listener(mem_.name(), watch_signal{x.by, x.conditions});
+    auto there = ctx_.rows->get(key);
+    if (!there)
+      return there.error();
+    if (*there)
+      remove(std::move(key));
+    return unit{};
+  }
+
+  /// An instance that came while the search went on has taken the listener away.
+  status on(const search_signal& x) {
+    auto there = ctx_.rows->get(rows::signal_listener(mem_.name(), x.what));
+    if (!there)
+      return there.error();
+    return *there ? search(x.what, x.search, true) : status{unit{}};
+  }
+
+  status on(const tell_signal&) {
+    mem_.state.telling = false;
+    return tell();
+  }
+
+  status on(const timer_fired& x) { return forget_instances(mem_, x, ctx_, out_); }
+
+  status finish() {
+    if (auto ok = plan_forgetting(mem_, ctx_, out_); !ok)
+      return ok;
+    const auto& state = mem_.state;
+    invariant(state.latest >= before_.latest, "a signal never uses a number twice");
+    invariant(state.told >= before_.told, "listeners never hear of an instance twice");
+    invariant(state.told <= state.latest, "listeners hear only of instances that exist");
+    if (state != before_)
+      write_row(rows::signal(mem_.name()), state);
+    return unit{};
+  }
+
+private:
+  // -- instances ----------------------------------------------------------------------------------
+
   /// Such an instance is there already: by this very request, or by another one.
-  status tell_known(const announce_signal& x, const stored_signal& next, const std::string& row) {
-    auto number = model::decode<std::int64_t>(row);
-    if (!number)
-      return number.error();
-    auto known = read_signal(mem_.name(), *number, *around_.rows);
+  status tell_known(const announce_signal& x, const stored_signal& next, std::int64_t number) {
+    auto known = read_signal(mem_.name(), number, *ctx_.rows);
     if (!known)
       return known.error();
     if (x.by)
@@ -118,83 +133,55 @@ private:
   void store(const stored_signal& x) {
     auto& name = mem_.name();
     auto number = x.what.seq_id;
-    out_.rows.push_back({rows::signal_instance(name, number), model::encode(x)});
-    out_.rows.push_back({rows::signal_request(name, x.what.instance_id), model::encode(number)});
+    write_row(rows::signal_instance(name, number), x);
+    write_row(rows::signal_request(name, x.what.instance_id), number);
     if (x.what.params)
       for (auto& [param, value] : *x.what.params)
-        out_.rows.push_back({rows::signal_value(name, param, index_text(value), number), ""});
+        write_bytes(rows::signal_value(name, param, index_text(value), number), {});
   }
 
   void answer_step(const signal_listener& by, std::int64_t number, time_ms time) {
-    out_.sends.push_back(
-      {by.who, make_message(signal_announced{by.token, by.position, number, time})});
+    send(by.who, signal_announced{by.token, by.position, number, time});
   }
 
   // -- listeners ----------------------------------------------------------------------------------
 
   static bool is_step(const signal_listener& x) { return x.who.kind == entity_kind::step; }
 
-  status on_watch(const watch_signal& x) {
-    if (is_step(x.by))
-      return search(x, signal_search{mem_.state.latest, {}, 0}, false);
-    out_.sends.push_back(
-      {x.by.who, make_message(signal_watched{x.by.token, mem_.name(), mem_.state.latest})});
-    return add(x);
-  }
-
   status add(const watch_signal& x) {
     auto key = rows::signal_listener(mem_.name(), x);
-    auto there = around_.rows->get(key);
+    auto there = ctx_.rows->get(key);
     if (!there)
       return there.error();
     if (!*there)
       ++mem_.state.listeners;
-    out_.rows.push_back({std::move(key), model::encode(x)});
-    return unit{};
-  }
-
-  status on_unwatch(const watch_signal& x) {
-    auto key = rows::signal_listener(mem_.name(), x);
-    auto there = around_.rows->get(key);
-    if (!there)
-      return there.error();
-    if (*there)
-      remove(std::move(key));
+    write_row(std::move(key), x);
     return unit{};
   }
 
   void remove(std::string key) {
-    out_.rows.push_back({std::move(key), std::nullopt});
+    erase_row(std::move(key));
     --mem_.state.listeners;
   }
 
-  /// An instance that came while the search went on has taken the listener away.
-  status on_search(const search_signal& x) {
-    auto there = around_.rows->get(rows::signal_listener(mem_.name(), x.what));
-    if (!there)
-      return there.error();
-    return *there ? search(x.what, x.search, true) : status{unit{}};
-  }
-
   status search(const watch_signal& x, signal_search progress, bool is_listener) {
-    auto page = search_on(x, progress, *around_.rows, mem_.name());
+    auto page = search_on(x, progress, *ctx_.rows, mem_.name());
     if (!page)
       return page.error();
     if (page->found) {
       if (is_listener)
         remove(rows::signal_listener(mem_.name(), x));
-      send(x.by, page->found->what);
+      deliver(x.by, page->found->what);
       return unit{};
     }
     if (!page->over)
-      out_.sends.push_back({mem_.id, make_message(search_signal{x, std::move(progress)})});
+      send(mem_.id, search_signal{x, std::move(progress)});
     return is_listener ? status{unit{}} : add(x);
   }
 
-  void send(const signal_listener& to, const model::signal_instance& x) {
-    out_.sends.push_back(
-      {to.who, make_message(signal_came{to.token, to.position, mem_.name(), x.seq_id,
-                                        x.params.value_or(model::signal_values{})})});
+  void deliver(const signal_listener& to, const model::signal_instance& x) {
+    send(to.who, signal_came{to.token, to.position, mem_.name(), x.seq_id,
+                             x.params.value_or(model::signal_values{})});
   }
 
   // -- telling ------------------------------------------------------------------------------------
@@ -215,7 +202,7 @@ private:
         return ok;
     if (state.told < state.latest) {
       state.telling = true;
-      out_.sends.push_back({mem_.id, make_message(tell_signal{})});
+      send(mem_.id, tell_signal{});
     }
     return unit{};
   }
@@ -225,7 +212,7 @@ private:
     auto number = state.told + 1;
     auto next = newest_ && newest_->what.seq_id == number
                   ? result<stored_signal>{*newest_}
-                  : read_signal(mem_.name(), number, *around_.rows);
+                  : read_signal(mem_.name(), number, *ctx_.rows);
     if (!next)
       return next.error();
     auto params = next->what.params.value_or(model::signal_values{});
@@ -251,11 +238,11 @@ private:
                     std::size_t params_bytes, slice_budget& budget) {
     auto& behind = mem_.state.told_behind;
     std::vector<std::pair<std::string, std::string>> found;
-    auto ok = around_.rows->scan(behind.empty() ? range.first : behind + '\0', range.second,
-                                 [&](std::string_view key, std::string_view value) {
-                                   found.emplace_back(key, value);
-                                   return budget.spend(key.size() + value.size() + params_bytes);
-                                 });
+    auto ok = ctx_.rows->scan(behind.empty() ? range.first : behind + '\0', range.second,
+                              [&](std::string_view key, std::string_view value) {
+                                found.emplace_back(key, value);
+                                return budget.spend(key.size() + value.size() + params_bytes);
+                              });
     if (!ok)
       return ok;
     for (auto& [key, value] : found) {
@@ -265,7 +252,7 @@ private:
       behind = key;
       if (!all_hold(listener->conditions, x.params.value_or(model::signal_values{})))
         continue;
-      send(listener->by, x);
+      deliver(listener->by, x);
       if (is_step(listener->by))
         remove(std::move(key));
     }
@@ -273,43 +260,14 @@ private:
   }
 
   signal_memory& mem_;
-  const surroundings& around_;
-  outcome out_;
+  signal_state before_;
   std::optional<stored_signal> newest_; ///< announced right now: its row cannot be read yet
 };
 
 } // namespace
 
-result<outcome> decide(signal_memory& memory, const message& what, const surroundings& around) {
-  auto before = memory.state;
-  signal_judge j{memory, around};
-  if (auto ok = j.handle(what); !ok)
-    return ok.error();
-  return j.take(before);
-}
-
-result<signal_memory> load_signal(const entity_id& id, const row_reader& reader) {
-  signal_memory mem{id, {}};
-  auto row = reader.get(rows::signal(id.workflow_id));
-  if (!row)
-    return row.error();
-  if (!*row)
-    return mem;
-  auto state = model::decode<signal_state>(**row);
-  if (!state)
-    return error{ec::corrupt, "row of " + to_string(id) + ": " + state.error().message};
-  mem.state = std::move(*state);
-  return mem;
-}
-
-result<stored_signal> read_signal(const std::string& name, std::int64_t seq_id,
-                                  const row_reader& reader) {
-  auto row = reader.get(rows::signal_instance(name, seq_id));
-  if (!row)
-    return row.error();
-  if (!*row)
-    return missing(name, seq_id);
-  return model::decode<stored_signal>(**row);
+result<outcome> decide(signal_memory& memory, const message& what, const surroundings& ctx) {
+  return process(signal_processor{memory, ctx}, what);
 }
 
 } // namespace tutti::engine

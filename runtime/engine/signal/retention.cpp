@@ -1,6 +1,7 @@
 #include "runtime/engine/signal/retention.hpp"
 
 #include "runtime/engine/machine/slice_budget.hpp"
+#include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/model/stored.hpp"
@@ -28,16 +29,11 @@ status each_old(const signal_memory& mem, std::int64_t last, const row_reader& r
                 Visit visit) {
   if (last < mem.state.oldest)
     return unit{};
-  status good = unit{};
-  auto ok = reader.scan(rows::signal_instance(mem.name(), mem.state.oldest),
-                        rows::signal_instance(mem.name(), last + 1),
-                        [&](std::string_view key, std::string_view value) {
-                          auto one = model::decode<stored_signal>(value);
-                          if (!one)
-                            good = one.error();
-                          return one && visit(rows::last_number(key), *one);
-                        });
-  return ok ? good : ok;
+  return scan_rows<stored_signal>(reader, rows::signal_instance(mem.name(), mem.state.oldest),
+                                  rows::signal_instance(mem.name(), last + 1),
+                                  [&](std::string_view key, const stored_signal& one) {
+                                    return visit(rows::last_number(key), one);
+                                  });
 }
 
 /// Gives the bytes of the keys, which hold the values of all params.

@@ -22,16 +22,12 @@ entity_id breakpoints_of(const step_memory& mem, const surroundings& around) {
 /// Asks whether the attempt is held, if its workflow has a breakpoint at this step. The breakpoints
 /// decide, not the row: it may be old.
 bool step_processor::meets_breakpoint() {
-  auto row = ctx_.rows->get(rows::breakpoints(mem_.run->defining_workflow()));
-  if (row && !*row)
-    return false;
-  auto known = row ? model::decode<breakpoints_state>(**row)
-                   : result<breakpoints_state>{row.error()};
+  auto known = read_row<breakpoints_state>(rows::breakpoints(mem_.run->defining_workflow()));
   if (!known) {
     broken_ = known.error();
     return true;
   }
-  if (!find_breakpoint(*known, mem_.id.step_id))
+  if (!*known || !find_breakpoint(**known, mem_.id.step_id))
     return false;
   mem_.state.at_breakpoint = true;
   changed_ = true;

@@ -74,15 +74,11 @@ result<std::optional<model::param>> load_step_param(const entity_id& step, std::
 }
 
 result<model::param_map> load_step_params(const entity_id& step, const row_reader& reader) {
-  result<model::param_map> read{model::param_map{}};
   auto [from, to] = rows::range_of_prefix(rows::attempt_params_prefix(step));
-  auto ok = reader.scan_back(from, to, [&](std::string_view, std::string_view value) {
-    read = model::decode<model::param_map>(value);
-    return false;
-  });
-  if (!ok)
-    return ok.error();
-  return read;
+  auto last = read_last_row<model::param_map>(reader, from, to);
+  if (!last)
+    return last.error();
+  return std::move(*last).value_or(model::param_map{});
 }
 
 namespace {

@@ -1,5 +1,6 @@
 #include "runtime/engine/template/use.hpp"
 
+#include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/params/merge.hpp"
@@ -117,15 +118,7 @@ bool is_empty(const model::value& x, bool blanks_count) {
 template_reader templates_in(const row_reader& reader) {
   return [&reader](std::string_view job_type,
                    std::string_view version) -> result<std::optional<model::job_template>> {
-    auto row = reader.get(rows::job_template(job_type, version));
-    if (!row)
-      return row.error();
-    if (!*row)
-      return std::optional<model::job_template>{};
-    auto read = model::decode<model::job_template>(**row);
-    if (!read)
-      return read.error();
-    return std::optional{std::move(*read)};
+    return read_row<model::job_template>(reader, rows::job_template(job_type, version));
   };
 }
 

@@ -6,7 +6,10 @@
 
 namespace tutti::engine {
 
-/// Judges a message and folds the consequences into `memory`.
-result<outcome> decide(triggers_memory& memory, const message& what, const surroundings& around);
+using trigger_inbox = std::variant<set_signal_triggers, signal_watched, signal_came, await_triggers,
+                                   tidy_trigger, hold_start, timer_fired>;
+
+/// Processes a message and folds the consequences into `memory`.
+result<outcome> decide(triggers_memory& memory, const message& what, const surroundings& ctx);
 
 } // namespace tutti::engine

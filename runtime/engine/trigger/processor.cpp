@@ -1,11 +1,11 @@
-#include "runtime/engine/trigger/entity.hpp"
+#include "runtime/engine/machine/processor.hpp"
 
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/signal/rows.hpp"
+#include "runtime/engine/trigger/entity.hpp"
 #include "runtime/engine/trigger/retention.hpp"
 #include "runtime/engine/trigger/start.hpp"
-#include "runtime/model/stored.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -24,42 +24,15 @@ constexpr std::int64_t held_pause_ms = 5000;
 constexpr std::size_t held_max = 50;
 
 /// One call of `decide`.
-class trigger_judge {
+class trigger_processor : public processor {
 public:
-  trigger_judge(triggers_memory& memory, const surroundings& around)
-    : mem_(memory),
-      around_(around) {}
+  using inbox = trigger_inbox;
 
-  outcome take() { return std::move(out_); }
+  trigger_processor(triggers_memory& memory, const surroundings& ctx)
+    : processor(ctx),
+      mem_(memory) {}
 
-  status handle(const message& what) {
-    if (auto* came = std::get_if<signal_came>(&what))
-      return on_signal(*came);
-    if (auto* watched = std::get_if<signal_watched>(&what))
-      return on_watched(*watched);
-    if (auto* order = std::get_if<set_signal_triggers>(&what))
-      return on_set(*order);
-    if (auto* tidied = std::get_if<tidy_trigger>(&what))
-      return tidy(tidied->uuid);
-    if (auto* full = std::get_if<hold_start>(&what))
-      hold(full->order);
-    if (auto* timer = std::get_if<timer_fired>(&what))
-      return timer->kind == timer_kind::deletion ? on_expiry(timer->due) : start_held();
-    if (std::holds_alternative<await_triggers>(what))
-      on_await();
-    return unit{};
-  }
-
-private:
-  const std::string& workflow_id() const { return mem_.id.workflow_id; }
-
-  void write(const trigger_state& x) {
-    out_.rows.push_back({rows::trigger(workflow_id(), x.uuid), model::encode(x)});
-  }
-
-  // -- which triggers are in force ----------------------------------------------------------------
-
-  status on_set(const set_signal_triggers& x) {
+  status on(const set_signal_triggers& x) {
     std::map<std::string, const model::signal_trigger*> wanted;
     for (auto& trigger : x.triggers)
       wanted.emplace(trigger_uuid(trigger), &trigger);
@@ -80,6 +53,71 @@ private:
     return unit{};
   }
 
+  status on(const signal_watched& x) {
+    auto* signal = find(x.token, x.name);
+    if (!signal)
+      return unit{};
+    signal->watched = true;
+    signal->since = x.newest;
+    signal->used = std::max(signal->used, x.newest);
+    auto& trigger = mem_.triggers.at(x.token);
+    write(trigger);
+    tell_waiters();
+    // Candidates may be left of an earlier time of the same trigger.
+    return trigger.signals.size() > 1 ? tidy(x.token) : status{unit{}};
+  }
+
+  status on(const signal_came& x) {
+    auto* signal = find(x.token, x.name);
+    // Of a subscription before this one, or passed over by a match.
+    if (!signal || !signal->watched || x.seq_id <= signal->used)
+      return unit{};
+    auto& trigger = mem_.triggers.at(x.token);
+    auto* entry = trigger.definition.definitions->find(x.name);
+    auto join = join_text(entry->join_keys.value_or(std::vector<std::string>{}), x.params);
+    if (!join)
+      return unit{};
+    trigger_match match;
+    for (auto& other : trigger.signals) {
+      auto found = other.name == x.name ? result<maybe_instance>{std::pair{x.seq_id, x.params}}
+                                        : first_candidate(trigger.uuid, other, *join);
+      if (!found)
+        return found.error();
+      if (!*found) {
+        keep(trigger.uuid, x, std::move(*join));
+        return x.seq_id - signal->used > ctx_.options->signals_kept ? expire(trigger, &x)
+                                                                    : status{unit{}};
+      }
+      match.append(other.name, std::move(**found));
+    }
+    return on_match(trigger, match);
+  }
+
+  void on(const await_triggers&) {
+    if (all_watched())
+      out_.answer = answer();
+    else if (ctx_.client != 0)
+      mem_.waiters.push_back(ctx_.client);
+  }
+
+  void on(const hold_start& x) {
+    write_row(rows::held_start(workflow_id(), x.order.uuid), x.order);
+    arm_held_starts();
+  }
+
+  status on(const tidy_trigger& x) { return tidy(x.uuid); }
+
+  status on(const timer_fired& x) {
+    return x.kind == timer_kind::deletion ? on_expiry(x.due) : start_held();
+  }
+
+private:
+  const std::string& workflow_id() const { return mem_.id.workflow_id; }
+
+  void write(const trigger_state& x) { write_row(rows::trigger(workflow_id(), x.uuid), x); }
+
+  // -- which triggers are in force ----------------------------------------------------------------
+
   signal_listener listener(const std::string& uuid) const { return {mem_.id, uuid, 0}; }
 
   static signal_conditions conditions_of(const model::signal_trigger& x, const std::string& name) {
@@ -94,9 +132,7 @@ private:
     if (definition.definitions)
       for (auto& [name, entry] : *definition.definitions) {
         next.signals.push_back({name});
-        out_.sends.push_back(
-          {signal_entity(name),
-           make_message(watch_signal{listener(uuid), conditions_of(definition, name)})});
+        send(signal_entity(name), watch_signal{listener(uuid), conditions_of(definition, name)});
       }
     write(next);
     mem_.triggers.emplace(uuid, std::move(next));
@@ -104,26 +140,11 @@ private:
 
   void remove(const trigger_state& x) {
     for (auto& signal : x.signals)
-      out_.sends.push_back(
-        {signal_entity(signal.name),
-         make_message(unwatch_signal{listener(x.uuid), conditions_of(x.definition, signal.name)})});
-    out_.rows.push_back({rows::trigger(workflow_id(), x.uuid), std::nullopt});
+      send(signal_entity(signal.name),
+           unwatch_signal{listener(x.uuid), conditions_of(x.definition, signal.name)});
+    erase_row(rows::trigger(workflow_id(), x.uuid));
     if (x.signals.size() > 1)
-      out_.sends.push_back({mem_.id, make_message(tidy_trigger{x.uuid})});
-  }
-
-  status on_watched(const signal_watched& x) {
-    auto* signal = find(x.token, x.name);
-    if (!signal)
-      return unit{};
-    signal->watched = true;
-    signal->since = x.newest;
-    signal->used = std::max(signal->used, x.newest);
-    auto& trigger = mem_.triggers.at(x.token);
-    write(trigger);
-    tell_waiters();
-    // Candidates may be left of an earlier time of the same trigger.
-    return trigger.signals.size() > 1 ? tidy(x.token) : status{unit{}};
+      send(mem_.id, tidy_trigger{x.uuid});
   }
 
   trigger_signal* find(const std::string& uuid, const std::string& name) {
@@ -147,13 +168,6 @@ private:
 
   triggers_ready answer() const { return {static_cast<std::int64_t>(mem_.triggers.size())}; }
 
-  void on_await() {
-    if (all_watched())
-      out_.answer = answer();
-    else if (around_.client != 0)
-      mem_.waiters.push_back(around_.client);
-  }
-
   void tell_waiters() {
     if (mem_.waiters.empty() || !all_watched())
       return;
@@ -163,38 +177,12 @@ private:
 
   // -- matches ------------------------------------------------------------------------------------
 
-  status on_signal(const signal_came& x) {
-    auto* signal = find(x.token, x.name);
-    // Of a subscription before this one, or passed over by a match.
-    if (!signal || !signal->watched || x.seq_id <= signal->used)
-      return unit{};
-    auto& trigger = mem_.triggers.at(x.token);
-    auto* entry = trigger.definition.definitions->find(x.name);
-    auto join = join_text(entry->join_keys.value_or(std::vector<std::string>{}), x.params);
-    if (!join)
-      return unit{};
-    trigger_match match;
-    for (auto& other : trigger.signals) {
-      auto found = other.name == x.name ? result<maybe_instance>{std::pair{x.seq_id, x.params}}
-                                        : first_candidate(trigger.uuid, other, *join);
-      if (!found)
-        return found.error();
-      if (!*found) {
-        keep(trigger.uuid, x, std::move(*join));
-        return x.seq_id - signal->used > around_.options->signals_kept ? expire(trigger, &x)
-                                                                       : status{unit{}};
-      }
-      match.append(other.name, std::move(**found));
-    }
-    return on_match(trigger, match);
-  }
-
   /// It waits for those of the other signals.
   void keep(const std::string& uuid, const signal_came& x, std::string join) {
     if (!join.empty())
-      out_.rows.push_back({rows::trigger_join(workflow_id(), uuid, x.name, join, x.seq_id), ""});
-    out_.rows.push_back({rows::trigger_candidate(workflow_id(), uuid, x.name, x.seq_id),
-                         model::encode(trigger_candidate{std::move(join), x.params, around_.now})});
+      write_bytes(rows::trigger_join(workflow_id(), uuid, x.name, join, x.seq_id), {});
+    write_row(rows::trigger_candidate(workflow_id(), uuid, x.name, x.seq_id),
+              trigger_candidate{std::move(join), x.params, ctx_.now});
   }
 
   using maybe_instance = std::optional<std::pair<std::int64_t, model::signal_values>>;
@@ -208,7 +196,7 @@ private:
     };
     constexpr auto most = std::numeric_limits<std::int64_t>::max();
     std::int64_t number = 0;
-    auto ok = around_.rows->scan(key(signal.used + 1), key(most), [&](std::string_view k, auto) {
+    auto ok = ctx_.rows->scan(key(signal.used + 1), key(most), [&](std::string_view k, auto) {
       number = rows::last_number(k);
       return false;
     });
@@ -216,26 +204,27 @@ private:
       return ok.error();
     if (number == 0)
       return maybe_instance{};
-    auto row = around_.rows->get(rows::trigger_candidate(workflow_id(), uuid, signal.name, number));
+    auto row = read_row<trigger_candidate>(
+      rows::trigger_candidate(workflow_id(), uuid, signal.name, number));
     if (!row)
       return row.error();
     if (!*row)
       return error{ec::corrupt, "instance " + std::to_string(number) + " of signal [" + signal.name
                                   + "] has no row at trigger [" + uuid + "]"};
-    auto candidate = model::decode<trigger_candidate>(**row);
-    if (!candidate)
-      return candidate.error();
-    return maybe_instance{std::pair{number, std::move(candidate->params)}};
+    return maybe_instance{std::pair{number, std::move((*row)->params)}};
   }
 
   status on_match(trigger_state& trigger, const trigger_match& match) {
-    for (auto& signal : trigger.signals)
-      signal.used = match.find(signal.name)->first;
+    for (auto& signal : trigger.signals) {
+      const auto* instance = match.find(signal.name);
+      invariant(instance && instance->first > signal.used, "a match uses no instance twice");
+      signal.used = instance->first;
+    }
     ++trigger.matches;
-    trigger.last_time = around_.now;
-    auto order = start_of(workflow_id(), trigger, match, around_);
+    trigger.last_time = ctx_.now;
+    auto order = start_of(workflow_id(), trigger, match, ctx_);
     if (order) {
-      out_.sends.push_back({workflow_entity(workflow_id()), make_message(std::move(*order))});
+      send(workflow_entity(workflow_id()), std::move(*order));
     } else {
       ++trigger.skipped;
       trigger.why_skipped = order.error().message;
@@ -254,7 +243,7 @@ private:
   }
 
   status expire(trigger_state& trigger, const signal_came* fresh) {
-    auto found = expire_candidates(workflow_id(), trigger, fresh, around_);
+    auto found = expire_candidates(workflow_id(), trigger, fresh, ctx_);
     if (!found)
       return found.error();
     // The row of a timer that has fired is erased, so the next one needs another time.
@@ -277,9 +266,9 @@ private:
     if (due == trigger.forget_due)
       return false;
     if (trigger.forget_due != 0)
-      out_.timers.push_back({false, timer_kind::deletion, trigger.forget_due, 0});
+      disarm(timer_kind::deletion, trigger.forget_due);
     if (due != 0)
-      out_.timers.push_back({true, timer_kind::deletion, due, 0});
+      arm(timer_kind::deletion, due);
     trigger.forget_due = due;
     return true;
   }
@@ -300,7 +289,7 @@ private:
       }
     }
     if (!left.has_room())
-      out_.sends.push_back({mem_.id, make_message(tidy_trigger{uuid})});
+      send(mem_.id, tidy_trigger{uuid});
     return unit{};
   }
 
@@ -308,17 +297,16 @@ private:
     if (!left.has_room())
       return unit{};
     status good = unit{};
-    auto ok = around_.rows->scan(keys.first, keys.second, [&](std::string_view key, auto value) {
+    auto ok = ctx_.rows->scan(keys.first, keys.second, [&](std::string_view key, auto value) {
       auto x = model::decode<trigger_candidate>(value);
       if (!x) {
         good = x.error();
         return false;
       }
       if (!x->join.empty())
-        out_.rows.push_back({rows::trigger_join(workflow_id(), uuid, rows::signal_of(key), x->join,
-                                                rows::last_number(key)),
-                             std::nullopt});
-      out_.rows.push_back({std::string{key}, std::nullopt});
+        erase_row(rows::trigger_join(workflow_id(), uuid, rows::signal_of(key), x->join,
+                                     rows::last_number(key)));
+      erase_row(std::string{key});
       return left.spend(key.size() + value.size());
     });
     return ok ? good : ok;
@@ -326,15 +314,10 @@ private:
 
   // -- a full queue -------------------------------------------------------------------------------
 
-  void hold(const start_run& order) {
-    out_.rows.push_back({rows::held_start(workflow_id(), order.uuid), model::encode(order)});
-    arm();
-  }
-
   /// All that are held at about the same time have one timer.
-  void arm() {
-    auto due = (around_.now / held_pause_ms + 2) * held_pause_ms;
-    out_.timers.push_back({true, timer_kind::held_starts, due, 0});
+  void arm_held_starts() {
+    auto due = (ctx_.now / held_pause_ms + 2) * held_pause_ms;
+    arm(timer_kind::held_starts, due);
   }
 
   status start_held() {
@@ -342,7 +325,7 @@ private:
     slice_budget budget{held_max};
     auto more = false;
     status good = unit{};
-    auto ok = around_.rows->scan(from, to, [&](std::string_view key, std::string_view value) {
+    auto ok = ctx_.rows->scan(from, to, [&](std::string_view key, std::string_view value) {
       more = !budget.has_room();
       if (more)
         return false;
@@ -352,47 +335,22 @@ private:
         good = order.error();
         return false;
       }
-      out_.rows.push_back({std::string{key}, std::nullopt});
-      out_.sends.push_back({workflow_entity(workflow_id()), make_message(std::move(*order))});
+      erase_row(std::string{key});
+      send(workflow_entity(workflow_id()), std::move(*order));
       return true;
     });
     if (more)
-      arm();
+      arm_held_starts();
     return ok ? good : ok;
   }
 
   triggers_memory& mem_;
-  const surroundings& around_;
-  outcome out_;
 };
 
 } // namespace
 
-result<outcome> decide(triggers_memory& memory, const message& what, const surroundings& around) {
-  trigger_judge j{memory, around};
-  if (auto ok = j.handle(what); !ok)
-    return ok.error();
-  return j.take();
-}
-
-result<triggers_memory> load_triggers(const entity_id& id, const row_reader& reader) {
-  triggers_memory mem;
-  mem.id = id;
-  auto [from, to] = rows::range_of_prefix(rows::workflow_prefix('t', id.workflow_id));
-  status good = unit{};
-  auto ok = reader.scan(from, to, [&](std::string_view, std::string_view value) {
-    auto read = model::decode<trigger_state>(value);
-    if (read)
-      mem.triggers.emplace(read->uuid, std::move(*read));
-    else
-      good = error{ec::corrupt, "row of " + to_string(id) + ": " + read.error().message};
-    return static_cast<bool>(good);
-  });
-  if (!ok)
-    return ok.error();
-  if (!good)
-    return good.error();
-  return mem;
+result<outcome> decide(triggers_memory& memory, const message& what, const surroundings& ctx) {
+  return process(trigger_processor{memory, ctx}, what);
 }
 
 } // namespace tutti::engine

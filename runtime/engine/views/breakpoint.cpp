@@ -32,20 +32,14 @@ json_result paused_attempts(const shard_reader& from, const std::string& workflo
   std::vector<model::paused_step_attempt> found;
   auto [begin, end] = rows::range_of_prefix(rows::held_prefix(workflow_id, step_id));
   for (shard_no shard = 0; shard < from.shards; ++shard) {
-    std::optional<error> broken;
     std::size_t n = 0;
-    auto ok = from.rows(shard).scan(begin, end, [&](std::string_view, std::string_view value) {
-      auto one = model::decode<model::paused_step_attempt>(value);
-      if (!one)
-        broken = one.error();
-      else
-        found.push_back(std::move(*one));
-      return !broken && ++n < paused_attempts_max;
+    using held_row = model::paused_step_attempt;
+    auto ok = scan_rows<held_row>(from.rows(shard), begin, end, [&](auto, held_row one) {
+      found.push_back(std::move(one));
+      return ++n < paused_attempts_max;
     });
     if (!ok)
       return ok.error();
-    if (broken)
-      return *broken;
   }
   std::sort(found.begin(), found.end(), [](auto& a, auto& b) {
     return std::tie(a.create_time, a.workflow_id, a.workflow_instance_id)

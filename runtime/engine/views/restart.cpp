@@ -1,5 +1,5 @@
-#include "runtime/engine/messages/restart_point.hpp"
 #include "runtime/engine/run/restart_path.hpp"
+#include "runtime/engine/views/restart_point.hpp"
 #include "runtime/engine/views/rows.hpp"
 
 #include <algorithm>

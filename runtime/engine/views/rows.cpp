@@ -170,15 +170,11 @@ result<step_state> read_attempt(const shard_reader& from, const entity_id& step,
       return row.error();
     return row->value_or(step_state{});
   }
-  result<step_state> found{step_state{}};
   auto [begin, end] = rows::range_of_prefix(rows::attempts_prefix(step));
-  auto ok = reader.scan_back(begin, end, [&](std::string_view, std::string_view value) {
-    found = model::decode<step_state>(value);
-    return false;
-  });
-  if (!ok)
-    return ok.error();
-  return found;
+  auto last = read_last_row<step_state>(reader, begin, end);
+  if (!last)
+    return last.error();
+  return std::move(*last).value_or(step_state{});
 }
 
 step_brief brief_of(const step_state& attempt) {

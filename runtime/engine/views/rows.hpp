@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/state.hpp"
@@ -20,18 +21,7 @@ namespace tutti::engine::views {
 
 namespace json = boost::json;
 
-template <class T>
-result<std::optional<T>> read_row(const row_reader& from, const std::string& key) {
-  auto row = from.get(key);
-  if (!row)
-    return row.error();
-  if (!*row)
-    return std::optional<T>{};
-  auto read = model::decode<T>(**row);
-  if (!read)
-    return read.error();
-  return std::optional<T>{std::move(*read)};
-}
+using engine::read_row;
 
 /// The row of a workflow, and the rows around it.
 result<std::optional<workflow_state>> read_workflow(const shard_reader& from,

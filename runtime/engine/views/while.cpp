@@ -19,18 +19,7 @@ result<std::optional<run_spec>> spec_of_iteration(const shard_reader& from, cons
   auto& reader = from.of(instance_entity(loop.inline_id, number, loop.inline_run));
   auto begin = rows::range_of_prefix(rows::runs_prefix('I', loop.inline_id, number)).first;
   auto end = rows::run_spec(loop.inline_id, number, loop.inline_run + 1);
-  std::optional<result<run_spec>> found;
-  auto ok = reader.scan_back(begin, end, [&](std::string_view, std::string_view value) {
-    found = model::decode<run_spec>(value);
-    return false;
-  });
-  if (!ok)
-    return ok.error();
-  if (!found)
-    return std::optional<run_spec>{};
-  if (!*found)
-    return found->error();
-  return std::optional{std::move(**found)};
+  return read_last_row<run_spec>(reader, begin, end);
 }
 
 /// The values of each iteration, and those of the next one last. Of a long loop, or one with large

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "runtime/engine/messages/restart_point.hpp"
+#include "runtime/engine/views/restart_point.hpp"
 #include "test/support/engine_world.hpp"
 
 #include <cstdint>

@@ -10,7 +10,6 @@ using namespace tutti;
 using namespace tutti::params;
 using namespace tutti::params::test;
 using model::parsable_long;
-using model::step_status;
 
 namespace {
 
@@ -87,27 +86,4 @@ TEST_CASE("a bad policy gives the whole default and says why") {
   CHECK(
     contains(bad([](auto& x) { x.backoff->error_retry_backoff_in_secs = parsable_long{"2 days"}; }),
              "expected 1 to 86400"));
-}
-
-TEST_CASE("the exponential back-off grows to its limit") {
-  auto retry = default_retry();
-  std::vector<std::int64_t> waits;
-  for (int i = 0; i < 6; ++i) {
-    waits.push_back(backoff_ms(retry, step_status::user_failed) / 1000);
-    ++retry.error_retries;
-  }
-  CHECK(waits == std::vector<std::int64_t>{60, 120, 240, 480, 600, 600});
-  retry.error_retries = 99;
-  CHECK(backoff_ms(retry, step_status::user_failed) == 600'000);
-  CHECK(backoff_ms(retry, step_status::platform_failed) == 60'000);
-}
-
-TEST_CASE("the fixed back-off is constant") {
-  model::retry_policy policy;
-  policy.backoff.emplace();
-  policy.backoff->type = model::backoff_type::fixed;
-  policy.backoff->timeout_retry_backoff_in_secs = parsable_long{std::int64_t{1}};
-  auto retry = resolve_retry(policy, given).retry;
-  retry.timeout_retries = 7;
-  CHECK(backoff_ms(retry, step_status::timeout_failed) == 1000);
 }

@@ -1,0 +1,22 @@
+#include "runtime/engine/membership/state.hpp"
+
+#include "runtime/engine/rows/rows.hpp"
+
+namespace tutti::engine {
+
+result<cluster_memory> load_cluster(const row_reader& rows) {
+  cluster_memory out;
+  status read{unit{}};
+  auto [first, last] = rows::table(cluster::membership_table);
+  auto ok = rows.scan(first, last, [&](std::string_view key, std::string_view value) {
+    read = cluster::evolve(out.members, {std::string{key}, std::string{value}});
+    return read.has_value();
+  });
+  if (!ok)
+    return ok.error();
+  if (!read)
+    return read.error();
+  return out;
+}
+
+} // namespace tutti::engine
