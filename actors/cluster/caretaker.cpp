@@ -60,14 +60,14 @@ void caretaker::stop() {
 
 /// A look that is planned for later gives way to an earlier one.
 void caretaker::look_soon(std::chrono::milliseconds pause) {
-  const auto due = deps_.now_ms() + pause.count();
+  const auto due = deps_.clock->steady_ms() + pause.count();
   {
     const std::lock_guard guard{lock_};
     if (looking_ || stopped_ || (due_ != 0 && due_ <= due))
       return;
     due_ = due;
   }
-  deps_.later(pause, [self = weak_from_this(), due] {
+  deps_.clock->call_after(pause, [self = weak_from_this(), due] {
     if (auto x = self.lock())
       x->look(due);
   });
@@ -101,7 +101,7 @@ std::vector<cluster::node_view> caretaker::nodes_now(const std::vector<surveyed_
   for (auto& peer : deps_.links->peers())
     links.emplace(peer.node, peer);
   const std::lock_guard guard{lock_};
-  const auto now = deps_.now_ms();
+  const auto now = deps_.clock->steady_ms();
   const auto before = std::exchange(read_only_since_, {});
   std::vector<cluster::node_view> out;
   for (auto& x : members_) {
@@ -128,7 +128,7 @@ void caretaker::take(const std::vector<surveyed_node>& seen) {
     const std::lock_guard guard{lock_};
     rules = rules_;
   }
-  auto moves = cluster::plan_moves(nodes, shards, budget_.limit(rules, deps_.now_ms()));
+  auto moves = cluster::plan_moves(nodes, shards, budget_.limit(rules, deps_.clock->steady_ms()));
   budget_.spend(moves);
   for (auto& x : moves) {
     log::info("cluster-move", {{"what", text_of(x)}});

@@ -18,9 +18,7 @@ struct caretaker_deps {
   std::shared_ptr<node_links> links;
   /// Where the cluster itself does not say.
   cluster::placement_rules rules;
-  /// Steady clock.
-  std::function<std::int64_t()> now_ms;
-  std::function<void(std::chrono::milliseconds, std::function<void()>)> later;
+  std::shared_ptr<node_clock> clock;
   /// Asks the entity of the members something, and does not care for the answer.
   std::function<void(cluster::membership_command)> order;
   /// Between two looks while something is on its way, and at rest.

@@ -124,11 +124,11 @@ status node_links::open(link_targets targets) {
   handlers.on_down = [this](link::node_no peer, const std::string&) { on_down(peer); };
   handlers.on_join = [this](const link::join_request& asked, link::join_reply answer) {
     if (const auto to = this->targets())
-      to->on_join(asked, std::move(answer));
+      to->listener->on_join(asked, std::move(answer));
   };
   handlers.on_removed = [this] {
-    if (const auto to = this->targets(); to && to->on_removed)
-      to->on_removed();
+    if (const auto to = this->targets())
+      to->listener->on_removed();
   };
   auto made = settings_.connect(std::move(options), std::move(handlers));
   if (!made)
@@ -227,7 +227,7 @@ void node_links::take_members(std::string_view payload) {
       to = targets_;
     }
     if (to)
-      to->on_members(x.members);
+      to->listener->on_members_announced(x.members);
     send_all(shard_word::members, payload);
   });
 }
@@ -242,7 +242,7 @@ void node_links::watch_silence() {
     if (!to || std::exchange(watching_silence_, true))
       return;
   }
-  to->later(silence_pause, [self = weak_from_this()] {
+  to->clock->call_after(silence_pause, [self = weak_from_this()] {
     if (auto links = self.lock())
       links->tell_silence();
   });
@@ -266,7 +266,7 @@ void node_links::tell_silence() {
 void node_links::take_silence(cluster::node_no from, const silence_told& what) {
   const std::lock_guard guard{lock_};
   if (targets_)
-    silences_.take(from, what, targets_->now_ms());
+    silences_.take(from, what, targets_->clock->steady_ms());
 }
 
 bool node_links::casts_vote() const {
@@ -275,7 +275,7 @@ bool node_links::casts_vote() const {
   const auto all = peers();
   const std::lock_guard guard{lock_};
   return all.size() == 1 && targets_ && decides_alone_ms_ != 0
-         && targets_->now_ms() - decides_alone_ms_ <= fresh_ms;
+         && targets_->clock->steady_ms() - decides_alone_ms_ <= fresh_ms;
 }
 
 std::int64_t node_links::agreed_silence_ms(cluster::node_no node) const {
@@ -283,7 +283,7 @@ std::int64_t node_links::agreed_silence_ms(cluster::node_no node) const {
   if (all.size() == 1 && all.front().node == node && casts_vote())
     return all.front().silent_ms;
   const std::lock_guard guard{lock_};
-  return targets_ ? silences_.agreed_ms(node, all, targets_->now_ms()) : 0;
+  return targets_ ? silences_.agreed_ms(node, all, targets_->clock->steady_ms()) : 0;
 }
 
 // -- leaders --------------------------------------------------------------------------------------
@@ -305,7 +305,7 @@ void node_links::watch_leads() {
   const auto to = targets();
   if (!to)
     return;
-  to->later(leads_pause, [self = weak_from_this()] {
+  to->clock->call_after(leads_pause, [self = weak_from_this()] {
     if (auto links = self.lock()) {
       links->tell_all_leads();
       links->watch_leads();
@@ -339,11 +339,11 @@ void node_links::tell_all_leads() {
 /// Earlier programs do not say how far they are: 0.
 void node_links::tell_applied(const shards_led& what, std::chrono::milliseconds ago) const {
   const auto to = targets();
-  if (!to || !to->on_applied)
+  if (!to)
     return;
   for (auto& x : what.shards)
     if (x.applied != 0 && x.shard < shards_)
-      to->on_applied(x.shard, x.applied, ago);
+      to->listener->on_applied(x.shard, x.applied, ago);
 }
 
 void node_links::take_leads(cluster::node_no from, const shards_led& what) {
@@ -506,7 +506,7 @@ void node_links::on_up(cluster::node_no peer) {
   if (!to)
     return;
   caf::anon_send(to->log, wire::peer_seen{peer, true});
-  to->on_up(peer);
+  to->listener->on_up(peer);
   // What was sent while the link was away is sent again.
   for (auto [shard, term] : leaders_.of(peer))
     send_letters_again(shard);
@@ -519,8 +519,7 @@ void node_links::on_down(cluster::node_no peer) {
   watch_silence();
   caf::anon_send(to->log, wire::peer_seen{peer, false});
   caf::anon_send(to->gateway, wire::node_silent{peer});
-  if (to->on_down)
-    to->on_down(peer);
+  to->listener->on_down(peer);
 }
 
 void node_links::on_frame(cluster::node_no from, link::frame_kind kind, std::string_view payload) {
@@ -528,7 +527,7 @@ void node_links::on_frame(cluster::node_no from, link::frame_kind kind, std::str
   if (!to)
     return;
   if (kind < kind_of(shard_word::leads)) {
-    to->on_consensus(from, kind, payload);
+    to->listener->on_consensus(from, kind, payload);
     return;
   }
   switch (static_cast<shard_word>(kind)) {
@@ -590,8 +589,7 @@ void node_links::on_frame(cluster::node_no from, link::frame_kind kind, std::str
       });
       return;
     default:
-      if (to->on_other)
-        to->on_other(from, kind, payload);
+      to->listener->on_other(from, kind, payload);
   }
 }
 

@@ -19,6 +19,7 @@
 #include <set>
 #include <string>
 #include <vector>
+#include "actors/cluster/node_clock.hpp"
 
 namespace tutti::actors {
 
@@ -50,37 +51,35 @@ struct link_settings {
   std::pair<std::uint64_t, std::uint64_t> members_version{};
 };
 
+/// Receives what arrives over links and is not for an actor. No function may wait.
+class link_listener {
+public:
+  virtual ~link_listener() = default;
+
+  /// A frame of a kind below `shard_word::leads`: consensus and snapshots.
+  virtual void on_consensus(cluster::node_no from, link::frame_kind kind, std::string_view payload) = 0;
+  /// A frame about jobs, logs or rows.
+  virtual void on_other(cluster::node_no from, link::frame_kind kind, std::string_view payload) = 0;
+  /// The leader of a shard had applied entry `applied` at most so long ago.
+  virtual void on_applied(engine::shard_no shard, std::uint64_t applied, std::chrono::milliseconds ago) = 0;
+  virtual void on_up(cluster::node_no peer) = 0;
+  virtual void on_down(cluster::node_no peer) = 0;
+  virtual void on_join(const link::join_request& asked, link::join_reply answer) = 0;
+  /// The cluster has taken this node out.
+  virtual void on_removed() = 0;
+  /// The leader of shard 0 has announced the members.
+  virtual void on_members_announced(const engine::cluster_changed& members) = 0;
+  /// Adds jobs, disk and certificate of this node to its response to a survey.
+  virtual void on_survey(shards_seen& response) const = 0;
+};
+
 /// What the words of other nodes are for.
 struct link_targets {
   wire::log_actor log;
   wire::gateway_actor gateway;
   std::shared_ptr<const shard_map> keepers;
-  /// Frames of kinds below `shard_word::leads`: consensus and pictures. Must not wait.
-  std::function<void(cluster::node_no from, link::frame_kind kind, std::string_view payload)>
-    on_consensus;
-  /// Frames about jobs and rows. Must not wait.
-  std::function<void(cluster::node_no from, link::frame_kind kind, std::string_view payload)>
-    on_other;
-  /// The leader of a shard had applied entry `applied` so long ago, at most. Must not wait.
-  std::function<void(engine::shard_no shard, std::uint64_t applied, std::chrono::milliseconds ago)>
-    on_applied;
-  std::function<void(cluster::node_no peer)> on_up;
-  std::function<void(cluster::node_no peer)> on_down;
-  std::function<void(const link::join_request& asked, link::join_reply answer)> on_join;
-  /// The cluster has taken this node out.
-  std::function<void()> on_removed;
-  /// The members were told by whoever leads shard 0.
-  std::function<void(const engine::cluster_changed&)> on_members;
-  /// Jobs that run here, and that may run at a time.
-  std::function<std::pair<std::uint64_t, std::uint64_t>()> jobs;
-  /// The disk of this node takes nothing.
-  std::function<bool()> read_only;
-  /// When the certificate of this node ends, in seconds since the epoch; 0 without one.
-  std::function<std::int64_t()> certificate_until_s;
-  /// Of a steady clock.
-  std::function<std::int64_t()> now_ms;
-  /// Calls a function after a pause.
-  std::function<void(std::chrono::milliseconds, std::function<void()>)> later;
+  link_listener* listener = nullptr; ///< valid until the links are closed
+  std::shared_ptr<node_clock> clock;
 };
 
 /// What a node said of the shards that it leads.

@@ -33,7 +33,7 @@ void node_links::survey(std::chrono::milliseconds patience,
     return;
   }
   auto self = weak_from_this();
-  here->later(patience, [self, number] {
+  here->clock->call_after(patience, [self, number] {
     if (auto links = self.lock())
       links->end_survey(number);
   });
@@ -70,10 +70,7 @@ void node_links::look_here(std::uint64_t number, std::function<void(shards_seen)
       out.shards.push_back(seen(x));
       out.shards.back().term = lead.term;
     }
-    std::tie(out.jobs, out.job_slots) = here->jobs();
-    out.read_only = here->read_only();
-    if (here->certificate_until_s)
-      out.certificate_until_s = here->certificate_until_s();
+    here->listener->on_survey(out);
     done(std::move(out));
   };
   caf::anon_send(here->log, std::move(ask));
@@ -83,7 +80,7 @@ void node_links::look_here(std::uint64_t number, std::function<void(shards_seen)
 void node_links::note_members_shard(const std::vector<cluster::node_no>& voters) {
   const std::lock_guard guard{lock_};
   const auto alone = voters == std::vector{settings_.node};
-  decides_alone_ms_ = alone && targets_ ? targets_->now_ms() : 0;
+  decides_alone_ms_ = alone && targets_ ? targets_->clock->steady_ms() : 0;
 }
 
 void node_links::answer_survey(cluster::node_no to, std::uint64_t number) {

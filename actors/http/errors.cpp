@@ -70,6 +70,7 @@ unsigned http_status(ec code) {
     case ec::timeout:
       return 408;
     case ec::unavailable:
+    case ec::disk_full:
       return 503;
     case ec::overloaded:
       return 429;

@@ -64,10 +64,10 @@ void shard_keeper::send_next_letters(shard_no to) {
 
 void shard_keeper::send_letters(shard_no to, wire::letters what) {
   // In a cluster the keeper here may not lead the shard, whatever this node has heard.
-  if (deps_.letters_abroad) {
+  if (deps_.peers) {
     on_their_way_[to] = book_.confirmed_by(to);
     plan_post_check();
-    if (deps_.letters_abroad(to, what))
+    if (deps_.peers->send_messages(to, what))
       return;
   }
   if (auto peer = deps_.peer(to))
@@ -84,7 +84,7 @@ void shard_keeper::plan_post_check() {
 
 void shard_keeper::confirm_letters(shard_no to, std::uint64_t seq) {
   wire::letters_received word{deps_.shard, seq};
-  if (deps_.confirm_abroad && deps_.confirm_abroad(to, word))
+  if (deps_.peers && deps_.peers->send_confirmation(to, word))
     return;
   if (auto peer = deps_.peer(to))
     send(peer, word);

@@ -125,8 +125,8 @@ private:
 
   void on_lead(storage::shard_id shard, storage::term_no term) override {
     tell(shard, wire::lead{term});
-    if (deps_.on_lead)
-      deps_.on_lead(shard, term);
+    if (deps_.peers)
+      deps_.peers->announce_lead(shard, term);
   }
 
   void on_read(storage::shard_id shard, const std::string& context) override {
@@ -158,13 +158,13 @@ private:
   }
 
   void on_mail(wire::raft_mail what) override {
-    if (deps_.peer_sender)
-      deps_.peer_sender(std::move(what));
+    if (deps_.peers)
+      deps_.peers->send_mail(std::move(what));
   }
 
   void on_rest_word(const wire::rest_word& what) override {
-    if (deps_.rest_sender)
-      deps_.rest_sender(what);
+    if (deps_.peers)
+      deps_.peers->send_rest(what);
   }
 
   // -- reads --------------------------------------------------------------------------------------
@@ -206,8 +206,8 @@ private:
     }
     if (place && *place == node_groups::read_place::at_leader) {
       // Without a leader, or if the word gets lost, a tick asks again.
-      if (auto leader = groups_->leader_of(shard); leader != 0 && deps_.ask_index)
-        deps_.ask_index(leader, shard, at.context);
+      if (auto leader = groups_->leader_of(shard); leader != 0 && deps_.peers)
+        deps_.peers->ask_index(leader, shard, at.context);
       plan_tick();
       return;
     }

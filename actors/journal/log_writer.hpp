@@ -29,6 +29,19 @@ enum class disk_mode : std::uint8_t {
   beside,
 };
 
+/// The logs of the other nodes. Called on the writer's thread; anything sent may get lost.
+class log_peers {
+public:
+  virtual ~log_peers() = default;
+
+  virtual void send_mail(wire::raft_mail mail) = 0;
+  virtual void send_rest(const wire::rest_word& what) = 0;
+  /// Asks the leader of a shard for `wire::index_told`.
+  virtual void ask_index(raft::node_no leader, storage::shard_id shard, const std::string& context) = 0;
+  /// This node leads the shard in that term.
+  virtual void announce_lead(storage::shard_id shard, storage::term_no term) = 0;
+};
+
 struct log_writer_deps {
   std::shared_ptr<storage::node_store> store;
   std::shared_ptr<log_counters> counters;
@@ -43,15 +56,8 @@ struct log_writer_deps {
   /// A disk beside the log that finishes no write for so long, and for two election timeouts, is
   /// treated like a full one until it does: other nodes take the leads.
   std::chrono::milliseconds disk_patience{10'000};
-  /// Carries mail to other nodes; called on the writer's thread. None: there are no others.
-  std::function<void(wire::raft_mail)> peer_sender{};
-  /// Carries words about rest to other nodes; called on the writer's thread.
-  std::function<void(const wire::rest_word&)> rest_sender{};
-  /// Asks the leader of a shard for `wire::index_told`; called on the writer's thread.
-  std::function<void(raft::node_no leader, storage::shard_id shard, const std::string& context)>
-    ask_index{};
-  /// This node leads the shard in that term; called on the writer's thread.
-  std::function<void(storage::shard_id shard, storage::term_no term)> on_lead{};
+  /// Null on a node alone. Outlives the writer.
+  log_peers* peers = nullptr;
 };
 
 /// The log of a node: drives the replicas of all its shards. What they want on the disk at a time

@@ -255,6 +255,8 @@ private:
 
   shard_group(storage::shard_id shard, const group_settings& settings, group_listener& listener);
 
+  std::string name() const { return "shard " + std::to_string(shard_); }
+
   status set_members(std::string_view conf_state);
   status watch_lead(const raft::ready& what);
   status busy();

@@ -65,6 +65,15 @@ struct keeper_sabotage {
   bool forget_timers = false;
 };
 
+/// The keepers on other nodes. Both functions return false if no other node leads shard `to`.
+class keeper_peers {
+public:
+  virtual ~keeper_peers() = default;
+
+  virtual bool send_messages(engine::shard_no to, const wire::letters& what) = 0;
+  virtual bool send_confirmation(engine::shard_no to, const wire::letters_received& what) = 0;
+};
+
 struct keeper_deps {
   engine::shard_no shard = 0;
   entity_deps entity;
@@ -73,10 +82,8 @@ struct keeper_deps {
   wire::gateway_actor gateway;
   /// The keeper that leads a shard now.
   std::function<wire::shard_keeper_actor(engine::shard_no)> peer;
-  /// Where a shard is led by another node: takes letters along, and says true. Absent on a node
-  /// alone.
-  std::function<bool(engine::shard_no to, const wire::letters&)> letters_abroad{};
-  std::function<bool(engine::shard_no to, const wire::letters_received&)> confirm_abroad{};
+  /// Null on a node alone. Outlives the keeper.
+  keeper_peers* peers = nullptr;
   keeper_limits limits;
   std::shared_ptr<keeper_counters> counters;
   keeper_sabotage sabotage;

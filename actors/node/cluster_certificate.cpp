@@ -39,7 +39,7 @@ void cluster_part::watch_certificate() {
     if (stopped_ || seat_.certificate.empty())
       return;
   }
-  world_.later(std::chrono::milliseconds{0}, [this] { look_at_certificate(); });
+  host_->call_after(std::chrono::milliseconds{0}, [this] { look_at_certificate(); });
 }
 
 void cluster_part::look_at_certificate() {
@@ -52,7 +52,7 @@ void cluster_part::look_at_certificate() {
     own = seat_.certificate;
     authority = seat_.authority;
   }
-  const auto now_s = world_.wall_ms() / ms_per_s;
+  const auto now_s = host_->wall_ms() / ms_per_s;
   const auto own_end = link::end_of(own);
   const auto last_end = link::end_of(authority);
   if (!own_end || !last_end) {
@@ -67,7 +67,7 @@ void cluster_part::look_at_certificate() {
   if (*own_end - now_s < renew_certificate_days * day_s && *own_end < *last_end)
     renew_certificate(*own_end - now_s);
   else
-    world_.later(look_pause, [this] { look_at_certificate(); });
+    host_->call_after(look_pause, [this] { look_at_certificate(); });
 }
 
 /// Whoever is a member may ask for the authority's key, and so signs for itself. A node whose
@@ -87,19 +87,19 @@ void cluster_part::renew_certificate(std::int64_t left_s) {
                   {"do", "'tutti node remove " + std::to_string(links_->self())
                            + "' at another node, then join with an empty data folder and a new "
                              "token"}});
-    world_.later(left_s > 0 ? std::chrono::milliseconds{retry_pause}
+    host_->call_after(left_s > 0 ? std::chrono::milliseconds{retry_pause}
                             : std::chrono::milliseconds{ended_pause},
                  [this] { look_at_certificate(); });
   });
 }
 
 void cluster_part::take_certificate(const engine::cluster_changed& members) {
-  auto made = sign(members.whole, links_->self(), world_.wall_ms() / ms_per_s);
+  auto made = sign(members.whole, links_->self(), host_->wall_ms() / ms_per_s);
   auto ok = made ? links_->renew({*made, members.whole.authority_certificate})
                  : status{made.error()};
   if (!ok) {
     log::error("certificate-not-renewed", {{"why", ok.error().message}});
-    world_.later(retry_pause, [this] { look_at_certificate(); });
+    host_->call_after(retry_pause, [this] { look_at_certificate(); });
     return;
   }
   {
@@ -110,7 +110,7 @@ void cluster_part::take_certificate(const engine::cluster_changed& members) {
       keep_seat();
   }
   log::info("certificate-renewed");
-  world_.later(look_pause, [this] { look_at_certificate(); });
+  host_->call_after(look_pause, [this] { look_at_certificate(); });
 }
 
 } // namespace tutti::actors

@@ -45,13 +45,13 @@ void cluster_part::ask(cluster::membership_command what,
 
 /// Not where it is called: it waits for the disk.
 void cluster_part::keep_seat(std::function<void()> then) {
-  world_.later(std::chrono::milliseconds{0}, [this, then = std::move(then)] {
+  host_->call_after(std::chrono::milliseconds{0}, [this, then = std::move(then)] {
     cluster_seat seat;
     {
       const std::lock_guard guard{lock_};
       seat = seat_;
     }
-    if (auto ok = world_.save_seat(seat); !ok)
+    if (auto ok = host_->save_seat(seat); !ok)
       log::warning("members-not-saved", {{"why", ok.error().message}});
     if (then)
       then();
@@ -71,7 +71,7 @@ void cluster_part::on_removed() {
     log::warning("node-removed",
                  {{"node", std::to_string(links_->self())},
                   {"what", "this node was taken out of the cluster for ever, and ends now"}});
-    world_.end();
+    host_->shut_down();
   });
 }
 
@@ -149,8 +149,8 @@ cluster::node_record cluster_part::own_record() const {
   out.address = seat_.address;
   out.http = http_;
   out.labels = config::labels_of(options_);
-  out.protocol_min = world_.speaks.min;
-  out.protocol_max = world_.speaks.max;
+  out.protocol_min = host_->speaks().min;
+  out.protocol_max = host_->speaks().max;
   out.version = program_version;
   return out;
 }
@@ -196,7 +196,7 @@ void cluster_part::say_hello() {
       seat_.authority_key.clear();
       keep_seat();
     }
-    world_.later(x ? std::chrono::milliseconds{0} : hello_pause, [this] { say_hello(); });
+    host_->call_after(x ? std::chrono::milliseconds{0} : hello_pause, [this] { say_hello(); });
   });
 }
 
@@ -234,7 +234,7 @@ void cluster_part::on_join(const link::join_request& asked, link::join_reply ans
     yes.shards = shards_;
     yes.protocol = made->whole.protocol;
     if (!made->whole.authority_certificate.empty()) {
-      const auto now = world_.wall_ms() / ms_per_s;
+      const auto now = host_->wall_ms() / ms_per_s;
       constexpr std::int64_t day = 24 * 3600;
       auto certificate = link::issue({made->whole.authority_certificate, made->whole.authority_key},
                                      request, {made->whole.name, made->node},
@@ -264,7 +264,7 @@ void cluster_part::make_token(std::int64_t valid_ms, std::int64_t uses, const st
     return;
   }
   cluster::make_token order;
-  order.token = {*digest, world_.wall_ms() + valid_ms, uses, caller};
+  order.token = {*digest, host_->wall_ms() + valid_ms, uses, caller};
   ask(std::move(order),
       [done = std::move(done), token = link::to_string(link::join_token{*secret, *print})](
         const result<engine::answer>& x) { done(x ? result<std::string>{token} : x.error()); });

@@ -7,10 +7,7 @@
 
 #include <caf/send.hpp>
 
-#include <unistd.h>
-
 #include <algorithm>
-#include <csignal>
 #include <future>
 #include <thread>
 
@@ -20,13 +17,8 @@ namespace {
 
 constexpr std::size_t fills_max = 8;
 
-std::int64_t steady_ms() {
-  using namespace std::chrono;
-  return duration_cast<milliseconds>(steady_clock::now().time_since_epoch()).count();
-}
-
 link_settings settings_of(const cluster_seat& seat, const config::node_options& options,
-                          const outside_world& world) {
+                          node_host& host) {
   link_settings out;
   out.node = seat.node;
   out.cluster = seat.cluster;
@@ -38,60 +30,30 @@ link_settings settings_of(const cluster_seat& seat, const config::node_options& 
   }
   out.identity = identity_of(seat);
   out.version = program_version;
-  out.speaks = {std::max(world.speaks.min, seat.protocol), world.speaks.max};
-  out.incarnation = static_cast<std::uint64_t>(world.wall_ms());
+  out.speaks = {std::max(host.speaks().min, seat.protocol), host.speaks().max};
+  out.incarnation = static_cast<std::uint64_t>(host.wall_ms());
   out.silence_max = std::chrono::milliseconds{options.link_silence_ms};
   out.accepted_max = options.accepted_links_max;
-  out.connect = world.connect;
+  out.connect = host.network();
   out.members_version = {seat.members_term, seat.members_count};
   return out;
 }
 
 } // namespace
 
-cluster::protocol_range spoken_by(const config::node_options& options) {
-  auto out = cluster::spoken;
-  if (options.protocol_max != 0)
-    out.max = std::min(out.max, options.protocol_max);
-  return out;
-}
-
-outside_world real_world(const config::node_options& options, later& calls) {
-  outside_world out;
-  out.carrier = [](courier_deps deps,
-                   picture_limits limits) -> result<std::shared_ptr<picture_carrier>> {
-    auto made = picture_courier::start(std::move(deps), limits);
-    if (!made)
-      return made.error();
-    return std::shared_ptr<picture_carrier>{std::move(*made)};
-  };
-  out.later = [&calls](std::chrono::milliseconds pause, std::function<void()> call) {
-    calls(pause, std::move(call));
-  };
-  out.speaks = spoken_by(options);
-  out.steady_ms = steady_ms;
-  out.wall_ms = actors::wall_ms;
-  out.save_seat = [data = options.data](const cluster_seat& seat) {
-    return actors::save_seat(data, seat);
-  };
-  out.end = [] { ::kill(::getpid(), SIGTERM); };
-  return out;
-}
-
 cluster_part::cluster_part(cluster_seat seat, const config::node_options& options,
-                           engine::shard_no shards, outside_world world)
+                           engine::shard_no shards, std::shared_ptr<node_host> host)
   : options_(options),
     shards_(shards),
-    world_(std::move(world)),
-    links_(std::make_shared<node_links>(settings_of(seat, options, world_), shards)),
+    host_(std::move(host)),
+    links_(std::make_shared<node_links>(settings_of(seat, options, *host_), shards)),
     seat_(std::move(seat)) {
   caretaker_deps care;
   care.links = links_;
   care.rules = own_rules();
   // New shards are small; the courier carries a few at a time in any case.
   care.rules.fills_max = fills_max;
-  care.now_ms = world_.steady_ms;
-  care.later = world_.later;
+  care.clock = host_;
   care.order = [this](cluster::membership_command what) {
     ask(std::move(what), [](const result<engine::answer>& x) {
       if (!x)
@@ -117,49 +79,17 @@ cluster_part::~cluster_part() {
 
 void cluster_part::wire_up(log_writer_deps& log) {
   log.disk = disk_mode::beside;
-  log.peer_sender = [this](wire::raft_mail mail) {
-    if (mail.picture) {
-      if (auto carrier = courier())
-        carrier->carry(std::move(mail));
-    } else
-      links_->send(mail.to, lane_of(mail), kind_of(peer_word::raft_mail), encode_mail(mail));
-  };
-  log.rest_sender = [links = links_](const wire::rest_word& what) { links->rest(what); };
-  log.ask_index = [links = links_](raft::node_no leader, storage::shard_id shard,
-                                   const std::string& context) {
-    links->ask_index(leader, static_cast<engine::shard_no>(shard), context);
-  };
-  log.on_lead = [this](storage::shard_id shard, storage::term_no term) {
-    links_->on_lead(static_cast<engine::shard_no>(shard), term);
-    if (shard == 0)
-      ask(cluster::show_members{}, [](const result<engine::answer>&) {});
-  };
+  log.peers = this;
 }
 
-void cluster_part::wire_up(gateway_deps& doors) {
-  doors.elsewhere = [links = links_](engine::shard_no shard) { return links->elsewhere(shard); };
-  doors.node = links_->self();
-  doors.answer_abroad = [links = links_](cluster::node_no to, const wire::reply& x) {
-    links->answer(to, x.client, x);
-  };
-  doors.carry = [links = links_](cluster::node_no to, std::uint64_t number,
-                                 const engine::entity_id& entity, const engine::message_ptr& what,
-                                 std::int64_t patience_ms) {
-    return links->carry(to, number, entity, what, patience_ms);
-  };
-  doors.on_members = [this](const engine::cluster_changed& x) { on_members(x, true); };
-  doors.protocol = [this] { return protocol(); };
+void cluster_part::wire_up(gateway_deps& gateway) {
+  gateway.node = links_->self();
+  gateway.peers = this;
 }
 
 void cluster_part::wire_up(keeper_deps& keeper) {
   keeper.entity.protocol = [this] { return protocol(); };
-  keeper.letters_abroad = [links = links_](engine::shard_no to, const wire::letters& what) {
-    return links->letters(to, what);
-  };
-  keeper.confirm_abroad = [links = links_](engine::shard_no to,
-                                           const wire::letters_received& what) {
-    return links->confirm(to, what);
-  };
+  keeper.peers = this;
 }
 
 void cluster_part::wire_up(executor_deps& work) {
@@ -301,95 +231,42 @@ status cluster_part::open(surroundings around) {
     log_ = around.log;
     executor_ = around.executor;
   }
+  load_ = around.load;
+  if (auto ok = start_courier(around.log); !ok)
+    return ok;
+  rows_ = std::make_shared<cluster_rows>(around.store, links_, around.log, shards_);
+  logs_ = std::make_shared<cluster_logs>(links_, std::move(around.read_log));
+  auto ok = links_->open({.log = around.log, .gateway = around.gateway, .keepers = around.keepers, .listener = this, .clock = host_});
+  if (!ok)
+    return ok;
+  links_->set_members(seat_.members, 0);
+  watch_certificate();
+  return unit{};
+}
+
+status cluster_part::start_courier(const wire::log_actor& log) {
   courier_deps carrying;
   carrying.self = seat_.node;
-  carrying.incarnation = static_cast<std::uint64_t>(world_.wall_ms());
+  carrying.incarnation = static_cast<std::uint64_t>(host_->wall_ms());
   carrying.folder = std::filesystem::path{options_.data} / "pictures";
   carrying.send = [links = links_](link::node_no to, link::lane on, link::frame_kind kind,
                                    std::string_view payload) {
     return links->send(to, on, kind, payload);
   };
-  carrying.deliver = [log = around.log](wire::raft_mail mail) {
+  carrying.deliver = [log](wire::raft_mail mail) {
     caf::anon_send(log, std::move(mail));
   };
-  carrying.report = [log = around.log](wire::picture_sent what) { caf::anon_send(log, what); };
-  carrying.now_ms = world_.steady_ms;
+  carrying.report = [log](wire::picture_sent what) { caf::anon_send(log, what); };
+  carrying.now_ms = [host = host_] { return host->steady_ms(); };
   picture_limits limits;
   limits.keep_free_bytes = static_cast<std::uint64_t>(options_.reserve_disk_bytes);
-  auto made = world_.carrier(std::move(carrying), limits);
+  auto made = host_->start_carrier(std::move(carrying), limits);
   if (!made)
     return made.error();
   {
     const std::lock_guard guard{lock_};
     courier_ = std::move(*made);
   }
-  rows_ = std::make_shared<cluster_rows>(around.store, links_, around.log, shards_);
-  logs_ = std::make_shared<cluster_logs>(links_, std::move(around.read_log));
-
-  link_targets targets;
-  targets.log = around.log;
-  targets.gateway = around.gateway;
-  targets.keepers = around.keepers;
-  targets.jobs = around.jobs;
-  targets.read_only = around.read_only;
-  targets.certificate_until_s = [this] {
-    const std::lock_guard guard{lock_};
-    const auto end = seat_.certificate.empty() ? result<std::int64_t>{0}
-                                               : link::end_of(seat_.certificate);
-    return end ? *end : 0;
-  };
-  targets.on_consensus = [this, log = around.log](cluster::node_no from, link::frame_kind kind,
-                                                  std::string_view payload) {
-    if (kind != kind_of(peer_word::raft_mail)) {
-      if (auto carrier = courier())
-        carrier->on_frame(from, kind, payload);
-      return;
-    }
-    auto mail = decode_mail(payload, from, links_->self());
-    if (mail)
-      caf::anon_send(log, std::move(*mail));
-    else
-      log::warning("mail-not-readable",
-                   {{"node", std::to_string(from)}, {"why", mail.error().message}});
-  };
-  targets.on_other = [this](cluster::node_no from, link::frame_kind kind,
-                            std::string_view payload) {
-    const auto word = static_cast<shard_word>(kind);
-    if (word == shard_word::log_wanted || word == shard_word::log_read)
-      logs_->on_frame(from, word, payload);
-    else if (word == shard_word::job_wanted || word == shard_word::job_found
-             || word == shard_word::job_order || word == shard_word::job_offer
-             || word == shard_word::room)
-      on_job_frame(from, word, payload);
-    else
-      rows_->on_frame(from, kind, payload);
-  };
-  targets.on_applied = [this](engine::shard_no shard, std::uint64_t applied,
-                              std::chrono::milliseconds ago) {
-    rows_->on_applied(shard, applied, ago);
-  };
-  targets.on_up = [this, executor = around.executor](cluster::node_no node) {
-    care_->wake();
-    caf::anon_send(executor, wire::room_wanted{node});
-  };
-  targets.on_down = [this](cluster::node_no node) {
-    if (auto carrier = courier())
-      carrier->on_down(node);
-    rows_->on_down(node);
-    logs_->on_down(node);
-    care_->wake();
-  };
-  targets.on_join = [this](const link::join_request& asked, link::join_reply answer) {
-    on_join(asked, std::move(answer));
-  };
-  targets.on_removed = [this] { on_removed(); };
-  targets.on_members = [this](const engine::cluster_changed& x) { on_members(x, false); };
-  targets.now_ms = world_.steady_ms;
-  targets.later = world_.later;
-  if (auto ok = links_->open(std::move(targets)); !ok)
-    return ok;
-  links_->set_members(seat_.members, 0);
-  watch_certificate();
   return unit{};
 }
 

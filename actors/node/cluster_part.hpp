@@ -8,7 +8,8 @@
 #include "actors/cluster/picture_courier.hpp"
 #include "actors/journal/log_writer.hpp"
 #include "actors/journal/shard_keeper.hpp"
-#include "actors/node/later.hpp"
+#include "actors/node/node_host.hpp"
+#include "actors/node/node_load.hpp"
 #include "actors/run/executor.hpp"
 #include "actors/run/gateway.hpp"
 #include "actors/wire/shard_map.hpp"
@@ -29,41 +30,21 @@
 
 namespace tutti::actors {
 
-cluster::protocol_range spoken_by(const config::node_options& options);
-
-/// What a cluster part needs of the world; a simulation has its own.
-struct outside_world {
-  transport_maker connect = over_sockets;
-  std::function<result<std::shared_ptr<picture_carrier>>(courier_deps, picture_limits)> carrier;
-  /// Calls a function after a pause, unless the part is gone by then.
-  std::function<void(std::chrono::milliseconds, std::function<void()>)> later;
-  std::function<std::int64_t()> steady_ms;
-  std::function<std::int64_t()> wall_ms;
-  std::function<status(const cluster_seat&)> save_seat;
-  /// Ends this process in order: it is a member no more.
-  std::function<void()> end;
-  cluster::protocol_range speaks = cluster::spoken;
-};
-
-/// That of a daemon: sockets, a thread for calls, clocks and the data folder. `calls` ends before
-/// the part does.
-outside_world real_world(const config::node_options& options, later& calls);
-
 /// What a node has to do with other nodes, as one part: links, pictures, the care for replicas,
 /// reads of what others lead. Wires, and decides nothing. Any thread, unless said otherwise.
-class cluster_part {
+class cluster_part final : log_peers, gateway_peers, keeper_peers, link_listener {
 public:
   cluster_part(cluster_seat seat, const config::node_options& options, engine::shard_no shards,
-               outside_world world);
+               std::shared_ptr<node_host> host);
 
   cluster_part(const cluster_part&) = delete;
   cluster_part& operator=(const cluster_part&) = delete;
-  ~cluster_part();
+  ~cluster_part() override;
 
   // -- before the actors are spawned --------------------------------------------------------------
 
   void wire_up(log_writer_deps& log);
-  void wire_up(gateway_deps& doors);
+  void wire_up(gateway_deps& gateway);
   void wire_up(keeper_deps& keeper);
   void wire_up(executor_deps& work);
 
@@ -74,9 +55,7 @@ public:
     wire::gateway_actor gateway;
     wire::executor_actor executor;
     std::shared_ptr<const shard_map> keepers;
-    /// Jobs that run here, and that may run at a time.
-    std::function<std::pair<std::uint64_t, std::uint64_t>()> jobs;
-    std::function<bool()> read_only;
+    const node_load* load = nullptr; ///< outlives the actors
     /// Logs that lie here.
     log_source read_log;
   };
@@ -107,7 +86,7 @@ public:
   status confirm_membership(std::chrono::milliseconds timeout);
 
   /// What the cluster uses, as far as this node has heard.
-  std::uint64_t protocol() const;
+  std::uint64_t protocol() const override;
 
   cluster_rows& rows() { return *rows_; }
 
@@ -125,6 +104,40 @@ public:
                   std::function<void(result<std::string>)> done);
 
 private:
+  // -- log_peers ----------------------------------------------------------------------------------
+
+  void send_mail(wire::raft_mail mail) override;
+  void send_rest(const wire::rest_word& what) override;
+  void ask_index(raft::node_no leader, storage::shard_id shard, const std::string& context) override;
+  void announce_lead(storage::shard_id shard, storage::term_no term) override;
+
+  // -- gateway_peers ------------------------------------------------------------------------------
+
+  cluster::node_no remote_leader(engine::shard_no shard) const override;
+  bool send_request(cluster::node_no to, const wire::request& request, std::int64_t patience_ms) override;
+  void send_response(cluster::node_no to, const wire::reply& response) override;
+  void on_members_response(const engine::cluster_changed& members) override;
+
+  // -- keeper_peers -------------------------------------------------------------------------------
+
+  bool send_messages(engine::shard_no to, const wire::letters& what) override;
+  bool send_confirmation(engine::shard_no to, const wire::letters_received& what) override;
+
+  // -- link_listener ------------------------------------------------------------------------------
+
+  void on_consensus(cluster::node_no from, link::frame_kind kind, std::string_view payload) override;
+  void on_other(cluster::node_no from, link::frame_kind kind, std::string_view payload) override;
+  void on_applied(engine::shard_no shard, std::uint64_t applied, std::chrono::milliseconds ago) override;
+  void on_up(cluster::node_no peer) override;
+  void on_down(cluster::node_no peer) override;
+  void on_members_announced(const engine::cluster_changed& members) override;
+  void on_survey(shards_seen& response) const override;
+  void on_join(const link::join_request& asked, link::join_reply answer) override;
+  void on_removed() override;
+
+  // -- its own ------------------------------------------------------------------------------------
+
+  status start_courier(const wire::log_actor& log);
   cluster::placement_rules own_rules() const;
   std::shared_ptr<picture_carrier> courier() const;
   std::vector<jobs::node_room> other_nodes() const;
@@ -132,10 +145,8 @@ private:
   void on_job_frame(cluster::node_no from, shard_word kind, std::string_view payload);
   void ask(cluster::membership_command what, std::function<void(result<engine::answer>)> done);
   void on_members(const engine::cluster_changed& members, bool first_hand);
-  void on_join(const link::join_request& asked, link::join_reply answer);
   void say_hello();
   void keep_seat(std::function<void()> then = {});
-  void on_removed();
   void use_protocol(std::uint64_t fresh);
   void watch_certificate();
   void look_at_certificate();
@@ -146,7 +157,8 @@ private:
 
   config::node_options options_;
   engine::shard_no shards_;
-  outside_world world_;
+  std::shared_ptr<node_host> host_;
+  const node_load* load_ = nullptr;
   std::shared_ptr<node_links> links_;
   std::shared_ptr<caretaker> care_;
   std::shared_ptr<cluster_rows> rows_;

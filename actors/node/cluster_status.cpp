@@ -27,6 +27,70 @@ const char* text_of(cluster::node_mode x) {
   return "unknown";
 }
 
+struct node_tally {
+  bool answered = false;
+  surveyed_node survey;
+  std::uint64_t leads = 0;
+  std::uint64_t replicas = 0;
+  std::uint64_t learners = 0;
+};
+
+std::map<cluster::node_no, node_tally> tally_nodes(const std::vector<surveyed_node>& seen, const std::vector<cluster::shard_view>& shards) {
+  std::map<cluster::node_no, node_tally> out;
+  for (const auto& x : seen)
+    out[x.node] = {.answered = true, .survey = x};
+  for (const auto& x : shards) {
+    ++out[x.leader].leads;
+    for (const auto voter : x.voters)
+      ++out[voter].replicas;
+    for (const auto learner : x.learners)
+      ++out[learner].learners;
+  }
+  return out;
+}
+
+boost::json::object member_json(const cluster::node_record& x, const node_tally& tally, bool up) {
+  boost::json::object out{
+    {"node", x.node},
+    {"mode", text_of(x.mode)},
+    {"up", up},
+    {"read_only", tally.survey.read_only},
+    {"address", x.address},
+    {"http", x.http},
+    {"labels", boost::json::array(x.labels.begin(), x.labels.end())},
+    {"version", x.version},
+    {"joined_ms", x.joined_ms},
+    {"leads", tally.leads},
+    {"replicas", tally.replicas},
+    {"learners", tally.learners},
+    {"jobs", tally.survey.jobs},
+    {"job_slots", tally.survey.job_slots},
+  };
+  if (tally.survey.certificate_until_s > 0)
+    out["certificate_until_ms"] = tally.survey.certificate_until_s * ms_per_s;
+  return out;
+}
+
+std::string link_error(const std::vector<link::peer_state>& peers, cluster::node_no to) {
+  const auto peer = std::find_if(peers.begin(), peers.end(), [&](auto& x) { return x.node == to; });
+  return peer != peers.end() ? peer->last_error : "no link to it yet";
+}
+
+bool is_moving_shard(const cluster::shard_view& x) {
+  return x.changing || !x.learners.empty();
+}
+
+boost::json::array leaderless_shards(const std::vector<cluster::shard_view>& shards, engine::shard_no total) {
+  std::set<engine::shard_no> led;
+  for (const auto& x : shards)
+    led.insert(x.shard);
+  boost::json::array out;
+  for (engine::shard_no shard = 0; shard < total; ++shard)
+    if (!led.contains(shard))
+      out.push_back(shard);
+  return out;
+}
+
 } // namespace
 
 bool cluster_part::reaches_leaders(std::uint64_t serving) const {
@@ -52,84 +116,27 @@ void cluster_part::describe(std::function<void(boost::json::object)> done) {
 }
 
 boost::json::object cluster_part::described(const std::vector<surveyed_node>& seen) const {
-  struct counts {
-    std::uint64_t leads = 0;
-    std::uint64_t replicas = 0;
-    std::uint64_t learners = 0;
-    std::uint64_t jobs = 0;
-    std::uint64_t job_slots = 0;
-    bool answered = false;
-    bool read_only = false;
-    std::int64_t certificate_until_s = 0;
-  };
-
   engine::cluster_changed members;
   {
     const std::lock_guard guard{lock_};
     members = members_;
   }
-  std::map<cluster::node_no, counts> of;
-  for (auto& node : seen) {
-    auto& mine = of[node.node];
-    mine.answered = true;
-    mine.jobs = node.jobs;
-    mine.job_slots = node.job_slots;
-    mine.read_only = node.read_only;
-    mine.certificate_until_s = node.certificate_until_s;
-  }
-  std::vector<cluster::node_view> views;
-  for (auto& x : members.nodes)
-    views.push_back({x.node, x.mode, of[x.node].answered, 0, of[x.node].read_only});
-  const auto rules = cluster::rules_of(members.whole, own_rules());
   const auto shards = newest_views(seen);
-  const auto health = cluster::assess_health(views, shards, rules);
-  std::uint64_t moving = 0;
-  std::set<engine::shard_no> led;
-  for (auto& x : shards) {
-    led.insert(x.shard);
-    ++of[x.leader].leads;
-    for (auto node : x.voters)
-      ++of[node].replicas;
-    for (auto node : x.learners)
-      ++of[node].learners;
-    if (x.changing || !x.learners.empty())
-      ++moving;
-  }
-  boost::json::array without;
-  for (engine::shard_no shard = 0; shard < shards_; ++shard)
-    if (!led.contains(shard))
-      without.push_back(shard);
-
-  std::map<cluster::node_no, link::peer_state> peers;
-  for (auto& x : links_->peers())
-    peers.emplace(x.node, x);
+  auto tallies = tally_nodes(seen, shards);
+  const auto peers = links_->peers();
+  std::vector<cluster::node_view> views;
   boost::json::array nodes;
-  for (auto& x : members.nodes) {
-    auto& count = of[x.node];
-    const auto self = x.node == links_->self();
-    boost::json::array labels(x.labels.begin(), x.labels.end());
-    boost::json::object one{
-      {"node", x.node},
-      {"mode", text_of(x.mode)},
-      {"up", self || count.answered},
-      {"read_only", count.read_only},
-      {"address", x.address},
-      {"http", x.http},
-      {"labels", std::move(labels)},
-      {"version", x.version},
-      {"joined_ms", x.joined_ms},
-      {"leads", count.leads},
-      {"replicas", count.replicas},
-      {"learners", count.learners},
-      {"jobs", count.jobs},
-      {"job_slots", count.job_slots},
-    };
-    if (count.certificate_until_s > 0)
-      one["certificate_until_ms"] = count.certificate_until_s * ms_per_s;
-    if (!self && !count.answered)
-      one["why"] = peers.contains(x.node) ? peers[x.node].last_error : "no link to it yet";
+  for (const auto& x : members.nodes) {
+    const auto& tally = tallies[x.node];
+    views.push_back({x.node, x.mode, tally.answered, 0, tally.survey.read_only});
+    const auto up = tally.answered || x.node == links_->self();
+    auto one = member_json(x, tally, up);
+    if (!up)
+      one["why"] = link_error(peers, x.node);
     nodes.push_back(std::move(one));
   }
+  const auto rules = cluster::rules_of(members.whole, own_rules());
+  const auto health = cluster::assess_health(views, shards, rules);
   return {
     {"name", seat_.cluster},
     {"node", links_->self()},
@@ -142,8 +149,8 @@ boost::json::object cluster_part::described(const std::vector<surveyed_node>& se
       {"serving", shards.size()},
       {"whole", shards.size() - health.incomplete.size()},
       {"copies_min", health.copies_min},
-      {"moving", moving},
-      {"without_leader", std::move(without)},
+      {"moving", std::count_if(shards.begin(), shards.end(), is_moving_shard)},
+      {"without_leader", leaderless_shards(shards, shards_)},
       {"incomplete", boost::json::array(health.incomplete.begin(), health.incomplete.end())}}},
     {"nodes", std::move(nodes)},
     {"warnings", boost::json::array(health.warnings.begin(), health.warnings.end())},

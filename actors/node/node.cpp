@@ -84,6 +84,10 @@ numbers_source recovery_of(const std::optional<cluster_seat>& seat) {
   };
 }
 
+auto keeper_finder(std::shared_ptr<const shard_map> map) {
+  return [map = std::move(map)](engine::shard_no shard) { return map->keeper(shard); };
+}
+
 /// A shard gets its share of the entities in memory, but never too few to work.
 constexpr std::size_t active_min = 128;
 
@@ -148,7 +152,13 @@ status node::open(const store_tuner& tune) {
                       *seat && !(*seat)->founder);
   if (*seat)
     cluster_ = std::make_unique<cluster_part>(std::move(**seat), options_, shards_,
-                                              real_world(options_, later_.emplace()));
+                                              make_daemon_host(options_, later_.emplace()));
+  if (auto ok = open_store(*folder, tune); !ok)
+    return ok;
+  return open_runner(*folder);
+}
+
+status node::open_store(const data_folder& folder, const store_tuner& tune) {
   storage::rocks_options tuning;
   tuning.write_buffer_bytes = static_cast<std::uint64_t>(options_.write_buffer_bytes);
   tuning.block_cache_bytes = static_cast<std::uint64_t>(options_.block_cache_bytes);
@@ -156,12 +166,16 @@ status node::open(const store_tuner& tune) {
   tuning.open_files_max = static_cast<int>(files_.store_files);
   if (tune)
     tune(tuning);
-  auto store = storage::open_rocks_store(folder->store, tuning);
+  auto store = storage::open_rocks_store(folder.store, tuning);
   if (!store)
     return store.error();
   store_ = std::move(*store);
+  return unit{};
+}
+
+status node::open_runner(const data_folder& folder) {
   worker::runner_options runs;
-  runs.runs_dir = folder->runs.string();
+  runs.runs_dir = folder.runs.string();
   runs.step_binary
     = (std::filesystem::read_symlink("/proc/self/exe").parent_path() / "tutti-step").string();
   runs.running_max = static_cast<std::size_t>(options_.process_slots);
@@ -181,9 +195,21 @@ status node::open(const store_tuner& tune) {
 
 status node::spawn() {
   system_.emplace(system_config_);
-  auto& system = *system_;
   map_ = std::make_shared<shard_map>(shards_);
-  auto peer = [map = map_](engine::shard_no x) { return map->keeper(x); };
+  start_log_writer();
+  start_gateway();
+  start_executor();
+  start_keepers();
+  if (cluster_)
+    if (auto ok = open_links(); !ok)
+      return ok;
+  for (engine::shard_no shard = 0; shard < shards_; ++shard)
+    caf::anon_send(map_->keeper(shard), wire::begin{});
+  watch_clock();
+  return unit{};
+}
+
+void node::start_log_writer() {
   log_writer_deps log{store_, counters_.log, steady_us, [this](const error* why) {
                         std::lock_guard guard{trouble_lock_};
                         trouble_ = why ? std::optional{*why} : std::nullopt;
@@ -192,22 +218,28 @@ status node::spawn() {
   log.tick = std::chrono::milliseconds{options_.raft_heartbeat_ms};
   if (cluster_)
     cluster_->wire_up(log);
-  log_ = spawn_log_writer(system, std::move(log), true);
-  gateway_deps doors;
+  log_ = spawn_log_writer(*system_, std::move(log), true);
+}
+
+void node::start_gateway() {
+  gateway_deps deps;
   // No process begins and ends within that, and days go by before a number comes again.
   constexpr auto shortest_life_ms = 16;
-  doors.life = static_cast<std::uint64_t>(wall_ms() / shortest_life_ms);
-  doors.shards = shards_;
-  doors.peer = peer;
-  doors.end_waits_max = std::max(doors.end_waits_max, files_.connections);
-  doors.waiting_max = static_cast<std::size_t>(options_.in_flight_requests_max);
+  deps.life = static_cast<std::uint64_t>(wall_ms() / shortest_life_ms);
+  deps.shards = shards_;
+  deps.peer = keeper_finder(map_);
+  deps.end_waits_max = std::max(deps.end_waits_max, files_.connections);
+  deps.waiting_max = static_cast<std::size_t>(options_.in_flight_requests_max);
   if (cluster_)
-    cluster_->wire_up(doors);
-  gateway_ = spawn_gateway(system, std::move(doors));
+    cluster_->wire_up(deps);
+  gateway_ = spawn_gateway(*system_, std::move(deps));
+}
+
+void node::start_executor() {
   executor_deps work;
   work.runner = runner_;
   work.shards = shards_;
-  work.peer = peer;
+  work.peer = keeper_finder(map_);
   work.now = wall_ms;
   work.forget = [cleaner = cleaner_](const std::string& uuid) { cleaner->forget(uuid); };
   work.erase = [cleaner = cleaner_](const std::string& uuid) { cleaner->erase(uuid); };
@@ -223,9 +255,10 @@ status node::spawn() {
     cluster_->wire_up(work);
   give_pods(work);
   give_calls(work);
-  executor_ = spawn_executor(system, std::move(work));
+  executor_ = spawn_executor(*system_, std::move(work));
+}
 
-  const auto language = process_language();
+std::shared_ptr<const engine::engine_options> node::engine_options() const {
   auto limits = std::make_shared<engine::engine_options>();
   limits->set_limits(options_);
   limits->shards = shards_;
@@ -234,6 +267,12 @@ status node::spawn() {
   limits->default_params = default_params_;
   limits->notebook_ignore_image = options_.notebook_ignore_image;
   limits->papermill = program_path(options_.papermill, real_surroundings());
+  return limits;
+}
+
+void node::start_keepers() {
+  const auto language = process_language();
+  const auto limits = engine_options();
   for (engine::shard_no shard = 0; shard < shards_; ++shard) {
     keeper_deps deps;
     deps.shard = shard;
@@ -248,7 +287,7 @@ status node::spawn() {
     deps.log = log_;
     deps.executor = executor_;
     deps.gateway = gateway_;
-    deps.peer = peer;
+    deps.peer = keeper_finder(map_);
     deps.limits.active_max
       = std::max(active_min, static_cast<std::size_t>(options_.entities_in_memory) / shards_);
     deps.limits.timer_window = static_cast<std::size_t>(options_.timers_in_memory);
@@ -256,42 +295,35 @@ status node::spawn() {
     deps.counters = counters_.keepers;
     if (cluster_)
       cluster_->wire_up(deps);
-    map_->set(shard, spawn_shard_keeper(system, std::move(deps)));
+    map_->set(shard, spawn_shard_keeper(*system_, std::move(deps)));
   }
-  if (cluster_) {
-    cluster_part::surroundings around;
-    around.store = store_;
-    around.log = log_;
-    around.gateway = gateway_;
-    around.executor = executor_;
-    around.keepers = map_;
-    around.jobs = [this] {
-      return std::pair{static_cast<std::uint64_t>(runner_->running()),
-                       static_cast<std::uint64_t>(options_.process_slots)};
-    };
-    around.read_log = [runner = runner_](const std::string& uuid, bool of_stderr,
-                                         std::int64_t offset,
-                                         std::int64_t limit) -> result<log_answered> {
-      auto piece = runner->read_log(uuid, of_stderr ? "stderr" : "stdout", offset, limit);
-      if (!piece)
-        return piece.error();
-      log_answered out;
-      out.text = std::move(piece->data);
-      out.from = piece->offset;
-      out.next = piece->next_offset;
-      out.dropped = piece->skipped;
-      out.at_end = piece->at_end;
-      return out;
-    };
-    around.read_only = [this] {
-      const std::lock_guard guard{trouble_lock_};
-      return trouble_.has_value();
-    };
-    if (auto ok = cluster_->open(std::move(around)); !ok)
-      return ok;
-  }
-  for (engine::shard_no shard = 0; shard < shards_; ++shard)
-    caf::anon_send(map_->keeper(shard), wire::begin{});
+}
+
+status node::open_links() {
+  cluster_part::surroundings around;
+  around.store = store_;
+  around.log = log_;
+  around.gateway = gateway_;
+  around.executor = executor_;
+  around.keepers = map_;
+  around.load = this;
+  around.read_log = [runner = runner_](const std::string& uuid, bool of_stderr, std::int64_t offset,
+                                       std::int64_t limit) -> result<log_answered> {
+    auto piece = runner->read_log(uuid, of_stderr ? "stderr" : "stdout", offset, limit);
+    if (!piece)
+      return piece.error();
+    log_answered out;
+    out.text = std::move(piece->data);
+    out.from = piece->offset;
+    out.next = piece->next_offset;
+    out.dropped = piece->skipped;
+    out.at_end = piece->at_end;
+    return out;
+  };
+  return cluster_->open(std::move(around));
+}
+
+void node::watch_clock() {
   clock_watch_.emplace(
     wall_ms, [] { return static_cast<engine::time_ms>(steady_us() / 1000); },
     [map = map_] {
@@ -299,7 +331,6 @@ status node::spawn() {
       for (engine::shard_no shard = 0; shard < map->size(); ++shard)
         caf::anon_send(map->keeper(shard), wire::tick{});
     });
-  return unit{};
 }
 
 std::function<void(const engine::entity_id&, engine::message_ptr)>

@@ -24,6 +24,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include "actors/node/node_load.hpp"
 
 namespace tutti::storage {
 
@@ -34,6 +35,7 @@ struct rocks_options;
 namespace tutti::actors {
 
 class cluster_part;
+struct data_folder;
 struct executor_deps;
 
 /// For tests: changes how the store is opened, for example to a disk with faults.
@@ -47,7 +49,7 @@ struct node_counters {
 
 /// One durable node without its API: the store, the actors, and the process runner. Owns all of
 /// them and stops them in order. Single-threaded use of its own functions, except `ask`.
-class node {
+class node final : public node_load {
 public:
   /// Opens the data folder and starts serving. Fails with a sentence that says what to do.
   static result<std::unique_ptr<node>> start(const config::node_options& options,
@@ -55,7 +57,7 @@ public:
 
   node(const node&) = delete;
   node& operator=(const node&) = delete;
-  ~node();
+  ~node() override;
 
   /// Asks an entity something; `done` is called once, on the gateway's thread. Any thread.
   /// `patience_ms` 0 = the usual one.
@@ -70,6 +72,12 @@ public:
 
   /// Why writes are not possible now; nothing if all is well.
   std::optional<error> trouble() const;
+
+  bool read_only() const override { return trouble().has_value(); }
+
+  std::uint64_t running_jobs() const override { return runner_->running(); }
+
+  std::uint64_t job_slots() const override { return files_.process_slots; }
 
   const storage::node_store& store() const { return *store_; }
 
@@ -105,7 +113,16 @@ private:
   explicit node(const ::tutti::config::node_options& options);
 
   status open(const store_tuner& tune);
+  status open_store(const data_folder& folder, const store_tuner& tune);
+  status open_runner(const data_folder& folder);
   status spawn();
+  void start_log_writer();
+  void start_gateway();
+  void start_executor();
+  std::shared_ptr<const engine::engine_options> engine_options() const;
+  void start_keepers();
+  status open_links();
+  void watch_clock();
   /// Tells a step its news, whoever leads it by then.
   std::function<void(const engine::entity_id& step, engine::message_ptr news)>
   teller(const executor_deps& work) const;

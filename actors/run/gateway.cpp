@@ -99,7 +99,7 @@ private:
       return;
     }
     // Whoever asked from another node has looked.
-    if (!here_only && deps_.protocol && engine::protocol_of(*x.what) > deps_.protocol()) {
+    if (!here_only && deps_.peers && engine::protocol_of(*x.what) > deps_.peers->protocol()) {
       x.done(engine::not_all_know());
       return;
     }
@@ -109,7 +109,7 @@ private:
     auto late = late_.emplace(now + patience, number);
     waiting one{late, patience, std::move(x.done), std::move(x.done_reply), {}, nullptr, 0, 0};
     one.advice = advice_for(*x.what);
-    if (deps_.elsewhere && !here_only) {
+    if (deps_.peers && !here_only) {
       one.to = x.to;
       one.what = x.what;
       one.retry_until = now + std::min(patience, deps_.leader_patience_ms);
@@ -131,10 +131,10 @@ private:
 
   /// To the keeper here, or to the node that leads the shard.
   void dispatch(std::uint64_t number, waiting& one) {
-    one.node = deps_.elsewhere(engine::shard_of(one.to, deps_.shards));
+    one.node = deps_.peers->remote_leader(engine::shard_of(one.to, deps_.shards));
     if (one.node == 0)
       ask_keeper(one.to, one.what, number);
-    else if (!deps_.carry(one.node, number, one.to, one.what, one.patience_ms))
+    else if (!deps_.peers->send_request(one.node, {one.to, one.what, number}, one.patience_ms))
       hold(number);
   }
 
@@ -178,8 +178,8 @@ private:
 
   void on_reply(const wire::reply& x) {
     if (auto node = x.client >> node_shift; node != deps_.node) {
-      if (deps_.answer_abroad)
-        deps_.answer_abroad(node, x);
+      if (deps_.peers)
+        deps_.peers->send_response(node, x);
       return;
     }
     auto i = waiting_.find(x.client);
@@ -217,10 +217,10 @@ private:
   }
 
   void note_members(const wire::reply& x) {
-    if (!x.good || !deps_.on_members)
+    if (!x.good || !deps_.peers)
       return;
     if (auto* members = std::get_if<engine::cluster_changed>(x.good.get()))
-      deps_.on_members(*members);
+      deps_.peers->on_members_response(*members);
   }
 
   void on_silent(const wire::node_silent& x) {

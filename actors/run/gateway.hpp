@@ -9,6 +9,23 @@
 
 namespace tutti::actors {
 
+/// The gateways of the other nodes.
+class gateway_peers {
+public:
+  virtual ~gateway_peers() = default;
+
+  /// The other node that leads a shard; 0 if it is this one, or if no leader is known.
+  virtual cluster::node_no remote_leader(engine::shard_no shard) const = 0;
+  /// Returns false if the node cannot be reached. The response arrives as a `wire::reply`.
+  virtual bool send_request(cluster::node_no to, const wire::request& request, std::int64_t patience_ms) = 0;
+  /// Takes a response to the node at which its client waits.
+  virtual void send_response(cluster::node_no to, const wire::reply& response) = 0;
+  /// The protocol that all nodes speak.
+  virtual std::uint64_t protocol() const = 0;
+  /// A response with the members of the cluster has passed through this gateway.
+  virtual void on_members_response(const engine::cluster_changed& members) = 0;
+};
+
 struct gateway_deps {
   /// Another one at each start of the node; the lower 24 bits count. An answer that is on its way
   /// to a client of an earlier process finds nobody.
@@ -18,20 +35,8 @@ struct gateway_deps {
   /// Names this node in the numbers of its clients: they travel with letters to other shards, and
   /// whoever leads those answers.
   cluster::node_no node = 0;
-  /// Takes an answer to the node whose client it is for.
-  std::function<void(cluster::node_no, const wire::reply&)> answer_abroad{};
-  /// The node that leads a shard, if it is another one; 0 = this one, or nobody is known. Absent on
-  /// a node alone.
-  std::function<cluster::node_no(engine::shard_no)> elsewhere{};
-  /// Sends a question to another node, whose answer comes back as `wire::reply`; false: it cannot
-  /// be reached.
-  std::function<bool(cluster::node_no, std::uint64_t number, const engine::entity_id&,
-                     const engine::message_ptr&, std::int64_t patience_ms)>
-    carry{};
-  /// What all nodes of the cluster speak. Absent on a node alone.
-  std::function<std::uint64_t()> protocol{};
-  /// The members of the cluster were told to somebody by this node.
-  std::function<void(const engine::cluster_changed&)> on_members{};
+  /// Null on a node alone. Outlives the gateway.
+  gateway_peers* peers = nullptr;
   /// For so long a question that found no leader is asked again; a shard gets a new one meanwhile,
   /// unless this node is cut off. Less than clients wait: they may ask another node then.
   std::int64_t leader_patience_ms = 5'000;

@@ -19,6 +19,7 @@ std::string_view to_string(ec code) {
     case ec::timeout:
       return "REQUEST_TIMEOUT";
     case ec::unavailable:
+    case ec::disk_full:
       return "SERVICE_UNAVAILABLE";
     case ec::overloaded:
       return "TOO_MANY_REQUESTS";

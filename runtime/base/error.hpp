@@ -22,7 +22,7 @@ enum class ec : std::uint8_t {
   unprocessable = 5,
   /// The work goes on, but the caller's patience ended.
   timeout = 6,
-  /// This node cannot serve now (not the leader, shutting down, disk full). Try again.
+  /// This node cannot serve now (not the leader, shutting down). Try again.
   unavailable = 7,
   /// A queue or budget is full. Try again later, slower.
   overloaded = 8,
@@ -33,6 +33,8 @@ enum class ec : std::uint8_t {
   corrupt = 11,
   /// A bug, or an impossible state.
   internal = 12,
+  /// The disk has no bytes or inodes left; nothing was written. Other nodes get `unavailable`.
+  disk_full = 13,
 };
 
 /// The name of a code, as in the API's `status` member.

@@ -11,6 +11,7 @@ exit_code exit_code_of_error(ec code) {
     case ec::ok:
       return exit_code::ok;
     case ec::unavailable:
+    case ec::disk_full:
       return exit_code::unreachable;
     case ec::bad_request:
     case ec::not_found:

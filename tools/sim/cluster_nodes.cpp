@@ -83,32 +83,51 @@ sim_node& cluster_world::make_node(actors::cluster_seat seat) {
   return n;
 }
 
-void cluster_world::begin_process(sim_node& n) {
-  const auto life_no = ++n.life_no;
-  actors::outside_world world;
-  world.connect = net_.maker();
-  world.carrier =
-    [this, &n](actors::courier_deps deps,
-               const actors::picture_limits&) -> result<std::shared_ptr<actors::picture_carrier>> {
-    auto made = std::make_shared<carrier>(*this, std::move(deps));
-    n.pictures = made;
+/// The host of one life of a daemon.
+class cluster_world::host final : public actors::node_host {
+public:
+  host(cluster_world& world, sim_node& n) : world_(world), node_(n), life_no_(n.life_no), speaks_{cluster::spoken.min, n.speaks} {}
+
+  std::int64_t steady_ms() const override { return world_.now_; }
+
+  std::int64_t wall_ms() const override { return node_.around.now; }
+
+  void call_after(std::chrono::milliseconds pause, std::function<void()> call) override {
+    world_.later(node_.number, life_no_, pause.count(), std::move(call));
+  }
+
+  actors::transport_maker network() override { return world_.net_.maker(); }
+
+  result<std::shared_ptr<actors::picture_carrier>> start_carrier(actors::courier_deps deps, const actors::picture_limits&) override {
+    auto made = std::make_shared<carrier>(world_, std::move(deps));
+    node_.pictures = made;
     return std::shared_ptr<actors::picture_carrier>{made};
-  };
-  world.later = [this, &n, life_no](std::chrono::milliseconds pause, std::function<void()> call) {
-    later(n.number, life_no, pause.count(), std::move(call));
-  };
-  world.end = [] {};
-  world.speaks = {cluster::spoken.min, n.speaks};
-  world.steady_ms = [this] { return now_; };
-  world.wall_ms = [&n] { return n.around.now; };
-  world.save_seat = [&n](const actors::cluster_seat& seat) {
-    n.seat = seat;
-    return status{unit{}};
-  };
+  }
+
+  status save_seat(const actors::cluster_seat& seat) override {
+    node_.seat = seat;
+    return unit{};
+  }
+
+  void shut_down() override {
+    // `watch_leaving` switches the machine off.
+  }
+
+  cluster::protocol_range speaks() const override { return speaks_; }
+
+private:
+  cluster_world& world_;
+  sim_node& node_;
+  std::uint64_t life_no_;
+  cluster::protocol_range speaks_;
+};
+
+void cluster_world::begin_process(sim_node& n) {
+  ++n.life_no;
   n.around.now = now_ + n.skew;
   n.jobs->daemon_begins();
   n.part = std::make_unique<actors::cluster_part>(n.seat, settings_, options_.shards,
-                                                  std::move(world));
+                                                  std::make_shared<host>(*this, n));
   life_options how;
   how.shards = options_.shards;
   how.limits = keeper_limits_of(options_.seed);

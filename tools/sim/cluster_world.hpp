@@ -149,6 +149,8 @@ private:
     }
 
   private:
+  class host;
+
     inline static const error nobody{ec::unavailable, "no node is up"};
 
     const cluster_world& world_;

@@ -150,11 +150,7 @@ void life::spawn() {
   }
   if (options_.cluster) {
     auto ok = options_.cluster->open({store_, log_, gateway_, worker_, map_,
-                                      [count = options_.job_count] {
-                                        return std::pair{count(), std::uint64_t{0}};
-                                      },
-                                      [this] { return disk_takes_nothing_; },
-                                      [](const std::string&, bool, std::int64_t, std::int64_t) {
+                                      this, [](const std::string&, bool, std::int64_t, std::int64_t) {
                                         return error{ec::not_found, "no logs here"};
                                       }});
     if (!ok)

@@ -71,12 +71,12 @@ struct life_options {
 
 /// One process life of a node on top of a disk that outlives it: the real actors, on one thread,
 /// with a virtual clock, and a seed that says which of the ready actors goes next.
-class life {
+class life final : actors::node_load {
 public:
   life(outside& world, const std::shared_ptr<storage::memory_disk>& disk, life_options options);
   life(const life&) = delete;
   life& operator=(const life&) = delete;
-  ~life();
+  ~life() override;
 
   /// Runs one message; false if nobody has anything to do.
   bool step();
@@ -127,6 +127,12 @@ private:
   struct config : caf::actor_system_config {
     config();
   };
+
+  std::uint64_t running_jobs() const override { return options_.job_count(); }
+
+  std::uint64_t job_slots() const override { return 0; }
+
+  bool read_only() const override { return disk_takes_nothing_; }
 
   bool is_stalled(caf::resumable* job) const;
   bool read_fails();

@@ -9,6 +9,7 @@
 #include <doctest/doctest.h>
 
 #include <array>
+#include "test/unit/journal/fake_log_peers.hpp"
 
 using namespace tutti;
 using namespace tutti::actors;
@@ -54,7 +55,8 @@ public:
     deps.groups.node = id;
     deps.groups.voters = voters_;
     deps.disk = mode_;
-    deps.peer_sender = [this](wire::raft_mail letter) {
+    deps.peers = &peers_;
+    peers_.on_mail = [this](wire::raft_mail letter) {
       auto& to = nodes[letter.to];
       auto picture = static_cast<bool>(letter.picture);
       wire::picture_sent sent{letter.shard, letter.to, to.log && letter.to != cut};
@@ -125,6 +127,7 @@ public:
   std::size_t cut = 0;
 
 private:
+  actors::test::fake_log_peers peers_;
   disk_mode mode_;
   stepwise config_;
   caf::actor_system system_{config_};

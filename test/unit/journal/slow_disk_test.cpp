@@ -10,6 +10,7 @@
 #include <array>
 #include <condition_variable>
 #include <mutex>
+#include "test/unit/journal/fake_log_peers.hpp"
 
 using namespace tutti;
 using namespace tutti::actors;
@@ -170,8 +171,10 @@ private:
     deps.on_health = [this, &at](const error* why) {
       change([&] { at.healthy = why == nullptr; });
     };
-    deps.on_lead = [this, &at](auto, auto term) { change([&] { at.term = term; }); };
-    deps.peer_sender = [this, &at](const wire::raft_mail& mail) {
+    auto& peers = peers_[id];
+    deps.peers = &peers;
+    peers.on_lead = [this, &at](auto term) { change([&] { at.term = term; }); };
+    peers.on_mail = [this, &at](const wire::raft_mail& mail) {
       change([&] {
         at.heartbeats += mail.type == RAFTC_MSG_HEARTBEAT ? 1 : 0;
         if (nodes[mail.to].log)
@@ -183,6 +186,7 @@ private:
 
   std::mutex mutex_;
   std::condition_variable changed_;
+  std::map<raft::node_no, actors::test::fake_log_peers> peers_;
   actors::test::keeper_notes notes_;
   caf::actor_system_config config_;
   caf::actor_system system_{config_};

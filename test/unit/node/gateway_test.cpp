@@ -11,7 +11,7 @@ using namespace tutti;
 namespace {
 
 /// A gateway whose keeper only notes who asks.
-struct gateway_world {
+struct gateway_world : actors::gateway_peers {
   test::stepwise settings;
   caf::actor_system system{settings};
   caf::scheduler::test_coordinator& scheduler{
@@ -22,7 +22,7 @@ struct gateway_world {
   std::vector<result<engine::answer>> answers;
   wire::gateway_actor gateway;
 
-  ~gateway_world() {
+  ~gateway_world() override {
     if (gateway)
       end();
   }
@@ -34,18 +34,22 @@ struct gateway_world {
     deps.waiting_max = deps.end_waits_max = waiting_max;
     deps.peer = [](engine::shard_no) { return wire::shard_keeper_actor{}; };
     deps.node = node;
-    deps.elsewhere = [](engine::shard_no) { return cluster::node_no{7}; };
-    deps.carry = [this](cluster::node_no, std::uint64_t number, const engine::entity_id&,
-                        const engine::message_ptr&, std::int64_t) {
-      carried.push_back(number);
-      return reaches;
-    };
-    deps.protocol = [this] { return protocol; };
-    deps.answer_abroad = [this](cluster::node_no to, const wire::reply& x) {
-      abroad.emplace_back(to, x.client);
-    };
+    deps.peers = this;
     gateway = actors::spawn_gateway(system, std::move(deps));
   }
+
+  cluster::node_no remote_leader(engine::shard_no) const override { return 7; }
+
+  bool send_request(cluster::node_no, const wire::request& x, std::int64_t) override {
+    carried.push_back(x.client);
+    return reaches;
+  }
+
+  void send_response(cluster::node_no to, const wire::reply& x) override { abroad.emplace_back(to, x.client); }
+
+  std::uint64_t protocol() const override { return spoken; }
+
+  void on_members_response(const engine::cluster_changed&) override {}
 
   void end() {
     caf::anon_send_exit(gateway, caf::exit_reason::user_shutdown);
@@ -79,7 +83,7 @@ struct gateway_world {
   std::vector<std::uint64_t> carried;
   bool reaches = true;
   std::size_t waiting_max = actors::gateway_deps{}.waiting_max;
-  std::uint64_t protocol = 1;
+  std::uint64_t spoken = 1;
 };
 
 } // namespace
@@ -180,13 +184,13 @@ TEST_CASE("a question whose leader cannot be reached is given back before its cl
 
 TEST_CASE("a request that older nodes do not know waits until there are none") {
   gateway_world world;
-  world.protocol = 0;
+  world.spoken = 0;
   world.begin(1);
   world.ask();
   CHECK(world.carried.empty());
   REQUIRE(world.answers.size() == 1);
   CHECK(world.answers[0].error().code == ec::unavailable);
-  world.protocol = 1;
+  world.spoken = 1;
   world.ask();
   CHECK(world.carried.size() == 1);
 }

@@ -32,6 +32,14 @@ private:
   std::vector<std::size_t>& sizes_;
 };
 
+struct stopped_clock final : actors::node_clock {
+  std::int64_t steady_ms() const override { return 0; }
+
+  std::int64_t wall_ms() const override { return 0; }
+
+  void call_after(std::chrono::milliseconds, std::function<void()>) override {}
+};
+
 } // namespace
 
 TEST_CASE("no frame is sent that would end its link, and whoever waits is told") {
@@ -44,7 +52,7 @@ TEST_CASE("no frame is sent that would end its link, and whoever waits is told")
     return std::unique_ptr<link::transport>{std::make_unique<measuring_transport>(sizes)};
   };
   actors::link_targets targets;
-  targets.later = [](auto, const auto&) {};
+  targets.clock = std::make_shared<stopped_clock>();
   targets.gateway = caf::actor_cast<wire::gateway_actor>(system.spawn(
     [&]() -> caf::behavior { return {[&](const wire::reply& x) { told = x.bad->code; }}; }));
   const auto links = std::make_shared<actors::node_links>(settings, 1);

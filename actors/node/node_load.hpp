@@ -1,0 +1,18 @@
+#pragma once
+
+#include <cstdint>
+
+namespace tutti::actors {
+
+/// What a node reports of itself to the others. Any thread.
+class node_load {
+public:
+  virtual ~node_load() = default;
+
+  virtual std::uint64_t running_jobs() const = 0;
+  virtual std::uint64_t job_slots() const = 0;
+  /// Whether the disk is full or broken, so that other nodes should lead.
+  virtual bool read_only() const = 0;
+};
+
+} // namespace tutti::actors
