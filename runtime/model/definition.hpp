@@ -229,7 +229,8 @@ struct step {
       field(11, "tags", &self::tags), field(12, "timeout", &self::timeout),
       field(18, "concurrency", &self::concurrency),
       field(19, "strict_ordering", &self::strict_ordering),
-      field(70, "max_failures", &self::max_failures), field(71, "runs_on", &self::runs_on), field(20, "condition", &self::condition),
+      field(70, "max_failures", &self::max_failures), field(71, "runs_on", &self::runs_on),
+      field(20, "condition", &self::condition),
       field(22, "signal_dependencies", &self::signal_dependencies),
       field(23, "signal_outputs", &self::signal_outputs), field(15, "params", &self::params),
       field(21, "steps", &self::steps));
@@ -339,7 +340,7 @@ struct properties {
                       field(6, "signal_trigger_disabled", &self::signal_trigger_disabled),
                       field(7, "time_trigger_disabled", &self::time_trigger_disabled),
                       field(8, "description", &self::description), field(9, "tags", &self::tags),
- field(50, "due", &self::due));
+                      field(50, "due", &self::due));
   }
 
   template <class self = properties>

@@ -15,7 +15,8 @@ std::optional<Number> positive_number(std::string_view text) {
   Number number = 0;
   const auto* end = text.data() + text.size();
   const auto read = std::from_chars(text.data(), end, number);
-  return read.ec == std::errc{} && read.ptr == end && number > 0 ? std::optional{number} : std::nullopt;
+  return read.ec == std::errc{} && read.ptr == end && number > 0 ? std::optional{number}
+                                                                 : std::nullopt;
 }
 
 } // namespace

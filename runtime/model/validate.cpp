@@ -1,6 +1,7 @@
 #include "runtime/model/validate.hpp"
 
 #include "runtime/model/durations.hpp"
+#include "runtime/model/failure_limit.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/signal_flaws.hpp"
@@ -8,7 +9,6 @@
 #include <algorithm>
 #include <array>
 #include <unordered_set>
-#include "runtime/model/failure_limit.hpp"
 
 namespace tutti::model {
 
@@ -215,7 +215,8 @@ void check_steps(findings& out, const std::string& path, const std::vector<step>
     out.add(here + ".concurrency", x.concurrency && *x.concurrency > concurrency_max,
             "must be less than or equal to " + std::to_string(concurrency_max));
     out.add(here + ".maxFailures", x.max_failures && !failure_limit(*x.max_failures, 1),
- "must be a number from 1 on, a share such as 10%, or all: after max_failures failed iterations no more begin");
+            "must be a number from 1 on, a share such as 10%, or all: after max_failures failed "
+            "iterations no more begin");
     out.add(here + ".condition", x.kind == step_kind::while_ && !x.condition, "may not be null");
     if (x.signal_dependencies)
       out.add(here + ".signalDependencies", dependencies_flaw(*x.signal_dependencies));

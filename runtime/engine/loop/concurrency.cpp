@@ -1,14 +1,19 @@
 #include "runtime/engine/loop/concurrency.hpp"
+
 #include "runtime/engine/loop/foreach.hpp"
+
 #include <algorithm>
 #include <bit>
 
 namespace tutti::engine {
 
-std::int64_t concurrency_limit(const model::step& definition, const run_context& run, const engine_options& options) {
+std::int64_t concurrency_limit(const model::step& definition, const run_context& run,
+                               const engine_options& options) {
   const auto of_tree = run.tree_concurrency();
-  const auto inherited = run.properties().step_concurrency.value_or(of_tree.value_or(options.default_concurrency));
-  return std::min({inherited, of_tree.value_or(inherited), definition.concurrency.value_or(inherited), options.foreach_concurrency_max});
+  const auto inherited
+    = run.properties().step_concurrency.value_or(of_tree.value_or(options.default_concurrency));
+  return std::min({inherited, of_tree.value_or(inherited),
+                   definition.concurrency.value_or(inherited), options.foreach_concurrency_max});
 }
 
 std::int64_t free_slots(const foreach_state& loop) {

@@ -1,5 +1,6 @@
 #include "runtime/engine/loop/foreach.hpp"
 
+#include "runtime/engine/loop/concurrency.hpp"
 #include "runtime/engine/loop/seed.hpp"
 #include "runtime/engine/run/carried_leaves.hpp"
 #include "runtime/engine/run/param_rules.hpp"
@@ -7,7 +8,6 @@
 
 #include <algorithm>
 #include <bit>
-#include "runtime/engine/loop/concurrency.hpp"
 
 namespace tutti::engine {
 

@@ -47,7 +47,8 @@ status loop_processor::on(const run_iteration_again& x) {
   return postpone();
 }
 
-status loop_processor::launch(const loop_ptr& loop, std::int64_t iteration, const model::value_map& values) {
+status loop_processor::launch(const loop_ptr& loop, std::int64_t iteration,
+                              const model::value_map& values) {
   auto bit = 1ULL << ((iteration - 1) % chunk_size);
   auto run = loop->spec.inline_run;
   if ((mem_.state.launched & bit) != 0)
@@ -93,7 +94,7 @@ status loop_processor::launch(const loop_ptr& loop, std::int64_t iteration, cons
 
 /// Gives the new run what earlier runs of the iteration have left.
 void loop_processor::take_over(run_spec& spec, const loop_spec& loop, std::int64_t iteration,
-               iteration_restart before) {
+                               iteration_restart before) {
   if (auto* restart = restart_for(loop, iteration)) {
     spec.restart = *restart;
     spec.policy = before.policy;
@@ -114,8 +115,8 @@ void loop_processor::take_over(run_spec& spec, const loop_spec& loop, std::int64
 status loop_processor::set_params(run_spec& spec, const loop_ptr& loop) const {
   if (!spec.restart || !is_target(*spec.restart) || !spec.restart->restart_params)
     return unit{};
-  auto params = restarted_params(run_context{spec, loop->body, loop},
-                                 *spec.restart->restart_params, ctx_);
+  auto params = restarted_params(run_context{spec, loop->body, loop}, *spec.restart->restart_params,
+                                 ctx_);
   if (!params)
     return params.error();
   spec.params = std::move(*params);

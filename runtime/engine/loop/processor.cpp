@@ -1,4 +1,5 @@
 #include "runtime/engine/loop/processor.hpp"
+
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/step/asked_values.hpp"
@@ -16,7 +17,8 @@ status loop_processor::finish() {
   const auto& state = mem_.state;
   const auto& ends = state.unreported;
   invariant((state.ended & ~state.launched) == 0, "an iteration ends after its launch");
-  invariant(state.reporting || (ends.succeeded | ends.failed | ends.stopped | ends.timed_out) == 0, "a report follows each end of an iteration");
+  invariant(state.reporting || (ends.succeeded | ends.failed | ends.stopped | ends.timed_out) == 0,
+            "a report follows each end of an iteration");
   write_row(rows::loop_part(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id), state);
   return unit{};
 }
@@ -47,7 +49,8 @@ status loop_processor::on(const run_ended& x) {
 }
 
 /// False if it was counted before.
-bool loop_processor::count(std::int64_t iteration, model::run_status as, const leaf_counts& leaves) {
+bool loop_processor::count(std::int64_t iteration, model::run_status as,
+                           const leaf_counts& leaves) {
   auto bit = 1ULL << ((iteration - 1) % chunk_size);
   if ((mem_.state.launched & bit) == 0 || (mem_.state.ended & bit) != 0)
     return false;

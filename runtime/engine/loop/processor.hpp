@@ -11,7 +11,9 @@ class loop_processor : public processor {
 public:
   using inbox = loop_inbox;
 
-  loop_processor(loop_part_memory& memory, const surroundings& ctx) : processor(ctx), mem_(memory) {}
+  loop_processor(loop_part_memory& memory, const surroundings& ctx)
+    : processor(ctx),
+      mem_(memory) {}
 
   status on(const run_ended& x);
   status on(const report_iterations& x);
@@ -29,7 +31,8 @@ private:
   // -- launch.cpp ---------------------------------------------------------------------------------
 
   status launch(const loop_ptr& loop, std::int64_t iteration, const model::value_map& values);
-  void take_over(run_spec& spec, const loop_spec& loop, std::int64_t iteration, iteration_restart before);
+  void take_over(run_spec& spec, const loop_spec& loop, std::int64_t iteration,
+                 iteration_restart before);
   status set_params(run_spec& spec, const loop_ptr& loop) const;
 
   loop_part_memory& mem_;

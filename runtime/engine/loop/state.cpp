@@ -1,4 +1,5 @@
 #include "runtime/engine/loop/state.hpp"
+
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
@@ -6,7 +7,8 @@
 namespace tutti::engine {
 
 result<loop_part_memory> load_loop_part(const entity_id& id, const row_reader& reader) {
-  auto state = read_row<loop_part_state>(reader, rows::loop_part(id.workflow_id, id.instance_id, id.run_id));
+  auto state
+    = read_row<loop_part_state>(reader, rows::loop_part(id.workflow_id, id.instance_id, id.run_id));
   if (!state)
     return state.error();
   loop_part_memory mem;

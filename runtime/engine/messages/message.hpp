@@ -282,7 +282,8 @@ struct run_ended {
                       field(2, "run_id", &self::run_id), field(3, "status", &self::status),
                       field(4, "start_time", &self::start_time),
                       field(5, "end_time", &self::end_time), field(6, "leaves", &self::leaves),
-                      field(7, "values", &self::values), field(70, "with_errors", &self::with_errors));
+                      field(7, "values", &self::values),
+                      field(70, "with_errors", &self::with_errors));
   }
 };
 
@@ -413,7 +414,8 @@ struct step_ended {
                       field(5, "end_time", &self::end_time),
                       field(6, "conditions", &self::conditions), field(7, "leaves", &self::leaves),
                       field(8, "failure_mode", &self::failure_mode),
-                      field(9, "ignore_failure_mode", &self::ignore_failure_mode), field(70, "failure", &self::failure));
+                      field(9, "ignore_failure_mode", &self::ignore_failure_mode),
+                      field(70, "failure", &self::failure));
   }
 };
 
@@ -454,7 +456,8 @@ struct iterations_ended {
     return field_list(field(1, "chunk", &self::chunk), field(2, "succeeded", &self::succeeded),
                       field(3, "failed", &self::failed), field(4, "stopped", &self::stopped),
                       field(5, "timed_out", &self::timed_out), field(6, "leaves", &self::leaves),
-                      field(7, "values", &self::values), field(70, "with_errors", &self::with_errors));
+                      field(7, "values", &self::values),
+                      field(70, "with_errors", &self::with_errors));
   }
 };
 

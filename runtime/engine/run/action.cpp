@@ -26,7 +26,8 @@ status run_processor::on(const act_on_step& x) {
                                     + "][latest] not found (either not created or deleted)"});
   auto order = x;
   order.client = ctx_.client;
-  send(step_entity(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id, x.step_id), std::move(order));
+  send(step_entity(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id, x.step_id),
+       std::move(order));
   return unit{};
 }
 

@@ -1,8 +1,8 @@
 #include "runtime/engine/run/earlier_runs.hpp"
 
+#include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
-#include "runtime/engine/rows/read_row.hpp"
 
 namespace tutti::engine {
 

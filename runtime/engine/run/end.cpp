@@ -13,7 +13,7 @@ using model::run_status;
 using model::step_status;
 
 void run_processor::end_if_done() {
-  if (mem_.running == 0 && mem_.state.launched && !over()) 
+  if (mem_.running == 0 && mem_.state.launched && !over())
     end_run(own_result());
 }
 

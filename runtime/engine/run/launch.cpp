@@ -2,6 +2,7 @@
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/processor.hpp"
 #include "runtime/engine/run/progress.hpp"
+
 #include <algorithm>
 
 namespace tutti::engine {
@@ -71,8 +72,7 @@ void run_processor::begin() {
   // The workflow may be led by another node, whose clock is ahead.
   mem_.state.start_time = std::max(ctx_.now, spec.create_time);
   if (!spec.iteration) {
-    note(model::log_level::info,
-                                            "Workflow instance is dequeued.");
+    note(model::log_level::info, "Workflow instance is dequeued.");
     // Iterations have no timeout of their own: their loop's run has one.
     mem_.state.timeout_due = ctx_.now
                              + (spec.timeout_ms > 0 ? spec.timeout_ms : policy::default_timeout_ms);
@@ -80,7 +80,7 @@ void run_processor::begin() {
   }
   if (spec.partial && spec.start_steps.empty())
     note(model::log_level::info,
-        "All steps are complete, so none runs again. Restart a step, or from the beginning.");
+         "All steps are complete, so none runs again. Restart a step, or from the beginning.");
   start_all_ready();
 }
 

@@ -79,7 +79,7 @@ status run_processor::on(const step_ended& x) {
 }
 
 void run_processor::remember_params(const step_ended& x) {
-// Only a complete step is final: any other may be restarted in this run, with other values.
+  // Only a complete step is final: any other may be restarted in this run, with other values.
   if (is_complete(x.status)
       && ((x.params && !x.params->empty()) || mem_.run->workflow->asks_of_steps)) {
     // Steps that were started hold the old list, so a new one is made.
@@ -88,6 +88,6 @@ void run_processor::remember_params(const step_ended& x) {
     next->push_back({x.step_id, x.params, x.status, x.end_time, x.attempt, x.step_uuid});
     mem_.params = std::move(next);
   }
-  }
+}
 
 } // namespace tutti::engine

@@ -1,4 +1,5 @@
 #include "runtime/engine/run/processor.hpp"
+
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/step/child_run.hpp"
@@ -14,7 +15,9 @@ result<outcome> decide(instance_memory& memory, const message& what, const surro
   return out;
 }
 
-run_processor::run_processor(instance_memory& memory, const surroundings& ctx) : processor(ctx), mem_(memory) {
+run_processor::run_processor(instance_memory& memory, const surroundings& ctx)
+  : processor(ctx),
+    mem_(memory) {
   if (mem_.from_rows)
     act_on_loaded_steps();
   mem_.from_rows = false;
@@ -27,7 +30,8 @@ status run_processor::finish() {
     return unit{};
   const auto& state = mem_.state;
   invariant(mem_.run != nullptr, "a run has a spec before it has a state");
-  invariant(state.launched || state.status != run_status::in_progress, "a run in progress was launched");
+  invariant(state.launched || state.status != run_status::in_progress,
+            "a run in progress was launched");
   invariant(!over() || mem_.running == 0, "a run ends after its steps");
   invariant(!over() || state.timeout_due == 0, "a run that has ended has no timer");
   write_row(rows::run_state(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id), state);
@@ -37,7 +41,9 @@ status run_processor::finish() {
 /// CREATED, perhaps IN_PROGRESS, then one terminal status.
 void run_processor::move(run_status to) {
   invariant(!over(), "the terminal status of a run never changes");
-  invariant(is_terminal(to) || (to == run_status::in_progress && mem_.state.status == run_status::created), "a run begins once");
+  invariant(is_terminal(to)
+              || (to == run_status::in_progress && mem_.state.status == run_status::created),
+            "a run begins once");
   mem_.state.status = to;
   changed_ = true;
 }
@@ -48,7 +54,8 @@ void run_processor::note(model::log_level level, std::string text) {
 }
 
 entity_id run_processor::step_at(std::size_t at) const {
-  return step_entity(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id, definition_at(at).id);
+  return step_entity(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id,
+                     definition_at(at).id);
 }
 
 error run_processor::not_here_yet() const {

@@ -3,6 +3,7 @@
 #include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/run/entity.hpp"
 #include "runtime/engine/step/state.hpp"
+
 #include <optional>
 #include <string>
 
@@ -30,7 +31,9 @@ public:
 private:
   bool over() const { return is_terminal(mem_.state.status); }
 
-  const model::step& definition_at(std::size_t at) const { return mem_.run->workflow->workflow.steps[at]; }
+  const model::step& definition_at(std::size_t at) const {
+    return mem_.run->workflow->workflow.steps[at];
+  }
 
   entity_id step_at(std::size_t at) const;
   void move(model::run_status to);
@@ -79,7 +82,7 @@ private:
   instance_acted ended_answer() const;
 
   instance_memory& mem_;
-  bool changed_ = false; ///< `finish` writes the state
+  bool changed_ = false;        ///< `finish` writes the state
   std::optional<error> broken_; ///< a failed read, which voids the decision
 };
 

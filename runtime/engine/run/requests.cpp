@@ -43,7 +43,8 @@ instance_acted run_processor::ended_answer() const {
 // ----------------------------------------------------------------
 
 result<bool> run_processor::end_is_applied() const {
-  auto applied = read_row<run_state>(rows::run_state(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id));
+  auto applied = read_row<run_state>(
+    rows::run_state(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id));
   if (!applied)
     return applied.error();
   return *applied && is_terminal((*applied)->status);

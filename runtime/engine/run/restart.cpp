@@ -166,7 +166,7 @@ status run_processor::restart_step(const restart_instance& x) {
 }
 
 void run_processor::begin_again(std::size_t at, const step_state& before,
-                                 const restart_instance& x) {
+                                const restart_instance& x) {
   auto& step = mem_.steps[at];
   auto& spec = mem_.run->spec;
   auto& id = mem_.run->workflow->workflow.steps[at].id;

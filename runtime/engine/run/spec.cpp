@@ -1,5 +1,6 @@
 #include "runtime/engine/run/spec.hpp"
 
+#include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/param_rules.hpp"
@@ -8,7 +9,6 @@
 
 #include <algorithm>
 #include <cassert>
-#include "runtime/engine/rows/read_row.hpp"
 
 namespace tutti::engine {
 
@@ -102,7 +102,8 @@ result<run_ptr> load_context(const run_spec& spec, const row_reader& reader) {
       return loop.error();
     return std::make_shared<const run_context>(spec, (*loop)->body, *loop);
   }
-  auto row = read_row<model::workflow>(reader, rows::definition(spec.workflow_id, spec.internal_id, spec.version_id));
+  auto row = read_row<model::workflow>(reader, rows::definition(spec.workflow_id, spec.internal_id,
+                                                                spec.version_id));
   if (!row)
     return row.error();
   if (!*row)
@@ -116,7 +117,8 @@ result<run_ptr> load_context(const run_spec& spec, const row_reader& reader) {
 }
 
 result<run_ptr> load_run(const entity_id& run, const row_reader& reader) {
-  auto row = read_row<run_spec>(reader, rows::run_spec(run.workflow_id, run.instance_id, run.run_id));
+  auto row = read_row<run_spec>(reader,
+                                rows::run_spec(run.workflow_id, run.instance_id, run.run_id));
   if (!row)
     return row.error();
   if (!*row)

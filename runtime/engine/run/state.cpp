@@ -1,12 +1,13 @@
+#include "runtime/engine/step/state.hpp"
+
+#include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/run/progress.hpp"
 #include "runtime/engine/run/restart_path.hpp"
-#include "runtime/engine/step/state.hpp"
 
 #include <algorithm>
-#include "runtime/engine/rows/read_row.hpp"
 
 namespace tutti::engine {
 
@@ -134,7 +135,8 @@ status read_progress(instance_memory& mem, const row_reader& reader) {
 result<instance_memory> load_instance(const entity_id& id, const row_reader& reader) {
   instance_memory mem;
   mem.id = id;
-  auto state = read_row<run_state>(reader, rows::run_state(id.workflow_id, id.instance_id, id.run_id));
+  auto state = read_row<run_state>(reader,
+                                   rows::run_state(id.workflow_id, id.instance_id, id.run_id));
   if (!state)
     return state.error();
   if (!*state)

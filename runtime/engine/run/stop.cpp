@@ -1,4 +1,5 @@
 #include "runtime/engine/run/processor.hpp"
+
 #include <algorithm>
 
 namespace tutti::engine {
@@ -7,7 +8,7 @@ using model::run_status;
 
 /// The sentences that clients of Maestro see.
 model::timeline_event run_processor::ended_in_queue(const terminate_run& x, run_status as,
-                                                     const std::string& asked) const {
+                                                    const std::string& asked) const {
   if (x.caller == strategy_caller)
     return model::log_event(ctx_.now, model::log_level::info, "[\"" + x.reason + "\"]");
   return model::log_event(ctx_.now, model::log_level::warn,
@@ -75,10 +76,11 @@ status run_processor::on(const timer_fired& x) {
   return unit{};
 }
 
-
 void run_processor::fail_immediately(const std::string& step_id) {
   if (!mem_.state.ending)
-    stop_steps({.caller = "MAESTRO_TASK", .reason = "Stop all steps because step [" + step_id + "] with FAIL_IMMEDIATELY mode is failed."});
+    stop_steps({.caller = "MAESTRO_TASK",
+                .reason = "Stop all steps because step [" + step_id
+                          + "] with FAIL_IMMEDIATELY mode is failed."});
 }
 
 /// A loop counts its own leaves while it runs; here those of several loops add up.
@@ -86,7 +88,8 @@ void run_processor::limit_leaves() {
   const auto most = ctx_.options->leaf_steps_max;
   if (!mem_.run->initiator().ancestors.empty() || mem_.state.ending || mem_.leaves.total() <= most)
     return;
-  note(model::log_level::error, "The run has more than " + std::to_string(most) + " leaf steps (option leaf-steps-max): it is stopped");
+  note(model::log_level::error, "The run has more than " + std::to_string(most)
+                                  + " leaf steps (option leaf-steps-max): it is stopped");
   stop_steps({.caller = "maestro_end", .reason = "The run has too many leaf steps."});
 }
 

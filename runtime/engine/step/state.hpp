@@ -71,7 +71,9 @@ struct foreach_state {
                       field(13, "leaves", &self::leaves),
                       field(14, "ancestor_iterations", &self::ancestor_iterations),
                       field(15, "target", &self::target), field(30, "again", &self::again),
-                      field(31, "last_run", &self::last_run), field(70, "with_errors", &self::with_errors), field(71, "failures_max", &self::failures_max));
+                      field(31, "last_run", &self::last_run),
+                      field(70, "with_errors", &self::with_errors),
+                      field(71, "failures_max", &self::failures_max));
   }
 };
 
@@ -150,7 +152,7 @@ struct step_question {
   std::int64_t parts = 0; ///< messages that it takes
   std::int64_t asked = 0;
   std::int64_t told = 0;
-  std::int64_t size = 0; ///< characters of the texts so far
+  std::int64_t size = 0;      ///< characters of the texts so far
   std::int64_t unreached = 0; ///< as in `values_told`
 
   bool operator==(const step_question&) const = default;

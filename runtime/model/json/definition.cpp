@@ -31,7 +31,8 @@ constexpr std::string_view step_order[] = {"id",
                                            "failure_mode",
                                            "retry_policy",
                                            "tags",
-                                           "timeout", "runs_on",
+                                           "timeout",
+                                           "runs_on",
                                            "signal_dependencies",
                                            "signal_outputs",
                                            "params"};
@@ -40,10 +41,20 @@ constexpr std::string_view subworkflow_order[] = {
   "id",           "name", "description", "transition",          "sync",           "explicit_params",
   "failure_mode", "tags", "timeout",     "signal_dependencies", "signal_outputs", "params"};
 
-constexpr std::string_view foreach_order[]
-  = {"id",      "name",        "description",     "transition",          "failure_mode",   "tags",
-     "timeout", "concurrency", "strict_ordering", "max_failures", "signal_dependencies", "signal_outputs", "params",
-     "steps"};
+constexpr std::string_view foreach_order[] = {"id",
+                                              "name",
+                                              "description",
+                                              "transition",
+                                              "failure_mode",
+                                              "tags",
+                                              "timeout",
+                                              "concurrency",
+                                              "strict_ordering",
+                                              "max_failures",
+                                              "signal_dependencies",
+                                              "signal_outputs",
+                                              "params",
+                                              "steps"};
 
 constexpr std::string_view while_order[]
   = {"id",      "name",      "description",         "transition",     "failure_mode", "tags",
