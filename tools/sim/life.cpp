@@ -79,6 +79,7 @@ std::shared_ptr<const params::slow_lane> slow_lane_by(std::mt19937_64& random) {
 
 actors::keeper_limits keeper_limits_of(std::uint64_t seed) {
   actors::keeper_limits limits;
+  limits.passivate_after_ms = 10'000;
   limits.timer_window = 3;
   if (seed % 5 != 1) {
     limits.active_max = 6;

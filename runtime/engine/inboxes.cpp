@@ -1,0 +1,50 @@
+#include "runtime/engine/breakpoint/entity.hpp"
+#include "runtime/engine/loop/entity.hpp"
+#include "runtime/engine/membership/entity.hpp"
+#include "runtime/engine/output_data/entity.hpp"
+#include "runtime/engine/permit/entity.hpp"
+#include "runtime/engine/purge/entity.hpp"
+#include "runtime/engine/run/entity.hpp"
+#include "runtime/engine/schedule/entity.hpp"
+#include "runtime/engine/signal/entity.hpp"
+#include "runtime/engine/step/entity.hpp"
+#include "runtime/engine/template/entity.hpp"
+#include "runtime/engine/trigger/entity.hpp"
+#include "runtime/engine/workflow/entity.hpp"
+
+#include <type_traits>
+#include <variant>
+
+// This file does not compile while a message is in no inbox.
+namespace tutti::engine {
+
+namespace {
+
+template <class Message, class Inbox>
+constexpr bool inbox_has = false;
+
+template <class Message, class... Messages>
+constexpr bool
+  inbox_has<Message, std::variant<Messages...>> = (std::is_same_v<Message, Messages> || ...);
+
+/// Each message has its own assertion, so that the compiler names the one that is left out.
+template <class Message, class... Inboxes>
+constexpr bool is_in_an_inbox() {
+  static_assert((inbox_has<Message, Inboxes> || ...),
+                "add this message to the inbox in the entity.hpp of the room that handles it");
+  return true;
+}
+
+template <class... Inboxes, class... Messages>
+constexpr bool inboxes_cover(std::type_identity<std::variant<Messages...>>) {
+  return (is_in_an_inbox<Messages, Inboxes...>() && ...);
+}
+
+static_assert(
+  inboxes_cover<breakpoint_inbox, loop_inbox, membership_inbox, output_data_inbox, permit_inbox,
+                purge_inbox, run_inbox, schedule_inbox, signal_inbox, step_inbox, template_inbox,
+                trigger_inbox, workflow_inbox>(std::type_identity<message>{}));
+
+} // namespace
+
+} // namespace tutti::engine
