@@ -291,6 +291,12 @@ result<std::string> host_of(const std::string& url) {
     ok = curl_url_get(parts.get(), CURLUPART_HOST, &text, 0);
   std::string host = text ? text : "";
   curl_free(text);
+  const auto blank = std::find_if(url.begin(), url.end(), [](unsigned char c) { return c <= ' '; });
+  if (ok != CURLUE_OK && blank != url.end())
+    return error{ec::bad_request,
+                 "the URL is not readable: character " + std::to_string(blank - url.begin() + 1)
+                   + (*blank == ' ' ? " is a blank; write %20, or" : " is a control character;")
+                   + " encode values with Util.urlEncode(text)"};
   if (ok != CURLUE_OK)
     return error{ec::bad_request, std::string{"the URL is not readable: "} + curl_url_strerror(ok)};
   // What libcurl would make of other letters may be another host than the one that was looked at.

@@ -23,6 +23,11 @@ std::string_view trim(std::string_view text) {
 result<json::object> parse_outputs(const char* source, std::string_view text) {
   boost::system::error_code failure;
   auto value = json::parse({text.data(), text.size()}, failure);
+  for (const std::string word : {"NaN", "Infinity"})
+    if (failure && text.find(word) != std::string_view::npos)
+      return error{ec::bad_request,
+                   std::string{"outputs from "} + source + " are not JSON: they hold " + word
+                     + ", which is no number in JSON; write it as a text, or let the step fail"};
   if (failure)
     return error{ec::bad_request,
                  std::string{"outputs from "} + source + " are not JSON: " + failure.message(),

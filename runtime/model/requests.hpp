@@ -57,6 +57,8 @@ struct workflow_instance_restart_request {
   std::optional<std::string> request_id;
   std::optional<run_policy> restart_policy;
   std::optional<param_map> run_params;
+  /// A number, `latest`, `active` or `default`; none: the version of the run before.
+  std::optional<parsable_long> version{};
 
   using own_json = void;
 
@@ -67,7 +69,8 @@ struct workflow_instance_restart_request {
     return field_list(field(1, "request_time", &self::request_time),
                       field(2, "request_id", &self::request_id),
                       field(3, "restart_policy", &self::restart_policy),
-                      field(4, "run_params", &self::run_params));
+                      field(4, "run_params", &self::run_params),
+                      field(70, "version", &self::version));
   }
 };
 
@@ -87,6 +90,8 @@ struct step_instance_restart_request {
   std::optional<run_policy> restart_policy;
   std::optional<param_map> step_run_params;
   std::optional<model::upstream_restart_mode> upstream_restart_mode;
+  /// A number, `latest`, `active` or `default`; none: the version of the run before.
+  std::optional<parsable_long> version{};
 
   using own_json = void;
 
@@ -98,7 +103,8 @@ struct step_instance_restart_request {
                       field(2, "request_id", &self::request_id),
                       field(3, "restart_policy", &self::restart_policy),
                       field(4, "step_run_params", &self::step_run_params),
-                      field(5, "upstream_restart_mode", &self::upstream_restart_mode));
+                      field(5, "upstream_restart_mode", &self::upstream_restart_mode),
+                      field(70, "version", &self::version));
   }
 };
 

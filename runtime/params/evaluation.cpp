@@ -450,12 +450,16 @@ result<value> evaluation::from_signal(std::string_view signal, std::string_view 
   auto out = ask_host("getFromSignal", {std::string{signal}, std::string{name}});
   if (out)
     return out;
+  const auto advice = !around_.step ? std::string{}
+                                    : ". If the step may not have run, write params.getFromStep('"
+                                        + std::string{signal} + "', '" + std::string{name}
+                                        + "'), which is looked up only when it is reached";
   auto reference = std::string{signal} + std::string{separator} + std::string{name};
   return kind::refuse(kind::invalid_expression,
                       "Failed to evaluate the param with a definition: " + quoted(reference)
                         + ", which param " + quoted(current()) + " needs. There is no "
                         + (around_.step ? "completed step or " : "") + "signal " + quoted(signal)
-                        + " with a param " + quoted(name));
+                        + " with a param " + quoted(name) + advice);
 }
 
 result<value> evaluation::ask_host(std::string_view function,

@@ -137,13 +137,8 @@ private:
     return unit{};
   }
 
-  /// The dollar before the reference makes it a text. After four dollars it is still looked up.
+  /// The dollar before the reference makes it a text.
   status keep(const variable& x) {
-    if (unescaped(text_, at_ + 1)) {
-      auto value = names_.resolve(full_name(x));
-      if (!value)
-        return value.error();
-    }
     out_ += text_.substr(at_ + 1, x.size);
     at_ += 1 + x.size;
     return unit{};
@@ -161,6 +156,15 @@ private:
 
 result<std::string> interpolate(std::string_view text, scope& names) {
   return interpolation{text, names}.run();
+}
+
+std::string escape_dollars(std::string_view text) {
+  if (text.find("$$") == std::string_view::npos && references_in(text).empty())
+    return std::string{text};
+  std::string out;
+  for (const auto c : text)
+    out.append(c == '$' ? 2 : 1, c);
+  return out;
 }
 
 std::vector<std::string> references_in(std::string_view text) {

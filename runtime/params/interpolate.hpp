@@ -16,4 +16,7 @@ result<std::string> interpolate(std::string_view text, scope& names);
 /// The names that `interpolate` asks for, in order, each once.
 std::vector<std::string> references_in(std::string_view text);
 
+/// The text whose interpolation gives `text`.
+std::string escape_dollars(std::string_view text);
+
 } // namespace tutti::params

@@ -1,5 +1,6 @@
 #include "runtime/params/pass_down.hpp"
 
+#include "runtime/params/interpolate.hpp"
 #include "runtime/params/limits.hpp"
 #include "runtime/params/merge.hpp"
 
@@ -34,6 +35,24 @@ value map_literal(const param_map& definitions, const model::value_map& results)
   return value{std::move(out)};
 }
 
+void escape_literal(value& x) {
+  if (auto* text = std::get_if<std::string>(&x.v)) {
+    *text = escape_dollars(*text);
+  } else if (auto* texts = std::get_if<std::vector<std::string>>(&x.v)) {
+    for (auto& item : *texts)
+      item = escape_dollars(item);
+  } else if (auto* pairs = std::get_if<model::string_map>(&x.v)) {
+    model::string_map escaped;
+    for (const auto& [key, item] : *pairs)
+      escaped.append(escape_dollars(key), escape_dollars(item));
+    *pairs = std::move(escaped);
+  } else if (auto* entries = std::get_if<param_map>(&x.v)) {
+    for (auto& [name, entry] : *entries)
+      if (entry.literal)
+        escape_literal(*entry.literal);
+  }
+}
+
 void strip_results(param& x) {
   x.evaluated_result.reset();
   x.evaluated_time.reset();
@@ -55,6 +74,13 @@ param to_definition(const param& evaluated) {
   return out;
 }
 
+param to_final_definition(const param& evaluated) {
+  auto out = to_definition(evaluated);
+  if (evaluated.evaluated_result && out.literal)
+    escape_literal(*out.literal);
+  return out;
+}
+
 status restore(param_map& out, const param_map& previous) {
   param_map definitions;
   definitions.reserve(previous.size());
@@ -62,7 +88,7 @@ status restore(param_map& out, const param_map& previous) {
     if (is_reserved_name(name))
       continue;
     if (x.mode != model::param_mode::immutable) {
-      definitions.append(name, to_definition(x));
+      definitions.append(name, to_final_definition(x));
       continue;
     }
     strip_results(definitions.append(name, x));
@@ -71,17 +97,19 @@ status restore(param_map& out, const param_map& previous) {
 }
 
 param_map pass_down(const parent_params& in) {
+  // The params of an iteration are not evaluated again.
+  const auto convert = in.iteration ? to_definition : to_final_definition;
   param_map out;
   if (in.workflow)
     for (const auto& [name, x] : *in.workflow)
       if (!in.explicit_params
           || std::find(in.always_pass_down.begin(), in.always_pass_down.end(), name)
                != in.always_pass_down.end())
-        out.append(name, to_definition(x));
+        out.append(name, convert(x));
   if (in.step && in.step_definition)
     for (const auto& [name, x] : *in.step)
       if (in.step_definition->contains(name))
-        out.set(name, to_definition(x));
+        out.set(name, convert(x));
   if (in.iteration) {
     out.erase("loop_params");
   } else {

@@ -14,6 +14,9 @@ namespace tutti::params {
 /// evaluated stays as it is.
 model::param to_definition(const model::param& evaluated);
 
+/// The same with `$` escaped, so that its evaluation gives the same value again.
+model::param to_final_definition(const model::param& evaluated);
+
 /// Merges the parameters of the run before into `out`: IMMUTABLE ones are evaluated again, reserved
 /// names are left out.
 status restore(model::param_map& out, const model::param_map& previous);

@@ -28,7 +28,7 @@ enum class method : std::uint16_t {
   plus_years, pow, print, put, random, random_uuid, replace, replace_all, second_of_day,
   second_of_minute, size, split, starts_with, substring, timeout_for_date_int_deadline,
   timeout_for_date_time_deadline, to_date_time, to_json, to_lower_case, to_string, to_upper_case,
-  trim, ts_to_date_int, value_of, week_of_weekyear, weekyear, with_day_of_month,
+  trim, ts_to_date_int, url_encode, value_of, week_of_weekyear, weekyear, with_day_of_month,
   with_day_of_week, with_day_of_year, with_hour_of_day, with_maximum_value, with_millis_of_day,
   with_millis_of_second, with_minimum_value, with_minute_of_hour, with_month_of_year,
   with_second_of_minute, with_time_at_start_of_day, with_week_of_weekyear, with_weekyear,

@@ -149,6 +149,21 @@ cell* timeout_until(machine& m, std::int64_t date, const cell& period) {
   return m.make_text_copy(long_text(std::max<std::int64_t>(left, 0)) + u" milliseconds");
 }
 
+/// Percent-encodes all but the unreserved characters of RFC 3986.
+cell* url_encode(machine& m, const cell& x) {
+  constexpr std::string_view plain
+    = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz-._~";
+  std::string out;
+  for (const auto c : to_utf8(text_of(m, x))) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (plain.find(c) != std::string_view::npos)
+      out += c;
+    else
+      out += {'%', plain[byte / 16U], plain[byte % 16U]};
+  }
+  return m.make_text_copy(to_utf16(out));
+}
+
 cell* to_json(machine& m, arguments args) {
   if (args.size() != 1)
     fail(label::illegal_argument,
@@ -164,6 +179,8 @@ cell* to_json(machine& m, arguments args) {
 cell* call_util(machine& m, method what, std::string_view name, arguments args) {
   if (what == method::to_json && m.names().extended())
     return to_json(m, args);
+  if (args.size() == 1 && what == method::url_encode)
+    return url_encode(m, *args[0]);
   if (args.size() == 1 && what == method::date_int_to_ts)
     return m.make_long(parse_day(text_of(m, *args[0])));
   if (args.size() == 1 && what == method::ts_to_date_int)

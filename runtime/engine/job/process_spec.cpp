@@ -120,6 +120,11 @@ struct builder {
     auto* v = mem.params ? result_of(*mem.params, "env") : nullptr;
     if (!v)
       return unit{};
+    if (const auto* mixed = v->as<model::value_map>()) {
+      for (const auto& [name, value] : *mixed)
+        job.env.set(name, params::to_text(value));
+      return unit{};
+    }
     auto* map = v->as<model::string_map>();
     if (!map)
       return bad("parameter env must be a map of texts, found "

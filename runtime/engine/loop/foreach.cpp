@@ -1,9 +1,12 @@
 #include "runtime/engine/loop/foreach.hpp"
 
+#include "runtime/engine/loop/changed_values.hpp"
 #include "runtime/engine/loop/concurrency.hpp"
+#include "runtime/engine/loop/failures.hpp"
 #include "runtime/engine/loop/seed.hpp"
 #include "runtime/engine/run/carried_leaves.hpp"
 #include "runtime/engine/run/param_rules.hpp"
+#include "runtime/model/failure_limit.hpp"
 #include "runtime/model/ids.hpp"
 
 #include <algorithm>
@@ -104,6 +107,8 @@ status keep_ended(foreach_state& loop, foreach_state before, std::int64_t target
     (loop.*set).cut_above(loop.total);
     (loop.*set).remove(target);
   }
+  loop.with_errors = std::move(before.with_errors);
+  loop.with_errors.cut_above(loop.total);
   loop.target = target;
   loop.next = std::min(next_free(loop, 1) - 1, loop.total);
   loop.leaves = std::move(before.leaves);
@@ -150,6 +155,7 @@ bool has_ended(const foreach_state& loop, std::int64_t iteration) {
 void forget_end(foreach_state& loop, std::int64_t iteration) {
   for (auto set : ended_sets)
     (loop.*set).remove(iteration);
+  loop.with_errors.remove(iteration);
 }
 
 result<foreach_state> begin_loop(const step_memory& mem, const surroundings& ctx) {
@@ -187,6 +193,8 @@ result<foreach_state> begin_loop(const step_memory& mem, const surroundings& ctx
   loop.total = *total;
   loop.strict = definition.strict_ordering.value_or(false);
   loop.limit = concurrency_limit(definition, run, *ctx.options);
+  if (definition.max_failures)
+    loop.failures_max = model::failure_limit(*definition.max_failures, loop.total).value_or(1);
   auto before = loop_before(mem, *ctx.rows, [](auto& x) { return x.loop.has_value(); });
   if (!before)
     return before.error();
@@ -198,6 +206,9 @@ result<foreach_state> begin_loop(const step_memory& mem, const surroundings& ctx
     return error{ec::bad_request, "the restart asks for an iteration of a loop that never began"};
   if (!*before)
     return loop;
+  if (run.version_changed())
+    if (auto ok = forget_changed_iterations(mem, *values, **before, *ctx.rows); !ok)
+      return ok.error();
   auto complete = target != 0 && (*before)->loop->succeeded.contains(target);
   if (auto ok = keep_ended(loop, std::move(*(*before)->loop), target); !ok)
     return ok.error();
@@ -213,13 +224,14 @@ void launch_target(step_memory& mem, const surroundings& ctx, outcome& out) {
   auto target = mem.state.loop->target;
   if (target == 0)
     return;
+  mem.state.loop->with_errors.remove(target);
   tell_part(mem, 0, ctx, out);
   order_iterations(mem, target, target, ctx, out);
 }
 
 void launch_iterations(step_memory& mem, const surroundings& ctx, outcome& out) {
   auto& loop = *mem.state.loop;
-  if (mem.state.ending || !loop.failed.empty())
+  if (mem.state.ending || failure_limit_reached(loop))
     return;
   if (loop.ancestor_iterations > 0)
     tell_part(mem, 0, ctx, out);
@@ -252,6 +264,7 @@ void count_iterations(foreach_state& loop, const iterations_ended& report) {
   if (i == loop.running.end() || i->chunk != report.chunk)
     return;
   add_bits(loop.succeeded, report.chunk, report.succeeded & i->bits);
+  add_bits(loop.with_errors, report.chunk, report.with_errors & i->bits);
   add_bits(loop.failed, report.chunk, report.failed & i->bits);
   add_bits(loop.stopped, report.chunk, report.stopped & i->bits);
   add_bits(loop.timed_out, report.chunk, report.timed_out & i->bits);
@@ -282,17 +295,7 @@ std::int64_t running_count(const foreach_state& loop) {
 bool loop_is_over(const step_memory& mem) {
   auto& loop = *mem.state.loop;
   return loop.running.empty()
-         && (loop.next == loop.total || !loop.failed.empty() || mem.state.ending);
-}
-
-model::step_status loop_result(const foreach_state& loop) {
-  if (!loop.failed.empty())
-    return model::step_status::fatally_failed;
-  if (!loop.timed_out.empty())
-    return model::step_status::timed_out;
-  if (!loop.stopped.empty())
-    return model::step_status::stopped;
-  return model::step_status::succeeded;
+         && (loop.next == loop.total || failure_limit_reached(loop) || mem.state.ending);
 }
 
 } // namespace tutti::engine

@@ -43,7 +43,4 @@ void forget_end(foreach_state& loop, std::int64_t iteration);
 /// Nothing runs and nothing will be launched any more.
 bool loop_is_over(const step_memory& memory);
 
-/// What the loop amounts to once it is over (spec 04c §3.2 item 7).
-model::step_status loop_result(const foreach_state& loop);
-
 } // namespace tutti::engine

@@ -1,10 +1,13 @@
 #include "runtime/engine/loop/iteration_restart.hpp"
 
+#include "runtime/engine/loop/changed_values.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/carried_leaves.hpp"
+#include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/run/state.hpp"
+#include "runtime/engine/run/version_change.hpp"
 
 #include <algorithm>
 
@@ -39,16 +42,20 @@ result<std::optional<earlier_run>> read_earlier(const loop_ptr& loop, std::int64
     return error{ec::corrupt, "row of run " + name + ": " + state->error().message};
   if (!is_terminal((*state)->status))
     return error{ec::unavailable, "run " + name + " is not over yet"};
-  auto row = reader.get(rows::run_spec(inline_id, iteration, at));
-  if (!row)
-    return row.error();
-  auto spec = *row ? model::decode<run_spec>(**row)
-                   : result<run_spec>{error{ec::corrupt, "it has no row"}};
+  auto spec = load_run_spec(instance_entity(inline_id, iteration, at), reader);
   if (!spec)
-    return error{ec::corrupt, "spec of run " + name + ": " + spec.error().message};
-  // The body belongs to the version of the instance, which a restart keeps.
-  return std::optional{earlier_run{
-    std::make_shared<const run_context>(std::move(*spec), loop->body, loop), std::move(**state)}};
+    return spec.error();
+  if (!*spec)
+    return error{ec::corrupt, "spec of run " + name + ": it has no row"};
+  // Within one version all runs of a loop have the same body.
+  const auto then = loop->spec.versions == version_history::one_version
+                      ? result<loop_ptr>{loop}
+                      : load_loop(inline_id, at, reader);
+  if (!then)
+    return then.error();
+  return std::optional{
+    earlier_run{std::make_shared<const run_context>(std::move(**spec), (*then)->body, *then),
+                std::move(**state)}};
 }
 
 } // namespace
@@ -82,8 +89,8 @@ std::int64_t last_of_chunk(std::int64_t iteration) {
 }
 
 /// What the loop has counted of the iteration, but for steps that the next run does not touch.
-result<leaf_counts> leaves_taken_back(const earlier_run& before, const iteration_restart& what,
-                                      const row_reader& reader) {
+result<leaf_counts> leaves_taken_back(const loop_ptr& loop, const earlier_run& before,
+                                      const iteration_restart& what, const row_reader& reader) {
   auto out = leaves_before(before.run, reader);
   if (!out)
     return out.error();
@@ -91,10 +98,11 @@ result<leaf_counts> leaves_taken_back(const earlier_run& before, const iteration
   run_spec next;
   next.partial = what.policy != model::run_policy::restart_from_beginning;
   next.start_steps = what.start_steps;
+  next.carried = what.carried;
   // Behind a step that runs again, everything runs again.
-  auto again = dag_of_run(run_context{std::move(next), before.run->workflow, before.run->loop});
+  auto again = dag_of_run(run_context{std::move(next), loop->body, loop});
   for (auto& x : what.carried) {
-    auto at = before.run->workflow->position(x.step_id);
+    auto at = loop->body->position(x.step_id);
     if (at == compiled_workflow::npos || again[at] || x.status == model::step_status::not_created)
       continue;
     auto leaves = leaves_of_carried(before.run, x, reader);
@@ -121,7 +129,7 @@ result<leaf_counts> leaves_behind(const loop_ptr& loop, std::int64_t iteration, 
     whole.policy = model::run_policy::restart_from_beginning;
     auto& before = **earlier;
     whole.carried = aggregated_view(*before.run, before.state.steps, dag_of_run(*before.run));
-    auto leaves = leaves_taken_back(before, whole, reader);
+    auto leaves = leaves_taken_back(loop, before, whole, reader);
     if (!leaves)
       return leaves.error();
     out.add(*leaves);
@@ -148,16 +156,23 @@ result<std::optional<iteration_restart>> restart_of_iteration(const loop_ptr& lo
   auto& before = **earlier;
   iteration_restart out;
   out.policy = policy_of(loop->spec, iteration);
+  const auto other_version = before.run->loop != loop;
+  if (other_version
+      && !same_loop_values(before.run->loop->spec.loop_values, loop->spec.loop_values, iteration))
+    out.policy = model::run_policy::restart_from_beginning;
   out.status = before.state.status;
   out.loop_values = before.run->spec.loop_values;
   out.complete = out.policy == model::run_policy::restart_from_incomplete
                  && before.state.status == model::run_status::succeeded;
   out.carried = aggregated_view(*before.run, before.state.steps, dag_of_run(*before.run));
+  if (other_version)
+    out.carried = steps_for_version(out.carried, before.run->workflow->workflow,
+                                    loop->body->workflow);
   if (out.policy != model::run_policy::restart_from_beginning)
     out.start_steps = first_steps(out.carried, restart);
   if (out.complete)
     return std::optional{std::move(out)};
-  auto again = leaves_taken_back(before, out, reader);
+  auto again = leaves_taken_back(loop, before, out, reader);
   if (!again)
     return again.error();
   out.taken_back = std::move(*again);

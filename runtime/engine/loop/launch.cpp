@@ -103,7 +103,8 @@ void loop_processor::take_over(run_spec& spec, const loop_spec& loop, std::int64
   mem_.state.unreported.leaves.subtract(before.taken_back);
   // The loop of a while may have the values of another iteration by now.
   if (spec.restart || before.policy != model::run_policy::restart_from_beginning)
-    spec.loop_values = std::move(before.loop_values);
+    for (auto& [name, value] : before.loop_values)
+      spec.loop_values.set(name, std::move(value));
   if (before.policy == model::run_policy::restart_from_beginning)
     return;
   spec.partial = true;

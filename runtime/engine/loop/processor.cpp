@@ -43,8 +43,11 @@ std::int64_t loop_processor::run_of_iteration(std::int64_t iteration) const {
 status loop_processor::on(const run_ended& x) {
   if (x.run_id != run_of_iteration(x.instance_id))
     return unit{};
-  if (count(x.instance_id, x.status, x.leaves))
-    mem_.state.unreported.values = x.values;
+  if (!count(x.instance_id, x.status, x.leaves))
+    return unit{};
+  mem_.state.unreported.values = x.values;
+  if (x.with_errors)
+    mem_.state.unreported.with_errors |= 1ULL << ((x.instance_id - 1) % chunk_size);
   return unit{};
 }
 

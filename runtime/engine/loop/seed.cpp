@@ -98,6 +98,7 @@ loop_spec make_loop_spec(const step_memory& mem, const std::string& inline_id,
   spec.shown_owner = run.shown_owner();
   spec.first_timezone = run.first_timezone();
   spec.signals = run.signals();
+  spec.versions = run.versions();
   return spec;
 }
 
@@ -128,14 +129,18 @@ bool seed(std::vector<std::uint64_t>& seeded, shard_no shard) {
 
 namespace {
 
-/// An earlier attempt of the same run, when the step was begun again while its run went on.
-result<std::optional<step_state>> attempt_before(const step_memory& mem, const row_reader& reader,
+/// The latest earlier attempt that began the loop in the run of `step`. One that was skipped or
+/// stopped before that may follow it.
+result<std::optional<step_state>> attempt_before(const step_memory& mem, const entity_id& step,
+                                                 const row_reader& reader,
                                                  bool (*has_begun)(const step_state&)) {
   std::optional<result<step_state>> found;
-  auto [from, to] = rows::range_of_prefix(rows::attempts_prefix(mem.id));
+  auto [from, to] = rows::range_of_prefix(rows::attempts_prefix(step));
   auto ok = reader.scan_back(from, to, [&](std::string_view, std::string_view value) {
     auto state = model::decode<step_state>(value);
-    if (!state || (state->attempt < mem.state.attempt && has_begun(*state)))
+    if (!state
+        || ((step.run_id < mem.id.run_id || state->attempt < mem.state.attempt)
+            && has_begun(*state)))
       found = std::move(state);
     return !found;
   });
@@ -144,7 +149,7 @@ result<std::optional<step_state>> attempt_before(const step_memory& mem, const r
   if (!found)
     return std::optional<step_state>{};
   if (!*found)
-    return error{ec::corrupt, "row of step " + to_string(mem.id) + ": " + found->error().message};
+    return error{ec::corrupt, "row of step " + to_string(step) + ": " + found->error().message};
   return std::optional{std::move(**found)};
 }
 
@@ -156,7 +161,7 @@ result<std::optional<step_state>> loop_before(const step_memory& mem, const row_
   if (target_of(below) == 0 && below.policy == model::run_policy::restart_from_beginning)
     return std::optional<step_state>{};
   if (mem.state.again) {
-    auto found = attempt_before(mem, reader, has_begun);
+    auto found = attempt_before(mem, mem.id, reader, has_begun);
     if (!found || *found)
       return found;
   }
@@ -165,11 +170,9 @@ result<std::optional<step_state>> loop_before(const step_memory& mem, const row_
     return last.error();
   auto id = mem.id;
   for (id.run_id = *last; id.run_id > 0; --id.run_id) {
-    auto step = load_step(id, mem.run, reader);
-    if (!step)
-      return step.error();
-    if (has_begun(step->state))
-      return std::optional{std::move(step->state)};
+    auto found = attempt_before(mem, id, reader, has_begun);
+    if (!found || *found)
+      return found;
     auto run = load_run_spec(id, reader);
     if (!run)
       return run.error();

@@ -20,7 +20,8 @@ loop_spec spec_of(const step_memory& mem, const surroundings& around) {
 void go_on(while_state& loop, const while_state& before) {
   if (before.inline_id != loop.inline_id || before.last == 0)
     return;
-  loop.values = before.values;
+  for (const auto& [name, value] : before.values)
+    loop.values.set(name, value);
   loop.leaves = before.leaves;
   if (before.last_status == model::run_status::succeeded) {
     loop.last = before.last;

@@ -95,6 +95,24 @@ struct hold_start {
   }
 };
 
+/// The version that a restart asks for. The run sends the restart to its workflow, which adds
+/// number and definition and sends it back.
+struct restart_version {
+  std::string name; ///< active, latest, default, or a number
+  entity_id run{};
+  std::uint64_t client = 0;
+  std::int64_t number = 0;
+  std::optional<model::workflow> definition{};
+
+  template <class self = restart_version>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "name", &self::name), field(2, "run", &self::run),
+                      field(3, "client", &self::client), field(4, "number", &self::number),
+                      field(5, "definition", &self::definition));
+  }
+};
+
 /// A client's restart, to the latest run of the instance where it begins. A run that has ended
 /// knows what is incomplete, prepares the next one and passes it on to its workflow. In a run that
 /// goes on the step that the path names begins again.
@@ -109,6 +127,7 @@ struct restart_instance {
   model::initiator initiator; ///< with `child` only
   /// Of a step, or of a run below: the path ends with this run.
   std::optional<model::restart_config> restart;
+  std::optional<restart_version> version{}; ///< none: that of the run before
 
   template <class self = restart_instance>
   static constexpr auto fields() {
@@ -117,7 +136,7 @@ struct restart_instance {
                       field(3, "caller", &self::caller), field(4, "uuid", &self::uuid),
                       field(5, "request_time", &self::request_time),
                       field(6, "child", &self::child), field(7, "initiator", &self::initiator),
-                      field(8, "restart", &self::restart));
+                      field(8, "restart", &self::restart), field(70, "version", &self::version));
   }
 };
 
@@ -370,12 +389,14 @@ struct start_step {
   /// Nothing of this step is on disk yet, so there is nothing to read.
   bool fresh = false;
   std::optional<step_again> again;
+  model::param_map hook_params; ///< what a hook is told about its run
 
   template <class self = start_step>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "satisfied", &self::satisfied), field(2, "ending", &self::ending),
-                      field(3, "again", &self::again));
+                      field(3, "again", &self::again),
+                      field(70, "hook_params", &self::hook_params));
   }
 };
 

@@ -16,7 +16,7 @@ status run_processor::on(const act_on_step& x) {
                                       + "] as the workflow instance " + run
                                       + " is in a terminal state [" + state + "]"});
   auto at = mem_.run->workflow->position(x.step_id);
-  if (at == compiled_workflow::npos || !mem_.steps[at].in_dag)
+  if (at == compiled_workflow::npos || (!mem_.steps[at].in_dag && !mem_.steps[at].started))
     return refuse({ec::bad_request, "Cannot manually " + action + " the step [" + x.step_id
                                       + "] because the latest workflow run " + run
                                       + " with status [" + state

@@ -3,6 +3,7 @@
 #include "runtime/engine/machine/unique_ids.hpp"
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/engine/run/restart_path.hpp"
+#include "runtime/engine/run/version_change.hpp"
 #include "runtime/params/alerting.hpp"
 #include "runtime/params/evaluate.hpp"
 #include "runtime/params/fields.hpp"
@@ -189,6 +190,10 @@ result<run_spec> build_restart(const run_context& previous, const std::vector<ca
     return error{ec::bad_request,
                  "restart_policy must be RESTART_FROM_INCOMPLETE or RESTART_FROM_BEGINNING"};
   auto spec = previous.spec;
+  const auto& old = previous.workflow->workflow;
+  const auto& definition = request.version ? *request.version->definition : old;
+  if (auto ok = take_version(spec, request); !ok)
+    return ok.error();
   spec.restart = request.restart;
   spec.run_ts = previous.run_ts();
   spec.uuid = request.uuid;
@@ -204,6 +209,7 @@ result<run_spec> build_restart(const run_context& previous, const std::vector<ca
   }
   spec.run_params = request.run_params;
   spec.timeout_ms = 0;
+  spec.explicit_timeout = false;
   spec.partial = false;
   spec.start_steps.clear();
   spec.carried.clear();
@@ -211,14 +217,16 @@ result<run_spec> build_restart(const run_context& previous, const std::vector<ca
   if (request.policy != run_policy::restart_from_beginning) {
     spec.partial = true;
     spec.baseline_status = last_status;
-    spec.carried = view;
-    spec.start_steps = first_steps(view, request.restart ? &*request.restart : nullptr);
+    spec.carried = request.version ? steps_for_version(view, old, definition) : view;
+    spec.start_steps = first_steps(spec.carried, request.restart ? &*request.restart : nullptr);
   }
   if (auto ok = check_params(spec, around); !ok)
     return ok.error();
   params::workflow_inputs inputs;
-  inputs.instance = facts_of(spec, previous.workflow->workflow, around.now);
-  inputs.previous = &previous.spec.params;
+  inputs.instance = facts_of(spec, definition, around.now);
+  if (request.version)
+    spec.params = params_for_version(previous.spec.params, old, definition);
+  inputs.previous = &spec.params;
   inputs.run_params = spec.run_params.empty() ? nullptr : &spec.run_params;
   if (spec.restart && is_target(*spec.restart) && spec.restart->restart_params)
     inputs.restart_params = &*spec.restart->restart_params;
@@ -232,7 +240,7 @@ result<run_spec> build_restart(const run_context& previous, const std::vector<ca
   if (!made)
     return as_clients_know(made.error());
   spec.params = std::move(*made);
-  if (auto ok = set_timeout(spec, previous.workflow->workflow, around.now); !ok)
+  if (auto ok = set_timeout(spec, definition, around.now); !ok)
     return ok.error();
   return spec;
 }

@@ -36,7 +36,7 @@ result<leaf_counts> leaves_before(const run_ptr& run, const row_reader& reader) 
     return out;
   auto in_dag = dag_of_run(*run);
   // Clients know a run without steps as one that counts none.
-  if (std::find(in_dag.begin(), in_dag.end(), true) == in_dag.end())
+  if (!run->version_changed() && std::find(in_dag.begin(), in_dag.end(), true) == in_dag.end())
     return out;
   for (auto& x : run->spec.carried) {
     auto at = run->workflow->position(x.step_id);

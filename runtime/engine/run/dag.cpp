@@ -231,8 +231,10 @@ result<workflow_ptr> compile(model::workflow definition) {
                              [](auto& x) { return x.type != model::step_type::noop; });
   if (chain && width > 1)
     width = 1;
+  const auto hooks = std::any_of(definition.steps.begin(), definition.steps.end(),
+                                 [](const auto& x) { return x.runs_on; });
   return std::make_shared<const compiled_workflow>(
-    compiled_workflow{std::move(definition), std::move(*graph), asking_steps, chain, width});
+    compiled_workflow{std::move(definition), std::move(*graph), asking_steps, chain, width, hooks});
 }
 
 } // namespace tutti::engine

@@ -32,6 +32,7 @@ struct compiled_workflow {
   bool is_chain = false;
   /// No more steps than this run at a time. Those of type NoOp end at once and do not count.
   std::int64_t width_max = 0;
+  bool has_hooks = false; ///< some step has `runs_on`
 
   /// Position of a step; `npos` if there is none of that id.
   std::size_t position(std::string_view step_id) const;

@@ -13,8 +13,12 @@ using model::run_status;
 using model::step_status;
 
 void run_processor::end_if_done() {
-  if (mem_.running == 0 && mem_.state.launched && !over())
-    end_run(own_result());
+  if (!mem_.state.launched || over())
+    return;
+  if (mem_.run->workflow->has_hooks && (mem_.running == 0 || mem_.state.verdict))
+    start_hooks();
+  if (mem_.running == 0)
+    end_run(mem_.state.verdict.value_or(own_result()));
 }
 
 /// FAILED before TIMED_OUT before STOPPED before SUCCEEDED. A restart that found all
@@ -41,14 +45,38 @@ run_status run_processor::own_result() const {
   return stopped ? run_status::stopped : run_status::succeeded;
 }
 
-void run_processor::end_run(run_status own) {
-  auto& state = mem_.state;
+/// The result of the instance: that of this run, with the steps of earlier runs that it keeps.
+run_status run_processor::overall_result(run_status own) const {
+  if (model::is_fresh(mem_.run->policy()))
+    return own;
+  std::vector<step_brief> briefs;
   std::vector<bool> in_dag;
-  for (auto& step : mem_.steps) {
-    state.steps.push_back(step.brief);
+  for (const auto& step : mem_.steps) {
+    briefs.push_back(step.brief);
     in_dag.push_back(step.in_dag);
   }
-  move(aggregated_status(*mem_.run, own, state.steps, in_dag));
+  return aggregated_status(*mem_.run, own, briefs, in_dag);
+}
+
+bool run_processor::has_ignored_failure() const {
+  constexpr auto ignored = step_status::completed_with_error;
+  const auto& carried = mem_.run->spec.carried;
+  return mem_.leaves.by_status.contains(to_string(ignored))
+         || std::any_of(mem_.steps.begin(), mem_.steps.end(),
+                        [](const auto& x) { return x.brief.status == ignored; })
+         || std::any_of(carried.begin(), carried.end(), [&](const auto& x) {
+              return x.status == ignored
+                     && !mem_.steps[mem_.run->workflow->position(x.step_id)].in_dag;
+            });
+}
+
+void run_processor::end_run(run_status own) {
+  auto& state = mem_.state;
+  state.steps.reserve(mem_.steps.size());
+  for (const auto& step : mem_.steps)
+    state.steps.push_back(step.brief);
+  state.verdict.reset();
+  move(overall_result(own));
   if (state.status != own)
     state.own_status = own;
   state.end_time = std::max(ctx_.now, state.start_time);
@@ -83,6 +111,7 @@ void run_processor::tell_parent() {
   }
   auto to = workflow_entity(spec.workflow_id);
   if (spec.iteration) {
+    news.with_errors = news.status == run_status::succeeded && has_ignored_failure();
     auto counted_in = mem_.run->loop->spec.counted_in;
     to = loop_part_entity(spec.workflow_id, (spec.instance_id - 1) / chunk_size,
                           counted_in == 0 ? spec.run_id : counted_in);

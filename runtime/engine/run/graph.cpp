@@ -1,5 +1,6 @@
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/run/state.hpp"
+#include "runtime/engine/run/version_change.hpp"
 
 #include <algorithm>
 
@@ -8,26 +9,38 @@ namespace tutti::engine {
 using model::run_status;
 using model::step_status;
 
-std::vector<bool> dag_of_run(const run_context& run) {
-  auto& graph = run.workflow->dag;
-  if (!run.spec.partial)
-    return std::vector<bool>(graph.size(), true);
-  std::vector<bool> in(graph.size(), false);
-  std::vector<std::uint32_t> open;
-  for (auto& id : run.spec.start_steps)
-    if (auto at = run.workflow->position(id); at != compiled_workflow::npos && !in[at]) {
-      in[at] = true;
-      open.push_back(static_cast<std::uint32_t>(at));
-    }
+std::vector<bool> steps_from(const compiled_workflow& workflow,
+                             const std::vector<std::string>& first) {
+  std::vector<bool> in(workflow.dag.size(), false);
+  std::vector<std::size_t> open;
+  const auto reach = [&](std::size_t at) {
+    if (at == compiled_workflow::npos || in[at])
+      return;
+    in[at] = true;
+    open.push_back(at);
+  };
+  for (const auto& id : first)
+    reach(workflow.position(id));
   while (!open.empty()) {
-    auto at = open.back();
+    const auto at = open.back();
     open.pop_back();
-    for (auto child : graph.children[at])
-      if (!in[child]) {
-        in[child] = true;
-        open.push_back(child);
-      }
+    for (auto child : workflow.dag.children[at])
+      reach(child);
   }
+  return in;
+}
+
+std::vector<bool> dag_of_run(const run_context& run) {
+  const auto& workflow = *run.workflow;
+  if (run.spec.partial) {
+    auto in = steps_from(workflow, run.spec.start_steps);
+    if (run.version_changed())
+      leave_out_complete_steps(run, in);
+    return in;
+  }
+  std::vector<bool> in(workflow.dag.size(), true);
+  for (std::size_t at = 0; workflow.has_hooks && at < in.size(); ++at)
+    in[at] = !workflow.workflow.steps[at].runs_on;
   return in;
 }
 
@@ -94,8 +107,9 @@ std::vector<carried_step> aggregated_view(const run_context& run,
           {definitions[at].id, run.spec.run_id, brief.status, brief.start_time, brief.end_time});
   }
   for (std::uint32_t at = 0; at < definitions.size(); ++at)
-    if (std::none_of(view.begin(), view.end(),
-                     [&](auto& x) { return x.step_id == definitions[at].id; }))
+    if (!definitions[at].runs_on && std::none_of(view.begin(), view.end(), [&](auto& x) {
+          return x.step_id == definitions[at].id;
+        }))
       view.push_back({definitions[at].id, 0, step_status::not_created, 0, 0});
   return view;
 }

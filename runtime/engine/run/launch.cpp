@@ -78,6 +78,9 @@ void run_processor::begin() {
                              + (spec.timeout_ms > 0 ? spec.timeout_ms : policy::default_timeout_ms);
     arm(timer_kind::run_timeout, mem_.state.timeout_due);
   }
+  if (spec.versions == version_history::changed_now)
+    note(model::log_level::info,
+         "The restart runs version " + std::to_string(spec.version_id) + " of the definition.");
   if (spec.partial && spec.start_steps.empty())
     note(model::log_level::info,
          "All steps are complete, so none runs again. Restart a step, or from the beginning.");

@@ -27,14 +27,19 @@ void run_processor::start_ready(std::size_t at) {
   auto& step = mem_.steps[at];
   if (step.started)
     return;
-  auto selected = is_selected(mem_, at, *ctx_.rows);
-  if (!selected) {
+  auto selected = is_selected(mem_, at, ctx_);
+  if (!selected && selected.error().code != ec::bad_request) {
     broken_ = selected.error();
     return;
   }
   start_step request;
-  request.satisfied = *selected;
+  request.satisfied = !selected || *selected;
   request.ending = mem_.state.ending;
+  if (!selected) {
+    mem_.state.ended_by = selected.error().message;
+    note(model::log_level::error, mem_.state.ended_by);
+    request.ending = terminate_run{.kind = stop_kind::kill, .caller = "maestro", .reason = {}};
+  }
   send_start(at, std::move(request));
 }
 
@@ -62,6 +67,11 @@ status run_processor::on(const step_ended& x) {
   step.ended = true;
   step.brief = {x.status, x.attempt, x.start_time, x.end_time};
   --mem_.running;
+  if (definition_at(at).runs_on) {
+    end_if_done();
+    return unit{};
+  }
+  step.failure = x.failure;
   mem_.leaves.add(x.leaves);
   remember_params(x);
   auto fatal = x.status == step_status::fatally_failed && !x.ignore_failure_mode;
@@ -74,6 +84,9 @@ status run_processor::on(const step_ended& x) {
       if (mem_.steps[child].in_dag && mem_.steps[child].parents_left == 0)
         start_ready(child);
   }
+  // Steps behind one that is passed through may be ready, too.
+  if (mem_.run->version_changed())
+    start_all_ready();
   end_if_done();
   return unit{};
 }

@@ -67,8 +67,15 @@ private:
   void end_if_done();
   void end_run(model::run_status own);
   model::run_status own_result() const;
+  model::run_status overall_result(model::run_status own) const;
+  bool has_ignored_failure() const;
   void tell_parent();
   void tell_step();
+
+  // -- hooks.cpp ----------------------------------------------------------------------------------
+
+  void start_hooks();
+  model::param_map hook_params(model::run_status overall) const;
 
   // -- restart.cpp --------------------------------------------------------------------------------
 

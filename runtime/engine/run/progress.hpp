@@ -13,7 +13,7 @@ void release_children(instance_memory& memory, std::size_t at, const ordered_map
 
 /// Whether a step that is ready runs. In a restarted run the choices of predecessors that are not
 /// repeated count too, and a step that the restart names always runs.
-result<bool> is_selected(const instance_memory& memory, std::size_t at, const row_reader& reader);
+result<bool> is_selected(const instance_memory& memory, std::size_t at, const surroundings& ctx);
 
 /// Whether the step was told to begin again, and no attempt behind `attempt` is known yet.
 bool is_to_begin_again(const instance_memory& memory, std::string_view step_id,

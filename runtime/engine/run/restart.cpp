@@ -63,12 +63,14 @@ status run_processor::adopt_success(const restart_instance& x) {
 }
 
 status run_processor::on(const restart_instance& x) {
+  if (x.version)
+    out_.client = x.version->client;
   if (!mem_.run)
     return refuse(
       {ec::not_found, "Workflow instance run " + to_string(mem_.id) + " has not been created yet"});
   if (auto ok = check_given(x, ctx_); !ok)
     return refuse(ok.error());
-  if (!over() && step_of(x) && !x.child)
+  if (!over() && step_of(x) && !x.child && !x.version)
     return restart_step(x);
   if (!over())
     return refuse(bad("Cannot restart workflow instance " + to_string(mem_.id) + " in status "
@@ -88,12 +90,20 @@ status run_processor::on(const restart_instance& x) {
   if (x.child && x.policy == model::run_policy::restart_from_incomplete
       && mem_.state.status == run_status::succeeded)
     return adopt_success(x);
+  const auto client = x.version && x.version->definition ? x.version->client : ctx_.client;
+  if (x.version && !x.version->definition) {
+    auto request = x;
+    request.version->run = mem_.id;
+    request.version->client = client;
+    send(workflow_entity(mem_.id.workflow_id), std::move(request));
+    return unit{};
+  }
   std::vector<bool> in_dag = dag_of_run(*mem_.run);
   auto view = aggregated_view(*mem_.run, mem_.state.steps, in_dag);
   auto next = build_restart(*mem_.run, view, mem_.state.status, x, ctx_);
   if (!next)
     return refuse(next.error());
-  send(workflow_entity(mem_.id.workflow_id), admit_restart{std::move(*next), ctx_.client});
+  send(workflow_entity(mem_.id.workflow_id), admit_restart{std::move(*next), client});
   out_.at_rest = true;
   return unit{};
 }
@@ -129,7 +139,7 @@ status run_processor::restart_step(const restart_instance& x) {
   if (at == compiled_workflow::npos || !mem_.steps[at].in_dag)
     return refuse(bad("Cannot manually RESTART the step " + to_string(step)
                       + " as it is not in the graph of its run"));
-  if (mem_.state.ending)
+  if (mem_.state.ending || mem_.state.verdict)
     return refuse({ec::conflict, "Cannot manually RESTART the step " + to_string(step)
                                    + " as its run is being ended; please try again"});
   auto& progress = mem_.steps[at];

@@ -2,6 +2,7 @@
 
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/run/state.hpp"
 #include "runtime/engine/step/action.hpp"
 #include "runtime/engine/step/state.hpp"
@@ -106,6 +107,9 @@ std::vector<bool> dormant_roots(const run_context& run, const std::vector<bool>&
     out[i] = in_dag[i] && run.workflow->workflow.steps[i].id != *asked
              && std::none_of(graph.parents[i].begin(), graph.parents[i].end(),
                              [&](auto parent) { return in_dag[parent]; });
+  // A step that a new version has added cannot be restarted by name, so it runs now.
+  for (std::size_t i = 0; run.version_changed() && i < in_dag.size(); ++i)
+    out[i] = out[i] && find_carried(run.spec, run.workflow->workflow.steps[i].id) != nullptr;
   return out;
 }
 

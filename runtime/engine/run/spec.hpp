@@ -91,6 +91,14 @@ struct run_properties {
   static constexpr auto retired_fields() { return field_list(model::retired(3, &adopt_alerting)); }
 };
 
+/// Whether the runs of an instance may have different versions. Stored: append only.
+enum class version_history : std::uint8_t {
+  one_version = 0,
+  changed_earlier = 1,
+  /// This restart named a version, so subworkflows that it continues take today's, too.
+  changed_now = 2,
+};
+
 /// A loop as all its iterations share it: one row per shard that runs some of them.
 struct loop_spec {
   TUTTI_DECLARE_VALUE(loop_spec);
@@ -124,6 +132,7 @@ struct loop_spec {
   /// counts it; 0 = its own.
   std::int64_t counted_in = 0;
   std::optional<run_signals> signals; ///< that started the run with the loop
+  version_history versions = version_history::one_version;
 
   template <class self = loop_spec>
   static constexpr auto fields() {
@@ -140,7 +149,8 @@ struct loop_spec {
       field(16, "run_ts", &self::run_ts), field(17, "shown_workflow_id", &self::shown_workflow_id),
       field(18, "shown_owner", &self::shown_owner), field(19, "restart", &self::restart),
       field(20, "first_timezone", &self::first_timezone),
-      field(30, "counted_in", &self::counted_in), field(31, "signals", &self::signals));
+      field(30, "counted_in", &self::counted_in), field(31, "signals", &self::signals),
+      field(70, "versions", &self::versions));
   }
 };
 
@@ -225,6 +235,7 @@ struct run_spec {
   std::string first_timezone;
   /// That started it, an earlier run of the instance, or the run above.
   std::optional<run_signals> signals;
+  version_history versions = version_history::one_version;
 
   template <class self = run_spec>
   static constexpr auto fields() {
@@ -248,7 +259,8 @@ struct run_spec {
       field(28, "shown_owner", &self::shown_owner),
       field(29, "tree_concurrency", &self::tree_concurrency),
       field(31, "is_child", &self::is_child), field(32, "restart", &self::restart),
-      field(33, "first_timezone", &self::first_timezone), field(40, "signals", &self::signals));
+      field(33, "first_timezone", &self::first_timezone), field(40, "signals", &self::signals),
+      field(70, "versions", &self::versions));
   }
 
   static constexpr auto retired_fields() {
@@ -287,6 +299,10 @@ public:
   }
 
   std::int64_t version_id() const { return loop ? loop->spec.version_id : spec.version_id; }
+
+  version_history versions() const { return loop ? loop->spec.versions : spec.versions; }
+
+  bool version_changed() const { return versions() != version_history::one_version; }
 
   std::int64_t internal_id() const { return loop ? loop->spec.internal_id : spec.internal_id; }
 

@@ -6,6 +6,8 @@
 #include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/run/progress.hpp"
 #include "runtime/engine/run/restart_path.hpp"
+#include "runtime/engine/run/version_change.hpp"
+#include "runtime/engine/step/failure.hpp"
 
 #include <algorithm>
 
@@ -18,6 +20,8 @@ bool run_state::operator==(const run_state&) const = default;
 void release_children(instance_memory& mem, std::size_t at, const ordered_map<bool>& conditions) {
   for (auto child : mem.run->workflow->dag.children[at]) {
     auto& next = mem.steps[child];
+    if (next.passed_through && --next.parents_left == 0)
+      release_children(mem, child, {});
     if (!next.in_dag)
       continue;
     auto* condition = conditions.find(mem.run->workflow->workflow.steps[child].id);
@@ -30,19 +34,25 @@ void set_up_steps(instance_memory& mem) {
   auto& graph = mem.run->workflow->dag;
   auto in_dag = dag_of_run(*mem.run);
   auto dormant = dormant_roots(*mem.run, in_dag);
+  const auto& spec = mem.run->spec;
+  const auto reached = spec.partial && mem.run->version_changed()
+                         ? steps_from(*mem.run->workflow, spec.start_steps)
+                         : std::vector<bool>{};
+  const auto& awaited = reached.empty() ? in_dag : reached;
   mem.steps.assign(graph.size(), {});
   for (std::size_t i = 0; i < graph.size(); ++i) {
     auto& step = mem.steps[i];
     step.in_dag = in_dag[i];
     step.dormant = dormant[i];
+    step.passed_through = awaited[i] && !in_dag[i];
     for (auto parent : graph.parents[i])
-      if (in_dag[parent])
+      if (awaited[parent])
         ++step.parents_left;
     step.selected = step.parents_left == 0;
   }
 }
 
-result<bool> is_selected(const instance_memory& memory, std::size_t at, const row_reader& reader) {
+result<bool> is_selected(const instance_memory& memory, std::size_t at, const surroundings& ctx) {
   const auto& spec = memory.run->spec;
   const auto& parents = memory.run->workflow->dag.parents[at];
   if (!spec.partial || parents.empty())
@@ -56,14 +66,16 @@ result<bool> is_selected(const instance_memory& memory, std::size_t at, const ro
     return true;
   const auto load = [&](const carried_step& x) {
     return load_latest_attempt(step_entity(spec.workflow_id, spec.instance_id, x.run_id, x.step_id),
-                               reader);
+                               *ctx.rows);
   };
   // Its own attempt also knows whether an earlier restart had named it.
   if (const auto* own = is_root ? find_carried(spec, id) : nullptr) {
     auto before = load(*own);
     if (!before)
       return before.error();
-    return before->satisfied;
+    // In a new version it may have failed because its transition could not be evaluated.
+    if (!memory.run->version_changed() || before->state.initialize_time)
+      return before->satisfied;
   }
   for (auto parent : parents) {
     const auto* carried = find_carried(spec, steps[parent].id);
@@ -72,8 +84,12 @@ result<bool> is_selected(const instance_memory& memory, std::size_t at, const ro
     auto before = load(*carried);
     if (!before)
       return before.error();
-    if (const auto* chosen = before->conditions.find(id); chosen && *chosen)
-      return true;
+    const auto* chosen = before->conditions.find(id);
+    auto holds = chosen || !memory.run->version_changed()
+                   ? result<bool>{chosen && *chosen}
+                   : new_transition_holds(*memory.run, *carried, id, ctx);
+    if (!holds || *holds)
+      return holds;
   }
   return false;
 }
@@ -97,8 +113,12 @@ void take_progress(instance_memory& mem, std::size_t at, const step_state& state
     ++mem.running;
     return;
   }
-  mem.leaves.add(leaves_of(state));
   auto& definition = mem.run->workflow->workflow.steps[at];
+  if (definition.runs_on)
+    return;
+  mem.leaves.add(leaves_of(state));
+  if (!is_complete(status))
+    step.failure = failure_text(state);
   step.ends_all = status == step_status::fatally_failed && !state.ignore_failure_mode
                   && definition.failure_mode == model::failure_mode::fail_immediately;
   if (is_complete(status))

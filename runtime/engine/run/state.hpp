@@ -51,6 +51,8 @@ struct run_state {
   std::optional<model::run_status> own_status;
   /// Steps that were told to begin again; those of an attempt that has ended do not count.
   std::vector<step_again> again;
+  /// The run's own result, while its hooks run.
+  std::optional<model::run_status> verdict;
 
   bool operator==(const run_state&) const;
 
@@ -64,7 +66,8 @@ struct run_state {
                       field(6, "ending", &self::ending), field(7, "timeline", &self::timeline),
                       field(8, "steps", &self::steps), field(9, "leaves", &self::leaves),
                       field(10, "own_status", &self::own_status),
-                      field(11, "ended_by", &self::ended_by), field(12, "again", &self::again));
+                      field(11, "ended_by", &self::ended_by), field(12, "again", &self::again),
+                      field(70, "verdict", &self::verdict));
   }
 };
 
@@ -81,6 +84,8 @@ struct step_progress {
   bool selected = false;
   /// A root that a restart of another step leaves alone (spec 04a §8).
   bool dormant = false;
+  /// Complete in an earlier version, and now behind a step that runs: its successors wait for that.
+  bool passed_through = false;
   std::string failure; ///< why it has ended and is not complete
 };
 
@@ -98,6 +103,10 @@ struct instance_memory {
 
 /// Makes the memory of a run from its rows and those of its steps.
 result<instance_memory> load_instance(const entity_id& id, const row_reader& rows);
+
+/// The given steps and all behind them, by position.
+std::vector<bool> steps_from(const compiled_workflow& workflow,
+                             const std::vector<std::string>& first);
 
 /// Whether a step is in the graph of this run.
 bool is_in_dag(const run_context& run, std::string_view step_id);

@@ -55,7 +55,8 @@ status run_processor::on(const terminate_run& x) {
     done.status = target;
     done.completed = true;
   } else if (!mem_.state.ending || x.kind == stop_kind::kill) {
-    mem_.state.ended_by = done.event.message + (x.reason.empty() ? "" : " (" + x.reason + ")");
+    if (!mem_.state.verdict)
+      mem_.state.ended_by = done.event.message + (x.reason.empty() ? "" : " (" + x.reason + ")");
     stop_steps(x);
   }
   out_.answer = std::move(done);
@@ -69,15 +70,18 @@ status run_processor::on(const timer_fired& x) {
     return unit{};
   mem_.state.timeout_due = 0;
   if (!mem_.state.ending) {
-    mem_.state.ended_by = "The workflow instance run reached its timeout.";
-    stop_steps({.kind = stop_kind::time_out, .caller = "maestro", .reason = mem_.state.ended_by});
+    stop_steps({.kind = stop_kind::time_out,
+                .caller = "maestro",
+                .reason = "The workflow instance run reached its timeout."});
+    if (!mem_.state.verdict)
+      mem_.state.ended_by = mem_.state.ending->reason;
   }
   changed_ = true;
   return unit{};
 }
 
 void run_processor::fail_immediately(const std::string& step_id) {
-  if (!mem_.state.ending)
+  if (!mem_.state.ending && !mem_.state.verdict)
     stop_steps({.caller = "MAESTRO_TASK",
                 .reason = "Stop all steps because step [" + step_id
                           + "] with FAIL_IMMEDIATELY mode is failed."});

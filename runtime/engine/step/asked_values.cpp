@@ -5,6 +5,10 @@
 #include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/run/state.hpp"
 #include "runtime/engine/step/state.hpp"
+#include "runtime/params/iterations.hpp"
+
+#include <algorithm>
+#include <map>
 
 namespace tutti::engine {
 
@@ -14,7 +18,16 @@ namespace {
 struct latest_run {
   std::int64_t run_id = 0;
   bool over = false;
+  bool flawless = false; ///< it succeeded, and none of its steps failed or was skipped
 };
+
+bool is_flawless(const run_state& run) {
+  return run.status == model::run_status::succeeded
+         && std::none_of(run.steps.begin(), run.steps.end(), [](const auto& x) {
+              return x.status == model::step_status::completed_with_error
+                     || x.status == model::step_status::skipped;
+            });
+}
 
 result<latest_run> latest_of(const std::string& inline_id, std::int64_t iteration,
                              std::int64_t run_max, const row_reader& reader) {
@@ -27,7 +40,7 @@ result<latest_run> latest_of(const std::string& inline_id, std::int64_t iteratio
     if (!state)
       broken = state.error();
     else if (auto parts = rows::parse_run_key(key))
-      out = {parts->run_id, is_terminal(state->status)};
+      out = {parts->run_id, is_terminal(state->status), is_flawless(*state)};
     return false;
   });
   if (!ok)
@@ -61,7 +74,57 @@ result<std::int64_t> run_with_values(const entity_id& step, const row_reader& re
                                                                                : carried->run_id;
 }
 
+/// Marks an answer in its `meta`. Stored; older nodes take it for a missing value.
+constexpr auto gap_key = "gap";
+
+/// Whether a failure has kept the step from having a result.
+result<bool> step_is_gap(entity_id step, const latest_run& latest, const row_reader& reader) {
+  if (latest.flawless && latest.run_id == 1)
+    return false;
+  const auto run_id = run_with_values(step, reader);
+  if (!run_id)
+    return run_id.error();
+  step.run_id = *run_id;
+  const auto attempt = load_latest_attempt(step, reader);
+  if (!attempt)
+    return attempt.error();
+  const auto ended_as = attempt->state.status;
+  return ended_as != model::step_status::succeeded
+         && !(latest.flawless && ended_as == model::step_status::unsatisfied);
+}
+
+/// A loop param, or `loop_index`, as a step of an iteration saw it. `loops` is a cache by run.
+result<model::param> loop_param_of(const entity_id& step, const std::string& name,
+                                   std::map<std::int64_t, loop_ptr>& loops,
+                                   const row_reader& reader) {
+  auto& loop = loops[step.run_id];
+  if (!loop) {
+    auto read = load_loop(step.workflow_id, step.run_id, reader);
+    if (!read)
+      return read.error();
+    loop = std::move(*read);
+  }
+  model::param out;
+  const auto all = params::iteration_params(loop->spec.loop_values, step.instance_id - 1, 0);
+  const auto* found = all.find(name);
+  if (!found || loop->body->position(step.step_id) == compiled_workflow::npos)
+    return out;
+  // A restart of the iteration may have given it another value.
+  const auto spec = load_run_spec(step, reader);
+  if (!spec)
+    return spec.error();
+  if (const auto* given = *spec ? (*spec)->params.find(name) : nullptr)
+    found = given;
+  out.type = found->type;
+  out.evaluated_result = found->evaluated_result;
+  return out;
+}
+
 } // namespace
+
+bool is_gap(const model::param& value) {
+  return value.meta.contains(gap_key);
+}
 
 result<model::param> value_of_step(const entity_id& run, const std::string& step_id,
                                    const std::string& name, const row_reader& reader) {
@@ -89,6 +152,7 @@ values_of_part(const std::string& inline_id, std::uint64_t ended,
                const std::function<std::int64_t(std::int64_t)>& run_of, const ask_values& what,
                const row_reader& reader) {
   std::vector<model::param> out;
+  std::map<std::int64_t, loop_ptr> loops;
   for (auto i = what.first; i <= what.last; ++i) {
     auto run = run_of(i);
     auto latest = latest_of(inline_id, i, run, reader);
@@ -98,8 +162,17 @@ values_of_part(const std::string& inline_id, std::uint64_t ended,
     if (known && (latest->run_id != run || !latest->over))
       return error{ec::unavailable, "the end of iteration " + std::to_string(i) + " of loop ["
                                       + inline_id + "] is not on disk yet"};
-    auto value = value_of_step(instance_entity(inline_id, i, latest->run_id), what.step_id,
-                               what.param, reader);
+    const auto step = step_entity(inline_id, i, latest->run_id, what.step_id);
+    const auto gap = step_is_gap(step, *latest, reader);
+    if (!gap)
+      return gap.error();
+    if (*gap) {
+      out.emplace_back().meta.set(gap_key, "true");
+      continue;
+    }
+    auto value = value_of_step(step, what.step_id, what.param, reader);
+    if (value && !value->evaluated_result)
+      value = loop_param_of(step, what.param, loops, reader);
     if (!value)
       return value.error();
     out.push_back(std::move(*value));

@@ -26,4 +26,8 @@ values_of_part(const std::string& inline_id, std::uint64_t ended,
 /// The answer to whoever asked.
 envelope told(const ask_values& what, std::vector<model::param> values);
 
+/// Whether an answer stands for an iteration in which the step failed, or never ran after a
+/// failure.
+bool is_gap(const model::param& value);
+
 } // namespace tutti::engine

@@ -31,7 +31,8 @@ void step_processor::on(const start_step& x) {
   }
   mem_.state.satisfied = x.satisfied;
   mem_.state.attempt = 1;
-  mem_.state.retry = initial_retry();
+  mem_.state.retry = x.hook_params.empty() ? initial_retry() : initial_hook_retry();
+  mem_.state.hook_params = x.hook_params;
   mem_.state.again = x.again;
   auto at = mem_.run->workflow->position(mem_.id.step_id);
   mem_.state.step_instance_id = static_cast<std::int64_t>(at) + 3;
@@ -267,6 +268,7 @@ void step_processor::begin_next_attempt(step_status failure) {
   next.step_instance_id = mem_.state.step_instance_id;
   next.satisfied = mem_.state.satisfied;
   next.again = mem_.state.again;
+  next.hook_params = std::move(mem_.state.hook_params);
   next.client = mem_.state.client;
   next.dependencies = std::move(mem_.state.dependencies);
   next.matched = std::move(mem_.state.matched);

@@ -1,3 +1,4 @@
+#include "runtime/engine/loop/failures.hpp"
 #include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/loop/foreach_again.hpp"
 #include "runtime/engine/loop/seed.hpp"
@@ -91,14 +92,14 @@ void step_processor::begin_foreach() {
 
 void step_processor::on_foreach_iterations(const iterations_ended& x) {
   auto& loop = *mem_.state.loop;
-  auto failed_before = !loop.failed.empty();
+  auto failed_before = failure_limit_reached(loop);
   auto too_many_before = too_many_leaves();
   count_iterations(loop, x);
   changed_ = true;
   if (!too_many_before && too_many_leaves())
     refuse_leaves();
   auto mode = mem_.definition().failure_mode.value_or(model::failure_mode::fail_after_running);
-  auto fails = !failed_before && !loop.failed.empty() && !mem_.state.ending;
+  auto fails = !failed_before && failure_limit_reached(loop) && !mem_.state.ending;
   if (fails && mode != model::failure_mode::fail_immediately) {
     note(model::log_level::warn,
          "Foreach step will be failed after all running steps because of a step failure.");

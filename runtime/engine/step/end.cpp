@@ -1,4 +1,5 @@
 #include "runtime/engine/step/action.hpp"
+#include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/questions.hpp"
 #include "runtime/engine/step/retry.hpp"
@@ -191,6 +192,8 @@ void step_processor::tell_instance() {
   news.failure_mode
     = mem_.definition().failure_mode.value_or(model::failure_mode::fail_after_running);
   news.ignore_failure_mode = mem_.state.ignore_failure_mode;
+  if (!model::is_complete(news.status))
+    news.failure = failure_text(mem_.state);
   news.params = mem_.params;
   news.step_uuid = mem_.state.step_uuid;
   send(run_of(mem_.id), std::move(news));

@@ -18,6 +18,19 @@ constexpr std::int64_t refused_pause_max_ms = 15'000;
 /// By which a shell ends.
 constexpr std::int32_t command_not_found = 127;
 
+/// Whether a process could not start because of its definition, so that another attempt is futile.
+/// Supervisors of all releases tell the cause only as text.
+bool is_definition_mistake(std::string_view why) {
+  const auto has = [&](std::string_view part) { return why.find(part) != std::string_view::npos; };
+  if (has("must be absolute") || has("NUL") || has("neither a script nor a program")
+      || has("has no interpreter"))
+    return true;
+  const auto causes = {"No such file", "Not a directory",   "Is a directory", "Permission denied",
+                       "too long",     "Exec format error", "Too many levels"};
+  return (has("cannot run the program") || has("cannot enter the working directory"))
+         && std::any_of(causes.begin(), causes.end(), has);
+}
+
 } // namespace
 
 void step_processor::begin_job() {
@@ -107,13 +120,15 @@ void step_processor::on_job_ended(const job_update& x) {
     end_as_asked();
     return;
   }
+  if (x.phase == phase::failed_to_start && is_definition_mistake(x.message))
+    return fail_at_once(x.message);
   if (x.phase == phase::lost || x.phase == phase::failed_to_start) {
     fail(step_status::platform_failed, x.message.empty() ? "The process was lost" : x.message);
     return;
   }
   take_artifacts(x.outputs_json);
   if (!x.outputs_error.empty()) {
-    fail_by_job("The process ended well, but its outputs cannot be used: " + x.outputs_error);
+    fail_at_once("The process ended well, but its outputs cannot be used: " + x.outputs_error);
     return;
   }
   if (x.exit_code != 0 || x.signal != 0) {

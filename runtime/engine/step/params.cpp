@@ -1,9 +1,12 @@
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/questions.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/json_size.hpp"
+
+#include <set>
 
 namespace tutti::engine {
 
@@ -51,9 +54,22 @@ bool step_processor::evaluate_params() {
   }
   if (definition.sub_type)
     mem_.state.template_tags = template_tags(scope());
+  note_gaps();
   forget_answers();
   move(step_status::waiting_for_permits);
   return true;
+}
+
+void step_processor::note_gaps() {
+  std::set<std::string> loops;
+  for (const auto& question : mem_.state.questions)
+    loops.insert(question.args[0]);
+  for (const auto& id : loops)
+    if (const auto gaps = gaps_of(mem_, id); !gaps.empty())
+      note(model::log_level::warn,
+           "params.getFromForeach leaves out the iterations of [" + id
+             + "] that failed or never ran: " + intervals_text(gaps)
+             + ". Ask for 'loop_index' to get the positions of the others.");
 }
 
 void step_processor::forget_answers() {

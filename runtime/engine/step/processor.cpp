@@ -60,6 +60,7 @@ const model::param* step_processor::find_upstream(std::string_view step_id,
 
 step_scope step_processor::scope() const {
   const auto& again = mem_.state.again;
+  const auto& given = again ? again->run_params : mem_.state.hook_params;
   return {
     .run = mem_.run.get(),
     .definition = &mem_.definition(),
@@ -70,7 +71,7 @@ step_scope step_processor::scope() const {
     .params_max_chars = ctx_.options->params_max_chars,
     .language = ctx_.language,
     .rows = ctx_.rows,
-    .run_params = again && !again->run_params.empty() ? &again->run_params : nullptr,
+    .run_params = given.empty() ? nullptr : &given,
     .restart_params = step_restart_params(*mem_.run, again, mem_.id.step_id),
     .step_instance_id = mem_.state.step_instance_id,
     .error_retries = mem_.state.retry.error_retries,

@@ -65,6 +65,7 @@ private:
   bool pass_gates();
   bool evaluate_params();
   void forget_answers();
+  void note_gaps();
   void run_attempt();
   void begin_work();
   void begin_sleep();

@@ -2,6 +2,7 @@
 
 #include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/run/state.hpp"
+#include "runtime/engine/step/asked_values.hpp"
 #include "runtime/params/kinds.hpp"
 
 #include <algorithm>
@@ -19,18 +20,19 @@ std::int64_t chunks_of(std::int64_t iterations) {
   return (iterations + chunk_size - 1) / chunk_size;
 }
 
-/// The answers to a question, one for each iteration; null where there is no value.
+/// The answers to a question, one for each iteration that is no gap; null where there is no value.
 std::vector<const model::param*> all_answers(const step_memory& mem, std::int64_t number,
                                              const step_question& question) {
+  const auto gaps = gaps_of(mem, question.args[0]);
   std::vector<const model::param*> out;
+  std::int64_t iteration = 0;
   for (std::int64_t chunk = 0; chunk < question.parts; ++chunk) {
     auto part = mem.answers.find({number, chunk});
     if (part == mem.answers.end())
       continue;
-    for (auto& x : part->second) {
-      const auto reached = std::ssize(out) < question.total - question.unreached;
-      out.push_back(reached && x.evaluated_result ? &x : nullptr);
-    }
+    for (auto& x : part->second)
+      if (!gaps.contains(++iteration))
+        out.push_back(x.evaluated_result ? &x : nullptr);
   }
   return out;
 }
@@ -154,6 +156,10 @@ result<model::value> step_functions::answered(std::size_t number) {
                                     + " iterations, more values than the params of a step may have "
                                       "characters (option params-max-chars)"};
   auto values = all_answers(mem_, static_cast<std::int64_t>(number), question);
+  if (values.empty() && question.total > 0)
+    return kind::refuse(kind::internal, "getFromForeach: no iteration of [" + question.args[0]
+                                          + "] has a step [" + question.args[1]
+                                          + "] that succeeded");
   answers_.in_foreach = nullptr;
   answers_.in_subworkflow = nullptr;
   if (question.found)
@@ -161,6 +167,20 @@ result<model::value> step_functions::answered(std::size_t number) {
   if (question.found && !values.empty())
     answers_.in_subworkflow = [&](auto...) { return values.front(); };
   return functions_.call(question.function, question.args);
+}
+
+interval_set gaps_of(const step_memory& mem, const std::string& loop_id) {
+  interval_set gaps;
+  for (const auto& [place, values] : mem.answers) {
+    const auto& question = mem.state.questions.at(static_cast<std::size_t>(place.first));
+    if (question.args[0] != loop_id)
+      continue;
+    auto iteration = place.second * chunk_size;
+    for (const auto& x : values)
+      if (++iteration > question.total - question.unreached || is_gap(x))
+        gaps.add(iteration);
+  }
+  return gaps;
 }
 
 values_told place_of_values(const step_memory& mem, const ask_values& what) {

@@ -69,4 +69,8 @@ void take_place(step_question& question, const values_told& answer);
 /// Sends the next messages of a question: as many as may be under way at a time.
 void ask_on(const step_memory& memory, std::int64_t number, step_question& question, outcome& out);
 
+/// The iterations that `params.getFromForeach` leaves out. They are the same for all that one step
+/// asks of a loop, so that its arrays stay aligned.
+interval_set gaps_of(const step_memory& mem, const std::string& loop_id);
+
 } // namespace tutti::engine

@@ -90,6 +90,17 @@ const model::step_retry& initial_retry() {
   return instance;
 }
 
+const model::step_retry& initial_hook_retry() {
+  static const auto instance = [] {
+    auto out = params::default_retry();
+    out.error_retry_limit = 0;
+    out.platform_retry_limit = 2;
+    out.backoff.platform_retry_backoff_in_secs = model::parsable_long{std::int64_t{2}};
+    return out;
+  }();
+  return instance;
+}
+
 const model::backoff& effective_backoff(const model::step_retry& retry) {
   return retry.backoff == model::backoff{} ? absent_backoff() : retry.backoff;
 }

@@ -13,6 +13,10 @@ namespace tutti::engine {
 /// Today's defaults, in the form in which a new step stores them.
 const model::step_retry& initial_retry();
 
+/// The same for a hook. Its run waits for it, so only failures of the platform are retried, and
+/// soon.
+const model::step_retry& initial_hook_retry();
+
 /// The back-off in force, also for a step that has stored none.
 const model::backoff& effective_backoff(const model::step_retry& retry);
 

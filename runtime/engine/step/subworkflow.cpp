@@ -189,16 +189,19 @@ result<child_state> order_subworkflow(const step_memory& mem, const surroundings
   child.request = order.request;
   child.workflow_id = to->workflow_id;
   child.sync = sync;
-  if (!before->child || replacement) {
+  const auto renew = mem.run->versions() == version_history::changed_now;
+  if (!before->child || replacement || (renew && before->child->workflow_id != to->workflow_id)) {
     out.sends.push_back({workflow_entity(to->workflow_id),
                          make_message(fresh_start(*to, std::move(order), std::move(initiator),
                                                   std::move(params), around.now))});
     return child;
   }
-  // Id and version of the old run are kept, whatever the parameters say now.
+  // Only a restart that names a version looks at the id and version that the params say now.
   auto& old = *before->child;
   child.workflow_id = old.workflow_id;
   restart_instance again;
+  if (renew)
+    again.version = restart_version{.name = to->version};
   again.policy = before->outdated && !below.restart ? model::run_policy::restart_from_beginning
                                                     : below.policy;
   again.restart = std::move(below.restart);

@@ -90,7 +90,7 @@ status merge_workflow(template_schema& schema, const model::param_map& workflow_
   model::param_map known;
   for (auto& [name, param] : workflow_params)
     if (schema.params.contains(name))
-      known.append(name, params::to_definition(param));
+      known.append(name, params::to_final_definition(param));
   return params::merge(schema.params, known,
                        {model::param_source::workflow_parameter, true, false});
 }

@@ -94,8 +94,8 @@ iteration_counts(const foreach_state& loop) {
   add_count(model::run_status::in_progress, running_count(loop));
   add_count(model::run_status::timed_out, loop.timed_out.count());
   add_count(model::run_status::stopped, loop.stopped.count());
-  add_count(model::run_status::failed, loop.failed.count());
-  add_count(model::run_status::succeeded, loop.succeeded.count());
+  add_count(model::run_status::failed, loop.failed.count() + loop.with_errors.count());
+  add_count(model::run_status::succeeded, loop.succeeded.count() - loop.with_errors.count());
   return out;
 }
 

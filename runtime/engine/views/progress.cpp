@@ -32,6 +32,7 @@ json::object loop_json(const foreach_state& loop) {
     counts[to_string(status)] = n;
   return {{"inline_workflow_id", text(loop.inline_id)},
           {"total", loop.total},
+          {"ignored_failures", loop.with_errors.count()},
           {"launched", loop.next},
           {"counts", std::move(counts)}};
 }
@@ -104,7 +105,7 @@ json_result progress(const shard_reader& from, const run_name& name, time_ms now
   for (std::size_t i = 0; i < attempts->size(); ++i)
     if (auto* old = carried(*view, i))
       steps.push_back(carried_json(view->steps()[i], *old));
-    else
+    else if (!view->steps()[i].runs_on || (*attempts)[i].attempt != 0)
       steps.push_back(step_json(view->steps()[i], (*attempts)[i]));
   out["steps"] = std::move(steps);
   return json::value(std::move(out));

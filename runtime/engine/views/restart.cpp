@@ -19,6 +19,11 @@ std::string name_of_step(const run_name& run, const std::string& step_id) {
 /// The status of a step over all runs of the instance.
 result<step_status> status_over_runs(const shard_reader& from, const run_view& view,
                                      const std::string& step_id) {
+  if (const auto at = view.run->workflow->position(step_id);
+      at != compiled_workflow::npos && view.steps()[at].runs_on)
+    return error{ec::bad_request,
+                 "Cannot restart or skip " + name_of_step(view.name, step_id)
+                   + ": it runs once at the end of each run, and can only be stopped"};
   auto briefs = view.state.steps;
   if (!is_terminal(view.state.status)) {
     auto latest = latest_attempts(from, view);

@@ -1,5 +1,6 @@
 #include "runtime/engine/views/rows.hpp"
 
+#include "runtime/engine/step/failure.hpp"
 #include "runtime/model/json.hpp"
 
 #include <algorithm>
@@ -301,20 +302,8 @@ std::string last_message(const std::vector<model::timeline_event>& timeline) {
 }
 
 std::string failure_message(const std::vector<model::timeline_event>& timeline) {
-  using model::timeline_type;
-  auto failed = [](const model::timeline_event& x) {
-    return x.type == timeline_type::details
-           || (x.type == timeline_type::log && x.level == model::log_level::error);
-  };
-  auto last = std::find_if(timeline.rbegin(), timeline.rend(), failed);
-  if (last == timeline.rend())
-    return last_message(timeline);
-  auto out = last->message;
-  static const std::vector<std::string> none;
-  for (auto& x : last->errors ? *last->errors : none)
-    if (out.find(x) == std::string::npos)
-      out += (out.empty() ? "" : "; ") + x;
-  return out;
+  auto text = last_error(timeline);
+  return text.empty() ? last_message(timeline) : text;
 }
 
 std::string failure_message(const step_state& attempt) {

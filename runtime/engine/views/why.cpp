@@ -74,8 +74,11 @@ reason ending_run(const run_view& view) {
 
 /// Steps that say something about where the run is.
 bool is_telling(const run_view& view, std::size_t at, const step_state& attempt) {
-  if (!view.in_dag[at])
+  // Only hooks have attempts outside the graph.
+  if (!view.in_dag[at] && attempt.attempt == 0)
     return false;
+  if (attempt.loop && !(attempt.loop->failed.empty() && attempt.loop->with_errors.empty()))
+    return true;
   auto succeeded = view.state.status == model::run_status::succeeded;
   if (attempt.attempt == 0)
     return view.state.launched && !succeeded;

@@ -1,5 +1,6 @@
 #include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/run/restart_path.hpp"
+#include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/step/retry.hpp"
 #include "runtime/engine/views/why.hpp"
 
@@ -59,7 +60,9 @@ public:
     auto& attempt = attempts_[at];
     reason out;
     out.step_id = view_.steps()[at].id;
-    if (!view_.in_dag[at])
+    if (const auto& when = view_.steps()[at].runs_on; when && attempt.attempt == 0)
+      out.message = "it runs after all other steps, on " + std::string{to_string(*when)};
+    else if (!when && !view_.in_dag[at])
       outside(out);
     else if (attempt.attempt == 0 && will_not_run(at))
       blocked(out, at);
@@ -181,7 +184,24 @@ private:
     else if (attempt.state.status != step_status::succeeded)
       if (auto below = failure_below(from_, attempt); !below.empty())
         out.message += "; " + below;
+    if (attempt.loop)
+      out.message += loop_remarks(*attempt.loop);
     out.since = attempt.state.end_time.value_or(0);
+  }
+
+  /// What the status of a loop that has ended does not show.
+  static std::string loop_remarks(const foreach_state& loop) {
+    std::string out;
+    if (!loop.timed_out.empty())
+      out += "; timed out: " + intervals_text(loop.timed_out);
+    if (!loop.with_errors.empty())
+      out += "; " + number(loop.with_errors.count(), "iteration has", "iterations have")
+             + " failed and IGNORE_FAILURE lets that pass: " + intervals_text(loop.with_errors);
+    const auto left = loop.total - loop.succeeded.count() - loop.failed.count()
+                      - loop.stopped.count() - loop.timed_out.count();
+    if (left > 0 && !loop.failed.empty())
+      out += "; " + std::to_string(left) + " never began (see max_failures)";
+    return out;
   }
 
   static void ending(reason& out, const step_state& attempt) {
@@ -306,18 +326,7 @@ private:
 
   /// `: 11-13, 20 of 30; iteration 11, step [a] is FATALLY_FAILED: …`
   std::string failures_text(const foreach_state& loop) const {
-    constexpr std::size_t shown_max = 5;
-    std::string out;
-    std::size_t shown = 0;
-    for (auto& [first, last] : loop.failed.intervals()) {
-      if (shown++ == shown_max) {
-        out += ", ...";
-        break;
-      }
-      out += (out.empty() ? ": " : ", ") + std::to_string(first)
-             + (first == last ? "" : "-" + std::to_string(last));
-    }
-    out += " of " + std::to_string(loop.total);
+    const auto out = ": " + intervals_text(loop.failed) + " of " + std::to_string(loop.total);
     auto example = first_failure(from_, loop);
     return example.empty() ? out : out + "; " + example;
   }

@@ -168,7 +168,14 @@ bool read_untyped_list(json_reader& in, const json_place& at, const json::value&
     return read_numbers(in, at, x, out);
   if (all_of_kind(items, is_number))
     return read_as<std::vector<double>>(in, at, x, out);
-  return in.expected(at, "a list of texts, of numbers or of booleans", x);
+  const auto odd = std::find_if(items.begin(), items.end(), [&](const json::value& item) {
+    return !((is_text(item) && is_text(items[0])) || (is_flag(item) && is_flag(items[0]))
+             || (is_number(item) && is_number(items[0])));
+  });
+  return in.expected(
+    json_place{at, static_cast<std::size_t>(odd - items.begin())},
+    "an item of a list of texts, of numbers or of booleans (write any other list as one JSON text)",
+    *odd);
 }
 
 // -- members of a param ---------------------------------------------------------------------------

@@ -86,7 +86,8 @@ TEST_CASE("an unknown name is an error") {
 
 TEST_CASE("after four dollars a name is looked up although it stays a text") {
   auto scope = names();
-  CHECK(!interpolate("$$$$nope", scope));
+  for (const std::string text : {"pa$word", "$$nope", "$$$nope", "${x}$", "$5", "$${a@b}$$$$c"})
+    CHECK(of(escape_dollars(text)) == text);
   CHECK(interpolate("$$nope", scope));
 }
 

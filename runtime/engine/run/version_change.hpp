@@ -1,0 +1,32 @@
+#pragma once
+
+#include "runtime/engine/messages/outcome.hpp"
+
+#include <vector>
+
+namespace tutti::engine {
+
+// What a restart keeps when it takes another version of the definition.
+
+/// Sets the version of the next run. Errors: bad_request (that version lacks the step to restart).
+status take_version(run_spec& next, const restart_instance& request);
+
+/// The steps of `to`, with what `view` says about those that have the same id and kind in `from`.
+std::vector<carried_step> steps_for_version(const std::vector<carried_step>& view,
+                                            const model::workflow& from, const model::workflow& to);
+
+/// The params that the next run begins with. A value stays if a start or restart gave it, or if
+/// neither its definition nor any param that this mentions has changed.
+model::param_map params_for_version(const model::param_map& values, const model::workflow& from,
+                                    const model::workflow& to);
+
+/// Takes complete steps out of the graph of a run, where a new step in front of them has brought
+/// them in. A complete step that the restart names stays, with all behind it.
+void leave_out_complete_steps(const run_context& run, std::vector<bool>& in_dag);
+
+/// Evaluates a transition that did not exist when `from` completed. Errors: bad_request (the
+/// condition), and those of reading.
+result<bool> new_transition_holds(const run_context& run, const carried_step& from,
+                                  const std::string& to, const surroundings& ctx);
+
+} // namespace tutti::engine

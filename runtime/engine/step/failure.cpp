@@ -1,0 +1,69 @@
+#include "runtime/engine/step/failure.hpp"
+
+#include <algorithm>
+
+namespace tutti::engine {
+
+namespace {
+
+std::string failed_iterations_text(const foreach_state& loop) {
+  auto failed = loop.failed;
+  for (const auto& [first, last] : loop.timed_out.intervals())
+    failed.add(first, last);
+  if (failed.empty())
+    return {};
+  auto text = std::to_string(failed.count()) + " of " + std::to_string(loop.total)
+              + " iterations failed: " + intervals_text(failed);
+  if (const auto left = loop.total - failed.count() - loop.succeeded.count() - loop.stopped.count();
+      left > 0)
+    text += "; " + std::to_string(left) + " never began";
+  return text;
+}
+
+} // namespace
+
+std::string last_error(const std::vector<model::timeline_event>& timeline) {
+  const auto last = std::find_if(timeline.rbegin(), timeline.rend(), [](const auto& x) {
+    return x.type == model::timeline_type::details
+           || (x.type == model::timeline_type::log && x.level == model::log_level::error);
+  });
+  if (last == timeline.rend())
+    return {};
+  std::string text = last->message;
+  if (last->errors)
+    for (const auto& detail : *last->errors)
+      if (text.find(detail) == std::string::npos)
+        text.append(text.empty() ? "" : "; ").append(detail);
+  return text;
+}
+
+std::string failure_text(const step_state& attempt) {
+  constexpr std::size_t bytes_max = 1000;
+  auto text = last_error(attempt.timeline);
+  if (text.empty() && attempt.loop)
+    text = failed_iterations_text(*attempt.loop);
+  if (text.empty() && !attempt.timeline.empty())
+    text = attempt.timeline.back().message;
+  if (text.size() <= bytes_max)
+    return text;
+  auto end = bytes_max;
+  while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xC0U) == 0x80U)
+    --end;
+  return text.substr(0, end) + "...";
+}
+
+std::string intervals_text(const interval_set& numbers) {
+  constexpr std::size_t shown_max = 5;
+  std::string text;
+  std::size_t shown = 0;
+  for (const auto& [first, last] : numbers.intervals()) {
+    if (shown++ == shown_max)
+      return text + ", ...";
+    text.append(text.empty() ? "" : ", ").append(std::to_string(first));
+    if (last != first)
+      text.append("-").append(std::to_string(last));
+  }
+  return text;
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,19 @@
+#pragma once
+
+#include "runtime/engine/step/state.hpp"
+
+#include <string>
+
+namespace tutti::engine {
+
+/// The last error of a timeline with its details; empty if it has none.
+std::string last_error(const std::vector<model::timeline_event>& timeline);
+
+/// Why an attempt failed, in at most a kilobyte; may be empty. A foreach names its failed
+/// iterations.
+std::string failure_text(const step_state& attempt);
+
+/// The first intervals of a set: `3, 7-9, ...`.
+std::string intervals_text(const interval_set& numbers);
+
+} // namespace tutti::engine
