@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/cluster/leader_table.hpp"
+#include "actors/cluster/node_clock.hpp"
 #include "actors/cluster/shard_words.hpp"
 #include "actors/cluster/silence_table.hpp"
 #include "actors/link/hub.hpp"
@@ -19,7 +20,6 @@
 #include <set>
 #include <string>
 #include <vector>
-#include "actors/cluster/node_clock.hpp"
 
 namespace tutti::actors {
 
@@ -57,11 +57,14 @@ public:
   virtual ~link_listener() = default;
 
   /// A frame of a kind below `shard_word::leads`: consensus and snapshots.
-  virtual void on_consensus(cluster::node_no from, link::frame_kind kind, std::string_view payload) = 0;
+  virtual void on_consensus(cluster::node_no from, link::frame_kind kind, std::string_view payload)
+    = 0;
   /// A frame about jobs, logs or rows.
   virtual void on_other(cluster::node_no from, link::frame_kind kind, std::string_view payload) = 0;
   /// The leader of a shard had applied entry `applied` at most so long ago.
-  virtual void on_applied(engine::shard_no shard, std::uint64_t applied, std::chrono::milliseconds ago) = 0;
+  virtual void on_applied(engine::shard_no shard, std::uint64_t applied,
+                          std::chrono::milliseconds ago)
+    = 0;
   virtual void on_up(cluster::node_no peer) = 0;
   virtual void on_down(cluster::node_no peer) = 0;
   virtual void on_join(const link::join_request& asked, link::join_reply answer) = 0;

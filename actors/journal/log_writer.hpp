@@ -37,7 +37,8 @@ public:
   virtual void send_mail(wire::raft_mail mail) = 0;
   virtual void send_rest(const wire::rest_word& what) = 0;
   /// Asks the leader of a shard for `wire::index_told`.
-  virtual void ask_index(raft::node_no leader, storage::shard_id shard, const std::string& context) = 0;
+  virtual void ask_index(raft::node_no leader, storage::shard_id shard, const std::string& context)
+    = 0;
   /// This node leads the shard in that term.
   virtual void announce_lead(storage::shard_id shard, storage::term_no term) = 0;
 };

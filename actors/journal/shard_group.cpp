@@ -1,11 +1,11 @@
 #include "actors/journal/shard_group.hpp"
 
+#include "actors/journal/shard_group_log.hpp"
 #include "runtime/base/log.hpp"
 #include "storage/journal/row_batch.hpp"
 
 #include <algorithm>
 #include <utility>
-#include "actors/journal/shard_group_log.hpp"
 
 namespace tutti::actors {
 

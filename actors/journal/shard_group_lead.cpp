@@ -1,4 +1,5 @@
 #include "actors/journal/shard_group.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -14,10 +15,10 @@ status shard_group::watch_lead(const raft::ready& what) {
     return now.error();
   auto leads = now->lead.mine == raft::role::leader;
   if (leading_ && (!leads || now->lead.term != term_))
-    lose({ec::unavailable, now->lead.leader == 0 || now->lead.leader == settings_.node
-                             ? name() + " has no leader now; try again"
-                             : name() + " is led by node "
-                                 + std::to_string(now->lead.leader) + " now; try again"});
+    lose({ec::unavailable,
+          now->lead.leader == 0 || now->lead.leader == settings_.node
+            ? name() + " has no leader now; try again"
+            : name() + " is led by node " + std::to_string(now->lead.leader) + " now; try again"});
   leading_ = leads;
   term_ = now->lead.term;
   leader_ = now->lead.leader;

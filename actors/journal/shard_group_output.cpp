@@ -1,5 +1,6 @@
 #include "actors/journal/shard_group_log.hpp"
 #include "storage/journal/row_batch.hpp"
+
 #include <algorithm>
 #include <iterator>
 #include <utility>
@@ -168,8 +169,8 @@ status shard_group::apply_rows(const raftc_entry& entry, storage::shard_write& p
   else {
     auto read = storage::decode_rows(raft::text(entry.data));
     if (!read)
-      return error{read.error().code, name() + ", entry " + std::to_string(entry.index)
-                                        + ": " + read.error().message};
+      return error{read.error().code,
+                   name() + ", entry " + std::to_string(entry.index) + ": " + read.error().message};
     rows = std::move(*read);
   }
   rows_written_ += rows.size();

@@ -88,8 +88,8 @@ void cluster_part::renew_certificate(std::int64_t left_s) {
                            + "' at another node, then join with an empty data folder and a new "
                              "token"}});
     host_->call_after(left_s > 0 ? std::chrono::milliseconds{retry_pause}
-                            : std::chrono::milliseconds{ended_pause},
-                 [this] { look_at_certificate(); });
+                                 : std::chrono::milliseconds{ended_pause},
+                      [this] { look_at_certificate(); });
   });
 }
 

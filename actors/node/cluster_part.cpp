@@ -236,7 +236,11 @@ status cluster_part::open(surroundings around) {
     return ok;
   rows_ = std::make_shared<cluster_rows>(around.store, links_, around.log, shards_);
   logs_ = std::make_shared<cluster_logs>(links_, std::move(around.read_log));
-  auto ok = links_->open({.log = around.log, .gateway = around.gateway, .keepers = around.keepers, .listener = this, .clock = host_});
+  auto ok = links_->open({.log = around.log,
+                          .gateway = around.gateway,
+                          .keepers = around.keepers,
+                          .listener = this,
+                          .clock = host_});
   if (!ok)
     return ok;
   links_->set_members(seat_.members, 0);
@@ -253,9 +257,7 @@ status cluster_part::start_courier(const wire::log_actor& log) {
                                    std::string_view payload) {
     return links->send(to, on, kind, payload);
   };
-  carrying.deliver = [log](wire::raft_mail mail) {
-    caf::anon_send(log, std::move(mail));
-  };
+  carrying.deliver = [log](wire::raft_mail mail) { caf::anon_send(log, std::move(mail)); };
   carrying.report = [log](wire::picture_sent what) { caf::anon_send(log, what); };
   carrying.now_ms = [host = host_] { return host->steady_ms(); };
   picture_limits limits;

@@ -108,13 +108,15 @@ private:
 
   void send_mail(wire::raft_mail mail) override;
   void send_rest(const wire::rest_word& what) override;
-  void ask_index(raft::node_no leader, storage::shard_id shard, const std::string& context) override;
+  void ask_index(raft::node_no leader, storage::shard_id shard,
+                 const std::string& context) override;
   void announce_lead(storage::shard_id shard, storage::term_no term) override;
 
   // -- gateway_peers ------------------------------------------------------------------------------
 
   cluster::node_no remote_leader(engine::shard_no shard) const override;
-  bool send_request(cluster::node_no to, const wire::request& request, std::int64_t patience_ms) override;
+  bool send_request(cluster::node_no to, const wire::request& request,
+                    std::int64_t patience_ms) override;
   void send_response(cluster::node_no to, const wire::reply& response) override;
   void on_members_response(const engine::cluster_changed& members) override;
 
@@ -125,9 +127,11 @@ private:
 
   // -- link_listener ------------------------------------------------------------------------------
 
-  void on_consensus(cluster::node_no from, link::frame_kind kind, std::string_view payload) override;
+  void on_consensus(cluster::node_no from, link::frame_kind kind,
+                    std::string_view payload) override;
   void on_other(cluster::node_no from, link::frame_kind kind, std::string_view payload) override;
-  void on_applied(engine::shard_no shard, std::uint64_t applied, std::chrono::milliseconds ago) override;
+  void on_applied(engine::shard_no shard, std::uint64_t applied,
+                  std::chrono::milliseconds ago) override;
   void on_up(cluster::node_no peer) override;
   void on_down(cluster::node_no peer) override;
   void on_members_announced(const engine::cluster_changed& members) override;

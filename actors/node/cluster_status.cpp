@@ -35,7 +35,8 @@ struct node_tally {
   std::uint64_t learners = 0;
 };
 
-std::map<cluster::node_no, node_tally> tally_nodes(const std::vector<surveyed_node>& seen, const std::vector<cluster::shard_view>& shards) {
+std::map<cluster::node_no, node_tally> tally_nodes(const std::vector<surveyed_node>& seen,
+                                                   const std::vector<cluster::shard_view>& shards) {
   std::map<cluster::node_no, node_tally> out;
   for (const auto& x : seen)
     out[x.node] = {.answered = true, .survey = x};
@@ -80,7 +81,8 @@ bool is_moving_shard(const cluster::shard_view& x) {
   return x.changing || !x.learners.empty();
 }
 
-boost::json::array leaderless_shards(const std::vector<cluster::shard_view>& shards, engine::shard_no total) {
+boost::json::array leaderless_shards(const std::vector<cluster::shard_view>& shards,
+                                     engine::shard_no total) {
   std::set<engine::shard_no> led;
   for (const auto& x : shards)
     led.insert(x.shard);

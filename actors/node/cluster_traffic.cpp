@@ -1,5 +1,6 @@
 #include "actors/node/cluster_part.hpp"
 #include "runtime/base/log.hpp"
+
 #include <caf/send.hpp>
 
 /// What the actors of this node send to other nodes, and where the frames of those nodes go.
@@ -18,7 +19,8 @@ void cluster_part::send_rest(const wire::rest_word& what) {
   links_->rest(what);
 }
 
-void cluster_part::ask_index(raft::node_no leader, storage::shard_id shard, const std::string& context) {
+void cluster_part::ask_index(raft::node_no leader, storage::shard_id shard,
+                             const std::string& context) {
   links_->ask_index(leader, shard, context);
 }
 
@@ -34,7 +36,8 @@ cluster::node_no cluster_part::remote_leader(engine::shard_no shard) const {
   return links_->elsewhere(shard);
 }
 
-bool cluster_part::send_request(cluster::node_no to, const wire::request& request, std::int64_t patience_ms) {
+bool cluster_part::send_request(cluster::node_no to, const wire::request& request,
+                                std::int64_t patience_ms) {
   return links_->carry(to, request.client, request.to, request.what, patience_ms);
 }
 
@@ -58,7 +61,8 @@ bool cluster_part::send_confirmation(engine::shard_no to, const wire::letters_re
 
 // -- link_listener --------------------------------------------------------------------------------
 
-void cluster_part::on_consensus(cluster::node_no from, link::frame_kind kind, std::string_view payload) {
+void cluster_part::on_consensus(cluster::node_no from, link::frame_kind kind,
+                                std::string_view payload) {
   if (kind != kind_of(peer_word::raft_mail)) {
     if (auto carrier = courier())
       carrier->on_frame(from, kind, payload);
@@ -66,7 +70,8 @@ void cluster_part::on_consensus(cluster::node_no from, link::frame_kind kind, st
   }
   auto mail = decode_mail(payload, from, links_->self());
   if (!mail) {
-    log::warning("mail-not-readable", {{"node", std::to_string(from)}, {"why", mail.error().message}});
+    log::warning("mail-not-readable",
+                 {{"node", std::to_string(from)}, {"why", mail.error().message}});
     return;
   }
   const std::lock_guard guard{lock_};
@@ -74,19 +79,21 @@ void cluster_part::on_consensus(cluster::node_no from, link::frame_kind kind, st
     caf::anon_send(log_, std::move(*mail));
 }
 
-void cluster_part::on_other(cluster::node_no from, link::frame_kind kind, std::string_view payload) {
-    const auto word = static_cast<shard_word>(kind);
-    if (word == shard_word::log_wanted || word == shard_word::log_read)
-      logs_->on_frame(from, word, payload);
-    else if (word == shard_word::job_wanted || word == shard_word::job_found
-             || word == shard_word::job_order || word == shard_word::job_offer
-             || word == shard_word::room)
-      on_job_frame(from, word, payload);
-    else
-      rows_->on_frame(from, kind, payload);
+void cluster_part::on_other(cluster::node_no from, link::frame_kind kind,
+                            std::string_view payload) {
+  const auto word = static_cast<shard_word>(kind);
+  if (word == shard_word::log_wanted || word == shard_word::log_read)
+    logs_->on_frame(from, word, payload);
+  else if (word == shard_word::job_wanted || word == shard_word::job_found
+           || word == shard_word::job_order || word == shard_word::job_offer
+           || word == shard_word::room)
+    on_job_frame(from, word, payload);
+  else
+    rows_->on_frame(from, kind, payload);
 }
 
-void cluster_part::on_applied(engine::shard_no shard, std::uint64_t applied, std::chrono::milliseconds ago) {
+void cluster_part::on_applied(engine::shard_no shard, std::uint64_t applied,
+                              std::chrono::milliseconds ago) {
   rows_->on_applied(shard, applied, ago);
 }
 

@@ -5,6 +5,7 @@
 #include "actors/node/clock_watch.hpp"
 #include "actors/node/file_budget.hpp"
 #include "actors/node/later.hpp"
+#include "actors/node/node_load.hpp"
 #include "actors/node/slow_threads.hpp"
 #include "actors/remote/http_caller.hpp"
 #include "actors/wire/shard_map.hpp"
@@ -24,7 +25,6 @@
 #include <mutex>
 #include <optional>
 #include <string>
-#include "actors/node/node_load.hpp"
 
 namespace tutti::storage {
 

@@ -1,6 +1,9 @@
 #include "actors/node/node_host.hpp"
+
 #include "actors/node/node.hpp"
+
 #include <unistd.h>
+
 #include <algorithm>
 #include <csignal>
 
@@ -10,7 +13,10 @@ namespace {
 
 class daemon_host final : public node_host {
 public:
-  daemon_host(const config::node_options& options, later& calls) : data_(options.data), speaks_(spoken_by(options)), calls_(calls) {}
+  daemon_host(const config::node_options& options, later& calls)
+    : data_(options.data),
+      speaks_(spoken_by(options)),
+      calls_(calls) {}
 
   std::int64_t steady_ms() const override {
     using namespace std::chrono;
@@ -19,11 +25,14 @@ public:
 
   std::int64_t wall_ms() const override { return actors::wall_ms(); }
 
-  void call_after(std::chrono::milliseconds pause, std::function<void()> call) override { calls_(pause, std::move(call)); }
+  void call_after(std::chrono::milliseconds pause, std::function<void()> call) override {
+    calls_(pause, std::move(call));
+  }
 
   transport_maker network() override { return over_sockets; }
 
-  result<std::shared_ptr<picture_carrier>> start_carrier(courier_deps deps, const picture_limits& limits) override {
+  result<std::shared_ptr<picture_carrier>> start_carrier(courier_deps deps,
+                                                         const picture_limits& limits) override {
     auto made = picture_courier::start(std::move(deps), limits);
     if (!made)
       return made.error();

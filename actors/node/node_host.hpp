@@ -6,6 +6,7 @@
 #include "actors/cluster/picture_courier.hpp"
 #include "actors/node/later.hpp"
 #include "config/options/node_options.hpp"
+
 #include <memory>
 
 namespace tutti::actors {
@@ -14,7 +15,8 @@ namespace tutti::actors {
 class node_host : public node_clock {
 public:
   virtual transport_maker network() = 0;
-  virtual result<std::shared_ptr<picture_carrier>> start_carrier(courier_deps deps, const picture_limits& limits) = 0;
+  virtual result<std::shared_ptr<picture_carrier>>
+  start_carrier(courier_deps deps, const picture_limits& limits) = 0;
   virtual status save_seat(const cluster_seat& seat) = 0;
   /// Ends the process in order, because it is no member any more.
   virtual void shut_down() = 0;

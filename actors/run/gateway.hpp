@@ -17,7 +17,9 @@ public:
   /// The other node that leads a shard; 0 if it is this one, or if no leader is known.
   virtual cluster::node_no remote_leader(engine::shard_no shard) const = 0;
   /// Returns false if the node cannot be reached. The response arrives as a `wire::reply`.
-  virtual bool send_request(cluster::node_no to, const wire::request& request, std::int64_t patience_ms) = 0;
+  virtual bool send_request(cluster::node_no to, const wire::request& request,
+                            std::int64_t patience_ms)
+    = 0;
   /// Takes a response to the node at which its client waits.
   virtual void send_response(cluster::node_no to, const wire::reply& response) = 0;
   /// The protocol that all nodes speak.

@@ -86,7 +86,11 @@ sim_node& cluster_world::make_node(actors::cluster_seat seat) {
 /// The host of one life of a daemon.
 class cluster_world::host final : public actors::node_host {
 public:
-  host(cluster_world& world, sim_node& n) : world_(world), node_(n), life_no_(n.life_no), speaks_{cluster::spoken.min, n.speaks} {}
+  host(cluster_world& world, sim_node& n)
+    : world_(world),
+      node_(n),
+      life_no_(n.life_no),
+      speaks_{cluster::spoken.min, n.speaks} {}
 
   std::int64_t steady_ms() const override { return world_.now_; }
 
@@ -98,7 +102,8 @@ public:
 
   actors::transport_maker network() override { return world_.net_.maker(); }
 
-  result<std::shared_ptr<actors::picture_carrier>> start_carrier(actors::courier_deps deps, const actors::picture_limits&) override {
+  result<std::shared_ptr<actors::picture_carrier>>
+  start_carrier(actors::courier_deps deps, const actors::picture_limits&) override {
     auto made = std::make_shared<carrier>(world_, std::move(deps));
     node_.pictures = made;
     return std::shared_ptr<actors::picture_carrier>{made};

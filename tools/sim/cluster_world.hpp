@@ -149,7 +149,7 @@ private:
     }
 
   private:
-  class host;
+    class host;
 
     inline static const error nobody{ec::unavailable, "no node is up"};
 

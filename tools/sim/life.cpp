@@ -150,8 +150,8 @@ void life::spawn() {
     map_->set(shard, actors::spawn_shard_keeper(system_, std::move(deps)));
   }
   if (options_.cluster) {
-    auto ok = options_.cluster->open({store_, log_, gateway_, worker_, map_,
-                                      this, [](const std::string&, bool, std::int64_t, std::int64_t) {
+    auto ok = options_.cluster->open({store_, log_, gateway_, worker_, map_, this,
+                                      [](const std::string&, bool, std::int64_t, std::int64_t) {
                                         return error{ec::not_found, "no logs here"};
                                       }});
     if (!ok)

@@ -3,13 +3,13 @@
 #include "actors/journal/log_writer.hpp"
 #include "storage/memory/memory_store.hpp"
 #include "test/unit/journal/fake_keeper.hpp"
+#include "test/unit/journal/fake_log_peers.hpp"
 
 #include <caf/scheduler/test_coordinator.hpp>
 #include <caf/send.hpp>
 #include <doctest/doctest.h>
 
 #include <array>
-#include "test/unit/journal/fake_log_peers.hpp"
 
 using namespace tutti;
 using namespace tutti::actors;

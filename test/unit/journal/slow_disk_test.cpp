@@ -3,6 +3,7 @@
 #include "actors/journal/log_writer.hpp"
 #include "storage/memory/memory_store.hpp"
 #include "test/unit/journal/fake_keeper.hpp"
+#include "test/unit/journal/fake_log_peers.hpp"
 
 #include <caf/send.hpp>
 #include <doctest/doctest.h>
@@ -10,7 +11,6 @@
 #include <array>
 #include <condition_variable>
 #include <mutex>
-#include "test/unit/journal/fake_log_peers.hpp"
 
 using namespace tutti;
 using namespace tutti::actors;

@@ -45,7 +45,9 @@ struct gateway_world : actors::gateway_peers {
     return reaches;
   }
 
-  void send_response(cluster::node_no to, const wire::reply& x) override { abroad.emplace_back(to, x.client); }
+  void send_response(cluster::node_no to, const wire::reply& x) override {
+    abroad.emplace_back(to, x.client);
+  }
 
   std::uint64_t protocol() const override { return spoken; }
 
