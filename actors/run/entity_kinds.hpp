@@ -1,12 +1,14 @@
 #pragma once
 
 #include "runtime/engine/breakpoint/entity.hpp"
+#include "runtime/engine/catalog/entity.hpp"
 #include "runtime/engine/loop/entity.hpp"
 #include "runtime/engine/membership/entity.hpp"
 #include "runtime/engine/output_data/entity.hpp"
 #include "runtime/engine/permit/entity.hpp"
 #include "runtime/engine/purge/entity.hpp"
 #include "runtime/engine/run/entity.hpp"
+#include "runtime/engine/schedule/entity.hpp"
 #include "runtime/engine/signal/entity.hpp"
 #include "runtime/engine/step/entity.hpp"
 #include "runtime/engine/template/entity.hpp"
@@ -45,6 +47,8 @@ using loop_part_kind = stored_kind<engine::loop_part_memory, engine::load_loop_p
 using output_data_kind = stored_kind<engine::output_data_memory, engine::load_output_data>;
 using permits_kind = stored_kind<engine::permits_memory, engine::load_permits>;
 using purge_kind = stored_kind<engine::purge_memory, engine::load_purge>;
+using catalog_kind = stored_kind<engine::catalog_memory, engine::load_catalog>;
+using schedule_kind = stored_kind<engine::schedule_memory, engine::load_schedule>;
 using signal_kind = stored_kind<engine::signal_memory, engine::load_signal>;
 using template_kind = stored_kind<engine::template_memory, engine::load_template>;
 using triggers_kind = stored_kind<engine::triggers_memory, engine::load_triggers>;
@@ -58,20 +62,12 @@ struct cluster_kind : plain_rules {
   }
 };
 
-struct workflow_kind {
+struct workflow_kind : plain_rules {
   using memory = engine::workflow_memory;
 
   static result<memory> load(const engine::entity_id& id, const engine::message&,
                              const engine::row_reader& rows) {
     return engine::load_workflow(id.workflow_id, rows);
-  }
-
-  static result<engine::outcome> ask(memory& mem, const engine::message& what,
-                                     const engine::surroundings& around) {
-    auto todo = engine::decide(mem, what, around);
-    if (!todo)
-      return todo.error();
-    return std::move(todo->out);
   }
 };
 

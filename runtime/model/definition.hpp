@@ -4,6 +4,7 @@
 #include "runtime/model/alerting.hpp"
 #include "runtime/model/kept_form.hpp"
 #include "runtime/model/param.hpp"
+#include "runtime/model/retention.hpp"
 #include "runtime/model/signal_definition.hpp"
 #include "runtime/model/time_trigger.hpp"
 
@@ -327,6 +328,7 @@ struct properties {
   std::optional<std::vector<tag>> tags;
   /// The time of day by which a run should have ended: `11:00` or `11:00 Europe/Berlin`.
   std::optional<std::string> due;
+  std::optional<model::retention> retention;
 
   bool operator==(const properties&) const = default;
 
@@ -340,7 +342,7 @@ struct properties {
                       field(6, "signal_trigger_disabled", &self::signal_trigger_disabled),
                       field(7, "time_trigger_disabled", &self::time_trigger_disabled),
                       field(8, "description", &self::description), field(9, "tags", &self::tags),
-                      field(50, "due", &self::due));
+                      field(40, "retention", &self::retention), field(50, "due", &self::due));
   }
 
   template <class self = properties>

@@ -99,6 +99,8 @@ void check_properties(findings& out, const std::string& path, const properties& 
   if (x.step_concurrency)
     out.add(path + "stepConcurrency", concurrency_flaw("[workflow properties]", "step_concurrency",
                                                        *x.step_concurrency, out.bounds()));
+  for (const auto& text : retention_flaws(x.retention.value_or(retention{})))
+    out.add(path + "retention", flaw{text});
   if (x.alerting && x.alerting->tct)
     out.add(path + "alerting.tct", !has_one_time(*x.alerting->tct),
             "[TCT definition] is invalid, one and only one time field has to be set");

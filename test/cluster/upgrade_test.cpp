@@ -66,7 +66,7 @@ std::uint64_t protocol_of(running_cluster& all) {
 
 TEST_CASE("nodes are upgraded one by one under load: no start is lost or doubled") {
   running_cluster all{3, {}, earlier_node_program()};
-  CHECK(protocol_of(all) == 1);
+  CHECK(protocol_of(all) == cluster::spoken.max - 1);
   REQUIRE(all.node(1).call("POST", "/api/v3/workflows/yaml", chain, "application/yaml").status
           == 200);
   std::uint64_t number = 0;
@@ -77,7 +77,7 @@ TEST_CASE("nodes are upgraded one by one under load: no start is lost or doubled
   start_some(20);
   all.use(node_program());
   for (std::size_t i = 1; i <= 3; ++i) {
-    CHECK(protocol_of(all) == 1);
+    CHECK(protocol_of(all) == cluster::spoken.max - 1);
     // The last one goes without a word.
     if (i < 3)
       CHECK(all.stop(i) == 0);
@@ -88,7 +88,7 @@ TEST_CASE("nodes are upgraded one by one under load: no start is lost or doubled
     start_some(20);
     REQUIRE(all.wait_until_whole(60s));
   }
-  CHECK(wait_for([&] { return protocol_of(all) == 2; }));
+  CHECK(wait_for([&] { return protocol_of(all) == cluster::spoken.max; }));
   start_some(20);
 
   for (std::uint64_t i = 1; i <= number; ++i) {
@@ -110,7 +110,7 @@ TEST_CASE("a newer node joins a cluster of older ones, and an older one is kept 
   all.use(node_program());
   REQUIRE(all.add() == 2);
   CHECK(all.wait_until_whole(60s));
-  CHECK(protocol_of(all) == 1);
+  CHECK(protocol_of(all) == cluster::spoken.max - 1);
   all.use(earlier_node_program());
   REQUIRE(all.add() == 3);
   CHECK(all.wait_until_whole(60s));
@@ -119,7 +119,7 @@ TEST_CASE("a newer node joins a cluster of older ones, and an older one is kept 
     all.stop(i);
     all.restart(i);
   }
-  REQUIRE(wait_for([&] { return protocol_of(all) == 2; }));
+  REQUIRE(wait_for([&] { return protocol_of(all) == cluster::spoken.max; }));
   all.use(earlier_node_program());
   CHECK_THROWS(all.add());
   // Releases before the first with protocols would start, and find nobody who speaks to them.

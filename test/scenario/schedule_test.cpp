@@ -79,9 +79,9 @@ start_run by_trigger(world& w, const std::string& uuid, const std::string& versi
 }
 
 std::string uuid_of(const world& w) {
-  auto read = load_workflow("wf", w.reader().of(workflow_entity("wf")));
+  auto read = load_schedule(schedule_entity("wf"), w.reader().of(workflow_entity("wf")));
   REQUIRE(read);
-  return read->schedule ? read->schedule->trigger_uuid : std::string{};
+  return read->state ? read->state->trigger_uuid : std::string{};
 }
 
 /// Three runs were missed under a strategy that favours the latest.

@@ -1,5 +1,8 @@
 #include "test/support/engine_world.hpp"
 
+#include "runtime/engine/catalog/entity.hpp"
+#include "runtime/engine/schedule/entity.hpp"
+
 namespace tutti::test {
 
 void engine_world::pass(std::int64_t ms) {
@@ -88,6 +91,10 @@ result<engine_world::memory> engine_world::load(const engine::envelope& letter) 
       return wrap(engine::load_template(letter.to, rows));
     case engine::entity_kind::purge:
       return wrap(engine::load_purge(letter.to, rows));
+    case engine::entity_kind::schedule:
+      return wrap(engine::load_schedule(letter.to, rows));
+    case engine::entity_kind::catalog:
+      return wrap(engine::load_catalog(letter.to, rows));
     case engine::entity_kind::signal:
       return wrap(engine::load_signal(letter.to, rows));
     case engine::entity_kind::triggers:
@@ -120,10 +127,7 @@ result<engine::outcome> engine_world::judge(memory& mem, const letter_of& mail) 
       auto todo = engine::decide(x, *mail.letter.what, around);
       if (!todo)
         return todo.error();
-      if constexpr (std::is_same_v<std::decay_t<decltype(x)>, engine::workflow_memory>)
-        return std::move(todo->out);
-      else
-        return std::move(*todo);
+      return std::move(*todo);
     },
     mem);
 }

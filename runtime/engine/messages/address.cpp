@@ -39,6 +39,18 @@ entity_id triggers_entity(std::string workflow_id) {
   return {entity_kind::triggers, std::move(workflow_id), 0, 0, {}};
 }
 
+entity_id schedule_entity(std::string workflow_id) {
+  return {entity_kind::schedule, std::move(workflow_id), 0, 0, {}};
+}
+
+entity_id catalog_entity(shard_no shard) {
+  return {entity_kind::catalog, "catalog", shard, 0, {}};
+}
+
+entity_id run_purge_entity(std::string workflow_id, shard_no shard) {
+  return {entity_kind::purge, std::move(workflow_id), shard, 1, {}};
+}
+
 entity_id permits_entity() {
   return {entity_kind::permits, "permits", 0, 0, {}};
 }
@@ -67,6 +79,10 @@ std::string to_string(const entity_id& id) {
     return "signal " + text;
   if (id.kind == entity_kind::triggers)
     return "signal triggers of " + text;
+  if (id.kind == entity_kind::schedule)
+    return "schedule of " + text;
+  if (id.kind == entity_kind::catalog)
+    return "catalog of shard " + std::to_string(id.instance_id);
   if (id.kind == entity_kind::permits)
     return "tag permits";
   if (id.kind == entity_kind::output_data)
@@ -119,12 +135,13 @@ shard_no shard_of(const entity_id& id, shard_no shards) {
     return 0;
   if (id.kind == entity_kind::job_template && id.instance_id != 0)
     return static_cast<shard_no>((id.instance_id - 1) % shards);
-  if (id.kind == entity_kind::purge || id.kind == entity_kind::breakpoints)
+  if (id.kind == entity_kind::purge || id.kind == entity_kind::catalog
+      || id.kind == entity_kind::breakpoints)
     return static_cast<shard_no>(id.instance_id % shards);
   auto h = stable_hash(id.workflow_id);
   if (id.kind == entity_kind::workflow || id.kind == entity_kind::job_template
-      || id.kind == entity_kind::signal || id.kind == entity_kind::triggers
-      || id.kind == entity_kind::permits)
+      || id.kind == entity_kind::signal || id.kind == entity_kind::schedule
+      || id.kind == entity_kind::triggers || id.kind == entity_kind::permits)
     return static_cast<shard_no>(mix(h) % shards);
   if (id.kind == entity_kind::output_data)
     return static_cast<shard_no>(mix(stable_hash(id.step_id, h)) % shards);

@@ -71,7 +71,9 @@ std::string_view name_of(const message& x) {
     "tidy_trigger",         "bypass_signals",    "hold_start",          "ask_permits",
     "permits_given",        "return_permits",    "change_tag_permit",   "http_answered",
     "pod_update",           "put_output_data",   "ask_output_data",     "output_data_told",
-    "pause_workflow"};
+    "pause_workflow",       "set_schedule",      "start_scheduled",     "scheduled_started",
+    "purge_runs",           "runs_purged",       "ask_parent",          "release_child",
+    "count_workflow"};
   return names[x.index()];
 }
 

@@ -6,6 +6,8 @@
 #include "runtime/engine/messages/breakpoint.hpp"
 #include "runtime/engine/messages/permit.hpp"
 #include "runtime/engine/messages/remote.hpp"
+#include "runtime/engine/messages/retention.hpp"
+#include "runtime/engine/messages/schedule.hpp"
 #include "runtime/engine/messages/signal.hpp"
 #include "runtime/engine/messages/template.hpp"
 #include "runtime/engine/messages/workflow.hpp"
@@ -566,10 +568,12 @@ enum class timer_kind : std::uint8_t {
   retry = 4,
   /// Of a workflow: its deletion begins. Of a purge: the next slice.
   deletion = 10,
-  /// Of a workflow: its time triggers have a run that is due.
+  /// A schedule has a run that is due. Before protocol 3 the timer belongs to the workflow.
   time_trigger = 11,
   /// Of signal triggers: starts that found the queue full are tried again.
   held_starts = 20,
+  /// A workflow looks for expired runs, or a catalog visits its next workflows.
+  retention = 40,
 };
 
 /// Timers fire late, twice, or for attempts long gone. None of it is an error.
@@ -666,7 +670,8 @@ using message = std::variant<
   watch_signal, unwatch_signal, tell_signal, search_signal, signal_came, signal_watched,
   signal_announced, set_signal_triggers, await_triggers, tidy_trigger, bypass_signals, hold_start,
   ask_permits, permits_given, return_permits, change_tag_permit, http_answered, pod_update,
-  put_output_data, ask_output_data, output_data_told, pause_workflow>;
+  put_output_data, ask_output_data, output_data_told, pause_workflow, set_schedule, start_scheduled,
+  scheduled_started, purge_runs, runs_purged, ask_parent, release_child, count_workflow>;
 
 using message_ptr = std::shared_ptr<const message>;
 

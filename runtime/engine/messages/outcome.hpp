@@ -377,6 +377,7 @@ struct engine_options : workflow_limits {
   std::int64_t deletion_pause_ms = 25;
   /// The newest instances of each signal outlive `signal_retention_ms`.
   std::int64_t signals_kept = 10;
+  retention_policy retention; ///< for workflows that have none of their own
   shard_no shards = 64;
   /// What `params.getExecutionEnvironment()` answers.
   std::string environment = "test";

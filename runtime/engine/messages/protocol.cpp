@@ -19,12 +19,25 @@ bool has_newer_parts(const std::vector<model::step>& steps) {
   });
 }
 
+/// An older leader would drop the property from the row.
+bool sets_retention(const message& x) {
+  auto sets = [](const auto* order) {
+    return order && order->request.properties && order->request.properties->retention;
+  };
+  return sets(std::get_if<push_definition>(&x)) || sets(std::get_if<change_properties>(&x));
+}
+
 } // namespace
 
 std::uint64_t protocol_of(const message& x) {
   constexpr std::size_t known_to_first = 37;
   static_assert(
     std::is_same_v<std::variant_alternative_t<known_to_first - 1, message>, cluster_order>);
+  constexpr std::size_t known_to_second = 69;
+  static_assert(
+    std::is_same_v<std::variant_alternative_t<known_to_second - 1, message>, pause_workflow>);
+  if (x.index() >= known_to_second || sets_retention(x))
+    return 3;
   if (x.index() >= known_to_first)
     return 2;
   if (auto* order = std::get_if<cluster_order>(&x))

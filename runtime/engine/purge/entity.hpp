@@ -1,13 +1,15 @@
 #pragma once
 
+#include "runtime/engine/messages/outcome.hpp"
 #include "runtime/engine/purge/state.hpp"
 
 #include <variant>
 
 namespace tutti::engine {
 
-/// Judges a message and folds the consequences into `memory`. Each call looks at no more than
-/// `deletion_rows_max` rows.
-result<outcome> decide(purge_memory& memory, const message& what, const surroundings& around);
+using purge_inbox = std::variant<purge_shard, purge_runs, timer_fired>;
+
+/// Each decision looks at no more than `deletion_rows_max` rows.
+result<outcome> decide(purge_memory& memory, const message& what, const surroundings& ctx);
 
 } // namespace tutti::engine

@@ -1,197 +1,205 @@
-#include "runtime/engine/purge/entity.hpp"
+#include "runtime/engine/purge/processor.hpp"
 
+#include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
-#include "runtime/engine/step/state.hpp"
-#include "runtime/model/ids.hpp"
-
-#include <string_view>
 
 namespace tutti::engine {
 
 namespace {
 
-/// Tables of runs, in all shards. The loops go last: they tell whose an iteration is.
-constexpr std::string_view run_tables = "spGiICDL";
-/// Tables of the workflow itself, in its own shard.
-constexpr std::string_view own_tables = "USVHEh";
+/// The rows of a run never come if its workflow is deleted meanwhile.
+constexpr std::int64_t purge_waits_max = 2000;
 
-using key_range = std::pair<std::string, std::string>;
+} // namespace
 
-/// One call of `decide`.
-class purge_judge {
-public:
-  purge_judge(purge_memory& memory, const surroundings& around) : mem_(memory), around_(around) {}
-
-  outcome take() { return std::move(out_); }
-
-  status on_order(const purge_shard& x) {
-    if (mem_.state)
-      return unit{};
-    mem_.state = purge_state{x.internal_id, 0, {}};
-    // What came before this order may still be on its way into the rows.
-    go_on_later();
+/// Both kinds of purge begin with a pause: earlier messages may still be on their way into rows.
+status purge_processor::on(const purge_shard& x) {
+  if (mem_.state)
     return unit{};
-  }
+  mem_.state.emplace().internal_id = x.internal_id;
+  continue_later();
+  return unit{};
+}
 
-  status on_timer(const timer_fired& x) {
-    // A timer that fires twice finds a later slice, which does no harm.
-    if (x.kind != timer_kind::deletion || !mem_.state)
-      return unit{};
-    return slice();
-  }
+/// A workflow has one request under way at a time. An unfinished one is that of a deleted workflow.
+status purge_processor::on(const purge_runs& x) {
+  mem_.state.emplace().internal_id = x.internal_id;
+  mem_.state->expired = x;
+  continue_later();
+  return unit{};
+}
 
-private:
-  bool is_home() const {
-    return shard_of(workflow_entity(mem_.id.workflow_id), around_.options->shards)
-           == static_cast<shard_no>(mem_.id.instance_id);
-  }
+/// A timer that fires twice finds a later slice, which does no harm.
+status purge_processor::on(const timer_fired&) {
+  if (!mem_.state)
+    return unit{};
+  auto ok = mem_.state->expired ? purge_expired() : purge_workflow();
+  if (mem_.state)
+    continue_later();
+  else
+    erase_row(purge_key(mem_.id));
+  return ok;
+}
 
-  void go_on_later() {
-    out_.rows.push_back({rows::purge(mem_.id.workflow_id), model::encode(*mem_.state)});
-    out_.timers.push_back(
-      {true, timer_kind::deletion, around_.now + around_.options->deletion_pause_ms, 0});
-  }
+status purge_processor::finish() {
+  invariant(!mem_.state || mem_.state->expired.has_value() == (mem_.id.run_id != 0),
+            "deletion and retention have separate purges");
+  out_.at_rest = !mem_.state;
+  return unit{};
+}
 
-  /// The ranges of keys, in order; nothing behind the last one.
-  std::optional<key_range> range_at(std::int64_t index) const {
-    auto at = static_cast<std::size_t>(index);
-    auto& id = mem_.id.workflow_id;
-    if (at < run_tables.size() * 3) {
-      auto table = run_tables[at / 3];
-      auto key = model::hash_key(mem_.state->internal_id);
-      switch (at % 3) {
-        case 0:
-          return rows::range_of_prefix(rows::workflow_prefix(table, id));
-        case 1:
-          return rows::range_of_prefix(std::string(1, table) + "maestro_foreach_" + key + "_");
-        default:
-          return rows::range_of_prefix(std::string(1, table) + "maestro_while_" + key + "_");
-      }
-    }
-    at -= run_tables.size() * 3;
-    if (!is_home() || at >= own_tables.size())
-      return std::nullopt;
-    return rows::range_of_prefix(rows::workflow_prefix(own_tables[at], id));
-  }
+void purge_processor::continue_later() {
+  write_row(purge_key(mem_.id), *mem_.state);
+  arm(timer_kind::deletion, ctx_.now + ctx_.options->deletion_pause_ms);
+}
 
-  status slice() {
-    auto left = around_.options->deletion_rows_max;
-    auto& state = *mem_.state;
-    std::optional<key_range> range;
-    while ((range = range_at(state.range)) && left > 0) {
-      auto ok = erase(*range, left);
-      if (!ok)
-        return ok;
-      if (left == 0)
-        break;
-      ++state.range;
-      state.behind.clear();
-    }
-    if (range) {
-      go_on_later();
-      return unit{};
-    }
-    out_.rows.push_back({rows::purge(mem_.id.workflow_id), std::nullopt});
-    out_.sends.push_back(
-      {workflow_entity(mem_.id.workflow_id), make_message(shard_purged{state.internal_id})});
+status purge_processor::purge_workflow() {
+  const auto internal_id = mem_.state->internal_id;
+  const auto done = erase_ranges(ranges_of_workflow(mem_.id.workflow_id, internal_id));
+  if (!done)
+    return done.error();
+  if (*done) {
+    send(workflow_entity(mem_.id.workflow_id), shard_purged{.internal_id = internal_id});
     mem_.state.reset();
-    out_.at_rest = true;
-    return unit{};
   }
+  return unit{};
+}
 
-  /// Erases rows of a range while there are any `left`. Rows of slices before may still be there
-  /// for the reader, so it goes on behind the last key.
-  status erase(const key_range& range, std::int64_t& left) {
-    auto& state = *mem_.state;
-    auto from = state.behind.empty() ? range.first : state.behind + '\0';
-    std::vector<found_row> found;
-    auto ok = around_.rows->scan(from, range.second, [&](std::string_view key, auto value) {
-      found.push_back({std::string{key}, key[0] == 's' ? job_of(value) : std::string{}});
-      return --left > 0;
-    });
-    if (!ok)
-      return ok;
-    if (!found.empty())
-      state.behind = found.back().key;
-    for (auto& row : found) {
-      auto foreign = is_foreign(rows::first_text(row.key));
-      if (!foreign)
-        return foreign.error();
-      if (*foreign)
-        continue;
-      out_.rows.push_back({std::move(row.key), std::nullopt});
-      if (!row.job_uuid.empty())
-        out_.effects.emplace_back(erase_job{std::move(row.job_uuid)});
-    }
-    return unit{};
+status purge_processor::purge_expired() {
+  const auto& id = mem_.id.workflow_id;
+  auto& request = *mem_.state->expired;
+  auto done = ends_are_stored();
+  while (done && *done && !request.spans.empty()) {
+    const auto ranges = ranges_of(request.spans.back());
+    if (!ranges)
+      return ranges.error();
+    done = erase_ranges(*ranges);
+    if (done && *done)
+      request.spans.pop_back();
+    --rows_left_; // A span without rows is work too.
   }
-
-  struct found_row {
-    std::string key;
-    std::string job_uuid; ///< of an attempt that may have had a process
-  };
-
-  /// Only steps with params can have had a process.
-  static std::string job_of(std::string_view value) {
-    auto attempt = model::decode<step_state>(value);
-    return attempt && attempt->has_params && attempt->state.start_time ? attempt->step_uuid
-                                                                       : std::string{};
+  if (done && *done && request.copies_below != 0)
+    done
+      = erase_ranges({key_range{rows::definition(id, request.internal_id, 0),
+                                rows::definition(id, request.internal_id, request.copies_below)}});
+  if (!done)
+    return done.error();
+  if (*done) {
+    send(workflow_entity(id), runs_purged{.internal_id = request.internal_id});
+    mem_.state.reset();
   }
+  return unit{};
+}
 
-  /// Two workflows may have the same internal id, if by a small chance. A loop knows its parent.
-  result<bool> is_foreign(std::string_view id) {
-    if (!is_inline(id))
+/// A run that wrote its end after the purge would leave that row behind.
+result<bool> purge_processor::ends_are_stored() {
+  for (auto& awaited = mem_.state->expired->awaited; !awaited.empty(); awaited.pop_back()) {
+    const auto& run = awaited.back();
+    const auto row
+      = read_row<run_state>(rows::run_state(run.workflow_id, run.instance_id, run.run_id));
+    if (!row)
+      return row.error();
+    if (!(*row && is_terminal((*row)->status)) && ++mem_.state->waits < purge_waits_max)
       return false;
-    if (id == last_inline_)
-      return last_foreign_;
-    last_inline_ = id;
-    last_foreign_ = false;
-    auto [from, to] = rows::range_of_prefix(rows::workflow_prefix('L', id));
-    auto ok = around_.rows->scan(from, to, [&](std::string_view, std::string_view value) {
-      if (auto loop = model::decode<loop_spec>(value))
-        last_foreign_ = defining_workflow(*loop) != mem_.id.workflow_id;
+  }
+  return true;
+}
+
+/// Most shards have no iteration of a short loop, which two reads can tell.
+result<std::vector<key_range>> purge_processor::ranges_of(const instance_span& span) const {
+  auto out = ranges_of_runs(mem_.id.workflow_id, span);
+  if (!span.has_loops)
+    return out;
+  const auto below = ranges_of_iterations(mem_.state->internal_id, span);
+  auto found = false;
+  for (auto i = below.size() - 2; i < below.size(); ++i) {
+    auto ok = ctx_.rows->scan(below[i].first, below[i].second, [&](auto, auto) {
+      found = true;
       return false;
     });
     if (!ok)
       return ok.error();
-    return last_foreign_;
   }
-
-  purge_memory& mem_;
-  const surroundings& around_;
-  outcome out_;
-  std::string last_inline_;
-  bool last_foreign_ = false;
-};
-
-} // namespace
-
-result<outcome> decide(purge_memory& memory, const message& what, const surroundings& around) {
-  purge_judge j{memory, around};
-  status ok = unit{};
-  if (auto* order = std::get_if<purge_shard>(&what))
-    ok = j.on_order(*order);
-  else if (auto* timer = std::get_if<timer_fired>(&what))
-    ok = j.on_timer(*timer);
-  if (!ok)
-    return ok.error();
-  return j.take();
+  if (found)
+    out.insert(out.end(), below.begin(), below.end());
+  return out;
 }
 
-result<purge_memory> load_purge(const entity_id& id, const row_reader& reader) {
-  purge_memory mem;
-  mem.id = id;
-  auto row = reader.get(rows::purge(id.workflow_id));
-  if (!row)
-    return row.error();
-  if (!*row)
-    return mem;
-  auto state = model::decode<purge_state>(**row);
-  if (!state)
-    return state.error();
-  mem.state = std::move(*state);
-  return mem;
+/// Goes on at the stored position. True when nothing is left; the position is reset then.
+result<bool> purge_processor::erase_ranges(const std::vector<key_range>& ranges) {
+  auto& state = *mem_.state;
+  for (; state.range < std::ssize(ranges); ++state.range) {
+    if (auto ok = erase_range(ranges[static_cast<std::size_t>(state.range)]); !ok)
+      return ok.error();
+    if (rows_left_ <= 0)
+      return false;
+    state.behind.clear();
+  }
+  state.range = 0;
+  state.behind.clear();
+  return true;
+}
+
+/// The reader may still show the rows of earlier slices, so the scan begins after the last key.
+status purge_processor::erase_range(const key_range& range) {
+  auto& last_key = mem_.state->behind;
+  const auto from = std::max(range.first, last_key + '\0');
+  if (rows_left_ <= 0 || from >= range.second)
+    return unit{};
+  std::vector<std::pair<std::string, std::string>> found;
+  slice_budget budget{static_cast<std::size_t>(rows_left_)};
+  auto ok = ctx_.rows->scan(from, range.second, [&](std::string_view key, std::string_view value) {
+    found.emplace_back(key, value);
+    return budget.spend(value.size());
+  });
+  rows_left_ = budget.has_room() ? rows_left_ - std::ssize(found) : 0;
+  if (!found.empty())
+    last_key = found.back().first;
+  for (auto& [key, value] : found)
+    if (ok)
+      ok = erase_found(std::move(key), value);
+  return ok;
+}
+
+/// Erases a row and what only this row leads to.
+status purge_processor::erase_found(std::string key, std::string_view value) {
+  const auto foreign = is_foreign(rows::first_text(key));
+  if (!foreign)
+    return foreign.error();
+  if (*foreign)
+    return unit{};
+  if (key[0] == 's') {
+    // Only steps with params can have had a process.
+    auto attempt = model::decode<step_state>(value);
+    if (attempt && attempt->has_params && attempt->state.start_time)
+      out_.effects.emplace_back(erase_job{std::move(attempt->step_uuid)});
+  }
+  erase_row(std::move(key));
+  return unit{};
+}
+
+/// Two workflows may have the same internal id, if by a small chance. A loop knows its parent.
+result<bool> purge_processor::is_foreign(std::string_view id) {
+  if (!is_inline(id))
+    return false;
+  if (const auto known = foreign_.find(id); known != foreign_.end())
+    return known->second;
+  auto foreign = false;
+  const auto [from, to] = rows::range_of_prefix(rows::workflow_prefix('L', id));
+  auto ok = ctx_.rows->scan(from, to, [&](std::string_view, std::string_view value) {
+    if (auto loop = model::decode<loop_spec>(value))
+      foreign = defining_workflow(*loop) != mem_.id.workflow_id;
+    return false;
+  });
+  if (!ok)
+    return ok.error();
+  foreign_.emplace(id, foreign);
+  return foreign;
+}
+
+result<outcome> decide(purge_memory& memory, const message& what, const surroundings& ctx) {
+  return process(purge_processor{memory, ctx}, what);
 }
 
 } // namespace tutti::engine

@@ -1,11 +1,13 @@
 #include "runtime/engine/step/child_run.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 
-/// Runs that steps of other workflows have ordered (spec 04c §5).
-namespace tutti::engine::workflow_rules {
+#include <algorithm>
+
+/// Runs that steps of other workflows have ordered.
+namespace tutti::engine {
 
 /// An order that came again finds the run that the first one made.
-status judge::tell_known(const start_run& order, const rows::run_reference& known) {
+status workflow_processor::tell_known(const start_run& order, const rows::run_reference& known) {
   auto summary = summary_of({known.instance_id, known.run_id});
   if (!summary)
     return summary.error();
@@ -16,17 +18,17 @@ status judge::tell_known(const start_run& order, const rows::run_reference& know
   twin.uuid = order.uuid;
   twin.version_id = *summary ? (*summary)->version_id : 0;
   twin.initiator = order.request.initiator;
-  todo_.out.sends.push_back(child_started(twin));
+  tell_parent_started(twin);
   return unit{};
 }
 
-status judge::on_terminate_child(const terminate_child& x) {
+status workflow_processor::on(const terminate_child& x) {
   auto known = request_of(x.request);
   if (!known)
     return known.error();
   if (!*known)
     return unit{}; // It was refused, or its order is on its way: then the step says it again.
-  run_id run{(*known)->instance_id, (*known)->run_id};
+  run_ref run{(*known)->instance_id, (*known)->run_id};
   auto summary = summary_of(run);
   if (!summary)
     return summary.error();
@@ -37,9 +39,37 @@ status judge::on_terminate_child(const terminate_child& x) {
                mem_.state.clearings);
     return unit{};
   }
-  todo_.out.sends.push_back(
-    {instance_entity(mem_.state.workflow_id, run.first, run.second), make_message(x.how)});
+  send(instance_entity(mem_.state.workflow_id, run.first, run.second), x.how);
   return unit{};
 }
 
-} // namespace tutti::engine::workflow_rules
+void workflow_processor::tell_parent_started(const run_spec& child) {
+  auto event = child_started(child);
+  send(std::move(event.to), std::move(event.what));
+}
+
+status workflow_processor::on(const ask_parent& x) {
+  auto is_parent = [&](run_ref run) { return run.first == x.parent_instance_id; };
+  const auto queued = std::lower_bound(mem_.queue.begin(), mem_.queue.end(),
+                                       run_ref{x.parent_instance_id, 0});
+  if ((queued == mem_.queue.end() || !is_parent(*queued))
+      && std::none_of(mem_.running.begin(), mem_.running.end(), is_parent))
+    send(workflow_entity(x.child.workflow_id), release_child{.child = x.child});
+  return unit{};
+}
+
+status workflow_processor::on(const release_child& x) {
+  const run_ref run{x.child.instance_id, x.child.run_id};
+  auto summary = summary_of(run);
+  if (!summary)
+    return summary.error();
+  // Rows that a deletion is about to erase must not be written again.
+  if (!*summary || run.first <= mem_.state.deleted_instance_id)
+    return unit{};
+  (*summary)->parent_workflow_id.clear();
+  summaries_[run] = std::move(**summary);
+  plan_expiry(run.first);
+  return unit{};
+}
+
+} // namespace tutti::engine

@@ -1,9 +1,9 @@
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 
-/// Deletion of a workflow (spec 04a §13): it is gone at once, its rows follow shard by shard, in
+/// Deletion of a workflow: it is gone at once, its rows follow shard by shard, in
 /// slices (purge_core.hpp). The row of the workflow stays: it keeps the numbers of instances.
-namespace tutti::engine::workflow_rules {
+namespace tutti::engine {
 
 namespace {
 
@@ -15,7 +15,7 @@ constexpr std::int64_t passes = 2;
 
 } // namespace
 
-status judge::on_delete(const delete_workflow& x) {
+status workflow_processor::on(const delete_workflow& x) {
   auto& state = mem_.state;
   if (state.deletion)
     return refuse({ec::bad_request, "Cannot delete the workflow [" + state.workflow_id
@@ -34,41 +34,50 @@ status judge::on_delete(const delete_workflow& x) {
   if (auto ok = continue_stops(); !ok)
     return ok;
   if (state.signal_triggers)
-    todo_.out.sends.push_back(
-      {triggers_entity(state.workflow_id), make_message(set_signal_triggers{})});
-  happen(workflow_deleted{x.caller});
-  if (all_speak(actions_protocol, around_))
+    send(triggers_entity(state.workflow_id), set_signal_triggers{});
+  begin_deletion(x.caller);
+  if (auto ok = update_schedule(); !ok)
+    return ok;
+  if (all_speak(actions_protocol, ctx_))
     tell_breakpoints({});
-  if (all_speak(permits_protocol, around_)) {
+  if (all_speak(permits_protocol, ctx_)) {
     // Limits that were set by hand for its own tags would hold the next workflow of this id.
     change_tag_permit order;
     order.request.tag = "maestro_" + state.workflow_id;
     order.remove = order.with_subtags = true;
-    todo_.out.sends.push_back({permits_entity(), make_message(std::move(order))});
+    send(permits_entity(), std::move(order));
   }
-  todo_.out.timers.push_back(
-    {true, timer_kind::deletion, around_.now + around_.options->deletion_delay_ms, 0});
-  todo_.out.answer
+  arm(timer_kind::deletion, ctx_.now + ctx_.options->deletion_delay_ms);
+  out_.answer
     = workflow_acted{state.workflow_id, 0,
-                     model::log_event(around_.now, model::log_level::info,
+                     model::log_event(ctx_.now, model::log_level::info,
                                       "The workflow is deleted by [" + x.caller
                                         + "]. All associated workflow data (e.g. versions and "
                                           "instances) will be deleted shortly.")};
   return unit{};
 }
 
-status judge::on_timer(const timer_fired& x) {
-  if (x.kind == timer_kind::time_trigger)
-    return on_time(x);
-  if (x.kind == timer_kind::retry && mem_.state.stops && mem_.state.stops->due == x.due)
-    return continue_stops();
-  auto& deletion = mem_.state.deletion;
-  if (x.kind == timer_kind::deletion && deletion && deletion->next_shard == 0)
-    purge_more(*deletion);
-  return unit{};
+/// Empties the state, except what the next workflow of this id goes on with.
+void workflow_processor::begin_deletion(const std::string& author) {
+  auto& state = mem_.state;
+  if (state.retention.due != 0 && state.retention.open_shards == 0)
+    disarm(timer_kind::retention, state.retention.due);
+  if (state.retention.since != 0)
+    send(catalog_entity(shard_of(workflow_entity(state.workflow_id), ctx_.options->shards)),
+         count_workflow{.change = -1});
+  workflow_state left;
+  left.workflow_id = state.workflow_id;
+  left.internal_id = state.internal_id;
+  left.deleted_instance_id = left.latest_instance_id = state.latest_instance_id;
+  left.has_schedule_entity = state.has_schedule_entity;
+  left.deletion
+    = workflow_deletion{.author = author, .begin_time = ctx_.now, .internal_id = state.internal_id};
+  state = std::move(left);
+  mem_.definitions.clear();
+  touch();
 }
 
-status judge::on_purged(const shard_purged& x) {
+status workflow_processor::on(const shard_purged& x) {
   auto& deletion = mem_.state.deletion;
   if (!deletion || deletion->internal_id != x.internal_id)
     return unit{};
@@ -78,18 +87,21 @@ status judge::on_purged(const shard_purged& x) {
   return unit{};
 }
 
-void judge::purge_more(workflow_deletion now) {
-  const std::int64_t shards = around_.options->shards;
+void workflow_processor::purge_more(workflow_deletion now) {
+  const std::int64_t shards = ctx_.options->shards;
   for (; now.next_shard < passes * shards && now.open_shards < open_shards_max;
        ++now.next_shard, ++now.open_shards) {
     auto shard = now.next_shard % shards;
     if (shard == 0 && now.open_shards > 0)
       break;
-    todo_.out.sends.push_back({purge_entity(mem_.state.workflow_id, static_cast<shard_no>(shard)),
-                               make_message(purge_shard{now.internal_id})});
+    send(purge_entity(mem_.state.workflow_id, static_cast<shard_no>(shard)),
+         purge_shard{now.internal_id});
   }
-  auto done = now.open_shards == 0;
-  happen(deletion_progressed{std::move(now), done});
+  if (now.open_shards == 0)
+    mem_.state.deletion.reset();
+  else
+    mem_.state.deletion = std::move(now);
+  touch();
 }
 
-} // namespace tutti::engine::workflow_rules
+} // namespace tutti::engine

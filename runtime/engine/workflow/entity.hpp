@@ -1,15 +1,20 @@
 #pragma once
 
+#include "runtime/engine/messages/outcome.hpp"
 #include "runtime/engine/workflow/state.hpp"
 
 #include <variant>
 
 namespace tutti::engine {
 
-/// Judges a message and folds what happened into `memory` as it goes, so that one message may
-/// have several consequences. A refusal of a client's request is in `out.refusal`; it changes
-/// nothing. An error means that rows cannot be read: `memory` must be made anew.
-result<workflow_decision> decide(workflow_memory& memory, const message& what,
-                                 const surroundings& around);
+using workflow_inbox
+  = std::variant<push_definition, start_run, admit_restart, change_activation, pause_workflow,
+                 stop_workflow, stop_instance, run_ended, change_properties, change_tag,
+                 unblock_runs, delete_workflow, change_breakpoint, timer_fired, shard_purged,
+                 terminate_child, resume_entity, start_scheduled, runs_purged, ask_parent,
+                 release_child>;
+
+/// Changes `memory` in place. After an error the memory must be loaded again.
+result<outcome> decide(workflow_memory& memory, const message& what, const surroundings& ctx);
 
 } // namespace tutti::engine

@@ -1,14 +1,14 @@
 #include "runtime/engine/workflow/processor.hpp"
 
-namespace tutti::engine::workflow_rules {
+namespace tutti::engine {
 
-/// A paused workflow takes starts and lets none of them begin (spec 04d §10).
-status judge::on_pause(const pause_workflow& x) {
+/// A paused workflow takes starts and lets none of them begin.
+status workflow_processor::on(const pause_workflow& x) {
   auto& state = mem_.state;
   if (state.latest_version == 0)
-    return refuse(not_found(state.workflow_id));
+    return refuse(no_such_workflow());
   model::timeline_event event;
-  event.timestamp = around_.now;
+  event.timestamp = ctx_.now;
   event.type = model::timeline_type::action;
   event.action = x.paused ? "PAUSE" : "RESUME";
   event.author = x.caller;
@@ -21,11 +21,12 @@ status judge::on_pause(const pause_workflow& x) {
     event.message = "Resumed " + name + ", which has " + std::to_string(state.queued_count)
                     + " queued runs";
   if (x.paused != state.paused) {
-    happen(pause_changed{x.paused});
+    state.paused = x.paused;
+    touch();
     note(x.caller, event.message);
   }
-  todo_.out.answer = workflow_acted{state.workflow_id, 0, std::move(event)};
+  out_.answer = workflow_acted{state.workflow_id, 0, std::move(event)};
   return dequeue();
 }
 
-} // namespace tutti::engine::workflow_rules
+} // namespace tutti::engine

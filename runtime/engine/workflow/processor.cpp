@@ -1,65 +1,88 @@
-#include "runtime/base/overload.hpp"
-#include "runtime/engine/rows/stored_rows.hpp"
-#include "runtime/engine/step/child_run.hpp"
 #include "runtime/engine/workflow/processor.hpp"
+
+#include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/step/child_run.hpp"
 
 #include <algorithm>
 #include <charconv>
 
 namespace tutti::engine {
 
-namespace workflow_rules {
-
-error not_found(const std::string& workflow_id) {
-  return {ec::not_found,
-          "Workflow [" + workflow_id + "] has not been created yet or has been deleted."};
+result<outcome> decide(workflow_memory& memory, const message& what, const surroundings& ctx) {
+  auto out = process(workflow_processor{memory, ctx}, what);
+  if (out)
+    tell_refusal(what, *out);
+  return out;
 }
 
-model::run_strategy strategy_of(const workflow_state& state) {
-  return state.snapshot.properties.run_strategy.value_or(model::run_strategy{});
+/// A timer that is not the stored one came twice or is outdated.
+status workflow_processor::on(const timer_fired& x) {
+  const auto& state = mem_.state;
+  if (x.kind == timer_kind::retention && state.retention.due == x.due
+      && state.retention.open_shards == 0)
+    return sweep_runs();
+  if (x.kind == timer_kind::time_trigger && mem_.schedule && mem_.schedule->due == x.due)
+    return fire_own_schedule();
+  if (x.kind == timer_kind::retry && state.stops && state.stops->due == x.due)
+    return continue_stops();
+  if (x.kind == timer_kind::deletion && state.deletion && state.deletion->next_shard == 0)
+    purge_more(*state.deletion);
+  return unit{};
 }
 
-status judge::handle(const message& what) {
-  auto ok = dispatch(what);
-  auto matters = [](const workflow_event& x) {
-    return std::holds_alternative<activation_changed>(x)
-           || std::holds_alternative<snapshot_taken>(x)
-           || std::holds_alternative<workflow_deleted>(x);
-  };
-  if (!ok || std::none_of(todo_.events.begin(), todo_.events.end(), matters))
-    return ok;
-  return keep_schedule();
+/// The workflow sends this to itself to go on with a long queue. Its catalog sends it so that
+/// `finish` applies a new protocol or new options.
+status workflow_processor::on(const resume_entity&) {
+  return dequeue();
 }
 
-status judge::dispatch(const message& what) {
-  return std::visit(
-    overload{
-      [&](const push_definition& x) { return on_push(x); },
-      [&](const start_run& x) { return on_start(x); },
-      [&](const admit_restart& x) { return on_restart(x); },
-      [&](const change_activation& x) { return on_activation(x); },
-      [&](const pause_workflow& x) { return on_pause(x); },
-      [&](const stop_workflow& x) { return on_stop_all(x); },
-      [&](const stop_instance& x) { return on_stop(x); },
-      [&](const run_ended& x) { return on_ended(x); },
-      [&](const change_properties& x) { return on_properties(x); },
-      [&](const change_tag& x) { return on_tag(x); },
-      [&](const unblock_runs& x) { return on_unblock(x); },
-      [&](const delete_workflow& x) { return on_delete(x); },
-      [&](const change_breakpoint& x) { return on_breakpoint(x); },
-      [&](const timer_fired& x) { return on_timer(x); },
-      [&](const shard_purged& x) { return on_purged(x); },
-      [&](const terminate_child& x) { return on_terminate_child(x); },
-      [&](const resume_entity&) { return dequeue(); },
-      // Nothing else is meant for a workflow; an old sender's message changes nothing.
-      [&](const auto&) { return status{unit{}}; },
-    },
-    what);
+status workflow_processor::finish() {
+  auto& state = mem_.state;
+  if (state.latest_version != 0 && !out_.refusal && !out_.not_yet
+      && !retention_is_current(state, ctx_.options->retention)
+      && (state.retention.since != 0 || all_speak(retention_protocol, ctx_))) {
+    plan_retention();
+    if (auto ok = mem_.schedule ? update_schedule() : status{unit{}}; !ok)
+      return ok;
+  }
+  // Schedules and retention wake many workflows at once, and each only for a moment.
+  out_.at_rest = !mem_.in_demand && mem_.running.empty() && mem_.queue.empty()
+                 && state.retention.open_shards == 0 && !state.deletion;
+  for (const auto& [run, summary] : summaries_)
+    write_row(rows::summary(state.workflow_id, run.first, run.second), summary);
+  if (!changed_)
+    return unit{};
+  invariant(state.active_version <= state.latest_version, "the active version exists");
+  invariant(!state.deletion || state.latest_version == 0, "a deleted workflow has no version");
+  invariant(!mem_.schedule || !state.has_schedule_entity, "a schedule has one owner");
+  invariant(state.retention.cursor <= state.latest_instance_id, "retention passes known instances");
+  invariant(state.retention.kept_count >= 0, "a kept instance is removed once");
+  write_row(rows::workflow(state.workflow_id), state);
+  return unit{};
 }
 
-// -- look-ups -------------------------------------------------------------------------------------
+/// Call this after each change that clients can see.
+void workflow_processor::touch() {
+  mem_.state.modify_time = ctx_.now;
+  mem_.state.queued_count = std::ssize(mem_.queue);
+  mem_.state.active_count = std::ssize(mem_.running);
+  changed_ = true;
+}
 
-result<std::int64_t> judge::resolve(const std::string& text) const {
+void workflow_processor::note(const std::string& author, std::string log) {
+  const auto number = ++mem_.state.note_count;
+  write_row(rows::note(mem_.state.workflow_id, number % notes_kept),
+            workflow_note{
+              .number = number, .timestamp = ctx_.now, .author = author, .log = std::move(log)});
+  changed_ = true;
+}
+
+error workflow_processor::no_such_workflow() const {
+  return {ec::not_found, "Workflow [" + mem_.state.workflow_id
+                           + "] has not been created yet or has been deleted."};
+}
+
+result<std::int64_t> workflow_processor::resolve(const std::string& text) const {
   auto& state = mem_.state;
   std::string word;
   for (auto c : text)
@@ -87,103 +110,27 @@ result<std::int64_t> judge::resolve(const std::string& text) const {
   return number;
 }
 
-result<std::optional<model::workflow_version>> judge::read_version(std::int64_t version) const {
-  auto row = around_.rows->get(rows::version(mem_.state.workflow_id, version));
-  if (!row)
-    return row.error();
-  if (!*row)
-    return std::optional<model::workflow_version>{};
-  auto read = model::decode<model::workflow_version>(**row);
-  if (!read)
-    return read.error();
-  return std::optional{std::move(*read)};
-}
-
-result<workflow_ptr> judge::definition_of(std::int64_t version) {
+result<workflow_ptr> workflow_processor::definition_of(std::int64_t version) {
   for (auto& [number, known] : mem_.definitions)
     if (number == version)
       return known;
-  auto row = read_version(version);
+  auto row = read_row<model::workflow_version>(rows::version(mem_.state.workflow_id, version));
   if (!row)
     return row.error();
   if (!*row)
     return error{ec::corrupt, "version " + std::to_string(version) + " of workflow ["
                                 + mem_.state.workflow_id + "] has no row"};
   auto made = compile(std::move((*row)->workflow));
-  if (!made)
-    return made.error();
+  if (made)
+    cache_definition(version, *made);
+  return made;
+}
+
+void workflow_processor::cache_definition(std::int64_t version, workflow_ptr definition) {
+  constexpr std::size_t definitions_max = 4;
   if (mem_.definitions.size() == definitions_max)
     mem_.definitions.erase(mem_.definitions.begin());
-  mem_.definitions.emplace_back(version, *made);
-  return *made;
-}
-
-void judge::remember(const workflow_event& event) {
-  auto follow = [&](const auto& x) {
-    if (auto i = admitted_.find({x.instance_id, x.run_id}); i != admitted_.end())
-      i->second = x.summary;
-  };
-  std::visit(overload{
-               [&](const run_admitted& x) {
-                 admitted_[{x.instance_id, x.run_id}] = x.summary;
-               },
-               [&](const run_dequeued& x) { follow(x); },
-               [&](const run_progressed& x) { follow(x); },
-               [](const auto&) {},
-             },
-             event);
-}
-
-result<std::optional<run_summary>> judge::summary_of(run_id run) const {
-  if (auto i = admitted_.find(run); i != admitted_.end())
-    return std::optional{i->second};
-  auto row = around_.rows->get(rows::summary(mem_.state.workflow_id, run.first, run.second));
-  if (!row)
-    return row.error();
-  if (!*row)
-    return std::optional<run_summary>{};
-  auto read = model::decode<run_summary>(**row);
-  if (!read)
-    return read.error();
-  return std::optional{std::move(*read)};
-}
-
-result<std::optional<run_id>> judge::latest_run(std::int64_t instance) const {
-  auto [from, to] = rows::range_of_prefix(rows::runs_prefix('S', mem_.state.workflow_id, instance));
-  std::optional<run_id> found;
-  auto ok = around_.rows->scan_back(from, to, [&](std::string_view key, std::string_view) {
-    if (auto parts = rows::parse_run_key(key))
-      found = run_id{parts->instance_id, parts->run_id};
-    return false;
-  });
-  if (!ok)
-    return ok.error();
-  return found;
-}
-
-result<std::optional<rows::run_reference>> judge::request_of(const std::string& uuid) const {
-  auto row = around_.rows->get(rows::request(mem_.state.workflow_id, uuid));
-  if (!row)
-    return row.error();
-  if (!*row)
-    return std::optional<rows::run_reference>{};
-  auto read = model::decode<rows::run_reference>(**row);
-  if (!read)
-    return read.error();
-  return std::optional{*read};
-}
-
-} // namespace workflow_rules
-
-result<workflow_decision> decide(workflow_memory& memory, const message& what,
-                                 const surroundings& around) {
-  workflow_rules::judge j{memory, around};
-  if (auto ok = j.handle(what); !ok)
-    return ok.error();
-  auto todo = j.take();
-  tell_refusal(what, todo.out);
-  persist(memory, todo.events, todo.out.rows);
-  return todo;
+  mem_.definitions.emplace_back(version, std::move(definition));
 }
 
 } // namespace tutti::engine

@@ -1,140 +1,166 @@
 #pragma once
 
+#include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/workflow/entity.hpp"
 
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
-/// What the rules of a workflow share; each topic has a file of its own (`workflow_*.cpp`).
-namespace tutti::engine::workflow_rules {
+namespace tutti::engine {
 
-using run_id = std::pair<std::int64_t, std::int64_t>; ///< instance, run
+using run_ref = std::pair<std::int64_t, std::int64_t>;              ///< instance, run
+using instance_runs = std::vector<std::pair<run_ref, run_summary>>; ///< the oldest first
 
-/// How many compiled definitions stay in memory.
-inline constexpr std::size_t definitions_max = 4;
+/// Whether a start is the latest one known, or a later scheduled start is already due.
+enum class arrival : std::uint8_t {
+  latest,
+  superseded
+};
 
-error not_found(const std::string& workflow_id);
+struct retention_sweep;
 
-model::run_strategy strategy_of(const workflow_state& state);
-
-/// One call of `decide`: collects events, evolves as it goes, and gathers what follows.
-class judge {
+class workflow_processor : public processor {
 public:
-  judge(workflow_memory& memory, const surroundings& around) : mem_(memory), around_(around) {}
+  using inbox = workflow_inbox;
 
-  status handle(const message& what);
+  workflow_processor(workflow_memory& memory, const surroundings& ctx)
+    : processor(ctx),
+      mem_(memory) {}
 
-  workflow_decision take() { return std::move(todo_); }
+  status on(const push_definition& x);
+  status on(const start_run& x);
+  status on(const admit_restart& x);
+  status on(const change_activation& x);
+  status on(const pause_workflow& x);
+  status on(const stop_workflow& x);
+  status on(const stop_instance& x);
+  status on(const run_ended& x);
+  status on(const change_properties& x);
+  status on(const change_tag& x);
+  status on(const unblock_runs& x);
+  status on(const delete_workflow& x);
+  status on(const change_breakpoint& x);
+  status on(const timer_fired& x);
+  status on(const shard_purged& x);
+  status on(const terminate_child& x);
+  status on(const resume_entity& x);
+  status on(const start_scheduled& x);
+  status on(const runs_purged& x);
+  status on(const ask_parent& x);
+  status on(const release_child& x);
+  status finish();
 
 private:
-  status dispatch(const message& what);
-
-  // -- requests ---------------------------------------------------------------------------------
-
-  status on_push(const push_definition& x);
-  status on_start(const start_run& x);
-  status on_restart(const admit_restart& x);
-  status on_activation(const change_activation& x);
-  status on_pause(const pause_workflow& x);
-  status on_stop_all(const stop_workflow& x);
-  status on_stop(const stop_instance& x);
-  status on_ended(const run_ended& x);
-  status on_properties(const change_properties& x);
-  status on_tag(const change_tag& x);
-  status on_unblock(const unblock_runs& x);
-  status on_delete(const delete_workflow& x);
-  status on_breakpoint(const change_breakpoint& x);
-  status on_timer(const timer_fired& x);
-  status on_purged(const shard_purged& x);
-  status on_terminate_child(const terminate_child& x);
-  status tell_known(const start_run& order, const rows::run_reference& known);
-  status on_time(const timer_fired& x);
-
-  // -- pieces -----------------------------------------------------------------------------------
-
-  status refuse(error why) {
-    todo_.out.refusal = std::move(why);
-    return unit{};
-  }
-
-  void happen(workflow_event event) {
-    evolve(mem_, event, around_.now);
-    remember(event);
-    todo_.events.push_back(std::move(event));
-  }
-
-  void remember(const workflow_event& event);
-
+  // processor.cpp
+  void touch();
+  void note(const std::string& author, std::string log);
+  error no_such_workflow() const;
   result<std::int64_t> resolve(const std::string& text) const;
-  result<std::optional<model::workflow_version>> read_version(std::int64_t version) const;
   result<workflow_ptr> definition_of(std::int64_t version);
-  result<std::optional<run_summary>> summary_of(run_id run) const;
-  result<std::optional<run_id>> latest_run(std::int64_t instance) const;
+  void cache_definition(std::int64_t version, workflow_ptr definition);
+
+  // runs.cpp
+  result<std::optional<run_summary>> summary_of(run_ref run) const;
+  result<std::optional<run_ref>> latest_run(std::int64_t instance) const;
   result<std::optional<rows::run_reference>> request_of(const std::string& uuid) const;
+  run_summary summary_for(const run_spec& spec) const;
+  void record_admission(run_ref run, run_summary summary);
+  void record_launch(run_ref run, run_summary summary);
+  void record_end(run_ref run, run_summary summary);
+  void clear_failure(run_ref run, run_summary summary);
+  void forget_run(run_ref run, const run_summary& summary);
+  void leave_queue(run_ref run);
 
-  status admit(run_spec spec, std::int64_t version, const model::initiator& by,
-               std::uint64_t client);
-  std::optional<std::string> refusal_of_strategy(const run_spec& spec) const;
+  // start.cpp
+  status start(const start_run& x, arrival order);
+  status admit(run_spec spec, const model::initiator& by, arrival order);
   status admit_failed(run_spec spec, const model::initiator& by, const error& why);
-  /// Of a request that began a run before.
+  void answer_started(const run_spec& spec, start_status how, const model::initiator& by);
   void answer_known(const run_spec& twin, const rows::run_reference& known,
-                    model::timeline_event event, std::uint64_t client);
-  void answer_started(const run_spec& spec, start_status how, model::timeline_event event,
-                      std::uint64_t client);
-  status make_room(const run_spec& spec);
+                    const model::initiator& by);
   void free_tags_above(const run_spec& queued);
-  status displace_queue(const std::string& why);
-  void end_queued(run_id run, run_summary next, terminate_run how, std::int64_t clearings);
   status send_create(run_spec spec, create_run order);
+
+  // strategy.cpp
+  model::run_strategy strategy() const;
+  bool favours_latest() const;
+  std::int64_t free_slots() const;
+  std::optional<std::string> refusal_of_strategy(const run_spec& spec, arrival order) const;
+  status displace_other_runs(const run_spec& spec);
+  std::optional<error> strategy_conflict(const model::properties& next) const;
   status dequeue();
-  bool may_run_at_once() const;
-  std::int64_t room() const;
-  void terminate(run_id run, terminate_run how);
 
-  void note(const std::string& author, std::string log) {
-    happen(workflow_note{mem_.state.note_count + 1, around_.now, author, std::move(log)});
-  }
-
+  // stop.cpp, queue_stop.cpp
+  result<std::optional<run_ref>> action_target(std::int64_t instance, std::int64_t run);
+  void end_queued(run_ref run, run_summary next, terminate_run how, std::int64_t clearings);
+  void terminate(run_ref run, terminate_run how);
   status stop_queue(queue_stop order);
   status continue_stops();
   status stop_slice(queue_stops stops);
   result<bool> stop_at_cursor(const queue_stop& order, slice_budget& budget);
   void answer_stop(queue_stop& order);
+  void store_stops(queue_stops stops);
 
-  status keep_schedule();
-  void set_schedule(std::optional<schedule_state> next);
-  status start_due(schedule_state& schedule, const model::workflow& definition);
-  result<bool> more_is_due(const schedule_state& schedule, const model::workflow& definition,
-                           const std::vector<due_run>& runs,
-                           const std::set<std::string>& requests) const;
+  // push.cpp, properties.cpp
+  model::properties_snapshot merged(const push_definition& x) const;
+  void store_version(const model::workflow_version& version);
+  void activate(std::int64_t version, const std::string& by);
+  std::string activation_text(std::int64_t previous, std::int64_t next) const;
+  void store_snapshot(model::properties_snapshot snapshot);
+  status change_snapshot(model::properties next, const model::user& author);
 
-  void tell_breakpoints(change_breakpoint order);
-  status set_triggers();
+  // triggers.cpp, schedule.cpp
+  status update_triggers();
+  status update_signal_triggers();
   result<std::optional<error>> trigger_flaw(const start_run& x, std::int64_t version);
   void note_refused_trigger(const start_run& x, const error& why);
+  status update_schedule();
+  result<std::size_t> superseded_count(const start_scheduled& x) const;
+  result<scheduled_started> start_due(const start_scheduled& x);
+  status fire_own_schedule();
+  void store_own_schedule();
 
+  // retention.cpp
+  void plan_retention();
+  void plan_sweep(time_ms due);
+  void plan_expiry(std::int64_t instance);
+  void remind(std::int64_t instance, time_ms due);
+  std::int64_t last_beyond(std::int64_t count) const;
+  time_ms expiry_time(const retention_sweep& sweep, std::int64_t instance, time_ms end) const;
+  status sweep_runs();
+  status sweep_reminders(retention_sweep& sweep);
+  status sweep_kept(retention_sweep& sweep);
+  status sweep_new(retention_sweep& sweep);
+  result<instance_runs> runs_of(retention_sweep& sweep, std::int64_t instance) const;
+  status revisit(retention_sweep& sweep, std::int64_t instance);
+  bool may_remove(const retention_sweep& sweep, const instance_runs& runs);
+  status remove_instance(retention_sweep& sweep, const instance_runs& runs);
+  void request_purges(retention_sweep& sweep);
+
+  // copies.cpp
+  bool seed_copy(std::int64_t version, shard_no shard);
+  bool pin_if_old(std::int64_t version, std::int64_t instance);
+  bool copies_are_going(std::int64_t version) const;
+  status purge_unused_copies();
+
+  // children.cpp, breakpoint.cpp, deletion.cpp, unblock.cpp
+  status tell_known(const start_run& order, const rows::run_reference& known);
+  void tell_parent_started(const run_spec& child);
+  void tell_breakpoints(change_breakpoint order);
+  void begin_deletion(const std::string& author);
   void purge_more(workflow_deletion now);
   status unblock_all(const std::string& caller);
-  status unblock_one(run_id run, run_summary failed, const std::string& caller);
-  std::optional<error> strategy_conflict(const model::properties& next) const;
-  status change_snapshot(model::properties next, const model::user& author);
-  result<std::optional<run_id>> action_target(std::int64_t instance, std::int64_t run);
-
-  std::string activation_text(std::int64_t previous, std::int64_t next) const;
-  model::properties_snapshot merged(const push_definition& x) const;
+  status unblock_one(run_ref run, run_summary failed, const std::string& caller);
 
   workflow_memory& mem_;
-  const surroundings& around_;
-  workflow_decision todo_;
-  /// Runs that were admitted just now: their rows come with the end of the decision.
-  std::map<run_id, run_summary> admitted_;
-  /// A later run of the same time triggers is due as well.
-  bool superseded_ = false;
+  bool changed_ = false;                     ///< `finish` writes the row of the workflow
+  std::map<run_ref, run_summary> summaries_; ///< changed by this decision; `finish` writes them
 };
 
-} // namespace tutti::engine::workflow_rules
+} // namespace tutti::engine

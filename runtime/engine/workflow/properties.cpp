@@ -5,14 +5,14 @@
 
 #include <algorithm>
 
-/// Properties of a workflow: changed without a push (spec 01 §3.6, §3.7).
-namespace tutti::engine::workflow_rules {
+/// Properties of a workflow: changed without a push.
+namespace tutti::engine {
 
 using model::run_rule;
 
 namespace {
 
-/// Of PARALLEL where none is given (spec 01 §3.3).
+/// Of PARALLEL where none is given.
 constexpr std::int64_t parallel_concurrency = 20;
 
 template <class T>
@@ -21,7 +21,7 @@ void keep(std::optional<T>& old, const std::optional<T>& given) {
     old = given;
 }
 
-/// Absent members keep their value; the flags set theirs back (spec 01 §3.6).
+/// Absent members keep their value; the flags set theirs back.
 model::properties updated(model::properties now,
                           const model::workflow_properties_update_request& request) {
   if (request.properties) {
@@ -33,6 +33,7 @@ model::properties updated(model::properties now,
     keep(now.alerting_disabled, given.alerting_disabled);
     keep(now.signal_trigger_disabled, given.signal_trigger_disabled);
     keep(now.time_trigger_disabled, given.time_trigger_disabled);
+    keep(now.retention, given.retention);
     keep(now.description, given.description);
   }
   if (request.reset_run_strategy_rule)
@@ -47,38 +48,25 @@ model::properties updated(model::properties now,
 
 } // namespace
 
-/// Why the run strategy of `next` cannot follow the present one, if so (spec 01 §3.7).
-std::optional<error> judge::strategy_conflict(const model::properties& next) const {
-  auto& state = mem_.state;
-  auto rule = next.run_strategy.value_or(model::run_strategy{}).rule;
-  if (state.latest_version == 0 || rule == strategy_of(state).rule)
-    return std::nullopt;
-  auto refusal = [&](const std::string& why) {
-    return error{ec::precondition_failed,
-                 "Cannot change the run strategy of workflow [" + state.workflow_id + "] to "
-                   + std::string{to_string(rule)} + " while it has " + why};
-  };
-  auto unfinished = state.queued_count + state.active_count;
-  if ((rule == run_rule::first_only || rule == run_rule::last_only) && unfinished >= 2)
-    return refusal(std::to_string(unfinished) + " unfinished instances");
-  if (rule == run_rule::strict_sequential && state.blocking_failures > 0)
-    return refusal(std::to_string(state.blocking_failures) + " failed instances");
-  return std::nullopt;
+void workflow_processor::store_snapshot(model::properties_snapshot snapshot) {
+  write_row(rows::snapshot(mem_.state.workflow_id, snapshot.create_time.value_or(0)), snapshot);
+  mem_.state.snapshot = std::move(snapshot);
+  touch();
 }
 
 /// A new snapshot is taken even when nothing changed, as clients know it.
-status judge::change_snapshot(model::properties next, const model::user& author) {
+status workflow_processor::change_snapshot(model::properties next, const model::user& author) {
   auto& state = mem_.state;
   auto snapshot = state.snapshot;
   snapshot.properties = std::move(next);
   snapshot.author = author;
   // The time of a snapshot is its version, so it must move on.
-  snapshot.create_time = std::max(around_.now, snapshot.create_time.value_or(0) + 1);
-  happen(snapshot_taken{std::move(snapshot)});
-  if (auto ok = set_triggers(); !ok)
+  snapshot.create_time = std::max(ctx_.now, snapshot.create_time.value_or(0) + 1);
+  store_snapshot(std::move(snapshot));
+  if (auto ok = update_triggers(); !ok)
     return ok;
   note(author.name, "Update the properties for workflow: " + state.workflow_id);
-  todo_.out.answer = properties_changed{state.snapshot};
+  out_.answer = properties_changed{state.snapshot};
   // Another run strategy may let queued runs go.
   return dequeue();
 }
@@ -92,7 +80,7 @@ error unknown_workflow(const std::string& id) {
 
 } // namespace
 
-status judge::on_properties(const change_properties& x) {
+status workflow_processor::on(const change_properties& x) {
   auto& state = mem_.state;
   if (state.latest_version == 0)
     return refuse(unknown_workflow(state.workflow_id));
@@ -104,7 +92,7 @@ status judge::on_properties(const change_properties& x) {
 
 namespace {
 
-/// Who made a tag, and when, is told by the server (spec 05 §2.4).
+/// Who made a tag, and when, is told by the server.
 model::tag signed_tag(const change_tag& x, time_ms now) {
   auto tag = *x.tag;
   tag.name_space = "PLATFORM";
@@ -120,7 +108,7 @@ model::tag signed_tag(const change_tag& x, time_ms now) {
 
 } // namespace
 
-status judge::on_tag(const change_tag& x) {
+status workflow_processor::on(const change_tag& x) {
   auto& state = mem_.state;
   if (state.latest_version == 0)
     return refuse(unknown_workflow(state.workflow_id));
@@ -135,9 +123,9 @@ status judge::on_tag(const change_tag& x) {
   if (!x.tag)
     tags.erase(old);
   else if (old == tags.end())
-    tags.push_back(signed_tag(x, around_.now));
+    tags.push_back(signed_tag(x, ctx_.now));
   else
-    *old = signed_tag(x, around_.now);
+    *old = signed_tag(x, ctx_.now);
   if (tags.empty())
     next.tags.reset();
   else
@@ -145,4 +133,4 @@ status judge::on_tag(const change_tag& x) {
   return change_snapshot(std::move(next), x.author);
 }
 
-} // namespace tutti::engine::workflow_rules
+} // namespace tutti::engine

@@ -1,13 +1,14 @@
+#include "runtime/engine/step/tags.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 
-namespace tutti::engine::workflow_rules {
+namespace tutti::engine {
 
 using model::run_rule;
 using model::run_status;
 
 /// A push keeps what it does not say, except run strategy, step concurrency and alerting, which
-/// it resets (spec 01 §3.5, a surprise that clients know).
-model::properties_snapshot judge::merged(const push_definition& x) const {
+/// it resets, as in Maestro.
+model::properties_snapshot workflow_processor::merged(const push_definition& x) const {
   auto next = mem_.state.snapshot;
   next.workflow_id = x.request.workflow.id;
   if (!x.request.properties)
@@ -22,6 +23,7 @@ model::properties_snapshot judge::merged(const push_definition& x) const {
   keep(props.alerting_disabled, given.alerting_disabled);
   keep(props.signal_trigger_disabled, given.signal_trigger_disabled);
   keep(props.time_trigger_disabled, given.time_trigger_disabled);
+  keep(props.retention, given.retention);
   keep(props.description, given.description);
   props.run_strategy = given.run_strategy;
   props.step_concurrency = given.step_concurrency;
@@ -29,11 +31,11 @@ model::properties_snapshot judge::merged(const push_definition& x) const {
   // Taken also when nothing changed, as recorded answers show.
   next.author = x.author;
   // The time of a snapshot is its version, so it must move on.
-  next.create_time = std::max(around_.now, mem_.state.snapshot.create_time.value_or(0) + 1);
+  next.create_time = std::max(ctx_.now, mem_.state.snapshot.create_time.value_or(0) + 1);
   return next;
 }
 
-status judge::on_push(const push_definition& x) {
+status workflow_processor::on(const push_definition& x) {
   auto& state = mem_.state;
   auto& id = x.request.workflow.id;
   if (state.deletion)
@@ -53,7 +55,7 @@ status judge::on_push(const push_definition& x) {
   version.workflow = x.request.workflow;
   version.metadata.workflow_id = id;
   version.metadata.workflow_version_id = state.latest_version + 1;
-  version.metadata.create_time = around_.now;
+  version.metadata.create_time = ctx_.now;
   version.metadata.version_author = x.author;
   version.metadata.git_info = x.request.git_info;
   version.metadata.extras = x.request.extras;
@@ -63,28 +65,50 @@ status judge::on_push(const push_definition& x) {
   if (state.latest_version == 0)
     state.workflow_id = id;
   auto number = *version.metadata.workflow_version_id;
-  happen(version_pushed{version, x.request.is_active});
+  store_version(version);
   note(x.author.name, "Created a new workflow version [" + std::to_string(number)
                         + "] for workflow id [" + id + "]");
   if (next != mem_.state.snapshot)
-    happen(snapshot_taken{next});
+    store_snapshot(std::move(next));
   if (x.request.is_active)
-    happen(activation_changed{number, x.author.name});
-  if (mem_.definitions.size() == definitions_max)
-    mem_.definitions.erase(mem_.definitions.begin());
-  mem_.definitions.emplace_back(number, *compiled);
-  todo_.out.answer = pushed{state.snapshot,      std::move(version),
-                            x.request.is_active, !had_active || x.request.is_active,
-                            state.activate_time, state.activated_by,
-                            state.internal_id,   state.modify_time};
-  if (auto ok = set_triggers(); !ok)
+    activate(number, x.author.name);
+  cache_definition(number, *compiled);
+  out_.answer = pushed{state.snapshot,      std::move(version),
+                       x.request.is_active, !had_active || x.request.is_active,
+                       state.activate_time, state.activated_by,
+                       state.internal_id,   state.modify_time};
+  if (auto ok = update_triggers(); !ok)
     return ok;
   // A changed run strategy may let queued runs go.
   return dequeue();
 }
 
+void workflow_processor::store_version(const model::workflow_version& version) {
+  auto& state = mem_.state;
+  auto tags = tags_of_steps(version.workflow);
+  if (state.latest_version == 0) {
+    const auto hash = stable_hash(state.workflow_id + "@" + std::to_string(ctx_.now));
+    state.internal_id = 10'000 + static_cast<std::int64_t>(hash % 1'000'000'000'000ULL);
+    state.step_tags = std::move(tags);
+  } else {
+    // Runs of older versions may still be there.
+    state.step_tags = joined(std::move(state.step_tags), tags);
+  }
+  write_row(rows::version(state.workflow_id, ++state.latest_version), version);
+  touch();
+}
+
+/// Version 0 deactivates the workflow.
+void workflow_processor::activate(std::int64_t version, const std::string& by) {
+  auto& state = mem_.state;
+  state.active_version = version;
+  state.activate_time = version == 0 ? 0 : ctx_.now;
+  state.activated_by = version == 0 ? std::string{} : by;
+  touch();
+}
+
 /// Clients know these sentences (recorded conversations).
-std::string judge::activation_text(std::int64_t previous, std::int64_t next) const {
+std::string workflow_processor::activation_text(std::int64_t previous, std::int64_t next) const {
   auto& id = mem_.state.workflow_id;
   auto version = "[" + id + "][" + std::to_string(next) + "]";
   if (next != 0 && next == previous)
@@ -98,7 +122,7 @@ std::string judge::activation_text(std::int64_t previous, std::int64_t next) con
          + std::to_string(previous) + "]";
 }
 
-status judge::on_activation(const change_activation& x) {
+status workflow_processor::on(const change_activation& x) {
   auto& state = mem_.state;
   if (state.latest_version == 0)
     return refuse({ec::not_found,
@@ -114,7 +138,7 @@ status judge::on_activation(const change_activation& x) {
     next = *number;
   }
   model::timeline_event event;
-  event.timestamp = around_.now;
+  event.timestamp = ctx_.now;
   event.type = model::timeline_type::action;
   event.author = x.caller;
   event.action = next != 0 ? "ACTIVATE" : "DEACTIVATE";
@@ -122,13 +146,13 @@ status judge::on_activation(const change_activation& x) {
   event.message = "Caller [" + x.caller + "] " + activation_text(previous, next);
   note(x.caller, event.message);
   if (changed) {
-    happen(activation_changed{next, x.caller});
-    if (auto ok = set_triggers(); !ok)
+    activate(next, x.caller);
+    if (auto ok = update_triggers(); !ok)
       return ok;
   }
-  // Activating the active version answers version 0 (spec 04d §8, a surprise that clients know).
-  todo_.out.answer = workflow_acted{state.workflow_id, changed ? next : 0, std::move(event)};
+  // Activating the active version answers version 0, as in Maestro.
+  out_.answer = workflow_acted{state.workflow_id, changed ? next : 0, std::move(event)};
   return dequeue();
 }
 
-} // namespace tutti::engine::workflow_rules
+} // namespace tutti::engine

@@ -6,7 +6,7 @@
 
 /// Ends a queue of any length in slices. A slice follows when the last run of the one before has
 /// reported its end, so the workflow never runs far ahead of the shards that do the work.
-namespace tutti::engine::workflow_rules {
+namespace tutti::engine {
 
 namespace {
 
@@ -17,7 +17,7 @@ constexpr time_ms slice_timeout_ms = 1000;
 /// this time at the latest.
 constexpr time_ms stop_answer_ms = 3000;
 
-run_id run_at(const queue_position& x) {
+run_ref run_at(const queue_position& x) {
   return {x.instance_id, x.run_id};
 }
 
@@ -30,15 +30,15 @@ bool can_merge(const queue_stop& earlier, const queue_stop& later) {
 } // namespace
 
 /// Ends all runs that are queued now. `order` brings `how`, and the client with its answer.
-status judge::stop_queue(queue_stop order) {
+status workflow_processor::stop_queue(queue_stop order) {
   auto& state = mem_.state;
-  order.time = around_.now;
+  order.time = ctx_.now;
   if (mem_.queue.empty()) {
     answer_stop(order);
     return unit{};
   }
   // By the clock, since a leader of an older release drops the last number from the row.
-  order.number = std::max(around_.now, state.last_stop_number + 1);
+  order.number = std::max(ctx_.now, state.last_stop_number + 1);
   order.last = {mem_.queue.back().first, mem_.queue.back().second};
   order.clearings = state.clearings;
   auto stops = state.stops.value_or(queue_stops{});
@@ -49,21 +49,21 @@ status judge::stop_queue(queue_stop order) {
   stops.orders.push_back(std::move(order));
   if (!state.stops)
     return stop_slice(std::move(stops));
-  happen(queue_stops_changed{std::move(stops)});
+  store_stops(std::move(stops));
   return unit{};
 }
 
 /// The next slice; after the last one, runs that came meanwhile may begin.
-status judge::continue_stops() {
+status workflow_processor::continue_stops() {
   if (!mem_.state.stops)
     return unit{};
   auto ok = stop_slice(*mem_.state.stops);
   return ok ? dequeue() : ok;
 }
 
-status judge::stop_slice(queue_stops stops) {
+status workflow_processor::stop_slice(queue_stops stops) {
   if (stops.due != 0)
-    todo_.out.timers.push_back({false, timer_kind::retry, stops.due, 0});
+    disarm(timer_kind::retry, stops.due);
   slice_budget budget{stopped_per_slice};
   while (!stops.orders.empty()) {
     auto& order = stops.orders.front();
@@ -83,18 +83,28 @@ status judge::stop_slice(queue_stops stops) {
       stops.awaited = order.cursor;
   }
   for (auto& order : stops.orders)
-    if (around_.now - order.time >= stop_answer_ms)
+    if (ctx_.now - order.time >= stop_answer_ms)
       answer_stop(order);
   if (!stops.orders.empty()) {
-    stops.due = around_.now + slice_timeout_ms;
-    todo_.out.timers.push_back({true, timer_kind::retry, stops.due, 0});
+    stops.due = ctx_.now + slice_timeout_ms;
+    arm(timer_kind::retry, stops.due);
   }
-  happen(queue_stops_changed{std::move(stops)});
+  store_stops(std::move(stops));
   return unit{};
 }
 
+void workflow_processor::store_stops(queue_stops stops) {
+  if (stops.orders.empty()) {
+    mem_.state.stops.reset();
+  } else {
+    mem_.state.last_stop_number = stops.orders.back().number;
+    mem_.state.stops = std::move(stops);
+  }
+  touch();
+}
+
 /// False for a run that came after the order: a restart queues at the place of its instance.
-result<bool> judge::stop_at_cursor(const queue_stop& order, slice_budget& budget) {
+result<bool> workflow_processor::stop_at_cursor(const queue_stop& order, slice_budget& budget) {
   auto run = run_at(order.cursor);
   auto found = summary_of(run);
   if (!found)
@@ -108,7 +118,7 @@ result<bool> judge::stop_at_cursor(const queue_stop& order, slice_budget& budget
   return true;
 }
 
-void judge::answer_stop(queue_stop& order) {
+void workflow_processor::answer_stop(queue_stop& order) {
   auto client = std::exchange(order.client, 0);
   if (client == 0)
     return;
@@ -118,8 +128,8 @@ void judge::answer_stop(queue_stop& order) {
   event.action = to_string(order.how.kind);
   event.author = order.how.caller;
   event.message = order.answer_text;
-  todo_.out.late_answers.emplace_back(client,
-                                      workflow_acted{mem_.state.workflow_id, 0, std::move(event)});
+  out_.late_answers.emplace_back(client,
+                                 workflow_acted{mem_.state.workflow_id, 0, std::move(event)});
 }
 
-} // namespace tutti::engine::workflow_rules
+} // namespace tutti::engine

@@ -1,146 +1,147 @@
-#include "runtime/cron/schedule.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 
-#include <algorithm>
 #include <set>
 
-/// Runs that begin by the clock (spec 07). The workflow keeps its own schedule, so a fire time is
-/// passed in the very batch that holds its run: neither is ever there without the other.
-namespace tutti::engine::workflow_rules {
+/// The workflow's side of time triggers: it tells its schedule which are in force, and starts the
+/// runs that the schedule asks for.
+namespace tutti::engine {
 
 namespace {
 
-bool is_disabled(const workflow_state& state) {
-  return state.snapshot.properties.time_trigger_disabled.value_or(false);
-}
-
-/// The request of a run: the same however often it is made.
-start_run order_of(const workflow_state& state, const schedule_state& schedule,
-                   const model::time_trigger& trigger, std::int64_t time, time_ms now) {
+start_run scheduled_request(const std::string& trigger_uuid, const due_run& run, time_ms now) {
   start_run out;
   out.version = "active";
-  out.uuid = cron::request_id(state.workflow_id, cron::trigger_of(trigger), time);
+  out.uuid = run.request_id;
   auto& request = out.request;
   request.initiator.type = model::initiator_type::time;
-  request.initiator.trigger_uuid = schedule.trigger_uuid;
-  request.initiator.trigger_time = time;
-  request.initiator.timezone = trigger.timezone;
+  request.initiator.trigger_uuid = trigger_uuid;
+  request.initiator.trigger_time = run.time;
+  request.initiator.timezone = run.timezone;
   request.request_time = now;
   request.persist_failed_run = true;
   model::param run_ts;
   run_ts.type = model::param_type::integer;
-  run_ts.literal = model::value{time};
+  run_ts.literal = model::value{run.time};
   request.run_params = model::param_map{{"RUN_TS", std::move(run_ts)}};
   return out;
 }
 
 } // namespace
 
-/// Puts in force what the active version and the properties say now (spec 07 §6). The same list of
-/// triggers goes on where it was, also in another version. What ends takes its missed runs along.
-status judge::keep_schedule() {
+status workflow_processor::on(const start_scheduled& x) {
+  auto response = start_due(x);
+  if (!response)
+    return response.error();
+  send(schedule_entity(mem_.state.workflow_id), std::move(*response));
+  return unit{};
+}
+
+/// Starts the runs in order, up to the first one that is refused.
+result<scheduled_started> workflow_processor::start_due(const start_scheduled& x) {
+  scheduled_started response{
+    .trigger_uuid = x.trigger_uuid, .due = x.due, .runs = {}, .held_up = {}};
+  if (mem_.state.active_version != 0 && copies_are_going(mem_.state.active_version)) {
+    response.held_up = "retention is removing old copies of the active version";
+    return response;
+  }
+  const auto superseded = superseded_count(x);
+  if (!superseded)
+    return superseded.error();
+  std::set<std::string_view> seen; // Equal triggers share their request ids.
+  for (const auto& run : x.runs) {
+    const auto order = response.runs.size() < *superseded ? arrival::superseded : arrival::latest;
+    if (seen.insert(run.request_id).second)
+      if (auto ok = start(scheduled_request(x.trigger_uuid, run, ctx_.now), order); !ok)
+        return ok.error();
+    if (out_.refusal) {
+      response.held_up = std::exchange(out_.refusal, std::nullopt)->message;
+      break;
+    }
+    response.runs.push_back(run);
+  }
+  out_.answer.reset();
+  return response;
+}
+
+/// How many of the due runs come before the latest one that is new, if the strategy cares.
+result<std::size_t> workflow_processor::superseded_count(const start_scheduled& x) const {
+  std::size_t count = 0;
+  if (!favours_latest())
+    return count;
+  std::set<std::string_view> seen;
+  for (std::size_t i = 0; i < x.runs.size() + x.next_requests.size(); ++i) {
+    const auto& id = i < x.runs.size() ? x.runs[i].request_id : x.next_requests[i - x.runs.size()];
+    const auto known = request_of(id);
+    if (!known)
+      return known.error();
+    if (!*known && seen.insert(id).second)
+      count = i;
+  }
+  return count;
+}
+
+/// The same list of triggers goes on where it was, also in another version. Triggers that end take
+/// their missed runs along. From protocol 3 on this hands the schedule over to its entity.
+status workflow_processor::update_schedule() {
   auto& state = mem_.state;
+  std::vector<model::time_trigger> triggers;
   std::optional<schedule_state> next;
-  if (state.active_version != 0 && !is_disabled(state)) {
-    auto definition = definition_of(state.active_version);
+  if (state.active_version != 0
+      && !state.snapshot.properties.time_trigger_disabled.value_or(false)) {
+    const auto definition = definition_of(state.active_version);
     if (!definition)
       return definition.error();
-    auto uuid = time_trigger_uuid((*definition)->workflow);
-    if (mem_.schedule && mem_.schedule->trigger_uuid == uuid)
-      return unit{};
-    if (!uuid.empty())
-      next = subscribe((*definition)->workflow, around_.now);
+    triggers = (*definition)->workflow.time_triggers.value_or(triggers);
+    if (!triggers.empty())
+      next = subscribe((*definition)->workflow, ctx_.now);
   }
-  if (!next && !mem_.schedule)
-    return unit{};
-  if (mem_.schedule && mem_.schedule->due != 0)
-    todo_.out.timers.push_back({false, timer_kind::time_trigger, mem_.schedule->due, 0});
-  set_schedule(std::move(next));
+  if (next && !state.has_schedule_entity
+      && (state.retention.since != 0 || all_speak(retention_protocol, ctx_)))
+    changed_ = state.has_schedule_entity = true;
+  if (next && mem_.schedule && mem_.schedule->trigger_uuid == next->trigger_uuid) {
+    if (!state.has_schedule_entity)
+      return unit{};
+    next = mem_.schedule;
+  }
+  if (const auto own = std::exchange(mem_.schedule, std::nullopt)) {
+    if (own->due != 0)
+      disarm(timer_kind::time_trigger, own->due);
+    if (!next)
+      erase_row(rows::schedule(state.workflow_id));
+  }
+  if (state.has_schedule_entity) {
+    if (next)
+      next->definitions = std::move(triggers);
+    send(schedule_entity(state.workflow_id), set_schedule{.next = std::move(next)});
+  } else if (next) {
+    mem_.schedule = std::move(next);
+    store_own_schedule();
+  }
   return unit{};
 }
 
-void judge::set_schedule(std::optional<schedule_state> next) {
-  if (next && next->due != 0)
-    todo_.out.timers.push_back({true, timer_kind::time_trigger, next->due, 0});
-  happen(schedule_changed{std::move(next)});
-}
+// -- before protocol 3: an older node may lead next, so the workflow keeps row and timer ----------
 
-/// Starts what is due, a few runs at a time, and looks again when the next one is. After a long
-/// silence that is at once, until everything that was missed has been started (spec 07 §7).
-status judge::on_time(const timer_fired& x) {
-  // It came twice, or belongs to triggers that are not in force any more.
-  if (!mem_.schedule || mem_.schedule->due != x.due)
-    return unit{};
-  auto definition = definition_of(mem_.state.active_version);
+status workflow_processor::fire_own_schedule() {
+  const auto definition = definition_of(mem_.state.active_version);
   if (!definition)
     return definition.error();
-  auto next = *mem_.schedule;
-  if (auto ok = start_due(next, (*definition)->workflow); !ok)
-    return ok;
-  next.due = next.held_up.empty() ? next_run(next) : around_.now + hold_up_ms;
-  // A timer is known by its time, so the next one must have another.
-  if (next.due != 0)
-    next.due = std::max(next.due, x.due + 1);
-  set_schedule(std::move(next));
+  const auto& triggers = (*definition)->workflow.time_triggers;
+  invariant(triggers.has_value(), "a schedule belongs to the active version");
+  const auto response
+    = start_due(plan_starts(*mem_.schedule, mem_.state.workflow_id, *triggers, ctx_.now));
+  if (!response)
+    return response.error();
+  advance_schedule(*mem_.schedule, *response, ctx_.now);
+  store_own_schedule();
   return unit{};
 }
 
-/// Whether the look after `runs`, whose request ids are `requests`, will start a run at once.
-result<bool> judge::more_is_due(const schedule_state& schedule, const model::workflow& definition,
-                                const std::vector<due_run>& runs,
-                                const std::set<std::string>& requests) const {
-  if (runs.size() < runs_per_look)
-    return false;
-  auto after = schedule;
-  for (auto& run : runs)
-    settle(after, run);
-  for (auto& run : due_runs(after, definition, around_.now)) {
-    auto uuid = cron::request_id(mem_.state.workflow_id,
-                                 cron::trigger_of((*definition.time_triggers)[run.trigger]),
-                                 run.time);
-    auto known = request_of(uuid);
-    if (!known)
-      return known.error();
-    if (!*known && !requests.contains(uuid))
-      return true;
-  }
-  return false;
+void workflow_processor::store_own_schedule() {
+  write_row(rows::schedule(mem_.state.workflow_id), *mem_.schedule);
+  if (mem_.schedule->due != 0)
+    arm(timer_kind::time_trigger, mem_.schedule->due);
 }
 
-status judge::start_due(schedule_state& schedule, const model::workflow& definition) {
-  schedule.held_up.clear();
-  auto runs = due_runs(schedule, definition, around_.now);
-  std::vector<start_run> orders;
-  std::vector<bool> repeated; // by an equal trigger
-  std::set<std::string> seen;
-  std::size_t newest = 0;
-  for (auto& run : runs) {
-    orders.push_back(order_of(mem_.state, schedule, (*definition.time_triggers)[run.trigger],
-                              run.time, around_.now));
-    repeated.push_back(!seen.insert(orders.back().uuid).second);
-    auto known = request_of(orders.back().uuid);
-    if (!known)
-      return known.error();
-    if (!*known && !repeated.back())
-      newest = orders.size() - 1;
-  }
-  auto more = more_is_due(schedule, definition, runs, seen);
-  if (!more)
-    return more.error();
-  for (std::size_t i = 0; i < runs.size() && schedule.held_up.empty(); ++i) {
-    superseded_ = *more || i < newest;
-    auto ok = repeated[i] ? status{unit{}} : on_start(orders[i]);
-    superseded_ = false;
-    if (!ok)
-      return ok;
-    if (todo_.out.refusal)
-      schedule.held_up = std::exchange(todo_.out.refusal, std::nullopt)->message;
-    else
-      settle(schedule, runs[i]);
-  }
-  // Nobody waits for an answer.
-  todo_.out.answer.reset();
-  return unit{};
-}
-
-} // namespace tutti::engine::workflow_rules
+} // namespace tutti::engine

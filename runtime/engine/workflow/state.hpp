@@ -10,7 +10,6 @@
 #include <deque>
 #include <optional>
 #include <string>
-#include <variant>
 #include <vector>
 
 /// A workflow id: its versions and properties, the numbers of its instances, and which of its
@@ -35,6 +34,10 @@ struct run_summary {
   std::int64_t after_stop = 0;
   /// Stored size of the spec of a run that had to queue; 0 = not known.
   std::int64_t spec_bytes = 0;
+  /// The instance that waits for this child and may read its values.
+  std::string parent_workflow_id;
+  std::int64_t parent_instance_id = 0;
+  bool pinned = false;           ///< it got a `rows::version_pin` when it was admitted
   std::int64_t planned_time = 0; ///< of its time trigger; 0 = it has none
   std::int64_t due_time = 0;     ///< by when it should have ended; 0 = no deadline
 
@@ -49,7 +52,11 @@ struct run_summary {
       field(5, "version_id", &self::version_id), field(6, "create_time", &self::create_time),
       field(7, "start_time", &self::start_time), field(8, "end_time", &self::end_time),
       field(9, "clearings", &self::clearings), field(10, "after_stop", &self::after_stop),
-      field(11, "spec_bytes", &self::spec_bytes), field(50, "planned_time", &self::planned_time), field(51, "due_time", &self::due_time));
+      field(11, "spec_bytes", &self::spec_bytes),
+      field(40, "parent_workflow_id", &self::parent_workflow_id),
+      field(41, "parent_instance_id", &self::parent_instance_id),
+      field(42, "pinned", &self::pinned), field(50, "planned_time", &self::planned_time),
+      field(51, "due_time", &self::due_time));
   }
 };
 
@@ -84,6 +91,46 @@ struct workflow_deletion {
                       field(3, "internal_id", &self::internal_id),
                       field(4, "next_shard", &self::next_shard),
                       field(5, "open_shards", &self::open_shards));
+  }
+};
+
+/// How far retention is. All instances above `cursor` exist. The others are gone unless they have
+/// a `rows::kept`, so no read has to step over what was erased.
+struct retention_state {
+  time_ms since = 0; ///< when the workflow first met protocol 3; 0 = not yet
+  retention_policy policy;
+  std::int64_t blocking_epoch = 0;
+  time_ms due = 0;              ///< the next sweep; 0 = none. It has no timer while shards purge.
+  std::int64_t open_shards = 0; ///< `purge_runs` without a response
+  std::int64_t cursor = 0;
+  std::int64_t kept_count = 0;
+  std::int64_t lowest_kept = 0; ///< no kept instance is lower
+  time_ms first_reminder = 0;   ///< 0 = there is none
+  /// Kept instances are looked at again, in order, as they fall beyond `max_runs`; after a change
+  /// of the policy all are, up to `recheck_to`.
+  std::int64_t rechecked = 0;
+  std::int64_t recheck_to = 0;
+  /// Above this instance, a run of a lower version than `highest_version` has a pin.
+  std::int64_t pins_above = 0;
+  std::int64_t highest_version = 0;
+  std::int64_t lowest_copy = 1; ///< no shard keeps a copy of a lower version
+  bool purges_copies = false;   ///< the open shards are erasing those copies
+
+  bool operator==(const retention_state&) const = default;
+
+  template <class Self = retention_state>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(
+      field(1, "since", &Self::since), field(2, "policy", &Self::policy),
+      field(3, "blocking_epoch", &Self::blocking_epoch), field(4, "due", &Self::due),
+      field(5, "open_shards", &Self::open_shards), field(6, "cursor", &Self::cursor),
+      field(7, "kept_count", &Self::kept_count), field(8, "lowest_kept", &Self::lowest_kept),
+      field(9, "first_reminder", &Self::first_reminder), field(10, "rechecked", &Self::rechecked),
+      field(11, "recheck_to", &Self::recheck_to), field(12, "pins_above", &Self::pins_above),
+      field(13, "highest_version", &Self::highest_version),
+      field(14, "lowest_copy", &Self::lowest_copy),
+      field(15, "purges_copies", &Self::purges_copies));
   }
 };
 
@@ -123,6 +170,8 @@ struct workflow_state {
   /// There while a long queue is being ended; no queued run begins meanwhile.
   std::optional<queue_stops> stops;
   std::int64_t last_stop_number = 0;
+  bool has_schedule_entity = false; ///< that entity owns the row of table f, for ever
+  retention_state retention;
 
   bool operator==(const workflow_state&) const = default;
 
@@ -143,94 +192,15 @@ struct workflow_state {
       field(14, "note_count", &self::note_count), field(15, "clearings", &self::clearings),
       field(16, "deletion", &self::deletion),
       field(17, "deleted_instance_id", &self::deleted_instance_id),
-field(50, "last_ended_instance", &self::last_ended_instance), field(51, "last_ended_run", &self::last_ended_run), field(52, "last_status", &self::last_status),
+      field(50, "last_ended_instance", &self::last_ended_instance),
+      field(51, "last_ended_run", &self::last_ended_run),
+      field(52, "last_status", &self::last_status),
       field(40, "signal_triggers", &self::signal_triggers),
       field(41, "step_tags", &self::step_tags), field(42, "paused", &self::paused),
-      field(43, "stops", &self::stops), field(44, "last_stop_number", &self::last_stop_number));
+      field(43, "stops", &self::stops), field(44, "last_stop_number", &self::last_stop_number),
+      field(45, "has_schedule_entity", &self::has_schedule_entity),
+      field(46, "retention", &self::retention));
   }
-};
-
-// -- events ---------------------------------------------------------------------------------------
-
-struct version_pushed {
-  model::workflow_version version;
-  bool active = false;
-};
-
-struct snapshot_taken {
-  model::properties_snapshot snapshot;
-};
-
-struct activation_changed {
-  std::int64_t version = 0;
-  std::string by;
-};
-
-/// A run got its number; `place` says where it waits or runs.
-struct run_admitted {
-  enum class place_type : std::uint8_t {
-    queued,
-    running,
-    refused
-  };
-
-  std::int64_t instance_id = 0;
-  std::int64_t run_id = 0;
-  run_summary summary;
-  place_type place = place_type::running;
-};
-
-struct run_dequeued {
-  std::int64_t instance_id = 0;
-  std::int64_t run_id = 0;
-  run_summary summary;
-};
-
-struct run_progressed {
-  std::int64_t instance_id = 0;
-  std::int64_t run_id = 0;
-  run_summary summary;
-  bool was_queued = false;
-};
-
-/// A failed run no longer blocks (superseded by a restart, or unblocked by a user).
-struct failure_cleared {
-  std::int64_t instance_id = 0;
-  std::int64_t run_id = 0;
-  run_summary summary;
-};
-
-/// All failed runs were unblocked at once.
-struct failures_cleared {};
-
-/// The workflow is gone; its rows follow.
-struct workflow_deleted {
-  std::string author;
-};
-
-/// The deletion got so far; over when `done`.
-struct deletion_progressed {
-  workflow_deletion now;
-  bool done = false;
-};
-
-/// The ending of the queue got so far; over when no order is left.
-struct queue_stops_changed {
-  queue_stops now;
-};
-
-struct pause_changed {
-  bool paused = false;
-};
-
-/// Which signal triggers are in force has changed.
-struct triggers_set {
-  bool any = false;
-};
-
-struct version_seeded {
-  std::int64_t version_id = 0;
-  shard_no shard = 0;
 };
 
 /// An entry of the workflow's timeline. Stored; the newest `notes_kept` stay.
@@ -248,19 +218,8 @@ struct workflow_note {
   }
 };
 
-/// The time triggers in force are others, or got further; none = there are none.
-struct schedule_changed {
-  std::optional<schedule_state> now;
-};
-
 /// As many as clients are told (spec 05 §2.10).
 inline constexpr std::int64_t notes_kept = 300;
-
-using workflow_event
-  = std::variant<version_pushed, snapshot_taken, activation_changed, run_admitted, run_dequeued,
-                 run_progressed, failure_cleared, version_seeded, workflow_note, failures_cleared,
-                 workflow_deleted, deletion_progressed, schedule_changed, triggers_set,
-                 pause_changed, queue_stops_changed>;
 
 // -- the actor's memory ---------------------------------------------------------------------------
 
@@ -271,10 +230,12 @@ struct workflow_memory {
   std::deque<std::pair<std::int64_t, std::int64_t>> queue;
   /// Running runs; rows of table A.
   std::vector<std::pair<std::int64_t, std::int64_t>> running;
-  /// Time triggers while they are in force; the row of table t.
+  /// The row of table f, until the schedule entity takes it over.
   std::optional<schedule_state> schedule;
   /// Compiled definitions of recent versions; a cache.
   std::vector<std::pair<std::int64_t, workflow_ptr>> definitions;
+  /// A client or a parent has asked for a run since it was loaded, so more may follow soon.
+  bool in_demand = false;
 };
 
 /// Whether a failed run stands in the way of others (raw status FAILED of the original).
@@ -283,17 +244,20 @@ inline bool blocks(const workflow_state& state, const run_summary& run) {
          && run.clearings == state.clearings;
 }
 
-struct workflow_decision {
-  std::vector<workflow_event> events;
-  outcome out;
-};
+/// The policy of a workflow: its own property, completed by the policy for all.
+retention_policy retention_of(const workflow_state& state, retention_policy for_all);
 
-/// Folds a fact into the memory. Total.
-void evolve(workflow_memory& memory, const workflow_event& event, time_ms now);
+/// Whether the workflow has planned its retention by the rules that hold now.
+bool retention_is_current(const workflow_state& state, const retention_policy& for_all);
 
-/// The rows that events change, after `evolve`.
-void persist(const workflow_memory& memory, const std::vector<workflow_event>& events,
-             std::vector<row_change>& rows);
+/// A number that changes whenever failed runs may have stopped blocking the queue; 0 if the run
+/// strategy lets none block it.
+std::int64_t blocking_epoch(const workflow_state& state);
+
+/// The 404 for an instance that retention has removed, or nothing. `reader` has the workflow's
+/// shard.
+result<std::optional<error>> expiry_of(const workflow_state& state, std::int64_t instance,
+                                       const row_reader& reader);
 
 /// Makes the memory of a workflow from its rows; an unknown workflow has version 0.
 result<workflow_memory> load_workflow(const std::string& workflow_id, const row_reader& rows);

@@ -1,6 +1,6 @@
 #include "runtime/engine/workflow/processor.hpp"
 
-namespace tutti::engine::workflow_rules {
+namespace tutti::engine {
 
 using model::run_rule;
 using model::run_status;
@@ -20,7 +20,7 @@ std::string clipped_caller(const std::string& name) {
 
 } // namespace
 
-status judge::on_stop_all(const stop_workflow& x) {
+status workflow_processor::on(const stop_workflow& x) {
   auto& state = mem_.state;
   if (state.stops && state.stops->orders.size() >= queue_stops_max)
     return refuse({ec::overloaded, "workflow [" + state.workflow_id + "] is carrying out "
@@ -34,7 +34,7 @@ status judge::on_stop_all(const stop_workflow& x) {
   terminate_run how{x.kind, caller, false, why};
   queue_stop order;
   order.how = how;
-  order.client = around_.client;
+  order.client = ctx_.client;
   order.answer_text = "Terminated [" + std::to_string(mem_.queue.size())
                       + "] queued instances and terminating [" + std::to_string(mem_.running.size())
                       + "] running instances";
@@ -47,7 +47,8 @@ status judge::on_stop_all(const stop_workflow& x) {
 }
 
 /// The run that a client's action is about: the latest of the instance. None: refused already.
-result<std::optional<run_id>> judge::action_target(std::int64_t instance, std::int64_t run) {
+result<std::optional<run_ref>> workflow_processor::action_target(std::int64_t instance,
+                                                                 std::int64_t run) {
   auto name = "[" + mem_.state.workflow_id + "][" + std::to_string(instance) + "]";
   auto latest = latest_run(instance);
   if (!latest)
@@ -61,11 +62,11 @@ result<std::optional<run_id>> judge::action_target(std::int64_t instance, std::i
                                    + std::to_string((*latest)->second) + "]"};
   if (!why)
     return latest;
-  todo_.out.refusal = std::move(why);
-  return std::optional<run_id>{};
+  out_.refusal = std::move(why);
+  return std::optional<run_ref>{};
 }
 
-status judge::on_stop(const stop_instance& x) {
+status workflow_processor::on(const stop_instance& x) {
   auto& state = mem_.state;
   auto target_run = action_target(x.instance_id, x.run_id);
   if (!target_run)
@@ -79,7 +80,7 @@ status judge::on_stop(const stop_instance& x) {
     return summary.error();
   auto now = summary->value_or(run_summary{});
   auto target = x.kind == stop_kind::kill ? run_status::failed : run_status::stopped;
-  model::timeline_event event = model::log_event(around_.now, model::log_level::info,
+  model::timeline_event event = model::log_event(ctx_.now, model::log_level::info,
                                                  "User [" + x.caller + "] take an action to "
                                                    + std::string{to_string(x.kind)}
                                                    + " the running workflow instance run");
@@ -99,8 +100,24 @@ status judge::on_stop(const stop_instance& x) {
     done.completed = true;
   } else
     terminate(run, {x.kind, x.caller, false, {}});
-  todo_.out.answer = std::move(done);
+  out_.answer = std::move(done);
   return unit{};
 }
 
-} // namespace tutti::engine::workflow_rules
+/// Ends a run that never began: here at once, and in its own shard by a message.
+void workflow_processor::end_queued(run_ref run, run_summary next, terminate_run how,
+                                    std::int64_t clearings) {
+  next.status = how.kind == stop_kind::kill ? run_status::failed : run_status::stopped;
+  next.clearings = clearings;
+  next.end_time = std::max(ctx_.now, next.create_time);
+  if (how.as_begun)
+    next.start_time = next.end_time;
+  record_end(run, std::move(next));
+  terminate(run, std::move(how));
+}
+
+void workflow_processor::terminate(run_ref run, terminate_run how) {
+  send(instance_entity(mem_.state.workflow_id, run.first, run.second), std::move(how));
+}
+
+} // namespace tutti::engine

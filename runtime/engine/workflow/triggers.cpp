@@ -3,11 +3,17 @@
 
 #include <algorithm>
 
-/// Signal triggers: which are in force, and what becomes of the starts that they give (spec 06 §4).
-namespace tutti::engine::workflow_rules {
+/// Signal triggers: which are in force, and what becomes of the starts that they give.
+namespace tutti::engine {
+
+/// Puts in force what the active version and the properties say now.
+status workflow_processor::update_triggers() {
+  auto ok = update_signal_triggers();
+  return ok ? update_schedule() : ok;
+}
 
 /// Tells the triggers of the active version, unless there are none and were none.
-status judge::set_triggers() {
+status workflow_processor::update_signal_triggers() {
   auto& state = mem_.state;
   set_signal_triggers order;
   if (state.active_version != 0
@@ -20,8 +26,9 @@ status judge::set_triggers() {
   }
   if (order.triggers.empty() && !state.signal_triggers)
     return unit{};
-  happen(triggers_set{!order.triggers.empty()});
-  todo_.out.sends.push_back({triggers_entity(state.workflow_id), make_message(std::move(order))});
+  state.signal_triggers = !order.triggers.empty();
+  touch();
+  send(triggers_entity(state.workflow_id), std::move(order));
   return unit{};
 }
 
@@ -43,9 +50,10 @@ bool is_disabled(const model::properties& now, model::initiator_type trigger) {
 
 } // namespace
 
-/// What has to be true of a start in the name of a trigger, whoever asks (spec 04a §3). The trigger
+/// What has to be true of a start in the name of a trigger, whoever asks. The trigger
 /// may be of a version that is active no more, or was switched off while its start was on the way.
-result<std::optional<error>> judge::trigger_flaw(const start_run& x, std::int64_t version) {
+result<std::optional<error>> workflow_processor::trigger_flaw(const start_run& x,
+                                                              std::int64_t version) {
   auto& by = x.request.initiator;
   if (by.type != model::initiator_type::time && by.type != model::initiator_type::signal)
     return std::optional<error>{};
@@ -67,10 +75,10 @@ result<std::optional<error>> judge::trigger_flaw(const start_run& x, std::int64_
 }
 
 /// Nobody waits for the answer to a trigger's start: what is wrong with it stands in the timeline.
-void judge::note_refused_trigger(const start_run& x, const error& why) {
+void workflow_processor::note_refused_trigger(const start_run& x, const error& why) {
   if (x.request.initiator.type == model::initiator_type::signal)
     note("maestro", "Signal trigger [" + x.request.initiator.trigger_uuid.value_or("")
                       + "] could not start a run: " + why.message);
 }
 
-} // namespace tutti::engine::workflow_rules
+} // namespace tutti::engine

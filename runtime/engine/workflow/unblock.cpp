@@ -1,7 +1,7 @@
 #include "runtime/engine/workflow/processor.hpp"
 
-/// Failed runs that stand in nobody's way any more (spec 04a §5.5, 04d §7).
-namespace tutti::engine::workflow_rules {
+/// Failed runs that stand in nobody's way any more.
+namespace tutti::engine {
 
 using model::run_status;
 
@@ -21,12 +21,12 @@ model::timeline_event unblock_event(time_ms now, const std::string& caller, std:
 
 } // namespace
 
-status judge::on_unblock(const unblock_runs& x) {
+status workflow_processor::on(const unblock_runs& x) {
   if (x.instance_id == 0)
     return unblock_all(x.caller);
   // Rows that a deletion is about to erase must not be written again.
   if (mem_.state.latest_version == 0)
-    return refuse(not_found(mem_.state.workflow_id));
+    return refuse(no_such_workflow());
   auto target = action_target(x.instance_id, x.run_id);
   if (!target)
     return target.error();
@@ -50,35 +50,36 @@ status judge::on_unblock(const unblock_runs& x) {
   return unblock_one(run, std::move(now), x.caller);
 }
 
-status judge::unblock_one(run_id run, run_summary failed, const std::string& caller) {
+status workflow_processor::unblock_one(run_ref run, run_summary failed, const std::string& caller) {
   auto& state = mem_.state;
-  auto event = unblock_event(around_.now, caller, "Unblocked the workflow instance.",
+  auto event = unblock_event(ctx_.now, caller, "Unblocked the workflow instance.",
                              "[API] call to UNBLOCK a failed workflow instance run.");
   instance_acted done{state.workflow_id,    run.first, run.second, run_status::failed, true, event,
                       "The action is done."};
   if (blocks(state, failed)) {
-    failed.unblocked = true;
-    happen(failure_cleared{run.first, run.second, std::move(failed)});
-    todo_.out.sends.push_back({instance_entity(state.workflow_id, run.first, run.second),
-                               make_message(note_run{std::move(event)})});
+    clear_failure(run, std::move(failed));
+    send(instance_entity(state.workflow_id, run.first, run.second), note_run{std::move(event)});
   } else
     done.info = "The action is done without any operation.";
-  todo_.out.answer = std::move(done);
+  out_.answer = std::move(done);
   return dequeue();
 }
 
-status judge::unblock_all(const std::string& caller) {
+status workflow_processor::unblock_all(const std::string& caller) {
   auto& state = mem_.state;
   auto count = state.blocking_failures;
   // A kill that is under way has more failures to come.
-  if (count > 0 || state.stops)
-    happen(failures_cleared{});
-  todo_.out.answer = workflow_acted{state.workflow_id, 0,
-                                    unblock_event(around_.now, caller,
-                                                  "Unblocked [" + std::to_string(count)
-                                                    + "] failed workflow instances.",
-                                                  "Unblock workflow [" + state.workflow_id + "]")};
+  if (count > 0 || state.stops) {
+    ++state.clearings;
+    state.blocking_failures = 0;
+    touch();
+  }
+  out_.answer = workflow_acted{state.workflow_id, 0,
+                               unblock_event(ctx_.now, caller,
+                                             "Unblocked [" + std::to_string(count)
+                                               + "] failed workflow instances.",
+                                             "Unblock workflow [" + state.workflow_id + "]")};
   return dequeue();
 }
 
-} // namespace tutti::engine::workflow_rules
+} // namespace tutti::engine

@@ -21,10 +21,7 @@ public:
     around.protocol = &speaks_;
     auto out = decide(*mem, what, around);
     REQUIRE_MESSAGE(out, (out ? std::string{} : out.error().message));
-    if constexpr (std::is_same_v<Memory, workflow_memory>)
-      return std::move(out->out);
-    else
-      return std::move(*out);
+    return std::move(*out);
   }
 
   const row_reader& rows_of(const entity_id& id) const { return world.reader().of(id); }

@@ -1,0 +1,73 @@
+#include "runtime/engine/catalog/processor.hpp"
+
+#include "runtime/engine/machine/slice_budget.hpp"
+#include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/rows/stored_rows.hpp"
+
+namespace tutti::engine {
+
+namespace {
+
+// All shards walk at once, and a workflow that is woken takes memory.
+constexpr std::size_t workflows_per_slice = 16;
+constexpr time_ms walk_pause_ms = 200;
+
+} // namespace
+
+status catalog_processor::on(const count_workflow& x) {
+  mem_.state.workflow_count += x.change;
+  return walk_if_outdated();
+}
+
+status catalog_processor::on(const resume_entity&) {
+  return walk_if_outdated();
+}
+
+status catalog_processor::on(const timer_fired& x) {
+  return x.due == mem_.state.due ? walk() : status{unit{}};
+}
+
+status catalog_processor::walk_if_outdated() {
+  auto& state = mem_.state;
+  if (state.policy == ctx_.options->retention)
+    return unit{};
+  state.policy = ctx_.options->retention;
+  state.next_key = rows::table('W').first;
+  return state.due == 0 ? walk() : status{unit{}};
+}
+
+status catalog_processor::walk() {
+  auto& state = mem_.state;
+  slice_budget budget{workflows_per_slice};
+  const auto from = state.next_key;
+  auto ok = ctx_.rows->scan(from, rows::table('W').second, [&](auto key, auto value) {
+    // One damaged row must not hide the other workflows.
+    const auto one = model::decode<workflow_state>(value);
+    if (one && one->latest_version != 0 && !retention_is_current(*one, ctx_.options->retention))
+      send(workflow_entity(one->workflow_id), resume_entity{});
+    state.next_key = std::string{key} + '\0';
+    return budget.spend(value.size());
+  });
+  // Workflows that were woken just now have yet to count themselves.
+  if (budget.has_room() && out_.sends.empty()) {
+    state.count_is_complete = true;
+    state.next_key.clear();
+    state.due = 0;
+  } else {
+    state.due = std::max(ctx_.now + walk_pause_ms, state.due + 1);
+    arm(timer_kind::retention, state.due);
+  }
+  return ok;
+}
+
+status catalog_processor::finish() {
+  invariant(mem_.state.policy.has_value(), "a catalog begins with a walk");
+  write_row(std::string{catalog_key}, mem_.state);
+  return unit{};
+}
+
+result<outcome> decide(catalog_memory& memory, const message& what, const surroundings& ctx) {
+  return process(catalog_processor{memory, ctx}, what);
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,28 @@
+#include "runtime/engine/catalog/state.hpp"
+
+#include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/rows/rows.hpp"
+
+namespace tutti::engine {
+
+result<catalog_memory> load_catalog(const entity_id&, const row_reader& reader) {
+  auto row = read_row<catalog_state>(reader, catalog_key);
+  if (!row)
+    return row.error();
+  return catalog_memory{.state = row->value_or(catalog_state{})};
+}
+
+bool catalog_is_outdated(const row_reader& reader, const retention_policy& policy) {
+  const auto row = read_row<catalog_state>(reader, catalog_key);
+  if (!row || *row)
+    return !row || (*row)->policy != policy;
+  auto has_workflows = false;
+  const auto [from, to] = rows::table('W');
+  const auto ok = reader.scan(from, to, [&](std::string_view, std::string_view) {
+    has_workflows = true;
+    return false;
+  });
+  return !ok || has_workflows;
+}
+
+} // namespace tutti::engine

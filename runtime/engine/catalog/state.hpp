@@ -1,0 +1,47 @@
+#pragma once
+
+#include "runtime/engine/messages/retention.hpp"
+#include "runtime/engine/rows/row_reader.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+/// The catalog of a shard counts its workflows. After an upgrade, and when the retention options
+/// have changed, it walks over them once and wakes those that are affected.
+namespace tutti::engine {
+
+inline constexpr std::string_view catalog_key = "1";
+
+/// The one row of table 1. Stored: append members only.
+struct catalog_state {
+  std::int64_t workflow_count = 0;
+  bool count_is_complete = false;
+  /// The options that the latest walk applies; none before the first walk.
+  std::optional<retention_policy> policy;
+  std::string next_key; ///< where the walk goes on
+  time_ms due = 0;      ///< when it goes on; 0 = it is over
+
+  bool operator==(const catalog_state&) const = default;
+
+  template <class Self = catalog_state>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "workflow_count", &Self::workflow_count),
+                      field(2, "count_is_complete", &Self::count_is_complete),
+                      field(3, "policy", &Self::policy), field(4, "next_key", &Self::next_key),
+                      field(5, "due", &Self::due));
+  }
+};
+
+struct catalog_memory {
+  catalog_state state;
+};
+
+result<catalog_memory> load_catalog(const entity_id& id, const row_reader& reader);
+
+/// Whether a new leader has to resume the catalog. True also if the rows cannot be read.
+bool catalog_is_outdated(const row_reader& reader, const retention_policy& policy);
+
+} // namespace tutti::engine

@@ -1,0 +1,125 @@
+#pragma once
+
+#include "runtime/engine/messages/address.hpp"
+#include "runtime/model/retention.hpp"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+/// The messages by which ended runs are removed. Stored: append members only.
+namespace tutti::engine {
+
+/// A complete retention policy. The initial values keep everything; they are the stored format,
+/// not the defaults of the options.
+struct retention_policy {
+  time_ms max_age_ms = model::forever_ms;
+  time_ms keep_failed_ms = 0;
+  std::int64_t max_runs = 0; ///< 0 = any number
+  std::int64_t min_runs = 0;
+  /// Nobody chose `max_age_ms`, so runs from before the upgrade age from the upgrade on.
+  bool default_age = false;
+
+  bool operator==(const retention_policy&) const = default;
+
+  template <class Self = retention_policy>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "max_age_ms", &Self::max_age_ms),
+                      field(2, "keep_failed_ms", &Self::keep_failed_ms),
+                      field(3, "max_runs", &Self::max_runs), field(4, "min_runs", &Self::min_runs),
+                      field(5, "default_age", &Self::default_age));
+  }
+};
+
+/// The instances `first..last` of a workflow.
+struct instance_span {
+  std::int64_t first = 0;
+  std::int64_t last = 0;
+  bool has_loops = false;
+
+  bool operator==(const instance_span&) const = default;
+
+  template <class Self = instance_span>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "first", &Self::first), field(2, "last", &Self::last),
+                      field(3, "has_loops", &Self::has_loops));
+  }
+};
+
+/// A workflow has one shard erase the rows of instances that have expired.
+struct purge_runs {
+  std::int64_t internal_id = 0;
+  std::vector<instance_span> spans;
+  /// Runs whose end the workflow may know before their own shard has stored it.
+  std::vector<entity_id> awaited;
+  std::int64_t copies_below = 0; ///< copies of definitions below this version go too
+
+  bool operator==(const purge_runs&) const = default;
+
+  template <class Self = purge_runs>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "internal_id", &Self::internal_id), field(2, "spans", &Self::spans),
+                      field(3, "awaited", &Self::awaited),
+                      field(4, "copies_below", &Self::copies_below));
+  }
+};
+
+/// The response to `purge_runs`.
+struct runs_purged {
+  std::int64_t internal_id = 0;
+
+  bool operator==(const runs_purged&) const = default;
+
+  template <class Self = runs_purged>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "internal_id", &Self::internal_id));
+  }
+};
+
+/// Asks the workflow of a parent whether an expired child may go. A parent that still runs may read
+/// the child's values, and gives no response.
+struct ask_parent {
+  std::int64_t parent_instance_id = 0;
+  entity_id child;
+
+  bool operator==(const ask_parent&) const = default;
+
+  template <class Self = ask_parent>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "parent_instance_id", &Self::parent_instance_id),
+                      field(2, "child", &Self::child));
+  }
+};
+
+/// The response to `ask_parent`.
+struct release_child {
+  entity_id child;
+
+  bool operator==(const release_child&) const = default;
+
+  template <class Self = release_child>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "child", &Self::child));
+  }
+};
+
+/// A workflow tells the catalog of its shard that it exists (+1) or was deleted (-1).
+struct count_workflow {
+  std::int64_t change = 0;
+
+  bool operator==(const count_workflow&) const = default;
+
+  template <class Self = count_workflow>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "change", &Self::change));
+  }
+};
+
+} // namespace tutti::engine

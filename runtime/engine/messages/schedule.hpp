@@ -1,0 +1,121 @@
+#pragma once
+
+#include "runtime/engine/messages/address.hpp"
+#include "runtime/model/time_trigger.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+/// What a workflow and its schedule tell each other. Stored: append members only.
+namespace tutti::engine {
+
+/// How far one trigger is. Epoch ms.
+struct trigger_progress {
+  std::int64_t last = 0; ///< the last run that was started, else when it was subscribed
+  std::int64_t next = 0; ///< the first run behind it; 0 = there is none
+
+  bool operator==(const trigger_progress&) const = default;
+
+  template <class Self = trigger_progress>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "last", &Self::last), model::field(2, "next", &Self::next));
+  }
+};
+
+/// The row beside that of a workflow, there as long as its active version has time triggers that
+/// are not disabled.
+struct schedule_state {
+  /// Of the whole list. Another list is another schedule, which knows nothing of this one's runs.
+  std::string trigger_uuid;
+  std::int64_t subscribed = 0;            ///< epoch ms; where intervals without a start begin
+  std::vector<trigger_progress> triggers; ///< in the order of the definition
+  std::int64_t due = 0;                   ///< when the timer fires; 0 = there is none
+  /// Why runs that are due have not begun; empty = nothing keeps them.
+  std::string held_up;
+  /// Empty while the workflow owns the row, as it does before protocol 3.
+  std::vector<model::time_trigger> definitions;
+
+  bool operator==(const schedule_state&) const = default;
+
+  template <class Self = schedule_state>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "trigger_uuid", &Self::trigger_uuid),
+                      field(2, "subscribed", &Self::subscribed),
+                      field(3, "triggers", &Self::triggers), field(4, "due", &Self::due),
+                      field(5, "held_up", &Self::held_up),
+                      field(6, "definitions", &Self::definitions));
+  }
+};
+
+/// Puts time triggers in force, or none. A schedule with the same triggers goes on where it was.
+struct set_schedule {
+  std::optional<schedule_state> next;
+
+  bool operator==(const set_schedule&) const = default;
+
+  template <class Self = set_schedule>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "next", &Self::next));
+  }
+};
+
+/// One time at which one trigger fires.
+struct due_run {
+  std::int64_t trigger = 0; ///< its index in the definition
+  time_ms time = 0;         ///< jitter included
+  time_ms following = 0;    ///< the trigger's next time; 0 = none
+  std::string request_id;
+  std::optional<std::string> timezone;
+
+  bool operator==(const due_run&) const = default;
+
+  template <class Self = due_run>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "trigger", &Self::trigger), field(2, "time", &Self::time),
+                      field(3, "following", &Self::following),
+                      field(4, "request_id", &Self::request_id),
+                      field(5, "timezone", &Self::timezone));
+  }
+};
+
+/// A schedule asks its workflow for runs, the earliest first. Request ids make it safe to repeat.
+struct start_scheduled {
+  std::string trigger_uuid;
+  time_ms due = 0; ///< the timer that fired
+  std::vector<due_run> runs;
+  std::vector<std::string> next_requests; ///< runs that are due too and come with the next message
+
+  bool operator==(const start_scheduled&) const = default;
+
+  template <class Self = start_scheduled>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "trigger_uuid", &Self::trigger_uuid), field(2, "due", &Self::due),
+                      field(3, "runs", &Self::runs),
+                      field(4, "next_requests", &Self::next_requests));
+  }
+};
+
+/// The response to `start_scheduled`.
+struct scheduled_started {
+  std::string trigger_uuid;
+  time_ms due = 0;
+  std::vector<due_run> runs; ///< those that exist now
+  std::string held_up;       ///< why the others do not
+
+  bool operator==(const scheduled_started&) const = default;
+
+  template <class Self = scheduled_started>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "trigger_uuid", &Self::trigger_uuid), field(2, "due", &Self::due),
+                      field(3, "runs", &Self::runs), field(4, "held_up", &Self::held_up));
+  }
+};
+
+} // namespace tutti::engine

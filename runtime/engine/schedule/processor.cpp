@@ -1,0 +1,56 @@
+#include "runtime/engine/schedule/processor.hpp"
+
+#include "runtime/engine/rows/rows.hpp"
+
+namespace tutti::engine {
+
+status schedule_processor::on(const set_schedule& x) {
+  auto& state = mem_.state;
+  if (state && x.next && state->trigger_uuid == x.next->trigger_uuid)
+    return unit{};
+  if (state && state->due != 0)
+    disarm(timer_kind::time_trigger, state->due);
+  if (state && !x.next)
+    erase_row(rows::schedule(mem_.workflow_id));
+  state = x.next;
+  if (state)
+    write_and_arm();
+  return unit{};
+}
+
+/// Nothing is written here: the request is durable, and its response brings the progress back.
+status schedule_processor::on(const timer_fired& x) {
+  auto& state = mem_.state;
+  if (state && state->due == x.due)
+    send(workflow_entity(mem_.workflow_id),
+         plan_starts(*state, mem_.workflow_id, state->definitions, ctx_.now));
+  return unit{};
+}
+
+status schedule_processor::on(const scheduled_started& x) {
+  auto& state = mem_.state;
+  if (!state || state->due != x.due || state->trigger_uuid != x.trigger_uuid)
+    return unit{};
+  advance_schedule(*state, x, ctx_.now);
+  write_and_arm();
+  return unit{};
+}
+
+void schedule_processor::write_and_arm() {
+  const auto& state = *mem_.state;
+  invariant(!state.definitions.empty(), "a schedule knows its triggers");
+  write_row(rows::schedule(mem_.workflow_id), state);
+  if (state.due != 0)
+    arm(timer_kind::time_trigger, state.due);
+}
+
+status schedule_processor::finish() {
+  out_.at_rest = out_.sends.empty();
+  return unit{};
+}
+
+result<outcome> decide(schedule_memory& memory, const message& what, const surroundings& ctx) {
+  return process(schedule_processor{memory, ctx}, what);
+}
+
+} // namespace tutti::engine

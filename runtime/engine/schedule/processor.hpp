@@ -1,0 +1,27 @@
+#pragma once
+
+#include "runtime/engine/machine/processor.hpp"
+#include "runtime/engine/schedule/entity.hpp"
+
+namespace tutti::engine {
+
+class schedule_processor : public processor {
+public:
+  using inbox = schedule_inbox;
+
+  schedule_processor(schedule_memory& memory, const surroundings& ctx)
+    : processor(ctx),
+      mem_(memory) {}
+
+  status on(const set_schedule& x);
+  status on(const timer_fired& x);
+  status on(const scheduled_started& x);
+  status finish();
+
+private:
+  void write_and_arm();
+
+  schedule_memory& mem_;
+};
+
+} // namespace tutti::engine

@@ -1,0 +1,144 @@
+#include "runtime/engine/workflow/processor.hpp"
+
+#include <algorithm>
+
+/// The life of a run as its workflow records it: admitted, launched, ended, forgotten.
+namespace tutti::engine {
+
+status workflow_processor::on(const run_ended& x) {
+  auto summary = summary_of({x.instance_id, x.run_id});
+  if (!summary)
+    return summary.error();
+  if (!*summary || is_terminal((*summary)->status)) {
+    auto& stops = mem_.state.stops;
+    auto awaited = stops && stops->awaited == queue_position{x.instance_id, x.run_id};
+    return awaited ? continue_stops() : status{unit{}};
+  }
+  auto next = std::move(**summary);
+  next.status = x.status;
+  next.clearings = mem_.state.clearings;
+  next.start_time = x.start_time;
+  next.end_time = x.end_time;
+  record_end({x.instance_id, x.run_id}, std::move(next));
+  return dequeue();
+}
+
+run_summary workflow_processor::summary_for(const run_spec& spec) const {
+  run_summary out;
+  out.uuid = spec.uuid;
+  out.version_id = spec.version_id;
+  out.create_time = ctx_.now;
+  out.clearings = mem_.state.clearings;
+  if (!spec.is_child)
+    return out;
+  for (const auto& above : spec.initiator.ancestors)
+    if (!is_inline(above.workflow_id)) {
+      out.parent_workflow_id = above.workflow_id;
+      out.parent_instance_id = above.instance_id;
+    }
+  return out;
+}
+
+/// `summary` tells whether the run is queued, running, or has ended already.
+void workflow_processor::record_admission(run_ref run, run_summary summary) {
+  auto& state = mem_.state;
+  const auto& id = state.workflow_id;
+  invariant((run.second == 1) == (run.first == state.latest_instance_id + 1),
+            "a new instance has the next number");
+  state.latest_instance_id = std::max(state.latest_instance_id, run.first);
+  summary.pinned = pin_if_old(summary.version_id, run.first);
+  write_row(rows::request(id, summary.uuid),
+            rows::run_reference{.instance_id = run.first, .run_id = run.second});
+  if (is_terminal(summary.status)) {
+    state.blocking_failures += blocks(state, summary) ? 1 : 0;
+    plan_expiry(run.first);
+  } else if (summary.queued) {
+    mem_.queue.insert(std::lower_bound(mem_.queue.begin(), mem_.queue.end(), run), run);
+    write_bytes(rows::queued(id, run.first, run.second), {});
+  } else {
+    mem_.running.push_back(run);
+    write_bytes(rows::active(id, run.first, run.second), {});
+  }
+  summaries_[run] = std::move(summary);
+  touch();
+}
+
+void workflow_processor::record_launch(run_ref run, run_summary summary) {
+  invariant(!is_terminal(summary.status), "a run that has ended never begins");
+  leave_queue(run);
+  summary.queued = false;
+  mem_.running.push_back(run);
+  write_bytes(rows::active(mem_.state.workflow_id, run.first, run.second), {});
+  summaries_[run] = std::move(summary);
+  touch();
+}
+
+/// `summary.queued` still tells where the run was.
+void workflow_processor::record_end(run_ref run, run_summary summary) {
+  invariant(is_terminal(summary.status), "a run ends with a terminal status");
+  if (std::exchange(summary.queued, false)) {
+    leave_queue(run);
+  } else {
+    if (auto at = std::find(mem_.running.begin(), mem_.running.end(), run);
+        at != mem_.running.end())
+      mem_.running.erase(at);
+    erase_row(rows::active(mem_.state.workflow_id, run.first, run.second));
+  }
+  mem_.state.blocking_failures += blocks(mem_.state, summary) ? 1 : 0;
+  plan_expiry(run.first);
+  summaries_[run] = std::move(summary);
+  touch();
+}
+
+/// A restart or a user lets others pass a failed run.
+void workflow_processor::clear_failure(run_ref run, run_summary summary) {
+  invariant(blocks(mem_.state, summary), "a failure is cleared once");
+  summary.unblocked = true;
+  mem_.state.blocking_failures = std::max<std::int64_t>(0, mem_.state.blocking_failures - 1);
+  plan_expiry(run.first);
+  summaries_[run] = std::move(summary);
+  touch();
+}
+
+/// Erases what the workflow's shard knows about an expired run.
+void workflow_processor::forget_run(run_ref run, const run_summary& summary) {
+  auto& state = mem_.state;
+  invariant(is_terminal(summary.status), "only ended runs expire");
+  if (blocks(state, summary) && state.blocking_failures > 0)
+    --state.blocking_failures;
+  erase_row(rows::summary(state.workflow_id, run.first, run.second));
+  erase_row(rows::request(state.workflow_id, summary.uuid));
+}
+
+void workflow_processor::leave_queue(run_ref run) {
+  const auto at = std::lower_bound(mem_.queue.begin(), mem_.queue.end(), run);
+  invariant(at != mem_.queue.end() && *at == run, "a queued run is in the queue");
+  mem_.queue.erase(at);
+  erase_row(rows::queued(mem_.state.workflow_id, run.first, run.second));
+}
+
+result<std::optional<run_summary>> workflow_processor::summary_of(run_ref run) const {
+  if (auto changed = summaries_.find(run); changed != summaries_.end())
+    return std::optional{changed->second};
+  return read_row<run_summary>(rows::summary(mem_.state.workflow_id, run.first, run.second));
+}
+
+result<std::optional<run_ref>> workflow_processor::latest_run(std::int64_t instance) const {
+  auto [from, to] = rows::range_of_prefix(rows::runs_prefix('S', mem_.state.workflow_id, instance));
+  std::optional<run_ref> found;
+  auto ok = ctx_.rows->scan_back(from, to, [&](std::string_view key, std::string_view) {
+    if (auto parts = rows::parse_run_key(key))
+      found = run_ref{parts->instance_id, parts->run_id};
+    return false;
+  });
+  if (!ok)
+    return ok.error();
+  return found;
+}
+
+result<std::optional<rows::run_reference>>
+workflow_processor::request_of(const std::string& uuid) const {
+  return read_row<rows::run_reference>(rows::request(mem_.state.workflow_id, uuid));
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,106 @@
+#include "runtime/engine/workflow/state.hpp"
+
+#include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/rows/retention.hpp"
+#include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/rows/stored_rows.hpp"
+
+#include <algorithm>
+
+namespace tutti::engine {
+
+namespace {
+
+std::string retention_age_text(time_ms ms) {
+  const auto seconds = ms / 1000;
+  if (seconds % 86'400 == 0)
+    return std::to_string(seconds / 86'400) + "d";
+  return seconds % 3600 == 0 ? std::to_string(seconds / 3600) + "h" : std::to_string(seconds) + "s";
+}
+
+/// Reads the `count` runs of a table, in order. The newest are looked for first: those that have
+/// left the table were older, as a rule, and a scan would have to step over each of them.
+template <class Runs>
+status load_runs(char table, const std::string& id, std::int64_t count, const row_reader& reader,
+                 Runs& out) {
+  if (count <= 0)
+    return unit{};
+  auto [from, to] = rows::range_of_prefix(rows::workflow_prefix(table, id));
+  auto ok = reader.scan_back(from, to, [&](std::string_view key, std::string_view) {
+    if (auto parts = rows::parse_run_key(key))
+      out.emplace_back(parts->instance_id, parts->run_id);
+    return static_cast<std::int64_t>(out.size()) < count;
+  });
+  std::reverse(out.begin(), out.end());
+  return ok;
+}
+
+} // namespace
+
+result<workflow_memory> load_workflow(const std::string& workflow_id, const row_reader& reader) {
+  workflow_memory mem;
+  mem.state.workflow_id = workflow_id;
+  auto row = read_row<workflow_state>(reader, rows::workflow(workflow_id));
+  if (!row)
+    return row.error();
+  if (!*row)
+    return mem;
+  mem.state = std::move(**row);
+  if (!mem.state.has_schedule_entity) {
+    auto schedule = read_row<schedule_state>(reader, rows::schedule(workflow_id));
+    if (!schedule)
+      return schedule.error();
+    mem.schedule = std::move(*schedule);
+  }
+  if (auto ok = load_runs('Q', workflow_id, mem.state.queued_count, reader, mem.queue); !ok)
+    return ok.error();
+  if (auto ok = load_runs('A', workflow_id, mem.state.active_count, reader, mem.running); !ok)
+    return ok.error();
+  return mem;
+}
+
+retention_policy retention_of(const workflow_state& state, retention_policy for_all) {
+  const auto& own = state.snapshot.properties.retention;
+  if (!own)
+    return for_all;
+  auto age = [](const std::optional<model::parsable_long>& given, time_ms otherwise) {
+    return given ? model::retention_age_ms(*given).value_or(model::forever_ms) : otherwise;
+  };
+  return {.max_age_ms = age(own->max_age, for_all.max_age_ms),
+          .keep_failed_ms = age(own->keep_failed, for_all.keep_failed_ms),
+          .max_runs = own->max_runs.value_or(for_all.max_runs),
+          .min_runs = own->min_runs.value_or(for_all.min_runs),
+          .default_age = for_all.default_age && !own->max_age};
+}
+
+std::int64_t blocking_epoch(const workflow_state& state) {
+  const auto& strategy = state.snapshot.properties.run_strategy;
+  return strategy && strategy->rule == model::run_rule::strict_sequential ? state.clearings + 1 : 0;
+}
+
+bool retention_is_current(const workflow_state& state, const retention_policy& for_all) {
+  const auto& planned = state.retention;
+  return planned.since != 0 && planned.policy == retention_of(state, for_all)
+         && planned.blocking_epoch == blocking_epoch(state);
+}
+
+result<std::optional<error>> expiry_of(const workflow_state& state, std::int64_t instance,
+                                       const row_reader& reader) {
+  if (instance <= state.deleted_instance_id || instance > state.retention.cursor)
+    return std::optional<error>{};
+  const auto kept = reader.get(rows::kept(state.workflow_id, instance));
+  if (!kept)
+    return kept.error();
+  if (*kept)
+    return std::optional<error>{};
+  const auto& policy = state.retention.policy;
+  auto text = "workflow instance [" + state.workflow_id + "][" + std::to_string(instance)
+              + "] had ended and was removed by retention";
+  if (policy.max_age_ms != model::forever_ms)
+    text += "; ended runs are now kept for " + retention_age_text(policy.max_age_ms);
+  if (policy.max_runs != 0)
+    text += "; only the newest " + std::to_string(policy.max_runs) + " stay";
+  return std::optional{error{ec::not_found, std::move(text)}};
+}
+
+} // namespace tutti::engine
