@@ -167,7 +167,8 @@ response details(unsigned http_status, std::string_view name, std::string_view m
 }
 
 response to_response(const error& why) {
-  const bool retryable = why.code == ec::overloaded || why.code == ec::unavailable;
+  const bool retryable = why.code == ec::overloaded || why.code == ec::unavailable
+                         || why.code == ec::disk_full;
   // Failed expressions hold the kinds of their causes, which the message has put into words.
   auto readable = why.details;
   if (!why.kind.empty())
@@ -180,7 +181,7 @@ response to_response(const error& why) {
                         retryable);
   if (why.code == ec::overloaded)
     answer.retry_after_s = overloaded_retry_s;
-  if (why.code == ec::unavailable)
+  if (why.code == ec::unavailable || why.code == ec::disk_full)
     answer.retry_after_s = why == engine::not_all_know() ? upgrade_retry_s : unavailable_retry_s;
   return answer;
 }

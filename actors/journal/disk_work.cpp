@@ -13,7 +13,7 @@ namespace {
 /// The failure of the whole store behind `why`, if there is one. A store that has stopped fails
 /// every write, even an empty one.
 status store_failure(storage::node_store& store, const error& why) {
-  if (why.code == ec::unavailable)
+  if (storage::is_temporary(why.code))
     return why;
   return store.write({}, false);
 }
@@ -38,7 +38,7 @@ status write_shard_by_shard(storage::node_store& store, const disk_work& work,
 status perform_except(storage::node_store& store, disk_work& work,
                       std::vector<storage::shard_id>& refused) {
   for (auto shard : work.drops)
-    if (auto ok = store.drop(shard); !ok && ok.error().code != ec::unavailable)
+    if (auto ok = store.drop(shard); !ok && !storage::is_temporary(ok.error().code))
       return ok;
   for (const auto& x : work.pictures) {
     auto ok = store.install(x.shard, *x.rows);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/journal/recovery_queue.hpp"
 #include "actors/journal/shard_book.hpp"
 #include "actors/journal/shard_clock.hpp"
 #include "actors/journal/shard_keeper.hpp"
@@ -19,7 +20,8 @@
 
 /// The actor that `spawn_shard_keeper` makes; only its own files include this. By topic:
 /// `shard_keeper.cpp` (leadership, deliveries), `keeper_batches.cpp`, `keeper_letters.cpp`,
-/// `keeper_retries.cpp` and `keeper_timers.cpp` (timers, idleness).
+/// `keeper_admission.cpp` (back pressure), `keeper_retries.cpp` and `keeper_timers.cpp` (timers,
+/// idleness).
 namespace tutti::actors::keeper {
 
 namespace rows = engine::rows;
@@ -43,6 +45,7 @@ struct tracked {
   std::uint64_t client = 0;
   std::string timer_key;
   bool in_rows = false;
+  bool admitted = false;   ///< it is due work that its entity has not answered yet
   bool paused = false;     ///< waits for `retry_due`
   int tries = 0;           ///< in a row at which its entity asked for it again
   int failures = 0;        ///< of any kind
@@ -54,6 +57,7 @@ struct slot {
   wire::entity_actor handle;
   std::size_t unhandled = 0;
   std::size_t letters = 0; ///< among them
+  std::size_t admitted = 0; ///< among them
   /// The delivery behind which its others wait: it is in the slow lane, or must come again.
   std::uint64_t held_by = 0;
   std::uint64_t last_batch = 0;
@@ -75,10 +79,14 @@ struct batch {
   std::vector<std::uint64_t> leaving;                           ///< slots at rest
   std::vector<std::uint64_t> again;                             ///< deliveries to repeat
   std::size_t outcomes = 0;
+  std::size_t admitted = 0; ///< outcomes of due work
   std::size_t bytes = 0; ///< of its rows, with those that its messages may still become
 
   bool says_nothing() const { return letters.empty() && work.empty() && replies.empty(); }
 };
+
+/// While the node is over its budget, a shard still begins one piece of due work in this time.
+inline constexpr engine::time_ms trickle_ms = 100;
 
 /// The pause before something that has failed `tries` times is tried again: none at first, then
 /// doubled from 5 ms to 5 s.
@@ -94,6 +102,7 @@ public:
   shard_keeper(caf::actor_config& cfg, keeper_deps deps)
     : super(cfg),
       deps_(std::move(deps)),
+      entity_deps_(std::make_shared<const entity_deps>(deps_.entity)),
       clock_(deps_.limits.timer_window) {
     // nop
   }
@@ -137,6 +146,7 @@ public:
     slots_.clear();
     by_id_.clear();
     deps_ = {};
+    entity_deps_.reset();
   }
 
 private:
@@ -160,6 +170,17 @@ private:
   void drop_slot(std::uint64_t number);
   void drop_some();
 
+  // -- admission ---------------------------------------------------------------------------------
+
+  std::optional<error> refusal_of(const engine::message& request) const;
+  void on_progress();
+  void publish_load();
+  std::size_t admitted() const;
+  bool has_room(engine::time_ms now);
+  void admit_due();
+  void recover_entity(const entity_id& id);
+  std::size_t entities_max() const;
+
   // -- commits ----------------------------------------------------------------------------------
 
   void on_commit(wire::commit& x);
@@ -179,6 +200,7 @@ private:
   void set_aside(std::uint64_t number, tracked& what, const error& why);
   void note_failure(tracked& what, const error& why);
   void resign_if_lasting(const error& why, int failures);
+  void resign(const error& why);
   void retry_after(std::chrono::milliseconds pause, std::uint64_t number, tracked& what);
   void on_retry_due(const wire::retry_due& x);
   void repeat_when_applied(const std::vector<std::uint64_t>& numbers);
@@ -209,12 +231,13 @@ private:
   void plan_post_check();
   void on_post_check();
   void on_tick(const wire::tick& x);
+  bool fire_next_timer(engine::time_ms now);
   void refill_timers();
   void plan_tick();
   void on_sweep();
-  void give_back_memory(std::uint64_t dropped);
 
   keeper_deps deps_;
+  std::shared_ptr<const entity_deps> entity_deps_;
   bool serving_ = false;
   std::string why_not_; ///< why it does not serve, if the log said so
   std::uint64_t epoch_ = 0;
@@ -241,6 +264,14 @@ private:
   std::unordered_map<std::uint64_t, tracked> underway_;
   std::vector<std::uint64_t> fresh_; ///< letters delivered since the last batch closed
   std::uint64_t last_number_ = 0;
+
+  recovery_queue recovery_;
+  std::size_t admitted_at_work_ = 0; ///< due work with entities that are not held up
+  std::int64_t published_load_ = 0;  ///< the share of this shard in the load of the node
+  bool due_work_waits_ = false;
+  engine::time_ms last_admission_ = 0;
+  /// The first key of the time triggers that were passed over while the disk was full.
+  std::optional<std::string> first_held_trigger_;
 
   shard_book book_;
   shard_clock clock_;

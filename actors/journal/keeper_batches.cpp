@@ -54,6 +54,12 @@ void shard_keeper::on_commit(wire::commit& x) {
     if (who.held_by == 0)
       --letters_at_work_;
   }
+  if (std::exchange(t->second.admitted, false)) {
+    --who.admitted;
+    if (who.held_by == 0)
+      --admitted_at_work_;
+    ++open_.admitted;
+  }
   if (x.keeps_order || who.held_by == x.number)
     set_held_by(who, x.keeps_order ? x.number : 0);
   if (x.again) {
@@ -78,11 +84,15 @@ void shard_keeper::on_deciding_slowly(const wire::deciding_slowly& x) {
 
 /// Batches do not wait for the letters of an entity that is held up.
 void shard_keeper::set_held_by(slot& who, std::uint64_t number) {
-  if (who.held_by == 0)
+  if (who.held_by == 0) {
     letters_at_work_ -= who.letters;
+    admitted_at_work_ -= who.admitted;
+  }
   who.held_by = number;
-  if (who.held_by == 0)
+  if (who.held_by == 0) {
     letters_at_work_ += who.letters;
+    admitted_at_work_ += who.admitted;
+  }
 }
 
 /// The message was handled in the batch that is open now: its durable form goes with it.
@@ -196,10 +206,11 @@ void shard_keeper::on_flush(const wire::flush& x) {
   if (x.at_last) {
     lingers_ = false;
     propose();
-    return;
+  } else {
+    flush_sent_ = false;
+    propose_soon();
   }
-  flush_sent_ = false;
-  propose_soon();
+  on_progress();
 }
 
 /// Messages inside the shard are answered within microseconds, as a rule. What they cause goes with
@@ -248,7 +259,7 @@ void shard_keeper::close_batch() {
   if (!deps_.sabotage.forget_inbox)
     book_.write_inbox(open_.rows);
   if (open_.rows.empty() && open_.says_nothing() && open_.leaving.empty()) {
-    open_.bytes = 0;
+    open_.bytes = open_.outcomes = open_.admitted = 0;
     return;
   }
   book_.write_confirmed(open_.rows, erased_letters_max);
@@ -258,6 +269,7 @@ void shard_keeper::close_batch() {
   ++deps_.counters->proposals;
   deps_.counters->rows += open_.rows.size();
   backlog_bytes_ += open_.bytes;
+  deps_.counters->backlog_bytes += open_.bytes;
   in_flight_.push_back(std::move(open_));
   open_ = {};
   propose_closed();
@@ -279,11 +291,13 @@ void shard_keeper::on_committed(const wire::committed& x) {
     in_flight_.pop_front();
     --proposed_;
     backlog_bytes_ -= first.bytes;
+    deps_.counters->backlog_bytes -= first.bytes;
     applied_batch_ = first.number;
     release(first);
   }
   propose_closed();
   propose_soon();
+  on_progress();
 }
 
 void shard_keeper::on_not_committed(const wire::not_committed& x) {

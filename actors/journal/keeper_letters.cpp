@@ -35,6 +35,7 @@ void shard_keeper::on_letters_received(const wire::letters_received& x) {
     return;
   book_.confirm(x.by, x.seq);
   send_next_letters(x.by);
+  publish_load();
 }
 
 void shard_keeper::resend(shard_no to) {

@@ -88,8 +88,11 @@ void shard_keeper::resign_if_lasting(const error& why, int failures) {
   const auto lasts = (why.code == ec::corrupt && failures >= corrupt_reads_max)
                      || (why.code == ec::io && failures >= failed_reads_max);
   const auto& replicated = deps_.entity.limit;
-  if (!lasts || !replicated || !replicated->applies())
-    return;
+  if (lasts && replicated && replicated->applies())
+    resign(why);
+}
+
+void shard_keeper::resign(const error& why) {
   log::error("shard-not-readable", {{"shard", std::to_string(deps_.shard)}, {"why", why.message}});
   // By a message, since the caller still uses what ends with the term.
   send(this, wire::not_committed{epoch_, last_batch_, why});

@@ -1,8 +1,6 @@
 #include "actors/journal/keeper_actor.hpp"
 #include "runtime/base/log.hpp"
 
-#include <malloc.h>
-
 #include <algorithm>
 #include <chrono>
 
@@ -12,18 +10,31 @@ void shard_keeper::on_tick(const wire::tick& x) {
   if (!serving_ || (x.generation != 0 && x.generation != tick_generation_))
     return;
   tick_due_ = 0;
-  auto now = deps_.entity.now();
+  if (first_held_trigger_ && !deps_.resources->disk_shortage())
+    clock_.rewind(*std::exchange(first_held_trigger_, std::nullopt));
+  admit_due();
+}
+
+/// Returns false if no timer is due, or if the next ones cannot be read.
+bool shard_keeper::fire_next_timer(engine::time_ms now) {
   refill_timers();
-  while (auto due = clock_.pop(now)) {
-    ++deps_.counters->timers_fired;
-    if (due->second.timer.kind == engine::timer_kind::time_trigger)
-      ++deps_.counters->time_triggers_fired;
-    deliver({due->second.entity, engine::make_message(due->second.timer)}, origin::timer, 0,
-            std::move(due->first));
+  const auto is_row = clock_.next_is_settled();
+  auto due = clock_.pop(now);
+  if (!due)
+    return false;
+  if (due->second.timer.kind == engine::timer_kind::time_trigger) {
+    // New runs must not take the space that deletion needs. The row stays, and fires later.
+    if (is_row && deps_.resources && deps_.resources->disk_shortage()) {
+      if (!first_held_trigger_ || due->first < *first_held_trigger_)
+        first_held_trigger_ = due->first;
+      return true;
+    }
+    ++deps_.counters->time_triggers_fired;
   }
-  if (timer_failures_ == 0)
-    refill_timers();
-  plan_tick();
+  ++deps_.counters->timers_fired;
+  deliver({std::move(due->second.entity), engine::make_message(due->second.timer)}, origin::timer,
+          0, std::move(due->first));
+  return true;
 }
 
 void shard_keeper::refill_timers() {
@@ -37,7 +48,11 @@ void shard_keeper::refill_timers() {
 }
 
 void shard_keeper::plan_tick() {
-  auto next = clock_.next_due();
+  constexpr engine::time_ms disk_recheck_ms = 1000;
+  auto next = due_work_waits_ ? deps_.entity.now() + trickle_ms : clock_.next_due();
+  if (first_held_trigger_)
+    if (const auto recheck = deps_.entity.now() + disk_recheck_ms; next == 0 || recheck < next)
+      next = recheck;
   if (next == 0 || (tick_due_ != 0 && tick_due_ <= next))
     return;
   tick_due_ = next;
@@ -46,26 +61,8 @@ void shard_keeper::plan_tick() {
   delayed_send(this, std::chrono::milliseconds{wait}, wire::tick{++tick_generation_});
 }
 
-/// The C library keeps what was freed, for ever if much was needed at once: after a midnight with
-/// thousands of runs that is most of the memory of the process.
-void shard_keeper::give_back_memory(std::uint64_t dropped) {
-  constexpr std::uint64_t worth_it = 2'000;
-  const auto before = deps_.counters->idle_dropped.fetch_add(dropped);
-  if (before / worth_it == (before + dropped) / worth_it || !deps_.entity.slow
-      || deps_.counters->trim_queued.exchange(true))
-    return;
-  // It can take hundreds of milliseconds, which a thread of the scheduler does not have.
-  deps_.entity.slow->run({[counters = deps_.counters](const params::hourglass&) {
-                            counters->trim_queued = false;
-                            malloc_trim(0);
-                            return true;
-                          },
-                          [] {}});
-}
-
 void shard_keeper::on_sweep() {
   sweep_planned_ = false;
-  const auto before = slots_.size();
   auto limit = deps_.entity.now() - deps_.limits.passivate_after_ms;
   for (auto behind = recent_.end(); behind != recent_.begin();) {
     const auto number = *std::prev(behind);
@@ -77,7 +74,6 @@ void shard_keeper::on_sweep() {
     else
       --behind;
   }
-  give_back_memory(before - slots_.size());
   if (slots_.empty())
     return;
   sweep_planned_ = true;

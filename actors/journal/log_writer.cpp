@@ -327,8 +327,7 @@ private:
         stalled > deps_.disk_patience && stalled_ticks_ > 2 * deps_.groups.election_ticks)
       return go_down({ec::unavailable, "the disk has finished no write for "
                                          + std::to_string(stalled.count())
-                                         + " ms; writing goes on by itself when it does"},
-                     "disk-stalled");
+                                         + " ms; writing goes on by itself when it does"});
     groups_->tick();
     repeat_reads();
     on_flush(std::max(rounds_max, rounds_ + 1));
@@ -336,16 +335,19 @@ private:
 
   // -- the disk -----------------------------------------------------------------------------------
 
-  void go_down(const error& why, std::string_view passing_event = "disk-full") {
+  void go_down(const error& why) {
     ++deps_.counters->failures;
     down_ = error{ec::unavailable, why.message};
-    final_ = why.code != ec::unavailable;
+    final_ = !storage::is_temporary(why.code);
+    const auto* passing_event = why.code == ec::disk_full ? "disk-full" : "disk-stalled";
     log::error(final_ ? "disk-failed" : passing_event, {{"why", why.message}});
     if (final_)
       down_->message += "; this node answers reads only until it is restarted";
     else
       delayed_send(this, recheck_pause, wire::recheck{});
-    deps_.on_health(&*down_);
+    const error trouble{why.code == ec::disk_full ? ec::disk_full : ec::unavailable,
+                        down_->message};
+    deps_.on_health(&trouble);
     groups_->halt(*down_);
     while (!readings_.empty())
       finish_reads(readings_.begin()->first, *down_);
@@ -367,7 +369,7 @@ private:
     probe.shard = *shard;
     probe.apply.push_back(storage::erase_row("~"));
     auto ok = deps_.store->write({probe}, true);
-    if (!ok && ok.error().code == ec::unavailable) {
+    if (!ok && storage::is_temporary(ok.error().code)) {
       delayed_send(this, recheck_pause, wire::recheck{});
       return;
     }

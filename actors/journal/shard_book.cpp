@@ -10,23 +10,6 @@ namespace rows = engine::rows;
 
 namespace {
 
-/// Visits a table and stops at the first row that `take` refuses with an error.
-status read_table(const engine::row_reader& reader, char letter,
-                  const std::function<status(std::string_view, std::string_view)>& take) {
-  std::optional<error> broken;
-  auto [from, to] = rows::table(letter);
-  auto ok = reader.scan(from, to, [&](std::string_view key, std::string_view value) {
-    if (auto taken = take(key, value); !taken)
-      broken = taken.error();
-    return !broken;
-  });
-  if (!ok)
-    return ok;
-  if (broken)
-    return *broken;
-  return unit{};
-}
-
 /// The last row before `end` in the outbox; none: an empty key.
 result<std::pair<std::string, std::string>> newest_letter(const engine::row_reader& reader,
                                                           std::string_view end) {
@@ -42,6 +25,22 @@ result<std::pair<std::string, std::string>> newest_letter(const engine::row_read
 }
 
 } // namespace
+
+status read_table(const engine::row_reader& reader, char letter,
+                  const std::function<status(std::string_view, std::string_view)>& take) {
+  std::optional<error> broken;
+  auto [from, to] = rows::table(letter);
+  auto ok = reader.scan(from, to, [&](std::string_view key, std::string_view value) {
+    if (auto taken = take(key, value); !taken)
+      broken = taken.error();
+    return !broken;
+  });
+  if (!ok)
+    return ok;
+  if (broken)
+    return *broken;
+  return unit{};
+}
 
 /// The newest letter to each shard is always there, and those that are not confirmed are right
 /// below it. So each of them is asked for by its key: a scan would step over all that were ever
@@ -69,6 +68,7 @@ status shard_book::load_outbox(const engine::row_reader& reader) {
       value = std::move(*below);
     }
     out.deleted = out.confirmed = seq;
+    unconfirmed_ += out.last - seq;
     end = rows::outbox(to, 0);
   }
 }
@@ -100,6 +100,7 @@ void shard_book::confirm(engine::shard_no to, std::uint64_t seq) {
   if (seq <= out.confirmed)
     return;
   seq = std::min(seq, out.last);
+  unconfirmed_ -= seq - out.confirmed;
   for (; out.confirmed < seq && !out.sent.empty(); ++out.confirmed) {
     out.sent_bytes -= out.sent.front();
     out.sent.pop_front();
@@ -223,27 +224,6 @@ shard_book::committed_inbox(std::uint64_t batch) {
 std::uint64_t shard_book::confirmed_for(engine::shard_no from) const {
   auto i = in_.find(from);
   return i == in_.end() ? 0 : i->second.committed;
-}
-
-status load_pending(const engine::row_reader& reader,
-                    std::vector<std::pair<std::uint64_t, engine::envelope>>& out) {
-  return read_table(reader, 'M', [&](std::string_view key, std::string_view value) -> status {
-    auto letter = engine::decode_envelope(value);
-    if (!letter)
-      return letter.error();
-    out.emplace_back(rows::number_of(key), std::move(*letter));
-    return unit{};
-  });
-}
-
-status load_external(const engine::row_reader& reader, std::vector<engine::entity_id>& out) {
-  return read_table(reader, 'X', [&](std::string_view, std::string_view value) -> status {
-    auto id = model::decode<engine::entity_id>(value);
-    if (!id)
-      return id.error();
-    out.push_back(std::move(*id));
-    return unit{};
-  });
 }
 
 } // namespace tutti::actors

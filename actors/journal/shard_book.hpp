@@ -26,7 +26,13 @@ public:
 
   // -- sender -------------------------------------------------------------------------------------
 
-  std::uint64_t next_seq(engine::shard_no to) { return ++out_[to].last; }
+  std::uint64_t next_seq(engine::shard_no to) {
+    ++unconfirmed_;
+    return ++out_[to].last;
+  }
+
+  /// The number of letters to all receivers that are not confirmed.
+  std::uint64_t unconfirmed() const { return unconfirmed_; }
 
   /// A letter whose row of `bytes` bytes is in the open batch. It stays in memory until it is sent,
   /// unless much waits for its receiver already.
@@ -107,13 +113,11 @@ private:
 
   std::map<engine::shard_no, outgoing> out_;
   std::map<engine::shard_no, incoming> in_;
+  std::uint64_t unconfirmed_ = 0;
 };
 
-/// Messages that were delivered and not handled when their batch closed, in order.
-status load_pending(const engine::row_reader& rows,
-                    std::vector<std::pair<std::uint64_t, engine::envelope>>& out);
-
-/// Entities that have something running outside.
-status load_external(const engine::row_reader& rows, std::vector<engine::entity_id>& out);
+/// Visits a table and stops at the first row that `take` refuses with an error.
+status read_table(const engine::row_reader& reader, char letter,
+                  const std::function<status(std::string_view, std::string_view)>& take);
 
 } // namespace tutti::actors

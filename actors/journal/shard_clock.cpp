@@ -87,6 +87,14 @@ std::optional<shard_clock::timer> shard_clock::pop(engine::time_ms now) {
   return timer{std::move(node.key()), std::move(node.mapped())};
 }
 
+void shard_clock::rewind(const std::string& key) {
+  if (!covers(key))
+    return;
+  near_.erase(near_.lower_bound(key), near_.end());
+  horizon_ = key;
+  complete_ = false;
+}
+
 engine::time_ms shard_clock::next_due() const {
   if (!near_.empty())
     return rows::timer_due(near_.begin()->first);

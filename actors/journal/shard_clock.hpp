@@ -40,6 +40,12 @@ public:
   /// The next timer that is due, taken out of memory (its row stays).
   std::optional<timer> pop(engine::time_ms now);
 
+  /// Whether the row of the next timer is applied, so that `rewind` would find it.
+  bool next_is_settled() const { return !near_.empty() && !fresh_.contains(near_.begin()->first); }
+
+  /// Reads the rows from this key on again, also those of timers that were popped.
+  void rewind(const std::string& key);
+
   /// When to look again; 0 = never.
   engine::time_ms next_due() const;
 

@@ -25,11 +25,8 @@ void shard_keeper::recover() {
   auto& disk = *deps_.entity.rows;
   auto letters = book_.load(disk);
   auto timers = deps_.sabotage.forget_timers ? status{unit{}} : clock_.load(disk);
-  std::vector<std::pair<std::uint64_t, envelope>> pending;
-  auto waiting = load_pending(disk, pending);
-  std::vector<entity_id> outside;
-  auto external = load_external(disk, outside);
-  for (auto* ok : {&letters, &timers, &waiting, &external})
+  auto waiting = recovery_.load(disk);
+  for (auto* ok : {&letters, &timers, &waiting})
     if (!*ok) {
       log::error("shard-not-readable",
                  {{"shard", std::to_string(deps_.shard)}, {"why", ok->error().message}});
@@ -43,18 +40,9 @@ void shard_keeper::recover() {
   why_not_.clear();
   log::debug("shard-led", {{"shard", std::to_string(deps_.shard)},
                            {"term", std::to_string(epoch_)},
-                           {"pending", std::to_string(pending.size())}});
+                           {"pending", std::to_string(recovery_.pending_count())}});
   ++deps_.counters->serving;
-  for (auto& [number, letter] : pending) {
-    last_number_ = std::max(last_number_, number);
-    auto& t = underway_[number];
-    t.letter = std::move(letter);
-    t.in_rows = true;
-  }
-  for (auto& [number, letter] : pending)
-    hand(number, underway_[number]);
-  for (auto& id : outside)
-    deliver({id, engine::make_message(engine::resume_entity{})}, origin::request, 0, {});
+  last_number_ = std::max(last_number_, recovery_.last_pending());
   for (shard_no to = 0; to < deps_.entity.options->shards; ++to) {
     if (to == deps_.shard)
       continue;
@@ -62,7 +50,7 @@ void shard_keeper::recover() {
     if (auto peer = deps_.peer(to))
       send(peer, wire::letters_wanted{deps_.shard});
   }
-  plan_tick();
+  admit_due();
 }
 
 /// Memory that ran ahead of the log dies here, and with it every actor of the shard.
@@ -89,7 +77,7 @@ void shard_keeper::stop_serving(const error& why) {
   fresh_.clear();
   in_flight_.clear();
   proposed_ = 0;
-  backlog_bytes_ = 0;
+  deps_.counters->backlog_bytes -= std::exchange(backlog_bytes_, 0);
   open_ = {};
   flush_sent_ = false;
   letters_at_work_ = 0;
@@ -103,43 +91,27 @@ void shard_keeper::stop_serving(const error& why) {
   ++tick_generation_;
   tick_due_ = 0;
   timer_failures_ = 0;
+  recovery_ = {};
+  admitted_at_work_ = 0;
+  due_work_waits_ = false;
+  first_held_trigger_.reset();
+  publish_load();
   for (auto client : waiting)
     refuse(client, answer);
 }
 
 // -- deliveries -----------------------------------------------------------------------------------
 
-void shard_keeper::on_request(wire::request& x) {
-  if (!serving_) {
-    refuse(x.client,
-           {ec::unavailable, why_not_.empty() ? "shard " + std::to_string(deps_.shard)
-                                                  + " does not serve yet; try again"
-                                              : why_not_},
-           true);
-    return;
-  }
-  if (x.client != 0 && underway_.size() >= deps_.limits.underway_max) {
-    refuse(x.client, {ec::overloaded, "shard " + std::to_string(deps_.shard) + " has "
-                                        + std::to_string(underway_.size())
-                                        + " messages under way, the most it takes; slow down"});
-    return;
-  }
-  if (x.client != 0 && backlog_bytes_ > deps_.limits.backlog_bytes_max) {
-    refuse(x.client, {ec::overloaded, "shard " + std::to_string(deps_.shard) + " has "
-                                        + std::to_string(backlog_bytes_)
-                                        + " bytes that wait for the disk; slow down"});
-    return;
-  }
-  deliver({std::move(x.to), std::move(x.what)}, origin::request, x.client, {});
-}
-
 void shard_keeper::deliver(envelope letter, origin from, std::uint64_t client,
                            std::string timer_key) {
+  if (!recovery_.empty())
+    recover_entity(letter.to);
   auto number = ++last_number_;
   auto& t = underway_[number];
   t.letter = std::move(letter);
   t.from = from;
   t.client = client;
+  t.admitted = from == origin::timer;
   t.timer_key = std::move(timer_key);
   if (from == origin::letter)
     fresh_.push_back(number);
@@ -153,6 +125,11 @@ void shard_keeper::hand(std::uint64_t number, tracked& what) {
     ++to.letters;
     if (to.held_by == 0)
       ++letters_at_work_;
+  }
+  if (what.admitted) {
+    ++to.admitted;
+    if (to.held_by == 0)
+      ++admitted_at_work_;
   }
   ++deps_.counters->deliveries;
   if (log::enabled(log::level::debug))
@@ -172,13 +149,13 @@ slot& shard_keeper::slot_of(const entity_id& id) {
     recent_.splice(recent_.begin(), recent_, known.place);
     return known;
   }
-  if (slots_.size() >= deps_.limits.active_max)
+  if (slots_.size() >= entities_max())
     drop_some();
   auto number = ++last_slot_;
   auto& fresh = slots_[number];
   fresh.id = id;
   fresh.used = now;
-  fresh.handle = spawn_entity(system(), deps_.entity, id, epoch_, number, self_handle());
+  fresh.handle = spawn_entity(system(), entity_deps_, id, epoch_, number, self_handle());
   recent_.push_front(number);
   fresh.place = recent_.begin();
   by_id_.emplace(id, number);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/journal/node_resources.hpp"
 #include "actors/run/entity.hpp"
 #include "actors/wire/shard_messages.hpp"
 #include "runtime/base/limits.hpp"
@@ -19,6 +20,8 @@ struct keeper_limits {
   std::size_t active_max = 512;
   /// Messages on their way to entities; over it requests of clients are refused.
   std::size_t underway_max = 20'000;
+  /// Due work waits on disk while `keeper_counters::load` of the whole node is over this.
+  std::int64_t node_load_max = 8000;
   /// Timers kept in memory; the later ones are only rows.
   std::size_t timer_window = 4096;
   /// An entity that heard nothing for so long leaves memory.
@@ -31,7 +34,7 @@ struct keeper_limits {
   std::size_t window = 2;
   /// A batch is closed before it gets larger; a larger outcome is a batch of its own.
   std::size_t batch_bytes = std::size_t{4} << 20U;
-  /// Bytes of closed batches that are not committed; over it requests of clients are refused.
+  /// Bytes of closed batches of the whole node that are not committed; over it clients are refused.
   std::size_t backlog_bytes_max = std::size_t{256} << 20U;
 };
 
@@ -47,11 +50,11 @@ struct keeper_counters {
   std::atomic<std::uint64_t> time_triggers_fired{0}; ///< among them
   std::atomic<std::uint64_t> failures{0};
   std::atomic<std::uint64_t> transient_failures{0}; ///< among them: rows not readable, or late
-  std::atomic<std::uint64_t> idle_dropped{0}; ///< entities that left memory as nothing happened
   std::atomic<std::int64_t> active{0};
   std::atomic<std::int64_t> serving{0};
-  /// No total: a keeper has asked the slow lane to give freed memory back to the system.
-  std::atomic<bool> trim_queued{false};
+  /// The work in progress now, in messages; see `shard_keeper::publish_load`.
+  std::atomic<std::int64_t> load{0};
+  std::atomic<std::size_t> backlog_bytes{0};
 };
 
 /// What can be broken on purpose, so that tests prove that they would see it. Never set outside
@@ -84,6 +87,8 @@ struct keeper_deps {
   std::function<wire::shard_keeper_actor(engine::shard_no)> peer;
   /// Null on a node alone. Outlives the keeper.
   keeper_peers* peers = nullptr;
+  /// Null if disk and memory are not watched.
+  std::shared_ptr<node_resources> resources;
   keeper_limits limits;
   std::shared_ptr<keeper_counters> counters;
   keeper_sabotage sabotage;

@@ -13,7 +13,8 @@ namespace tutti::actors {
 
 namespace {
 
-constexpr std::int64_t layout_version = 1;
+/// Version 2 may hold the rows, timers and messages of protocol 3.
+constexpr std::int64_t layout_version = 2;
 
 struct format {
   std::int64_t version = 0;
@@ -60,6 +61,12 @@ bool is_format_lost(const std::filesystem::path& file) {
   return zeros == size;
 }
 
+status save_format(const std::filesystem::path& file, const format& x) {
+  return write_durable_file(file, "version " + std::to_string(x.version) + "\nshards "
+                                    + std::to_string(x.shards) + "\nnode " + std::to_string(x.node)
+                                    + "\n");
+}
+
 status write_format(const std::filesystem::path& file, const std::filesystem::path& store,
                     folder_numbers numbers, const numbers_source& recover) {
   std::error_code ignored;
@@ -72,9 +79,7 @@ status write_format(const std::filesystem::path& file, const std::filesystem::pa
                                      {"shards", std::to_string(numbers.shards)},
                                      {"node", std::to_string(numbers.node_id)}});
   }
-  return write_durable_file(file, "version " + std::to_string(layout_version) + "\nshards "
-                                    + std::to_string(numbers.shards) + "\nnode "
-                                    + std::to_string(numbers.node_id) + "\n");
+  return save_format(file, {.version = 1, .shards = numbers.shards, .node = numbers.node_id});
 }
 
 error unusable_folder(const std::filesystem::path& folder, const std::string& why) {
@@ -173,6 +178,15 @@ result<data_folder> open_data_folder(const std::filesystem::path& folder, std::i
   found.shards = static_cast<engine::shard_no>(f->shards);
   found.node_id = f->node;
   return found;
+}
+
+status raise_layout_version(const std::filesystem::path& folder) {
+  auto found = read_format(folder / "format");
+  if (!found)
+    return found.error();
+  if (std::exchange(found->version, layout_version) == layout_version)
+    return unit{};
+  return save_format(folder / "format", *found);
 }
 
 } // namespace tutti::actors

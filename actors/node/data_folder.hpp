@@ -13,7 +13,7 @@ namespace tutti::actors {
 
 /// The folder that holds everything of a node.
 ///
-///     <data>/format   version of the layout, number of shards, number of the node; written once
+///     <data>/format   version of the layout, number of shards, number of the node
 ///     <data>/store    rows and log (RocksDB)
 ///     <data>/runs     a folder per attempt of a local process: logs, results
 struct data_folder {
@@ -48,5 +48,9 @@ result<std::optional<folder_numbers>> numbers_in_store(const storage::node_store
 /// again from `recover`.
 result<data_folder> open_data_folder(const std::filesystem::path& folder, std::int64_t shards,
                                      std::int64_t node_id, const numbers_source& recover = {});
+
+/// Makes earlier releases refuse the folder. Call it before anything is written that they would
+/// misread.
+status raise_layout_version(const std::filesystem::path& folder);
 
 } // namespace tutti::actors

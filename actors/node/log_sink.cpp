@@ -4,6 +4,7 @@
 #include "runtime/base/log.hpp"
 
 #include <spdlog/sinks/basic_file_sink.h>
+#include <spdlog/sinks/dist_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 
@@ -47,6 +48,18 @@ void write_line(log::level at, std::string_view event, log::fields what) {
   spdlog::log(to_spdlog(at), "{}", line);
 }
 
+/// Throws `spdlog_ex`.
+spdlog::sink_ptr open_sink(const std::string& file) {
+  spdlog::sink_ptr sink;
+  if (file.empty())
+    sink = std::make_shared<spdlog::sinks::stderr_sink_mt>();
+  else
+    sink = std::make_shared<spdlog::sinks::basic_file_sink_mt>(file);
+  sink->set_formatter(std::make_unique<spdlog::pattern_formatter>("%Y-%m-%dT%H:%M:%S.%eZ %l %v",
+                                                                  spdlog::pattern_time_type::utc));
+  return sink;
+}
+
 } // namespace
 
 std::string log_value(std::string_view text) {
@@ -69,9 +82,8 @@ std::string log_value(std::string_view text) {
 
 status start_log(const std::string& level, const std::string& file) {
   try {
-    auto logger = file.empty() ? spdlog::stderr_logger_mt("tuttid")
-                               : spdlog::basic_logger_mt("tuttid", file);
-    logger->set_pattern("%Y-%m-%dT%H:%M:%S.%eZ %l %v", spdlog::pattern_time_type::utc);
+    auto logger = std::make_shared<spdlog::logger>(
+      "tuttid", std::make_shared<spdlog::sinks::dist_sink_mt>(std::vector{open_sink(file)}));
     logger->set_level(spdlog::level::debug);
     logger->flush_on(spdlog::level::info);
     spdlog::set_default_logger(std::move(logger));
@@ -81,6 +93,16 @@ status start_log(const std::string& level, const std::string& file) {
   }
   log::set_sink(write_line, to_level(level));
   return unit{};
+}
+
+void reopen_log(const std::string& file) {
+  try {
+    auto& sink = *spdlog::default_logger_raw()->sinks().front();
+    static_cast<spdlog::sinks::dist_sink_mt&>(sink).set_sinks({open_sink(file)});
+    log::info("log-reopened");
+  } catch (const spdlog::spdlog_ex& why) {
+    log::warning("log-not-reopened", {{"why", why.what()}});
+  }
 }
 
 } // namespace tutti::actors

@@ -6,6 +6,7 @@
 #include "actors/node/kubernetes_place.hpp"
 #include "actors/node/uuid.hpp"
 #include "actors/node/version.hpp"
+#include "actors/node/workflow_sizes.hpp"
 #include "actors/remote/pods.hpp"
 #include "actors/run/executor.hpp"
 #include "actors/run/gateway.hpp"
@@ -132,6 +133,10 @@ status node::open(const store_tuner& tune) {
   }
   if (auto ok = prepare_data_folder(options_.data); !ok)
     return ok;
+  resources_
+    = std::make_shared<resource_watch>(options_.data,
+                                       static_cast<std::uint64_t>(options_.reserve_disk_bytes),
+                                       ::tutti::config::memory_of_machine());
   auto seat = take_seat(options_, program_version, spoken_by(options_), wall_ms() / ms_per_s);
   if (!seat)
     return seat.error();
@@ -155,6 +160,10 @@ status node::open(const store_tuner& tune) {
                                               make_daemon_host(options_, later_.emplace()));
   if (auto ok = open_store(*folder, tune); !ok)
     return ok;
+  // In a cluster the protocol in the seat keeps older releases out, once all nodes are upgraded.
+  if (!cluster_)
+    if (auto ok = raise_layout_version(options_.data); !ok)
+      return ok;
   return open_runner(*folder);
 }
 
@@ -162,7 +171,9 @@ status node::open_store(const data_folder& folder, const store_tuner& tune) {
   storage::rocks_options tuning;
   tuning.write_buffer_bytes = static_cast<std::uint64_t>(options_.write_buffer_bytes);
   tuning.block_cache_bytes = static_cast<std::uint64_t>(options_.block_cache_bytes);
-  tuning.reserve_bytes = static_cast<std::uint64_t>(options_.reserve_disk_bytes);
+  tuning.reserve_bytes = resources_->floor_bytes();
+  tuning.lasting_tables = history_tables;
+  tuning.scarce_bytes = 2 * static_cast<std::uint64_t>(options_.reserve_disk_bytes);
   tuning.open_files_max = static_cast<int>(files_.store_files);
   if (tune)
     tune(tuning);
@@ -206,11 +217,15 @@ status node::spawn() {
   for (engine::shard_no shard = 0; shard < shards_; ++shard)
     caf::anon_send(map_->keeper(shard), wire::begin{});
   watch_clock();
+  // The first look makes the ballast, or logs that the disk is full.
+  resources_->disk_shortage();
   return unit{};
 }
 
 void node::start_log_writer() {
   log_writer_deps log{store_, counters_.log, steady_us, [this](const error* why) {
+                        if (why && why->code == ec::disk_full)
+                          resources_->on_store_full();
                         std::lock_guard guard{trouble_lock_};
                         trouble_ = why ? std::optional{*why} : std::nullopt;
                       }};
@@ -271,6 +286,7 @@ std::shared_ptr<const engine::engine_options> node::engine_options() const {
 }
 
 void node::start_keepers() {
+  const auto memory = ::tutti::config::plan_memory(::tutti::config::memory_of_machine());
   const auto language = process_language();
   const auto limits = engine_options();
   for (engine::shard_no shard = 0; shard < shards_; ++shard) {
@@ -292,6 +308,9 @@ void node::start_keepers() {
       = std::max(active_min, static_cast<std::size_t>(options_.entities_in_memory) / shards_);
     deps.limits.timer_window = static_cast<std::size_t>(options_.timers_in_memory);
     deps.limits.passivate_after_ms = options_.passivate_after_ms;
+    deps.limits.node_load_max = options_.entities_in_memory / 3;
+    deps.limits.backlog_bytes_max = static_cast<std::size_t>(memory.backlog_bytes);
+    deps.resources = resources_;
     deps.counters = counters_.keepers;
     if (cluster_)
       cluster_->wire_up(deps);
@@ -451,7 +470,12 @@ bool node::wait_until_serving(std::chrono::milliseconds patience) const {
 
 std::optional<error> node::trouble() const {
   std::lock_guard guard{trouble_lock_};
-  return trouble_;
+  return trouble_ ? trouble_ : resources_->disk_shortage();
+}
+
+bool node::waits_for_space() const {
+  const std::lock_guard guard{trouble_lock_};
+  return trouble_ && trouble_->code == ec::disk_full;
 }
 
 } // namespace tutti::actors

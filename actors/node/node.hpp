@@ -3,9 +3,11 @@
 #include "actors/journal/log_writer.hpp"
 #include "actors/journal/shard_keeper.hpp"
 #include "actors/node/clock_watch.hpp"
+#include "actors/node/disk_usage.hpp"
 #include "actors/node/file_budget.hpp"
 #include "actors/node/later.hpp"
 #include "actors/node/node_load.hpp"
+#include "actors/node/resource_watch.hpp"
 #include "actors/node/slow_threads.hpp"
 #include "actors/remote/http_caller.hpp"
 #include "actors/wire/shard_map.hpp"
@@ -70,8 +72,11 @@ public:
   /// Waits until all shards serve; false when the time is up.
   bool wait_until_serving(std::chrono::milliseconds patience) const;
 
-  /// Why writes are not possible now; nothing if all is well.
+  /// Why the node takes no new work now; nothing if all is well.
   std::optional<error> trouble() const;
+
+  /// Whether the disk is so full that no shard can serve.
+  bool waits_for_space() const;
 
   bool read_only() const override { return trouble().has_value(); }
 
@@ -82,6 +87,8 @@ public:
   const storage::node_store& store() const { return *store_; }
 
   std::shared_ptr<const storage::read_view> rows() const { return store_; }
+
+  disk_usage used_disk() const { return disk_meter_.read(options_.data, *store_, shards_); }
 
   const node_counters& counters() const { return counters_; }
 
@@ -136,6 +143,7 @@ private:
   file_budget files_;
   node_counters counters_;
   std::shared_ptr<const params::operator_defaults> default_params_;
+  std::shared_ptr<resource_watch> resources_;
   std::shared_ptr<storage::node_store> store_;
   std::shared_ptr<worker::process_runner> runner_;
   std::shared_ptr<worker::run_cleaner> cleaner_;
@@ -152,6 +160,7 @@ private:
   wire::pods_actor pods_; ///< null where no Kubernetes is known
   wire::log_actor log_;
   std::optional<clock_watch> clock_watch_;
+  mutable disk_usage_meter disk_meter_;
   mutable std::mutex trouble_lock_;
   std::optional<error> trouble_;
 };

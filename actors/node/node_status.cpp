@@ -5,27 +5,26 @@
 #include <boost/json.hpp>
 
 #include <sys/resource.h>
-#include <unistd.h>
-
-#include <fstream>
 
 namespace tutti::actors {
 
 namespace {
-
-std::int64_t resident_bytes() {
-  std::ifstream in{"/proc/self/statm"};
-  std::int64_t total = 0;
-  std::int64_t resident = 0;
-  in >> total >> resident;
-  return resident * ::sysconf(_SC_PAGESIZE);
-}
 
 std::int64_t processor_ms() {
   rusage used{};
   ::getrusage(RUSAGE_SELF, &used);
   auto ms = [](const timeval& t) { return t.tv_sec * 1000LL + t.tv_usec / 1000; };
   return ms(used.ru_utime) + ms(used.ru_stime);
+}
+
+boost::json::object disk_json(const disk_usage& used) {
+  boost::json::array workflows;
+  for (const auto& x : used.workflows)
+    workflows.push_back(boost::json::object{{"workflow_id", x.workflow_id}, {"bytes", x.bytes}});
+  return {{"store_bytes", used.store.bytes},
+          {"step_logs_bytes", used.step_logs.bytes},
+          {"step_logs_inodes", used.step_logs.inodes},
+          {"largest_workflows", std::move(workflows)}};
 }
 
 } // namespace
@@ -62,8 +61,13 @@ boost::json::object node_status(const node& of, const std::string& data, const s
     {"processor_ms", processor_ms()},
     {"actors", k.active.load()},
     {"free_disk_bytes", store.free_disk_bytes},
+    {"memory_limit_bytes", config::memory_of_machine()},
+    {"messages_under_way", k.load.load()},
     {"counters", std::move(counters)},
+    {"disk", disk_json(of.used_disk())},
   };
+  if (const auto inodes = disk_space_of(data).free_inodes)
+    out["free_inodes"] = *inodes;
   if (const auto count = of.runner().unremovable(); count > 0)
     out["unremovable_run_folders"] = count;
   if (auto why = of.trouble())

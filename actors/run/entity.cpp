@@ -10,8 +10,8 @@
 #include <caf/typed_event_based_actor.hpp>
 
 #include <atomic>
-#include <deque>
 #include <exception>
+#include <list>
 #include <new>
 #include <optional>
 #include <utility>
@@ -41,8 +41,9 @@ bool is_worth_waiting(ec why, int failures) {
 /// lane use it in turns.
 template <class Kind>
 struct mind {
-  mind(const entity_deps& with, entity_id whose)
-    : deps(with),
+  mind(std::shared_ptr<const entity_deps> with, entity_id whose)
+    : shared(std::move(with)),
+      deps(*shared),
       id(std::move(whose)),
       own(*deps.rows) {}
 
@@ -57,7 +58,8 @@ struct mind {
     return todo;
   }
 
-  const entity_deps deps;
+  std::shared_ptr<const entity_deps> shared;
+  const entity_deps& deps;
   const entity_id id;
   own_rows own;
   std::optional<typename Kind::memory> memory;
@@ -126,8 +128,8 @@ class entity : public wire::entity_actor::base {
 public:
   using super = wire::entity_actor::base;
 
-  entity(caf::actor_config& cfg, const entity_deps& deps, entity_id id, std::uint64_t epoch,
-         std::uint64_t slot, wire::shard_keeper_actor keeper)
+  entity(caf::actor_config& cfg, const std::shared_ptr<const entity_deps>& deps, entity_id id,
+         std::uint64_t epoch, std::uint64_t slot, wire::shard_keeper_actor keeper)
     : super(cfg),
       epoch_(epoch),
       slot_(slot),
@@ -358,7 +360,7 @@ private:
   std::optional<mind<Kind>> mind_; ///< or `thought_` has it
   std::uint64_t commits_ = 0;
   std::shared_ptr<thought<Kind>> thought_;
-  std::deque<wire::deliver> held_; ///< wait behind `thought_` or `awaited_`
+  std::list<wire::deliver> held_;  ///< wait behind `thought_` or `awaited_`
   std::uint64_t awaited_ = 0;      ///< the delivery that must come again first; 0 = none
   bool slow_ = false;              ///< it goes to the slow lane then
   int failures_ = 0;               ///< of that delivery
@@ -368,8 +370,9 @@ private:
 
 } // namespace
 
-wire::entity_actor spawn_entity(caf::actor_system& system, const entity_deps& deps,
-                                const entity_id& id, std::uint64_t epoch, std::uint64_t slot,
+wire::entity_actor spawn_entity(caf::actor_system& system,
+                                const std::shared_ptr<const entity_deps>& deps, const entity_id& id,
+                                std::uint64_t epoch, std::uint64_t slot,
                                 const wire::shard_keeper_actor& keeper) {
   switch (id.kind) {
     case engine::entity_kind::workflow:

@@ -41,7 +41,8 @@ struct entity_deps {
 
 /// Spawns the actor of an entity: the thin skin around its core. It loads its memory from rows
 /// with the first message, decides, and sends what follows to its keeper; nothing else.
-wire::entity_actor spawn_entity(caf::actor_system& system, const entity_deps& deps,
+wire::entity_actor spawn_entity(caf::actor_system& system,
+                                const std::shared_ptr<const entity_deps>& deps,
                                 const engine::entity_id& id, std::uint64_t epoch,
                                 std::uint64_t slot, const wire::shard_keeper_actor& keeper);
 

@@ -16,6 +16,9 @@ namespace {
 
 constexpr auto retry_pause = std::chrono::milliseconds{20};
 
+/// Earlier releases do not know `ec::disk_full`, so between nodes only the text tells.
+constexpr std::string_view disk_full_prefix = "disk full";
+
 // A number of a client: the node (16 bits), the life of its process (24 bits), and a count. A
 // letter may outlive the process whose client it is for: its answer must not reach a client of the
 // next one.
@@ -77,6 +80,7 @@ private:
     bool repeated = false;     ///< an earlier try may have been carried out
     const char* advice = "";
     bool end_wait = false;
+    std::shared_ptr<const error> refusal{}; ///< of the last try
   };
 
   /// Deadlines must not move when somebody sets the wall clock.
@@ -166,6 +170,8 @@ private:
   }
 
   error no_leader(const waiting& one) const {
+    if (one.refusal && one.refusal->message.starts_with(disk_full_prefix))
+      return *one.refusal;
     return {ec::unavailable, "shard " + std::to_string(engine::shard_of(one.to, deps_.shards))
                                + " has no leader that node " + std::to_string(deps_.node)
                                + " can reach; try again, or ask another node"};
@@ -194,6 +200,7 @@ private:
       tell(x);
     } else if (x.bad && try_again(i->second, *x.bad, x.not_taken)) {
       i->second.repeated = i->second.repeated || !x.not_taken;
+      i->second.refusal = x.bad;
       hold(x.client);
     } else if (x.bad) {
       finish(i, *x.bad);

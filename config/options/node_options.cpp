@@ -101,9 +101,12 @@ lines engine_lines() {
     text("environment", &self::environment, 100,
          "What expressions get from 'params.getExecutionEnvironment()'."),
     integer("timers-in-memory", &self::timers_in_memory, {16, 1'000'000},
-            "Timers of one shard that are held in memory; later ones stay on disk."),
+            "Timers of one shard that are held in memory; later ones stay on disk. By default one "
+            "for each 2 MB of memory, at most 4096."),
     integer("entities-in-memory", &self::entities_in_memory, {1000, 10'000'000},
-            "Workflows, runs and steps in memory over all shards; idle ones leave over it."),
+            "Workflows, runs and steps in memory over all shards; idle ones leave over it. Due "
+            "work waits while a third as many messages are under way. By default 16 for each MB of "
+            "memory, at most 24000."),
     duration("passivate-after", &self::passivate_after_ms, {second, day},
              "A run that is idle for this long leaves memory until something happens to it."),
     duration<self>(
@@ -218,11 +221,14 @@ lines cluster_lines() {
 lines storage_lines() {
   return {
     bytes("write-buffer-bytes", &self::write_buffer_bytes, {mb, 64 * gb},
-          "Memory for writes that are not yet in a table of the store."),
+          "Memory for writes that are not yet in a table of the store; by default 1/16 of the "
+          "memory, at most 64MB."),
     bytes("block-cache-bytes", &self::block_cache_bytes, {mb, 1024 * gb},
-          "Memory for blocks read from the store."),
+          "Memory for blocks read from the store; by default 1/16 of the memory up to 64MB, or "
+          "1/128 up to 4GB if that is more."),
     bytes("reserve-disk-bytes", &self::reserve_disk_bytes, {0, 1024 * gb},
-          "Free disk space below which the node accepts no new work."),
+          "Free disk space below which the node accepts no new work; running work, deletion and "
+          "retention go on. 0 also turns off the check of inodes."),
   };
 }
 

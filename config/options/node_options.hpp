@@ -1,5 +1,6 @@
 #pragma once
 
+#include "config/options/memory_plan.hpp"
 #include "config/options/option.hpp"
 #include "runtime/base/limits.hpp"
 
@@ -37,8 +38,8 @@ struct node_options : workflow_limits {
   std::int64_t workers = 0;
   std::string default_params;
   std::string environment = "test";
-  std::int64_t timers_in_memory = 4096;
-  std::int64_t entities_in_memory = 24'000;
+  std::int64_t timers_in_memory = plan_memory(memory_of_machine()).timers_per_shard;
+  std::int64_t entities_in_memory = plan_memory(memory_of_machine()).entities;
   std::int64_t passivate_after_ms = policy::passivate_after_ms;
 
   std::int64_t process_slots = process_slots_of_machine();
@@ -91,8 +92,8 @@ struct node_options : workflow_limits {
   std::int64_t raft_election_timeout_ms = 700;
   std::int64_t raft_log_entries = 10'000;
 
-  std::int64_t write_buffer_bytes = 64LL << 20;
-  std::int64_t block_cache_bytes = 64LL << 20;
+  std::int64_t write_buffer_bytes = plan_memory(memory_of_machine()).write_buffer_bytes;
+  std::int64_t block_cache_bytes = plan_memory(memory_of_machine()).block_cache_bytes;
   std::int64_t reserve_disk_bytes = 256LL << 20;
 };
 

@@ -42,6 +42,11 @@ public:
   virtual result<shard_position> position(shard_id shard) const = 0;
 };
 
+/// Whether a write that failed with this code changed nothing, and may succeed later.
+constexpr bool is_temporary(ec code) {
+  return code == ec::disk_full || code == ec::unavailable;
+}
+
 /// Numbers for metrics; totals count since the store was opened.
 struct store_stats {
   std::uint64_t batches_total = 0;
@@ -60,7 +65,7 @@ struct store_stats {
 /// threads, but only one at a time for each shard; an `install` does not hold up a `write` for
 /// another shard for longer than one batch.
 ///
-/// Failures: a refused write (`ec::conflict`, `ec::unavailable`) changed nothing. After any other
+/// Failures: a refused write (`ec::conflict`, `is_temporary`) changed nothing. After any other
 /// failure of a write, nobody knows what the disk holds, so the store takes no further write: each
 /// one fails with that first error, and only opening the store again finds out. Reads go on.
 class node_store : public read_view {
@@ -69,7 +74,7 @@ public:
   /// and never without the batches before it. If `sync`, it and all batches before it are durable
   /// when this returns. Several parts may be for one shard.
   ///
-  /// Fails with `ec::conflict` for what `position_after` refuses, and with `ec::unavailable` if the
+  /// Fails with `ec::conflict` for what `position_after` refuses, and with `ec::disk_full` if the
   /// disk is full, which was found before anything was written: try again when there is room.
   virtual status write(const std::vector<shard_write>& parts, bool sync) = 0;
 
@@ -102,6 +107,12 @@ public:
   /// Forgets the rows and the log of a shard, and who its members are, durably. The term and the
   /// vote stay: whoever joins the group again must not vote twice in a term.
   virtual status drop(shard_id shard) = 0;
+
+  /// About how many bytes the rows of [from, to) take, without reading them; 0 if not known.
+  virtual std::uint64_t estimate_bytes(shard_id, std::string_view /*from*/,
+                                       std::string_view /*to*/) const {
+    return 0;
+  }
 
   virtual store_stats stats() const = 0;
 };

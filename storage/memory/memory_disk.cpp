@@ -159,8 +159,8 @@ status memory_disk::admit() const {
   if (stopped_)
     return *stopped_;
   if (faults_.full)
-    return error{ec::unavailable, "disk full: 0 MB free of the memory disk; free some space, "
-                                  "writing goes on by itself then"};
+    return error{ec::disk_full, "disk full: 0 MB free of the memory disk; free some space, "
+                                "writing goes on by itself then"};
   return unit{};
 }
 

@@ -26,7 +26,7 @@ struct memory_faults {
   std::optional<std::uint64_t> refuse_from{};
   /// The k-th sync fails: its batch is written, but not durable, and the store stops.
   std::optional<std::uint64_t> fail_sync{};
-  /// Writes are refused with `ec::unavailable` until this is cleared. They do not count.
+  /// Writes are refused with `ec::disk_full` until this is cleared. They do not count.
   bool full = false;
   /// Reads of these shards fail with `ec::corrupt`; an install or drop heals them.
   std::set<shard_id> corrupt{};

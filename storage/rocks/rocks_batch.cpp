@@ -72,9 +72,15 @@ void rocks_batch::apply(shard_id shard, generation_no generation, const row_op& 
     case row_op::kind::erase:
       return note(batch_.Delete(at_.state, state_key(shard, generation, op.key)));
     case row_op::kind::erase_range:
-      return erase_range(at_.state, state_key(shard, generation, op.key),
-                         state_end(shard, generation, op.value));
+      break;
   }
+  const auto from = state_key(shard, generation, op.key);
+  const auto to = state_end(shard, generation, op.value);
+  if (from >= to)
+    return;
+  // The range must begin at a key that ends in a zero byte: see `table_prefix` in rocks_tuning.cpp.
+  note(batch_.Delete(at_.state, from));
+  erase_range(at_.state, from + '\0', to);
 }
 
 void rocks_batch::erase_range(rocksdb::ColumnFamilyHandle* family, const std::string& from,

@@ -29,7 +29,7 @@ status make_folder(const std::string& folder, rocksdb::FileSystem& files) {
   if (std::filesystem::is_directory(folder, why))
     return unit{};
   if (!std::filesystem::create_directories(folder, why) && why)
-    return error{why == std::errc::no_space_on_device ? ec::unavailable : ec::io,
+    return error{why == std::errc::no_space_on_device ? ec::disk_full : ec::io,
                  "store " + folder + ": cannot make the folder: " + why.message()};
   auto parent = std::filesystem::absolute(folder, why).lexically_normal().parent_path();
   std::unique_ptr<rocksdb::FSDirectory> directory;
@@ -54,8 +54,8 @@ error open_failure(const rocks_db& at, const rocksdb::Status& what) {
                                  "that one, or choose another folder ("
                                + what.ToString() + ")"};
   if (what.IsNoSpace())
-    return {ec::unavailable, "disk full: cannot open store " + at.folder
-                               + "; free some space and start again (" + what.ToString() + ")"};
+    return {ec::disk_full, "disk full: cannot open store " + at.folder
+                             + "; free some space and start again (" + what.ToString() + ")"};
   auto why = at.fail(what, "open");
   if (!at.chain.complaint().empty())
     why.message += "; " + at.chain.complaint();

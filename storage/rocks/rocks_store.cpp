@@ -5,6 +5,7 @@
 #include "storage/rocks/rocks_db.hpp"
 #include "storage/rocks/rocks_rows.hpp"
 #include "storage/rocks/rocks_writer.hpp"
+#include "storage/rocks/space_reclaimer.hpp"
 
 #include <atomic>
 #include <exception>
@@ -36,7 +37,8 @@ public:
   rocks_store(std::shared_ptr<rocks_db> db, rocks_options options)
     : db_(std::move(db)),
       options_(std::move(options)),
-      writer_(*db_, options_) {}
+      writer_(*db_, options_),
+      reclaimer_(*db_, options_) {}
 
   /// Reads what is known of the shards, and takes away what a crash left of an install.
   status begin() {
@@ -173,6 +175,20 @@ public:
     });
   }
 
+  std::uint64_t estimate_bytes(shard_id shard, std::string_view from,
+                               std::string_view to) const override {
+    std::shared_lock reading{generation_mutex_};
+    const auto begin = state_key(shard, generation_of(shard), from);
+    const auto end = state_end(shard, generation_of(shard), to);
+    const rocksdb::Range range{begin, end};
+    rocksdb::SizeApproximationOptions how;
+    how.include_memtables = true;
+    std::uint64_t bytes = 0;
+    return begin < end && db_->db->GetApproximateSizes(how, db_->state, &range, 1, &bytes).ok()
+             ? bytes
+             : 0;
+  }
+
   store_stats stats() const override {
     return {writer_.batches_total, writer_.syncs_total, writer_.written_bytes_total,
             wal_bytes(*db_), writer_.free_disk_bytes()};
@@ -219,6 +235,7 @@ private:
         return ok;
     if (auto ok = commit(batch, sync); !ok)
       return ok;
+    reclaimer_.on_written(parts);
     if (!fresh.empty())
       add_generations(std::move(fresh));
     std::lock_guard guard{position_mutex_};
@@ -465,6 +482,7 @@ private:
   mutable std::shared_mutex generation_mutex_;
   mutable std::mutex position_mutex_;
   rocks_writer writer_;
+  space_reclaimer reclaimer_;
   std::shared_ptr<const generation_table> generations_ = std::make_shared<const generation_table>();
   /// The database may be ahead of `generations_`.
   std::atomic<bool> switching_{false};

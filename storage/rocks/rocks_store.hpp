@@ -28,6 +28,10 @@ struct rocks_options {
   int open_files_max = 512;
   /// Free space of the file system below which writes are refused.
   std::uint64_t reserve_bytes = 64 * mib;
+  /// The first bytes of keys whose rows live long. Erasing many of them starts a compaction.
+  std::string lasting_tables{};
+  /// Free space below which erasing any of them does.
+  std::uint64_t scarce_bytes = 0;
 
   /// For tests: asked before every batch. `ec::unavailable` refuses it; any other error counts as
   /// a failed write.
@@ -37,7 +41,7 @@ struct rocks_options {
 };
 
 /// Opens the store in `folder`, which is made if it is not there. Fails with `ec::unavailable` if
-/// another process has it or the disk is full, with `ec::precondition_failed` if a newer version
+/// another process has it, with `ec::disk_full`, with `ec::precondition_failed` if a newer version
 /// of the program wrote it, with `ec::corrupt` if bytes are not what was written.
 result<std::unique_ptr<node_store>> open_rocks_store(const std::filesystem::path& folder,
                                                      const rocks_options& options = {});

@@ -5,6 +5,7 @@
 
 #include <rocksdb/convenience.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/table_properties_collectors.h>
 
@@ -58,6 +59,25 @@ private:
   bool found_ = false;
 };
 
+/// The next row of a shard's table mostly lands beside the last one, so the memtable begins its
+/// search there.
+///
+/// RocksDB 7 shares these hints between the skip lists of rows and of range tombstones, which
+/// corrupts both. So a range must begin at a key without a hint: a short one, or one that ends in a
+/// zero byte (see `rocks_batch::apply`).
+class table_prefix final : public rocksdb::SliceTransform {
+public:
+  const char* Name() const override { return "tutti-table-prefix"; }
+
+  rocksdb::Slice Transform(const rocksdb::Slice& key) const override {
+    return {key.data(), state_prefix_size + 1};
+  }
+
+  bool InDomain(const rocksdb::Slice& key) const override {
+    return key.size() > state_prefix_size && key[key.size() - 1] != '\0';
+  }
+};
+
 } // namespace
 
 rocksdb::DBOptions database_options(const rocks_options& options) {
@@ -73,6 +93,8 @@ rocksdb::DBOptions database_options(const rocks_options& options) {
   out.track_and_verify_wals_in_manifest = true;
   out.manual_wal_flush = false;
   out.enable_pipelined_write = false;
+  // There is one writer, and hints for inserts work only without this.
+  out.allow_concurrent_memtable_write = false;
   out.recycle_log_file_num = 0;
   out.db_write_buffer_size = options.write_buffer_bytes;
   out.max_total_wal_size = options.wal_bytes_max;
@@ -108,6 +130,8 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocks_options
 
   rocksdb::ColumnFamilyOptions meta;
   meta.write_buffer_size = options.write_buffer_bytes / 12;
+  meta.memtable_insert_with_hint_prefix_extractor.reset(
+    rocksdb::NewCappedPrefixTransform(meta_key(0, shard_tag::applied).size()));
   meta.compression = rocksdb::kNoCompression;
   meta.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
 
@@ -115,9 +139,14 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocks_options
   log.write_buffer_size = options.write_buffer_bytes / 3;
   log.compression = best_compression();
   log.level_compaction_dynamic_level_bytes = true;
+  // A compaction needs room for its output before its input goes: it should fit into the reserve.
+  log.max_bytes_for_level_base = 64 * rocks_options::mib;
+  log.target_file_size_base = 32 * rocks_options::mib;
+  log.max_compaction_bytes = 128 * rocks_options::mib;
   log.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
 
   auto state = log;
+  state.memtable_insert_with_hint_prefix_extractor = std::make_shared<table_prefix>();
   // Most rows that are looked for are not there: breakpoints of a workflow, a request id that is
   // new.
   state.memtable_prefix_bloom_size_ratio = memtable_filter_share;

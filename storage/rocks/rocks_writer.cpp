@@ -6,6 +6,8 @@
 
 #include <rocksdb/file_system.h>
 
+#include <sys/statvfs.h>
+
 #include <algorithm>
 #include <limits>
 #include <utility>
@@ -17,11 +19,20 @@ namespace {
 constexpr auto ask_pause = std::chrono::milliseconds{100};
 
 error disk_full(const std::string& folder, std::uint64_t free_bytes, std::uint64_t needed_bytes) {
-  return {ec::unavailable,
+  return {ec::disk_full,
           "disk full: " + std::to_string(free_bytes / rocks_options::mib) + " MB free of folder "
             + folder + ", "
             + std::to_string((needed_bytes + rocks_options::mib - 1) / rocks_options::mib)
             + " MB needed; free some space, writing goes on by itself then"};
+}
+
+/// RocksDB stops for good if it cannot begin a new log file.
+bool lacks_inodes(const std::string& folder) {
+  constexpr fsfilcnt_t needed = 8;
+
+  struct statvfs disk {};
+
+  return ::statvfs(folder.c_str(), &disk) == 0 && disk.f_files > 0 && disk.f_favail < needed;
 }
 
 error out_of_descriptors(const std::string& folder) {
@@ -50,11 +61,16 @@ status free_space::admit(std::uint64_t bytes) {
   auto now = clock::now();
   if (full_ || !asked_ || now - *asked_ >= ask_pause || written_since_ >= reserve_bytes_ / 8) {
     free_bytes_ = ask();
+    out_of_inodes_ = reserve_bytes_ > 0 && lacks_inodes(at_.folder);
     asked_ = now;
     written_since_ = 0;
   }
   auto left = free_bytes_ - std::min(free_bytes_, written_since_);
-  full_ = left < reserve_bytes_ + bytes;
+  full_ = out_of_inodes_ || left < reserve_bytes_ + bytes;
+  if (out_of_inodes_)
+    return error{ec::disk_full,
+                 "disk full: no inodes are left for folder " + at_.folder
+                   + "; remove files to free some space, writing goes on by itself then"};
   if (full_)
     return disk_full(at_.folder, left, reserve_bytes_ + bytes);
   written_since_ += bytes;
@@ -111,9 +127,9 @@ status rocks_writer::admit_health() {
   else if (!ok.ok() && !ok.IsNoSpace())
     return stop(at_.fail(ok, "resuming after a full disk"));
   else if (!ok.ok())
-    return error{ec::unavailable, "disk full: tables cannot be written to folder " + at_.folder
-                                    + "; free some space, writing goes on by itself then ("
-                                    + ok.ToString() + ")"};
+    return error{ec::disk_full, "disk full: tables cannot be written to folder " + at_.folder
+                                  + "; free some space, writing goes on by itself then ("
+                                  + ok.ToString() + ")"};
   at_.health->forget();
   return unit{};
 }

@@ -19,7 +19,7 @@ public:
     : at_(at),
       reserve_bytes_(reserve_bytes) {}
 
-  /// Fails with `ec::unavailable` if there is no room for `bytes` above the reserve.
+  /// Fails with `ec::disk_full` if there is no room for `bytes` above the reserve.
   status admit(std::uint64_t bytes);
 
   std::uint64_t ask() const;
@@ -32,6 +32,7 @@ private:
   std::optional<clock::time_point> asked_;
   std::uint64_t free_bytes_ = 0;
   std::uint64_t written_since_ = 0;
+  bool out_of_inodes_ = false;
   bool full_ = false;
 };
 

@@ -136,6 +136,15 @@ bool concerns(const json_value& reason, const std::string& step_id) {
          || text_of(reason, "waits_for") == "queue";
 }
 
+std::string size_text(std::int64_t bytes) {
+  for (const auto* measure : {" B", " KB", " MB"}) {
+    if (bytes < 10'240)
+      return std::to_string(bytes) + measure;
+    bytes /= 1024;
+  }
+  return std::to_string(bytes) + " GB";
+}
+
 void append_facts(fact_sheet& sheet, const json_value& facts, const std::string& prefix) {
   if (!facts.is_object())
     return;
@@ -145,12 +154,20 @@ void append_facts(fact_sheet& sheet, const json_value& facts, const std::string&
       append_facts(sheet, x.value(), name + ".");
       continue;
     }
+    if (name == "disk.largest_workflows" && x.value().is_array()) {
+      for (const auto& one : x.value().get_array())
+        sheet.line("disk.workflow " + one_line(text_of(one, "workflow_id")) + " = about "
+                   + size_text(number_of(one, "bytes")));
+      continue;
+    }
     // These two are in the title.
     if (name == "version" || name == "uptime_ms")
       continue;
     auto value = text_of(facts, x.key());
     if (name.size() > 3 && name.substr(name.size() - 3) == "_ms")
       value += " (" + duration_text(number_of(facts, x.key())) + ")";
+    if (name.starts_with("disk.") && name.ends_with("_bytes"))
+      value += " (" + size_text(number_of(facts, x.key())) + ")";
     sheet.line(name + " = " + one_line(value));
   }
 }

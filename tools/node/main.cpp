@@ -37,13 +37,23 @@ struct stop_request {
   std::atomic<int> signal{0};
 };
 
+/// Waits for SIGTERM or SIGINT. SIGHUP only reopens the log.
+int await_stop(const sigset_t& signals, const std::string& log_file, siginfo_t& sender) {
+  while (true) {
+    const auto number = ::sigwaitinfo(&signals, &sender);
+    if (number == SIGHUP)
+      actors::reopen_log(log_file);
+    else if (number > 0)
+      return number;
+  }
+}
+
 /// The first SIGTERM or SIGINT drains, the second one ends at once: what is committed is safe.
 /// Until the API listens there is nothing to drain, and joining or recovery may take long.
-void watch_signals(const sigset_t& signals, const std::shared_ptr<stop_request>& stop) {
-  auto number = 0;
+void watch_signals(const sigset_t& signals, const std::shared_ptr<stop_request>& stop,
+                   const std::string& log_file) {
   siginfo_t sender{};
-  while (number <= 0)
-    number = ::sigwaitinfo(&signals, &sender);
+  const auto number = await_stop(signals, log_file, sender);
   // A node that was removed signals itself, and `serve` has to say why it ends.
   if (!stop->listening && sender.si_pid != ::getpid()) {
     log::info("stopped", {{"signal", std::to_string(number)}});
@@ -51,15 +61,16 @@ void watch_signals(const sigset_t& signals, const std::shared_ptr<stop_request>&
   }
   stop->signal = number;
   stop->signal.notify_one();
-  ::sigwait(&signals, &number);
-  ::_exit(128 + number);
+  ::_exit(128 + await_stop(signals, log_file, sender));
 }
 
-/// False if the time is up before the node serves or is told to stop.
+/// False if the time is up before the node serves or is told to stop. On a full disk it serves
+/// reads.
 bool serves_or_stops(const actors::node& node, const stop_request& stop,
                      std::chrono::seconds patience) {
   const auto until = std::chrono::steady_clock::now() + patience;
-  while (stop.signal == 0 && !node.wait_until_serving(std::chrono::milliseconds{20}))
+  while (stop.signal == 0 && !node.waits_for_space()
+         && !node.wait_until_serving(std::chrono::milliseconds{20}))
     if (std::chrono::steady_clock::now() > until)
       return false;
   return true;
@@ -67,7 +78,7 @@ bool serves_or_stops(const actors::node& node, const stop_request& stop,
 
 int serve(const config::node_options& options, const sigset_t& signals) {
   const auto stop = std::make_shared<stop_request>();
-  std::thread{watch_signals, signals, stop}.detach();
+  std::thread{watch_signals, signals, stop, options.log_file}.detach();
   auto service = actors::service::start(options);
   if (!service)
     return fail(cannot_start, service.error());
@@ -150,6 +161,7 @@ int run(int argc, char** argv) {
   ::sigemptyset(&signals);
   ::sigaddset(&signals, SIGTERM);
   ::sigaddset(&signals, SIGINT);
+  ::sigaddset(&signals, SIGHUP);
   ::pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   return serve(options, signals);
 }

@@ -85,6 +85,8 @@ actors::keeper_limits keeper_limits_of(std::uint64_t seed) {
     limits.active_max = 6;
     limits.passivate_after_ms = 500;
   }
+  if (seed % 3 == 0)
+    limits.node_load_max = 30;
   if (seed % 7 < 4) {
     limits.batch_bytes = 8'000;
     limits.letters_bytes = 600;

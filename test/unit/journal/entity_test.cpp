@@ -32,7 +32,8 @@ TEST_CASE("memory that was given up is not made from rows that are older than it
   deps.options = std::make_shared<engine::engine_options>();
   deps.rows = rows;
   auto keeper = system.spawn(fake_keeper, &told);
-  auto entity = spawn_entity(system, deps, engine::template_entity("etl"), 1, 1, keeper);
+  auto entity = spawn_entity(system, std::make_shared<const entity_deps>(deps),
+                             engine::template_entity("etl"), 1, 1, keeper);
   std::uint64_t number = 0;
   auto ask = [&](engine::message_ptr what, std::uint64_t applied) -> const wire::commit& {
     const auto before = told.commits.size();
@@ -74,7 +75,8 @@ struct slow_world {
       params::slow_lane{[this] { return [up = std::exchange(hurry, false)] { return up; }; },
                         [this](params::slow_work work) { lane.push_back(std::move(work)); }});
     keeper = system.spawn(fake_keeper, &told);
-    entity = spawn_entity(system, deps, engine::workflow_entity("etl"), 1, 1, keeper);
+    entity = spawn_entity(system, std::make_shared<const entity_deps>(deps),
+                          engine::workflow_entity("etl"), 1, 1, keeper);
     engine::push_definition push;
     push.request.properties.emplace().owner.emplace("me");
     push.request.workflow.id = "etl";

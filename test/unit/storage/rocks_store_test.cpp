@@ -389,12 +389,12 @@ TEST_CASE("a full disk met by a flush refuses writes until there is room, and lo
     count += outcome ? 1 : 0;
   }
   REQUIRE_FALSE(outcome.has_value());
-  CHECK(outcome.error().code == ec::unavailable);
+  CHECK(outcome.error().code == ec::disk_full);
   CHECK(contains(outcome.error(), "disk full"));
   CHECK(count_prefix(*sut.store) == count);
   outcome = sut.store->write({rows(1, {put_row("x", "y")})}, true);
   REQUIRE_FALSE(outcome.has_value());
-  CHECK(outcome.error().code == ec::unavailable);
+  CHECK(outcome.error().code == ec::disk_full);
   sut.faults->full = false;
   must_ok(sut.store->write({rows(1, {put_row(name_of(count), "v")})}, true));
   sut.reopen();
@@ -423,7 +423,7 @@ TEST_CASE("opening on a full disk is refused as a full disk, and works once ther
   sut.faults->full = true;
   auto refused = sut.try_open();
   REQUIRE_FALSE(refused.has_value());
-  CHECK(refused.error().code == ec::unavailable);
+  CHECK(refused.error().code == ec::disk_full);
   CHECK(contains(refused.error(), "disk full"));
   sut.faults->full = false;
   sut.store = sut.open();
