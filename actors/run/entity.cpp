@@ -395,8 +395,8 @@ wire::entity_actor spawn_entity(caf::actor_system& system,
       return system.spawn<entity<purge_kind>, caf::lazy_init>(deps, id, epoch, slot, keeper);
     case engine::entity_kind::schedule:
       return system.spawn<entity<schedule_kind>, caf::lazy_init>(deps, id, epoch, slot, keeper);
-    case engine::entity_kind::catalog:
-      return system.spawn<entity<catalog_kind>, caf::lazy_init>(deps, id, epoch, slot, keeper);
+    case engine::entity_kind::census:
+      return system.spawn<entity<census_kind>, caf::lazy_init>(deps, id, epoch, slot, keeper);
     case engine::entity_kind::permits:
       return system.spawn<entity<permits_kind>, caf::lazy_init>(deps, id, epoch, slot, keeper);
     case engine::entity_kind::output_data:

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "runtime/engine/breakpoint/entity.hpp"
-#include "runtime/engine/catalog/entity.hpp"
+#include "runtime/engine/census/entity.hpp"
 #include "runtime/engine/loop/entity.hpp"
 #include "runtime/engine/membership/entity.hpp"
 #include "runtime/engine/output_data/entity.hpp"
@@ -47,7 +47,7 @@ using loop_part_kind = stored_kind<engine::loop_part_memory, engine::load_loop_p
 using output_data_kind = stored_kind<engine::output_data_memory, engine::load_output_data>;
 using permits_kind = stored_kind<engine::permits_memory, engine::load_permits>;
 using purge_kind = stored_kind<engine::purge_memory, engine::load_purge>;
-using catalog_kind = stored_kind<engine::catalog_memory, engine::load_catalog>;
+using census_kind = stored_kind<engine::census_memory, engine::load_census>;
 using schedule_kind = stored_kind<engine::schedule_memory, engine::load_schedule>;
 using signal_kind = stored_kind<engine::signal_memory, engine::load_signal>;
 using template_kind = stored_kind<engine::template_memory, engine::load_template>;

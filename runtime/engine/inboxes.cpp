@@ -1,4 +1,5 @@
 #include "runtime/engine/breakpoint/entity.hpp"
+#include "runtime/engine/census/entity.hpp"
 #include "runtime/engine/loop/entity.hpp"
 #include "runtime/engine/membership/entity.hpp"
 #include "runtime/engine/output_data/entity.hpp"
@@ -41,9 +42,9 @@ constexpr bool inboxes_cover(std::type_identity<std::variant<Messages...>>) {
 }
 
 static_assert(
-  inboxes_cover<breakpoint_inbox, loop_inbox, membership_inbox, output_data_inbox, permit_inbox,
-                purge_inbox, run_inbox, schedule_inbox, signal_inbox, step_inbox, template_inbox,
-                trigger_inbox, workflow_inbox>(std::type_identity<message>{}));
+  inboxes_cover<breakpoint_inbox, census_inbox, loop_inbox, membership_inbox, output_data_inbox,
+                permit_inbox, purge_inbox, run_inbox, schedule_inbox, signal_inbox, step_inbox,
+                template_inbox, trigger_inbox, workflow_inbox>(std::type_identity<message>{}));
 
 } // namespace
 

@@ -1,6 +1,6 @@
 #include "test/support/engine_world.hpp"
 
-#include "runtime/engine/catalog/entity.hpp"
+#include "runtime/engine/census/entity.hpp"
 #include "runtime/engine/schedule/entity.hpp"
 
 namespace tutti::test {
@@ -93,8 +93,8 @@ result<engine_world::memory> engine_world::load(const engine::envelope& letter) 
       return wrap(engine::load_purge(letter.to, rows));
     case engine::entity_kind::schedule:
       return wrap(engine::load_schedule(letter.to, rows));
-    case engine::entity_kind::catalog:
-      return wrap(engine::load_catalog(letter.to, rows));
+    case engine::entity_kind::census:
+      return wrap(engine::load_census(letter.to, rows));
     case engine::entity_kind::signal:
       return wrap(engine::load_signal(letter.to, rows));
     case engine::entity_kind::triggers:

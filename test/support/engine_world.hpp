@@ -1,7 +1,7 @@
 #pragma once
 
 #include "runtime/engine/breakpoint/state.hpp"
-#include "runtime/engine/catalog/state.hpp"
+#include "runtime/engine/census/state.hpp"
 #include "runtime/engine/loop/state.hpp"
 #include "runtime/engine/membership/state.hpp"
 #include "runtime/engine/output_data/state.hpp"
@@ -190,7 +190,7 @@ private:
   using memory
     = std::variant<engine::workflow_memory, engine::instance_memory, engine::step_memory,
                    engine::loop_part_memory, engine::purge_memory, engine::schedule_memory,
-                   engine::catalog_memory, engine::cluster_memory, engine::template_memory,
+                   engine::census_memory, engine::cluster_memory, engine::template_memory,
                    engine::breakpoints_memory, engine::signal_memory, engine::triggers_memory,
                    engine::output_data_memory, engine::permits_memory>;
 

@@ -43,8 +43,8 @@ entity_id schedule_entity(std::string workflow_id) {
   return {entity_kind::schedule, std::move(workflow_id), 0, 0, {}};
 }
 
-entity_id catalog_entity(shard_no shard) {
-  return {entity_kind::catalog, "catalog", shard, 0, {}};
+entity_id census_entity(shard_no shard) {
+  return {entity_kind::census, "census", shard, 0, {}};
 }
 
 entity_id run_purge_entity(std::string workflow_id, shard_no shard) {
@@ -81,8 +81,8 @@ std::string to_string(const entity_id& id) {
     return "signal triggers of " + text;
   if (id.kind == entity_kind::schedule)
     return "schedule of " + text;
-  if (id.kind == entity_kind::catalog)
-    return "catalog of shard " + std::to_string(id.instance_id);
+  if (id.kind == entity_kind::census)
+    return "census of shard " + std::to_string(id.instance_id);
   if (id.kind == entity_kind::permits)
     return "tag permits";
   if (id.kind == entity_kind::output_data)
@@ -135,7 +135,7 @@ shard_no shard_of(const entity_id& id, shard_no shards) {
     return 0;
   if (id.kind == entity_kind::job_template && id.instance_id != 0)
     return static_cast<shard_no>((id.instance_id - 1) % shards);
-  if (id.kind == entity_kind::purge || id.kind == entity_kind::catalog
+  if (id.kind == entity_kind::purge || id.kind == entity_kind::census
       || id.kind == entity_kind::breakpoints)
     return static_cast<shard_no>(id.instance_id % shards);
   auto h = stable_hash(id.workflow_id);

@@ -39,7 +39,7 @@ enum class entity_kind : std::uint8_t {
   /// The time triggers of a workflow, in its shard.
   schedule = 40,
   /// Counts and visits the workflows of the shard `instance_id`.
-  catalog = 41,
+  census = 41,
 };
 
 /// Iterations are placed in contiguous chunks of this size. On disk for ever: a bit of a 64-bit
@@ -80,7 +80,7 @@ entity_id cluster_entity();
 entity_id signal_entity(std::string name);
 entity_id triggers_entity(std::string workflow_id);
 entity_id schedule_entity(std::string workflow_id);
-entity_id catalog_entity(shard_no shard);
+entity_id census_entity(shard_no shard);
 /// The purge that erases expired runs. It works beside the purge of a deletion.
 entity_id run_purge_entity(std::string workflow_id, shard_no shard);
 entity_id permits_entity();

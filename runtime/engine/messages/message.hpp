@@ -572,7 +572,7 @@ enum class timer_kind : std::uint8_t {
   time_trigger = 11,
   /// Of signal triggers: starts that found the queue full are tried again.
   held_starts = 20,
-  /// A workflow looks for expired runs, or a catalog visits its next workflows.
+  /// A workflow looks for expired runs, or a census visits its next workflows.
   retention = 40,
 };
 

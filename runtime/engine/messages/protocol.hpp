@@ -18,7 +18,7 @@ inline constexpr std::uint64_t permits_protocol = 2;
 inline constexpr std::uint64_t actions_protocol = 2;
 /// There are signals, so jobs may announce some.
 inline constexpr std::uint64_t signals_protocol = 2;
-/// Schedules and catalogs are entities, and ended runs expire.
+/// Schedules and censuses are entities, and ended runs expire.
 inline constexpr std::uint64_t retention_protocol = 3;
 
 struct surroundings;

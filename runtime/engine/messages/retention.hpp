@@ -109,7 +109,7 @@ struct release_child {
   }
 };
 
-/// A workflow tells the catalog of its shard that it exists (+1) or was deleted (-1).
+/// A workflow tells the census of its shard that it exists (+1) or was deleted (-1).
 struct count_workflow {
   std::int64_t change = 0;
 

@@ -1,5 +1,6 @@
 #include "runtime/engine/schedule/processor.hpp"
 
+#include "runtime/engine/index/update.hpp"
 #include "runtime/engine/rows/rows.hpp"
 
 namespace tutti::engine {
@@ -18,12 +19,18 @@ status schedule_processor::on(const set_schedule& x) {
   return unit{};
 }
 
-/// Nothing is written here: the request is durable, and its response brings the progress back.
+/// The request is durable, and its response brings the progress back.
 status schedule_processor::on(const timer_fired& x) {
-  auto& state = mem_.state;
-  if (state && state->due == x.due)
-    send(workflow_entity(mem_.workflow_id),
-         plan_starts(*state, mem_.workflow_id, state->definitions, ctx_.now));
+  if (!mem_.state || mem_.state->due != x.due)
+    return unit{};
+  auto planned = *mem_.state;
+  auto request = plan_starts(planned, mem_.workflow_id, planned.definitions, ctx_.now);
+  // The rules of a time zone have changed.
+  if (planned.triggers != mem_.state->triggers) {
+    mem_.state = std::move(planned);
+    write_row(rows::schedule(mem_.workflow_id), *mem_.state);
+  }
+  send(workflow_entity(mem_.workflow_id), std::move(request));
   return unit{};
 }
 
@@ -45,6 +52,9 @@ void schedule_processor::write_and_arm() {
 }
 
 status schedule_processor::finish() {
+  if (!out_.rows.empty())
+    index_next_start(mem_.workflow_id, indexed_start_, mem_.state ? next_run(*mem_.state) : 0,
+                     out_.rows);
   out_.at_rest = out_.sends.empty();
   return unit{};
 }

@@ -22,6 +22,7 @@ private:
   void write_and_arm();
 
   schedule_memory& mem_;
+  time_ms indexed_start_ = mem_.state ? next_run(*mem_.state) : 0;
 };
 
 } // namespace tutti::engine

@@ -63,7 +63,7 @@ void workflow_processor::begin_deletion(const std::string& author) {
   if (state.retention.due != 0 && state.retention.open_shards == 0)
     disarm(timer_kind::retention, state.retention.due);
   if (state.retention.since != 0)
-    send(catalog_entity(shard_of(workflow_entity(state.workflow_id), ctx_.options->shards)),
+    send(census_entity(shard_of(workflow_entity(state.workflow_id), ctx_.options->shards)),
          count_workflow{.change = -1});
   workflow_state left;
   left.workflow_id = state.workflow_id;

@@ -30,7 +30,7 @@ status workflow_processor::on(const timer_fired& x) {
   return unit{};
 }
 
-/// The workflow sends this to itself to go on with a long queue. Its catalog sends it so that
+/// The workflow sends this to itself to go on with a long queue. Its census sends it so that
 /// `finish` applies a new protocol or new options.
 status workflow_processor::on(const resume_entity&) {
   return dequeue();
@@ -38,12 +38,12 @@ status workflow_processor::on(const resume_entity&) {
 
 status workflow_processor::finish() {
   auto& state = mem_.state;
-  if (state.latest_version != 0 && !out_.refusal && !out_.not_yet
-      && !retention_is_current(state, ctx_.options->retention)
-      && (state.retention.since != 0 || all_speak(retention_protocol, ctx_))) {
-    plan_retention();
-    if (auto ok = mem_.schedule ? update_schedule() : status{unit{}}; !ok)
-      return ok;
+  if (state.latest_version != 0 && !out_.refusal && !out_.not_yet) {
+    if (state.retention.since == 0 && all_speak(retention_protocol, ctx_))
+      if (auto ok = adopt(); !ok)
+        return ok;
+    if (state.retention.since != 0 && !retention_is_current(state, ctx_.options->retention))
+      plan_retention();
   }
   // Schedules and retention wake many workflows at once, and each only for a moment.
   out_.at_rest = !mem_.in_demand && mem_.running.empty() && mem_.queue.empty()

@@ -126,6 +126,10 @@ private:
   status fire_own_schedule();
   void store_own_schedule();
 
+  // upgrade.cpp
+  status adopt();
+  status index_old_runs(std::size_t runs_max);
+
   // retention.cpp
   void plan_retention();
   void plan_sweep(time_ms due);
@@ -137,7 +141,7 @@ private:
   status sweep_reminders(retention_sweep& sweep);
   status sweep_kept(retention_sweep& sweep);
   status sweep_new(retention_sweep& sweep);
-  result<instance_runs> runs_of(retention_sweep& sweep, std::int64_t instance) const;
+  result<instance_runs> runs_of(slice_budget& budget, std::int64_t instance) const;
   status revisit(retention_sweep& sweep, std::int64_t instance);
   bool may_remove(const retention_sweep& sweep, const instance_runs& runs);
   status remove_instance(retention_sweep& sweep, const instance_runs& runs);

@@ -1,5 +1,6 @@
 #include "runtime/engine/rows/retention.hpp"
 
+#include "runtime/engine/index/update.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 
 #include <algorithm>
@@ -115,13 +116,6 @@ std::int64_t workflow_processor::last_beyond(std::int64_t count) const {
 void workflow_processor::plan_retention() {
   auto& state = mem_.state;
   auto& retention = state.retention;
-  if (retention.since == 0) {
-    retention.since = std::max<time_ms>(ctx_.now, 1);
-    retention.cursor = state.deleted_instance_id;
-    retention.pins_above = state.latest_instance_id;
-    send(catalog_entity(shard_of(workflow_entity(state.workflow_id), ctx_.options->shards)),
-         count_workflow{.change = 1});
-  }
   retention.policy = retention_of(state, ctx_.options->retention);
   retention.blocking_epoch = blocking_epoch(state);
   retention.rechecked = 0;
@@ -182,6 +176,8 @@ status workflow_processor::sweep_runs() {
   retention_sweep sweep;
   sweep.last_surplus = policy.max_runs == 0 ? 0 : last_beyond(policy.max_runs);
   sweep.last_removable = last_beyond(policy.min_runs);
+  if (auto ok = index_old_runs(runs_per_sweep); !ok)
+    return ok;
   if (auto ok = sweep_reminders(sweep); !ok)
     return ok;
   if (auto ok = sweep_kept(sweep); !ok)
@@ -191,8 +187,9 @@ status workflow_processor::sweep_runs() {
   request_purges(sweep);
   if (retention.first_reminder != 0)
     sweep.next = std::min(sweep.next, retention.first_reminder);
-  const auto next = sweep.budget.has_room() ? sweep.next + sweep_delay(policy)
-                                            : ctx_.now + ctx_.options->deletion_pause_ms;
+  const auto next = sweep.budget.has_room() && retention.unindexed <= retention.cursor
+                      ? sweep.next + sweep_delay(policy)
+                      : ctx_.now + ctx_.options->deletion_pause_ms;
   // A timer is known by its time, so the next one must have another.
   plan_sweep(std::max(next, std::exchange(retention.due, 0) + 1));
   changed_ = true;
@@ -253,7 +250,7 @@ status workflow_processor::sweep_new(retention_sweep& sweep) {
   auto& retention = mem_.state.retention;
   for (; retention.cursor < sweep.last_removable && sweep.budget.has_room(); ++retention.cursor) {
     const auto instance = retention.cursor + 1;
-    const auto runs = runs_of(sweep, instance);
+    const auto runs = runs_of(sweep.budget, instance);
     if (!runs)
       return runs.error();
     if (runs->empty())
@@ -273,17 +270,20 @@ status workflow_processor::sweep_new(retention_sweep& sweep) {
     if (retention.kept_count++ == 0)
       retention.lowest_kept = instance;
     write_bytes(rows::kept(id, instance), {});
-    for (const auto& [run, summary] : *runs)
+    for (const auto& [run, summary] : *runs) {
       write_bytes(rows::version_pin(id, summary.version_id, instance), {});
+      if (instance <= retention.unindexed)
+        index_run(mem_.state, instance, run.second, summary, out_.rows);
+    }
   }
   return unit{};
 }
 
 /// Runs are numbered without gaps, and single reads cost less than a scan.
-result<instance_runs> workflow_processor::runs_of(retention_sweep& sweep,
+result<instance_runs> workflow_processor::runs_of(slice_budget& budget,
                                                   std::int64_t instance) const {
   instance_runs out;
-  sweep.budget.spend(0);
+  budget.spend(0);
   for (run_ref run{instance, 1};; ++run.second) {
     auto summary = summary_of(run);
     if (!summary)
@@ -291,14 +291,14 @@ result<instance_runs> workflow_processor::runs_of(retention_sweep& sweep,
     if (!*summary)
       return out;
     if (run.second > 1)
-      sweep.budget.spend(0);
+      budget.spend(0);
     out.emplace_back(run, std::move(**summary));
   }
 }
 
 /// Looks at an instance below the cursor, which may be gone by now.
 status workflow_processor::revisit(retention_sweep& sweep, std::int64_t instance) {
-  const auto runs = runs_of(sweep, instance);
+  const auto runs = runs_of(sweep.budget, instance);
   if (!runs)
     return runs.error();
   if (runs->empty() || !sweep.revisited.insert(instance).second || !may_remove(sweep, *runs))

@@ -1,3 +1,4 @@
+#include "runtime/engine/index/update.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 
 #include <algorithm>
@@ -107,6 +108,7 @@ void workflow_processor::forget_run(run_ref run, const run_summary& summary) {
   if (blocks(state, summary) && state.blocking_failures > 0)
     --state.blocking_failures;
   erase_row(rows::summary(state.workflow_id, run.first, run.second));
+  erase_row(rows::ended_run(state.workflow_id, run.first, run.second, summary));
   erase_row(rows::request(state.workflow_id, summary.uuid));
 }
 

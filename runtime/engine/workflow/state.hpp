@@ -115,6 +115,8 @@ struct retention_state {
   std::int64_t highest_version = 0;
   std::int64_t lowest_copy = 1; ///< no shard keeps a copy of a lower version
   bool purges_copies = false;   ///< the open shards are erasing those copies
+  /// Instances up to here are from before protocol 3, and sweeps have yet to index them.
+  std::int64_t unindexed = 0;
 
   bool operator==(const retention_state&) const = default;
 
@@ -130,7 +132,7 @@ struct retention_state {
       field(11, "recheck_to", &Self::recheck_to), field(12, "pins_above", &Self::pins_above),
       field(13, "highest_version", &Self::highest_version),
       field(14, "lowest_copy", &Self::lowest_copy),
-      field(15, "purges_copies", &Self::purges_copies));
+      field(15, "purges_copies", &Self::purges_copies), field(16, "unindexed", &Self::unindexed));
   }
 };
 

@@ -1,19 +1,19 @@
-#include "runtime/engine/catalog/state.hpp"
+#include "runtime/engine/census/state.hpp"
 
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 
 namespace tutti::engine {
 
-result<catalog_memory> load_catalog(const entity_id&, const row_reader& reader) {
-  auto row = read_row<catalog_state>(reader, catalog_key);
+result<census_memory> load_census(const entity_id&, const row_reader& reader) {
+  auto row = read_row<census_state>(reader, census_key);
   if (!row)
     return row.error();
-  return catalog_memory{.state = row->value_or(catalog_state{})};
+  return census_memory{.state = row->value_or(census_state{})};
 }
 
-bool catalog_is_outdated(const row_reader& reader, const retention_policy& policy) {
-  const auto row = read_row<catalog_state>(reader, catalog_key);
+bool census_is_outdated(const row_reader& reader, const retention_policy& policy) {
+  const auto row = read_row<census_state>(reader, census_key);
   if (!row || *row)
     return !row || (*row)->policy != policy;
   auto has_workflows = false;

@@ -8,14 +8,14 @@
 #include <string>
 #include <string_view>
 
-/// The catalog of a shard counts its workflows. After an upgrade, and when the retention options
+/// The census of a shard counts its workflows. After an upgrade, and when the retention options
 /// have changed, it walks over them once and wakes those that are affected.
 namespace tutti::engine {
 
-inline constexpr std::string_view catalog_key = "1";
+inline constexpr std::string_view census_key = "1";
 
 /// The one row of table 1. Stored: append members only.
-struct catalog_state {
+struct census_state {
   std::int64_t workflow_count = 0;
   bool count_is_complete = false;
   /// The options that the latest walk applies; none before the first walk.
@@ -23,9 +23,9 @@ struct catalog_state {
   std::string next_key; ///< where the walk goes on
   time_ms due = 0;      ///< when it goes on; 0 = it is over
 
-  bool operator==(const catalog_state&) const = default;
+  bool operator==(const census_state&) const = default;
 
-  template <class Self = catalog_state>
+  template <class Self = census_state>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "workflow_count", &Self::workflow_count),
@@ -35,13 +35,13 @@ struct catalog_state {
   }
 };
 
-struct catalog_memory {
-  catalog_state state;
+struct census_memory {
+  census_state state;
 };
 
-result<catalog_memory> load_catalog(const entity_id& id, const row_reader& reader);
+result<census_memory> load_census(const entity_id& id, const row_reader& reader);
 
-/// Whether a new leader has to resume the catalog. True also if the rows cannot be read.
-bool catalog_is_outdated(const row_reader& reader, const retention_policy& policy);
+/// Whether a new leader has to resume the census. True also if the rows cannot be read.
+bool census_is_outdated(const row_reader& reader, const retention_policy& policy);
 
 } // namespace tutti::engine

@@ -1,4 +1,4 @@
-#include "runtime/engine/catalog/processor.hpp"
+#include "runtime/engine/census/processor.hpp"
 
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/rows/rows.hpp"
@@ -14,20 +14,20 @@ constexpr time_ms walk_pause_ms = 200;
 
 } // namespace
 
-status catalog_processor::on(const count_workflow& x) {
+status census_processor::on(const count_workflow& x) {
   mem_.state.workflow_count += x.change;
   return walk_if_outdated();
 }
 
-status catalog_processor::on(const resume_entity&) {
+status census_processor::on(const resume_entity&) {
   return walk_if_outdated();
 }
 
-status catalog_processor::on(const timer_fired& x) {
+status census_processor::on(const timer_fired& x) {
   return x.due == mem_.state.due ? walk() : status{unit{}};
 }
 
-status catalog_processor::walk_if_outdated() {
+status census_processor::walk_if_outdated() {
   auto& state = mem_.state;
   if (state.policy == ctx_.options->retention)
     return unit{};
@@ -36,7 +36,7 @@ status catalog_processor::walk_if_outdated() {
   return state.due == 0 ? walk() : status{unit{}};
 }
 
-status catalog_processor::walk() {
+status census_processor::walk() {
   auto& state = mem_.state;
   slice_budget budget{workflows_per_slice};
   const auto from = state.next_key;
@@ -60,14 +60,14 @@ status catalog_processor::walk() {
   return ok;
 }
 
-status catalog_processor::finish() {
-  invariant(mem_.state.policy.has_value(), "a catalog begins with a walk");
-  write_row(std::string{catalog_key}, mem_.state);
+status census_processor::finish() {
+  invariant(mem_.state.policy.has_value(), "a census begins with a walk");
+  write_row(std::string{census_key}, mem_.state);
   return unit{};
 }
 
-result<outcome> decide(catalog_memory& memory, const message& what, const surroundings& ctx) {
-  return process(catalog_processor{memory, ctx}, what);
+result<outcome> decide(census_memory& memory, const message& what, const surroundings& ctx) {
+  return process(census_processor{memory, ctx}, what);
 }
 
 } // namespace tutti::engine

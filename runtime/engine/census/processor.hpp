@@ -1,17 +1,15 @@
 #pragma once
 
-#include "runtime/engine/catalog/entity.hpp"
+#include "runtime/engine/census/entity.hpp"
 #include "runtime/engine/machine/processor.hpp"
 
 namespace tutti::engine {
 
-class catalog_processor : public processor {
+class census_processor : public processor {
 public:
-  using inbox = catalog_inbox;
+  using inbox = census_inbox;
 
-  catalog_processor(catalog_memory& memory, const surroundings& ctx)
-    : processor(ctx),
-      mem_(memory) {}
+  census_processor(census_memory& memory, const surroundings& ctx) : processor(ctx), mem_(memory) {}
 
   status on(const count_workflow& x);
   status on(const resume_entity& x);
@@ -22,7 +20,7 @@ private:
   status walk_if_outdated();
   status walk();
 
-  catalog_memory& mem_;
+  census_memory& mem_;
 };
 
 } // namespace tutti::engine

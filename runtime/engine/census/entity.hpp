@@ -1,0 +1,15 @@
+#pragma once
+
+#include "runtime/engine/census/state.hpp"
+#include "runtime/engine/messages/outcome.hpp"
+
+#include <variant>
+
+namespace tutti::engine {
+
+using census_inbox = std::variant<count_workflow, resume_entity, timer_fired>;
+
+/// Each decision reads a bounded slice of the workflows at most.
+result<outcome> decide(census_memory& memory, const message& what, const surroundings& ctx);
+
+} // namespace tutti::engine
