@@ -3,6 +3,8 @@
 #include "actors/worker/tree_removal.hpp"
 #include "runtime/base/log.hpp"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <charconv>
 #include <filesystem>
@@ -38,6 +40,30 @@ result<std::vector<std::int64_t>> days_in(const std::string& folder) {
   return days;
 }
 
+struct ended_entry {
+  std::pair<std::int64_t, std::int64_t> changed;
+  std::int64_t bytes = 0;
+  std::string name;
+};
+
+/// The attempts of a day, oldest first; of a large day only a sample.
+std::vector<ended_entry> oldest_in(const std::string& day_path) {
+  constexpr std::size_t sample_max = 2000;
+  std::vector<ended_entry> entries;
+  const auto day = run_folder::open(day_path);
+  const auto names = day ? names_in(day->fd(), sample_max) : day.error();
+  if (!names)
+    return entries;
+  for (const auto& name : *names)
+    if (struct stat info = {}; ::fstatat(day->fd(), name.c_str(), &info, 0) == 0)
+      entries.push_back({.changed = {info.st_mtim.tv_sec, info.st_mtim.tv_nsec},
+                         .bytes = info.st_size,
+                         .name = name});
+  std::sort(entries.begin(), entries.end(),
+            [](const auto& a, const auto& b) { return a.changed < b.changed; });
+  return entries;
+}
+
 } // namespace
 
 status ended_runs::take(const std::string& from, const std::string& step_uuid,
@@ -47,10 +73,22 @@ status ended_runs::take(const std::string& from, const std::string& step_uuid,
   fs::create_directories(to, why);
   if (why)
     return failed("make folder", to, why);
+  // A daemon that died while it packed the folder has left a file of that name.
+  if (fs::exists(from, why))
+    ::unlink((to + "/" + step_uuid).c_str());
   fs::rename(from, to + "/" + step_uuid, why);
   if (why && why != std::errc::no_such_file_or_directory)
     return failed("move run folder", from, why);
   return unit{};
+}
+
+status ended_runs::pack(const attempt_files& files, const std::string& step_uuid, std::int64_t day,
+                        std::string_view report, run_folder::durable how) const {
+  const auto to = folder_ + "/" + std::to_string(day);
+  auto packed = files.pack(to + "/" + step_uuid, report, how);
+  if (std::error_code why; !packed && fs::create_directories(to, why))
+    return files.pack(to + "/" + step_uuid, report, how);
+  return packed;
 }
 
 result<std::string> ended_runs::find(const std::string& step_uuid) const {
@@ -76,7 +114,36 @@ result<run_folder> ended_runs::open(const std::string& runs_dir,
   const auto path = find(step_uuid);
   if (!path)
     return path.error();
+  if (std::error_code why; fs::is_regular_file(*path, why))
+    return error{ec::conflict, "step " + step_uuid + " has ended and is packed"};
   return run_folder::open(*path);
+}
+
+result<attempt_files> ended_runs::open_files(const std::string& step_uuid) const {
+  const auto path = find(step_uuid);
+  return path ? attempt_files::open(*path) : path.error();
+}
+
+std::size_t ended_runs::remove_oldest(std::size_t most, std::int64_t spared_bytes) const {
+  constexpr std::int64_t portion_bytes = 16 << 20;
+  const auto days = days_in(folder_);
+  std::size_t count = 0;
+  for (auto left = days ? days->size() : 0; left > 0 && count == 0; --left) {
+    const auto path = folder_ + "/" + std::to_string((*days)[left - 1]) + "/";
+    auto entries = oldest_in(path);
+    for (auto spared = 0; left == 1 && spared < 100 && !entries.empty(); ++spared) {
+      spared_bytes -= entries.back().bytes;
+      if (spared_bytes >= 0)
+        entries.pop_back();
+    }
+    std::int64_t bytes = 0;
+    for (const auto& entry : entries)
+      if (count < most && bytes < portion_bytes && remove(path + entry.name)) {
+        ++count;
+        bytes += entry.bytes;
+      }
+  }
+  return count;
 }
 
 result<bool> ended_runs::remove_before(std::int64_t oldest, std::size_t most) const {
@@ -108,7 +175,9 @@ status ended_runs::remove(const std::string& path) const {
   auto removed = remove_tree(path);
   if (removed || removed.error().code == ec::unavailable)
     return removed;
-  const auto to = fs::path{folder_} / unremovable_folder / fs::path{path}.filename();
+  const auto name = fs::path{path}.filename().string();
+  const auto to = fs::path{folder_} / unremovable_folder
+                  / name.substr(name.starts_with('.') ? 1 : 0);
   std::error_code why;
   fs::create_directories(to.parent_path(), why);
   fs::rename(path, to, why);

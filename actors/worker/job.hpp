@@ -43,7 +43,8 @@ struct job_spec {
   std::vector<std::string> argv;
   /// Text for the interpreter; empty if argv names a program.
   std::string script;
-  std::string interpreter = "/bin/sh";
+  /// Empty is the program of the script's `#!` line, or else /bin/sh.
+  std::string interpreter;
   /// Beats the runner's base environment; the names the contract reserves beat it.
   std::vector<std::pair<std::string, std::string>> env;
   /// Content of $TUTTI_PARAMS; empty is written as {}.
@@ -97,9 +98,12 @@ struct job_result {
   bool operator==(const job_result&) const = default;
 };
 
-/// The program runs. Reported again after the job was found again.
+/// The program runs. Reported again after the job was found again, and not at all for a job that
+/// ends within a few milliseconds.
 struct job_started {
   std::int64_t pid = 0;
+  /// Milliseconds since the epoch; 0 if the supervisor does not say.
+  std::int64_t time = 0;
 };
 
 /// Nothing of the job runs any more.
@@ -120,6 +124,10 @@ struct log_chunk {
   std::int64_t skipped = 0;
   /// There is nothing after data, yet.
   bool at_end = true;
+  /// The offset behind the last byte of the whole log.
+  std::int64_t size = 0;
+  /// Offsets and times in turn: the bytes from each offset on were written at that time.
+  std::vector<std::int64_t> time_marks{};
 };
 
 } // namespace tutti::worker

@@ -3,7 +3,9 @@
 #include "actors/worker/output_scanner.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
+#include <sstream>
 #include <string_view>
 
 namespace tutti::worker {
@@ -38,20 +40,20 @@ status check_env(const job_spec& spec) {
   return unit{};
 }
 
-std::string working_dir_of(const job_spec& spec, const run_folder& folder) {
-  return spec.working_dir.empty() ? folder.path() + "/" + file_name::work : spec.working_dir;
+std::string working_dir_of(const job_spec& spec, const std::string& folder) {
+  return spec.working_dir.empty() ? folder + "/" + file_name::work : spec.working_dir;
 }
 
 std::vector<std::string> environment(const job_spec& spec, const runner_options& options,
-                                     const run_folder& folder) {
+                                     const std::string& folder) {
   std::map<std::string, std::string, std::less<>> all{{"HOME", working_dir_of(spec, folder)}};
   for (const auto* layer : {&options.base_env, &spec.env})
     for (const auto& [name, value] : *layer)
       all[name] = value;
   all["MAESTRO_OUTPUT_START"] = output_start_token;
   all["MAESTRO_OUTPUT_END"] = output_end_token;
-  all["TUTTI_OUTPUT"] = folder.path() + "/" + file_name::output;
-  all["TUTTI_PARAMS"] = folder.path() + "/" + file_name::params;
+  all["TUTTI_OUTPUT"] = folder + "/" + file_name::output;
+  all["TUTTI_PARAMS"] = folder + "/" + file_name::params;
   all["TUTTI_STEP_UUID"] = spec.step_uuid;
   std::vector<std::string> flat;
   flat.reserve(all.size());
@@ -60,10 +62,33 @@ std::vector<std::string> environment(const job_spec& spec, const runner_options&
   return flat;
 }
 
-std::vector<std::string> command_line(const job_spec& spec, const run_folder& folder) {
+std::string_view script_text(const job_spec& spec) {
+  constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
+  const std::string_view text = spec.script;
+  return text.substr(text.starts_with(byte_order_mark) ? byte_order_mark.size() : 0);
+}
+
+/// The `#!` line is read here and not by the kernel, since the data folder may be mounted noexec.
+std::vector<std::string> interpreter_of(const job_spec& spec) {
+  constexpr std::size_t line_bytes_max = 4096;
+  if (!spec.interpreter.empty())
+    return {spec.interpreter};
+  const auto text = script_text(spec).substr(0, line_bytes_max);
+  std::vector<std::string> words;
+  if (text.starts_with("#!")) {
+    std::istringstream line{std::string{text.substr(0, text.find('\n')).substr(2)}};
+    words.assign(std::istream_iterator<std::string>{line}, {});
+  }
+  if (words.empty())
+    words.emplace_back("/bin/sh");
+  return words;
+}
+
+std::vector<std::string> command_line(const job_spec& spec, const std::string& folder) {
   if (spec.script.empty())
     return spec.argv;
-  std::vector<std::string> argv{spec.interpreter, folder.path() + "/" + file_name::script};
+  auto argv = interpreter_of(spec);
+  argv.push_back(folder + "/" + file_name::script);
   argv.insert(argv.end(), spec.argv.begin(), spec.argv.end());
   return argv;
 }
@@ -87,8 +112,8 @@ status check_job(const job_spec& spec) {
     return named;
   if (spec.script.empty() && (spec.argv.empty() || spec.argv.front().empty()))
     return refusal(spec, "neither a script nor a program is given");
-  if (!spec.script.empty() && (spec.interpreter.empty() || has_nul(spec.interpreter)))
-    return refusal(spec, "the script has no interpreter");
+  if (has_nul(spec.interpreter))
+    return refusal(spec, "the interpreter must not hold NUL");
   if (std::any_of(spec.argv.begin(), spec.argv.end(), has_nul) || has_nul(spec.working_dir))
     return refusal(spec, "arguments and working directory must not hold NUL");
   if (!spec.working_dir.empty() && spec.working_dir.front() != '/')
@@ -106,25 +131,45 @@ status check_job(const job_spec& spec) {
   return check_env(spec);
 }
 
-status write_job(const job_spec& spec, const runner_options& options, const run_folder& folder) {
-  using durable = run_folder::durable;
-  for (const auto* name : {file_name::work, file_name::out})
-    if (auto made = folder.make_folder(name); !made)
-      return made;
-  const std::string params = spec.params_json.empty() ? "{}" : spec.params_json;
-  if (auto written = folder.write(file_name::params, params, durable::no); !written)
+status write_job(const job_spec& spec, const runner_options& options, const run_folder& folder,
+                 folder_use use) {
+  const auto put = [&](const char* name, std::string_view bytes) {
+    return use == folder_use::published ? folder.write(name, bytes, run_folder::durable::no)
+                                        : folder.fill(name, bytes, run_folder::durable::no);
+  };
+  if (use != folder_use::reused)
+    for (const auto* name : {file_name::work, file_name::out})
+      if (auto made = folder.make_folder(name); !made)
+        return made;
+  const std::string_view params = spec.params_json;
+  if (auto written = put(file_name::params, params.empty() ? "{}" : params); !written)
     return written;
   if (!spec.script.empty())
-    if (auto written = folder.write(file_name::script, spec.script, durable::no); !written)
+    if (auto written = put(file_name::script, script_text(spec)); !written)
       return written;
-  const step_order order{.step_uuid = spec.step_uuid,
-                         .argv = command_line(spec, folder),
-                         .env = environment(spec, options, folder),
-                         .working_dir = working_dir_of(spec, folder),
-                         .grace_ms = spec.grace_ms,
-                         .limits = spec.limits};
-  // Not durable: after power loss there is nothing to find, and the launch comes again.
-  return folder.write(file_name::spec, encode(order), durable::no);
+  const auto path = options.runs_dir + "/" + spec.step_uuid;
+  return put(file_name::spec, encode(step_order{.step_uuid = spec.step_uuid,
+                                                .argv = command_line(spec, path),
+                                                .env = environment(spec, options, path),
+                                                .working_dir = working_dir_of(spec, path),
+                                                .grace_ms = spec.grace_ms,
+                                                .limits = spec.limits,
+                                                .time = now_ms(),
+                                                .boot_id = options.boot_id,
+                                                .reused_folder = use == folder_use::reused}));
+}
+
+result<bool> is_unstarted(const run_folder& folder, const std::string& step_uuid,
+                          const std::string& boot_id) {
+  if (folder.has(file_name::result) || folder.has(file_name::started))
+    return false;
+  const auto text = folder.read(file_name::spec, spec_max_bytes);
+  if (!text && text.error().code == ec::unavailable)
+    return text.error();
+  const auto order = text ? decode_order(*text) : text.error();
+  // An order that names no boot gets a synced start mark.
+  return order && order->step_uuid == step_uuid
+         && (order->boot_id.empty() || order->boot_id == boot_id);
 }
 
 std::string environment_mark(const run_folder& folder) {

@@ -2,36 +2,31 @@
 
 #include "actors/worker/run_folder.hpp"
 
-#include <dirent.h>
 #include <fcntl.h>
-#include <sys/stat.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <charconv>
+#include <cstdlib>
 #include <limits>
-#include <memory>
 #include <vector>
 
 namespace tutti::worker {
 
 namespace {
 
+constexpr std::int64_t time_mark_bytes = 32;
+constexpr std::int64_t time_mark_half = time_mark_bytes / 2;
+
 std::string segment_name(const std::string& stream, std::int64_t index) {
   return stream + "." + std::to_string(index);
 }
 
-result<std::vector<std::int64_t>> segment_indices(int folder, const std::string& stream) {
-  // A descriptor of its own, since reading a directory moves its position.
-  const auto fd = ::openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0)
-    return io_error("cannot open run folder of log " + stream, errno);
-  const std::unique_ptr<DIR, int (*)(DIR*)> listing{::fdopendir(fd), ::closedir};
+std::vector<std::int64_t> segment_indices(const attempt_files& files, const std::string& stream) {
   std::vector<std::int64_t> indices;
   const auto prefix = stream + ".";
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): the listing is our own
-  while (const auto* entry = ::readdir(listing.get())) {
-    const std::string_view name{entry->d_name};
+  for (const auto& name : files.names()) {
     if (!name.starts_with(prefix))
       continue;
     std::int64_t index = 0;
@@ -44,35 +39,35 @@ result<std::vector<std::int64_t>> segment_indices(int folder, const std::string&
   return indices;
 }
 
-/// Appends up to `limit` bytes; a segment that went away meanwhile is empty.
-status read_segment(int folder, const std::string& name, std::int64_t from, std::int64_t limit,
-                    std::string& into) {
-  const unique_fd file{::openat(folder, name.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW)};
-  if (!file && errno != ENOENT)
-    return io_error("cannot open log " + name, errno);
-  const auto before = into.size();
-  into.resize(before + static_cast<std::size_t>(limit));
-  std::size_t got = 0;
-  while (file && got < static_cast<std::size_t>(limit)) {
-    const auto n = ::pread(file.get(), into.data() + before + got,
-                           static_cast<std::size_t>(limit) - got,
-                           from + static_cast<std::int64_t>(got));
-    if (n < 0 && errno == EINTR)
-      continue;
-    if (n < 0)
-      return io_error("cannot read log " + name, errno);
-    if (n == 0)
-      break;
-    got += static_cast<std::size_t>(n);
-  }
-  into.resize(before + got);
-  return unit{};
+/// Offsets and times of `count` marks from the one with this index on.
+std::vector<std::int64_t> read_time_marks(const attempt_files& files, const std::string& name,
+                                          std::int64_t index, std::int64_t count) {
+  const auto text = files.read(name, index * time_mark_bytes, count * time_mark_bytes);
+  const auto bytes = text ? std::ssize(*text) / time_mark_bytes * time_mark_bytes : 0;
+  std::vector<std::int64_t> numbers;
+  for (std::int64_t at = 0; at < bytes; at += time_mark_half)
+    std::from_chars(text->data() + at, text->data() + at + time_mark_half, numbers.emplace_back());
+  return numbers;
 }
 
-std::int64_t file_size(int folder, const std::string& name) {
-  struct stat info {};
-
-  return ::fstatat(folder, name.c_str(), &info, AT_SYMLINK_NOFOLLOW) == 0 ? info.st_size : 0;
+/// The marks that tell the time of each byte of the chunk.
+std::vector<std::int64_t> time_marks_of(const attempt_files& files, const std::string& stream,
+                                        const log_chunk& chunk) {
+  const auto name = stream + ".times";
+  const auto count_up_to = [&](std::int64_t offset) {
+    std::int64_t low = 0;
+    for (auto high = files.size(name) / time_mark_bytes; low < high;) {
+      const auto middle = (low + high) / 2;
+      const auto mark = read_time_marks(files, name, middle, 1);
+      if (!mark.empty() && mark.front() <= offset)
+        low = middle + 1;
+      else
+        high = middle;
+    }
+    return low;
+  };
+  const auto first = std::max<std::int64_t>(0, count_up_to(chunk.offset) - 1);
+  return read_time_marks(files, name, first, count_up_to(chunk.next_offset - 1) - first);
 }
 
 } // namespace
@@ -103,6 +98,23 @@ void segment_writer::append(std::string_view bytes) {
   dropped_ += static_cast<std::int64_t>(bytes.size());
 }
 
+void segment_writer::mark_time(std::int64_t time_ms) {
+  if (std::abs(time_ms - marked_ms_) < (std::int64_t{10} << (mark_count_ / 8192)))
+    return;
+  marked_ms_ = time_ms;
+  if (!times_)
+    times_.reset(::openat(folder_, (stream_ + ".times").c_str(),
+                          O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600));
+  std::array<char, time_mark_bytes> line{};
+  line.fill(' ');
+  std::to_chars(line.data(), &line[time_mark_half - 1], size_);
+  std::to_chars(&line[time_mark_half], &line.back(), time_ms);
+  line.back() = '\n';
+  if (::pwrite(times_.get(), line.data(), line.size(), mark_count_ * time_mark_bytes)
+      == time_mark_bytes)
+    ++mark_count_;
+}
+
 bool segment_writer::open_segment() {
   const auto index = size_ / segment_bytes_;
   const auto name = segment_name(stream_, index);
@@ -116,34 +128,30 @@ bool segment_writer::open_segment() {
   return true;
 }
 
-result<log_chunk> read_segments(int folder, const std::string& stream, std::int64_t offset,
-                                std::int64_t limit) {
+result<log_chunk> read_segments(const attempt_files& files, const std::string& stream,
+                                std::int64_t offset, std::int64_t limit) {
   if (offset < 0 || limit < 1)
     return error{ec::bad_request,
                  "log offset " + std::to_string(offset) + " and limit " + std::to_string(limit)
                    + " must not be negative, and the limit not 0",
                  {}};
   limit = std::min(limit, log_chunk_max_bytes);
-  auto indices = segment_indices(folder, stream);
-  if (!indices)
-    return indices.error();
-  if (!indices->empty() && indices->front() != 0)
+  const auto indices = segment_indices(files, stream);
+  if (!indices.empty() && indices.front() != 0)
     return error{ec::corrupt, "log " + stream + " has lost its first segment", {}};
   log_chunk chunk;
   chunk.offset = chunk.next_offset = offset;
   // Only full segments have a successor, so the first one tells the size of all.
-  const auto segment_bytes = indices->size() > 1
-                               ? std::max<std::int64_t>(1, file_size(folder, stream + ".0"))
+  const auto segment_bytes = indices.size() > 1
+                               ? std::max<std::int64_t>(1, files.size(stream + ".0"))
                                : std::numeric_limits<std::int64_t>::max();
-  for (const auto index : *indices) {
+  for (const auto index : indices) {
     const auto begin = index == 0 ? 0 : index * segment_bytes;
     const auto behind = chunk.next_offset - begin;
     if (behind >= segment_bytes)
       continue;
-    if (behind < 0 && !chunk.data.empty()) {
-      chunk.at_end = false;
-      return chunk;
-    }
+    if (behind < 0 && !chunk.data.empty())
+      break;
     if (behind < 0) {
       chunk.offset = chunk.next_offset = begin;
       chunk.skipped = begin - offset;
@@ -152,18 +160,20 @@ result<log_chunk> read_segments(int folder, const std::string& stream, std::int6
                                segment_bytes - std::max<std::int64_t>(0, behind));
     if (want == 0)
       break;
-    auto read = read_segment(folder, segment_name(stream, index), std::max<std::int64_t>(0, behind),
-                             want, chunk.data);
-    if (!read)
-      return read.error();
+    const auto piece = files.read(segment_name(stream, index), std::max<std::int64_t>(0, behind),
+                                  want);
+    if (!piece)
+      return piece.error();
+    chunk.data += *piece;
     chunk.next_offset = chunk.offset + static_cast<std::int64_t>(chunk.data.size());
   }
-  if (!indices->empty()) {
-    const auto last = indices->back();
-    const auto end = (last == 0 ? 0 : last * segment_bytes)
-                     + file_size(folder, segment_name(stream, last));
-    chunk.at_end = chunk.next_offset >= end;
+  if (!indices.empty()) {
+    const auto last = indices.back();
+    chunk.size = (last == 0 ? 0 : last * segment_bytes) + files.size(segment_name(stream, last));
+    chunk.at_end = chunk.next_offset >= chunk.size;
   }
+  if (!chunk.data.empty())
+    chunk.time_marks = time_marks_of(files, stream, chunk);
   return chunk;
 }
 

@@ -10,7 +10,9 @@
 #include "runtime/base/log.hpp"
 
 #include <sys/eventfd.h>
+#include <sys/statvfs.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 
@@ -36,7 +38,8 @@ status push(runner_queue& queue, const std::string& step_uuid, runner_command co
                    + " commands wait for the process runner",
                  {}};
   queue.commands.push_back(std::move(command));
-  wake(queue);
+  if (queue.commands.size() == 1)
+    wake(queue);
   return unit{};
 }
 
@@ -60,6 +63,9 @@ status remove_working_files(const std::string& folder) {
        {file_name::spec, file_name::params, file_name::script, file_name::ctl, file_name::work})
     if (auto removed = remove_tree(folder + "/" + name); !removed)
       out = removed;
+  // The start mark is the former spec.json, with the environment of the job.
+  if (::access((folder + "/" + file_name::result).c_str(), F_OK) == 0)
+    ::unlink((folder + "/" + file_name::started).c_str());
   return out;
 }
 
@@ -81,7 +87,9 @@ result<std::unique_ptr<process_runner>> process_runner::open(runner_options opti
     return error{ec::io,
                  "cannot use the runs folder '" + options.runs_dir + "': " + failure.message(),
                  {}};
-  auto queue = std::make_unique<runner_queue>();
+  if (options.boot_id.empty())
+    options.boot_id = read_boot_id();
+  auto queue = std::make_unique<runner_queue>(options.runs_dir);
   queue->wake.reset(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   if (!queue->wake)
     return io_error("cannot make an eventfd", errno);
@@ -110,10 +118,15 @@ status process_runner::launch(job_spec spec) {
   std::error_code failure;
   const auto path = options_.runs_dir + "/" + step_uuid + "/";
   // Decided here and not by the thread: before that gets to it, the job may end and its folder go.
-  const auto begun = active.contains(step_uuid) || fs::exists(path + file_name::started, failure)
-                     || fs::exists(path + file_name::result, failure);
+  const auto has_folder = ::access(path.c_str(), F_OK) == 0;
+  // A folder that goes while it is looked at has no spec.json either.
+  const auto begun = active.contains(step_uuid)
+                     || (has_folder
+                         && (fs::exists(path + file_name::started, failure)
+                             || fs::exists(path + file_name::result, failure)
+                             || !fs::exists(path + file_name::spec, failure)));
   // What has begun already needs no other place.
-  if (!begun && active.size() >= options_.running_max && !fs::exists(path, failure))
+  if (!begun && active.size() >= options_.running_max && !has_folder)
     return error{ec::overloaded,
                  "step " + step_uuid + ": " + std::to_string(active.size())
                    + " local jobs run, at most " + std::to_string(options_.running_max)
@@ -144,8 +157,7 @@ bool process_runner::knows(const std::string& step_uuid) const {
     if (queue_->active.contains(step_uuid))
       return true;
   }
-  std::error_code failure;
-  return fs::exists(options_.runs_dir + "/" + step_uuid, failure);
+  return ::access((options_.runs_dir + "/" + step_uuid).c_str(), F_OK) == 0;
 }
 
 result<bool> process_runner::has_record(const std::string& step_uuid) const {
@@ -154,6 +166,8 @@ result<bool> process_runner::has_record(const std::string& step_uuid) const {
   if (knows(step_uuid))
     return true;
   const auto folder = ended_runs{options_.ended_dir}.open(options_.runs_dir, step_uuid);
+  if (!folder && folder.error().code == ec::conflict)
+    return true;
   if (!folder && folder.error().code != ec::not_found)
     return folder.error();
   return folder.has_value();
@@ -182,7 +196,62 @@ status process_runner::forget(const std::string& step_uuid) const {
   return files ? outputs : files;
 }
 
+status process_runner::pack(const std::string& step_uuid, std::int64_t day) const {
+  using durable = run_folder::durable;
+  const auto path = options_.runs_dir + "/" + step_uuid;
+  const auto files = attempt_files::open(path);
+  const auto text = files ? files->read(file_name::result, 0, report_max_bytes) : files.error();
+  auto report = text ? decode_report(*text) : text.error();
+  if (!report)
+    return report.error();
+  // The step has recorded the outputs.
+  report->file_text.reset();
+  report->token_text.reset();
+  const auto quick = was_quick(report->result);
+  const ended_runs ended{options_.ended_dir};
+  if (auto packed = ended.pack(*files, step_uuid, day, encode(*report),
+                               quick ? durable::no : durable::yes);
+      !packed)
+    return packed;
+  const auto spare = queue_->spares.new_path();
+  if (const std::scoped_lock guard{queue_->folder_mutex};
+      ::rename(path.c_str(), spare.c_str()) != 0)
+    return io_error("cannot move run folder " + path, errno);
+  if (quick && queue_->spares.keep(spare, files->names()))
+    return unit{};
+  if (auto ok = ended.remove(spare); !ok)
+    log::warning("run-files-not-removed", {{"step_uuid", step_uuid}, {"why", ok.error().message}});
+  return unit{};
+}
+
+void process_runner::drop_spares() const {
+  // A folder that stays is removed at the next start.
+  while (const auto path = queue_->spares.take())
+    (void)remove_tree(*path);
+}
+
+std::size_t process_runner::relieve_disk(std::int64_t reserve_bytes) const {
+  constexpr std::size_t portion = 200;
+  struct statvfs disk = {};
+  if (::statvfs(options_.runs_dir.c_str(), &disk) != 0)
+    return 0;
+  const auto total_bytes = static_cast<std::int64_t>(disk.f_blocks * disk.f_frsize);
+  const auto free_bytes = static_cast<std::int64_t>(disk.f_bavail * disk.f_frsize);
+  // No removal can satisfy a reserve that is larger than the disk.
+  const auto lacks_bytes = reserve_bytes < total_bytes
+                           && free_bytes
+                                <= reserve_bytes + std::min(reserve_bytes, total_bytes / 20);
+  const auto lacks_inodes = disk.f_favail < std::min<fsfilcnt_t>(disk.f_files / 5, 100'000);
+  if (!lacks_bytes && !lacks_inodes)
+    return 0;
+  drop_spares();
+  return ended_runs{options_.ended_dir}.remove_oldest(portion, total_bytes / 50);
+}
+
 status process_runner::put_away(const std::string& step_uuid, std::int64_t day) const {
+  if (check_uuid(step_uuid) && pack(step_uuid, day))
+    return unit{};
+  // A full disk has no room for a pack, but the folder can still be moved.
   std::error_code failure;
   auto path = options_.runs_dir + "/" + step_uuid;
   if (check_uuid(step_uuid) && !fs::exists(path, failure))
@@ -200,6 +269,11 @@ void process_runner::put_away_left(std::int64_t day) const {
   std::error_code failure;
   for (fs::directory_iterator i{options_.runs_dir, failure}, end; !failure && i != end;
        i.increment(failure)) {
+    if (i->path().filename().string().starts_with('.')) {
+      if (queue_->spares.is_left_over(i->path()))
+        (void)ended_runs{options_.ended_dir}.remove(i->path());
+      continue;
+    }
     std::error_code gone;
     const auto changed = fs::last_write_time(i->path() / file_name::result, gone);
     if (gone || changed >= still)
@@ -244,13 +318,21 @@ result<log_chunk> process_runner::read_log(const std::string& step_uuid, const s
                  "log '" + stream + "' of step " + step_uuid
                    + " does not exist, there are stdout and stderr",
                  {}};
-  auto folder = ended_runs{options_.ended_dir}.open(options_.runs_dir, step_uuid);
+  const auto path = options_.runs_dir + "/" + step_uuid;
+  auto files = attempt_files::open(path);
+  auto chunk = files ? read_segments(*files, stream, offset, limit) : files.error();
+  // A folder that has lost its name meanwhile may hold the logs of another attempt.
+  const auto in_place = ::access(path.c_str(), F_OK) == 0;
+  if (files && in_place)
+    return chunk;
+  if (!in_place)
+    files = ended_runs{options_.ended_dir}.open_files(step_uuid);
   // These words go to users far away, whom no folder of this machine concerns.
-  if (!folder && folder.error().code == ec::not_found)
+  if (!files && files.error().code == ec::not_found)
     return error{ec::not_found, "step " + step_uuid + " has no process and no logs here", {}};
-  if (!folder)
-    return error{folder.error().code, "the logs of step " + step_uuid + " cannot be opened", {}};
-  return read_segments(folder->fd(), stream, offset, limit);
+  if (!files)
+    return error{files.error().code, "the logs of step " + step_uuid + " cannot be opened", {}};
+  return read_segments(*files, stream, offset, limit);
 }
 
 std::size_t process_runner::running() const {

@@ -28,7 +28,10 @@ struct runner_options {
   std::vector<std::pair<std::string, std::string>> base_env{
     {"PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"},
     {"LANG", "C.UTF-8"},
+    {"PYTHONUNBUFFERED", "1"},
     {"TZ", "UTC"}};
+  /// Changes with each boot of the machine; empty is the kernel's.
+  std::string boot_id{};
 };
 
 /// Called on the runner's thread, one call at a time; must not throw and not wait. Must not
@@ -37,8 +40,8 @@ using event_sink = std::function<void(const std::string& step_uuid, job_event ev
 
 struct runner_queue;
 
-/// Runs the steps of this node that are local processes. Each job has a supervisor process of
-/// its own, so jobs outlive this object and the daemon; all a runner knows is in the run
+/// Runs the steps of this node that are local processes. Each job runs under a supervisor
+/// process, so jobs outlive this object and the daemon; all a runner knows is in the run
 /// folders. Owns one thread. All functions may be called from any thread.
 class process_runner final : public job_runner {
 public:
@@ -55,11 +58,11 @@ public:
   void keep_alive() override;
 
   /// Drops the spec, the parameters and the files of a job whose end is recorded durably. Logs
-  /// and result stay, but outputs from the output file are gone. Runs on the caller's thread and
+  /// and result stay. Runs on the caller's thread and
   /// may take long. Fails with conflict if the job runs.
   status forget(const std::string& step_uuid) const;
 
-  /// Forgets, and moves the folder to those of `day` (days since the epoch).
+  /// Forgets, and leaves logs and result as one file among those of `day` (days since the epoch).
   status put_away(const std::string& step_uuid, std::int64_t day) const;
 
   /// Puts away what an earlier daemon had no time for: folders with a result that lie still for
@@ -69,6 +72,13 @@ public:
 
   /// Removes at most `most` attempts that were put away before `day`; true if more are left.
   result<bool> remove_ended_before(std::int64_t day, std::size_t most) const;
+
+  /// Removes some of the oldest logs if the disk is short of inodes, or its free space comes near
+  /// `reserve_bytes`. Returns the number of attempts whose logs went.
+  std::size_t relieve_disk(std::int64_t reserve_bytes) const;
+
+  /// Removes the folders that wait to be reused.
+  void drop_spares() const;
 
   /// Forgets, and drops logs and result too, also what was put away; nothing is fine. The uuid
   /// must never be launched again.
@@ -90,6 +100,9 @@ public:
 
 private:
   process_runner(runner_options options, std::unique_ptr<runner_queue> queue);
+
+  /// Fails only while the folder is still in its place.
+  status pack(const std::string& step_uuid, std::int64_t day) const;
 
   runner_options options_;
   std::unique_ptr<runner_queue> queue_;

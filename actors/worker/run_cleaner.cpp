@@ -11,6 +11,9 @@ namespace {
 constexpr std::int64_t day_ms = 24LL * 3600 * 1000;
 constexpr std::size_t sweep_most = 200;
 constexpr auto sweep_pause = std::chrono::hours{1};
+constexpr auto disk_check_pause = std::chrono::seconds{10};
+constexpr auto spares_idle_max = std::chrono::milliseconds{500};
+constexpr auto cleaner_portion_time = std::chrono::milliseconds{100};
 
 } // namespace
 
@@ -72,28 +75,60 @@ void run_cleaner::perform(const task& what) {
                  {{"step_uuid", what.step_uuid}, {"why", ok.error().message}});
 }
 
-void run_cleaner::run() {
-  auto next_sweep = std::chrono::steady_clock::now();
-  runner_->put_away_left(today());
-  std::unique_lock lock{mutex_};
-  while (!stopping_) {
-    if (waiting_.empty() && std::chrono::steady_clock::now() < next_sweep) {
-      wake_.wait_until(lock, next_sweep);
-      continue;
-    }
-    if (waiting_.empty()) {
-      lock.unlock();
-      if (!sweep())
-        next_sweep = std::chrono::steady_clock::now() + sweep_pause;
-      lock.lock();
-      continue;
-    }
-    auto next = std::move(waiting_.front());
+/// True if more may have to go.
+bool run_cleaner::relieve_disk() {
+  const auto count = runner_->relieve_disk(options_.reserve_bytes);
+  dropped_count_ += count;
+  if (const auto now = std::chrono::steady_clock::now();
+      dropped_count_ > 0 && now >= next_warning_) {
+    log::warning("step-logs-dropped",
+                 {{"attempts", std::to_string(std::exchange(dropped_count_, 0))},
+                  {"why", "the disk is short of space or inodes"}});
+    next_warning_ = now + std::chrono::minutes{1};
+  }
+  return count > 0;
+}
+
+/// Works for a short while. False if there was nothing to do.
+bool run_cleaner::perform_some() {
+  const auto until = std::chrono::steady_clock::now() + cleaner_portion_time;
+  for (bool worked = false;; worked = true) {
+    std::unique_lock lock{mutex_};
+    if (waiting_.empty() || (worked && std::chrono::steady_clock::now() >= until))
+      return worked;
+    const auto next = std::move(waiting_.front());
     waiting_.pop_front();
     lock.unlock();
     perform(next);
-    lock.lock();
   }
+}
+
+void run_cleaner::run() {
+  using clock = std::chrono::steady_clock;
+  auto next_sweep = clock::now();
+  auto spares_until = clock::now();
+  runner_->put_away_left(today());
+  for (bool stopped = false; !stopped;) {
+    const auto worked = perform_some();
+    const auto now = clock::now();
+    if (worked)
+      spares_until = now + spares_idle_max;
+    else if (now >= spares_until)
+      runner_->drop_spares();
+    if (now >= next_sweep && !sweep())
+      next_sweep = now + sweep_pause;
+    const auto until = relieve_disk()
+                         ? now
+                         : std::min(next_sweep,
+                                    now < spares_until ? spares_until : now + disk_check_pause);
+    std::unique_lock lock{mutex_};
+    wake_.wait_until(lock, until, [this] { return stopping_ || !waiting_.empty(); });
+    stopped = stopping_;
+  }
+  for (const auto until = clock::now() + std::chrono::seconds{1}; clock::now() < until;)
+    if (!perform_some())
+      break;
+  runner_->drop_spares();
 }
 
 } // namespace tutti::worker

@@ -1,27 +1,17 @@
 #include "actors/worker/run_folder.hpp"
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 
+#include <array>
 #include <cerrno>
 #include <cstring>
 
 namespace tutti::worker {
 
 namespace {
-
-bool write_all(int fd, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const auto n = ::write(fd, bytes.data(), bytes.size());
-    if (n < 0 && errno == EINTR)
-      continue;
-    if (n < 0)
-      return false;
-    bytes.remove_prefix(static_cast<std::size_t>(n));
-  }
-  return true;
-}
 
 bool may_pass(int number) {
   return number == EMFILE || number == ENFILE || number == ENOMEM || number == ENOBUFS
@@ -37,6 +27,38 @@ error io_error(std::string what, int number) {
   what += ": ";
   what += text ? text : "unknown error";
   return {may_pass(number) ? ec::unavailable : ec::io, std::move(what), {}};
+}
+
+bool write_all(int fd, std::string_view bytes) {
+  while (!bytes.empty()) {
+    const auto n = ::write(fd, bytes.data(), bytes.size());
+    if (n < 0 && errno == EINTR)
+      continue;
+    if (n < 0)
+      return false;
+    bytes.remove_prefix(static_cast<std::size_t>(n));
+  }
+  return true;
+}
+
+result<std::vector<std::string>> names_in(int folder, std::size_t count_max) {
+  std::vector<std::string> names;
+  alignas(dirent64) std::array<char, 4096> bytes{};
+  ::lseek(folder, 0, SEEK_SET);
+  while (names.size() < count_max) {
+    const auto size = ::getdents64(folder, bytes.data(), bytes.size() - sizeof(dirent64));
+    if (size < 0)
+      return io_error("cannot list a folder", errno);
+    if (size == 0)
+      break;
+    for (ssize_t at = 0; at < size && names.size() < count_max;) {
+      const auto* entry = reinterpret_cast<const dirent64*>(bytes.data() + at);
+      at += entry->d_reclen;
+      if (const std::string_view name{entry->d_name}; name != "." && name != "..")
+        names.emplace_back(name);
+    }
+  }
+  return names;
 }
 
 result<run_folder> run_folder::open(const std::string& path) {
@@ -100,20 +122,39 @@ result<std::string> run_folder::read(const char* name, std::size_t max_bytes) co
 }
 
 status run_folder::write(const char* name, std::string_view bytes, durable how) const {
-  const auto where = path_ + "/" + name;
   const auto fresh = std::string{name} + ".new";
-  unique_fd file{
-    ::openat(fd(), fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600)};
+  if (auto filled = fill(fresh.c_str(), bytes, how); !filled)
+    return filled;
+  if (auto renamed = rename(fresh.c_str(), name); !renamed || how == durable::no)
+    return renamed;
+  return sync(".");
+}
+
+status run_folder::fill(const char* name, std::string_view bytes, durable how) const {
+  const auto where = path_ + "/" + name;
+  // With O_TRUNC, ext4 would send the new content to the disk as soon as the file is closed.
+  const unique_fd file{::openat(fd(), name, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600)};
   if (!file)
-    return io_error("cannot make " + where + ".new", errno);
-  if (!write_all(file.get(), bytes))
-    return io_error("cannot write " + where + ".new", errno);
+    return io_error("cannot make " + where, errno);
+  const auto size = static_cast<off_t>(bytes.size());
+  if (!write_all(file.get(), bytes)
+      || (::lseek(file.get(), 0, SEEK_END) != size && ::ftruncate(file.get(), size) != 0))
+    return io_error("cannot write " + where, errno);
   if (how == durable::yes && ::fsync(file.get()) != 0)
-    return io_error("cannot sync " + where + ".new", errno);
-  if (::renameat(fd(), fresh.c_str(), fd(), name) != 0)
-    return io_error("cannot rename " + where + ".new", errno);
-  if (how == durable::yes && ::fsync(fd()) != 0)
-    return io_error("cannot sync run folder " + path_, errno);
+    return io_error("cannot sync " + where, errno);
+  return unit{};
+}
+
+status run_folder::rename(const char* from, const char* to) const {
+  if (::renameat(fd(), from, fd(), to) != 0)
+    return io_error("cannot rename " + path_ + "/" + from, errno);
+  return unit{};
+}
+
+status run_folder::sync(const char* name) const {
+  const unique_fd folder{::openat(fd(), name, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+  if (!folder || ::fsync(folder.get()) != 0)
+    return io_error("cannot sync " + path_ + "/" + name, errno);
   return unit{};
 }
 

@@ -5,6 +5,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace tutti::worker {
 
@@ -35,6 +36,12 @@ inline constexpr char output[] = "out/output.json";
 /// no memory, a failed transfer), else io.
 error io_error(std::string what, int number);
 
+/// Writes all bytes; after a failure `errno` says why.
+bool write_all(int fd, std::string_view bytes);
+
+/// The first names in an open folder, without `.` and `..`. Moves the position of the descriptor.
+result<std::vector<std::string>> names_in(int folder, std::size_t count_max);
+
 /// The folder of one attempt, held open. Files are reached through it, never by path.
 class run_folder {
 public:
@@ -61,6 +68,14 @@ public:
 
   /// Replaces the file as a whole; with durable::yes, power loss does not undo it.
   status write(const char* name, std::string_view bytes, durable how) const;
+
+  /// Writes the file in place, which needs no new inode. @pre nobody reads the file yet
+  status fill(const char* name, std::string_view bytes, durable how) const;
+
+  status rename(const char* from, const char* to) const;
+
+  /// Makes the names in a folder durable: "." is this one, ".." the one that holds it.
+  status sync(const char* name) const;
 
   status make_folder(const char* name) const;
 

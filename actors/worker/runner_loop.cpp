@@ -5,6 +5,7 @@
 #include "actors/worker/outputs.hpp"
 #include "actors/worker/process_tree.hpp"
 #include "actors/worker/supervisor_process.hpp"
+#include "actors/worker/tree_removal.hpp"
 #include "runtime/base/log.hpp"
 
 #include <boost/json/object.hpp>
@@ -13,7 +14,6 @@
 
 #include <sys/epoll.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 
 #include <algorithm>
 #include <array>
@@ -28,7 +28,6 @@ namespace {
 constexpr std::uint64_t wake_id = 0;
 constexpr auto first_pause = 2ms;
 constexpr auto longest_pause = 500ms;
-constexpr auto reap_pause = 10ms;
 /// Longer than any line a supervisor sends; such a one is broken.
 constexpr std::size_t line_max_bytes = report_max_bytes + 1024;
 constexpr int stray_rounds = 50;
@@ -39,11 +38,6 @@ constexpr auto read_patience = 3600s;
 constexpr auto ending_read_patience = 30s;
 constexpr std::size_t unstored_max = 10'000;
 constexpr std::size_t unstored_max_bytes = 2 * report_max_bytes;
-
-std::int64_t now_ms() {
-  using namespace std::chrono;
-  return duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count();
-}
 
 std::int64_t int_of(const boost::json::object& from, const char* name) {
   const auto* value = from.if_contains(name);
@@ -85,10 +79,10 @@ std::string complaint_of(const run_folder& folder) {
 runner_loop::runner_loop(const runner_options& options, runner_queue& queue, event_sink on_event)
   : options_(options),
     queue_(queue),
-    on_event_(std::move(on_event)) {}
+    on_event_(std::move(on_event)),
+    supervisors_(options.step_binary) {}
 
 status runner_loop::open() {
-  boot_id_ = read_boot_id();
   epoll_.reset(::epoll_create1(EPOLL_CLOEXEC));
   epoll_event event{};
   event.events = EPOLLIN;
@@ -110,15 +104,17 @@ void runner_loop::run() {
       else if (const auto found = jobs_.find(id); found != jobs_.end())
         hear(found->second);
     }
+    report_ends();
     look_for_jobs();
-    reap_supervisors();
+    report_ends();
+    supervisors_.tidy();
     if (!go_on)
       return;
   }
 }
 
 int runner_loop::wait_ms() const {
-  auto until = leaving_.empty() ? time_point::max() : clock::now() + reap_pause;
+  auto until = supervisors_.next_tidy();
   for (const auto id : unlinked_)
     until = std::min(until, jobs_.at(id).look_at);
   if (until == time_point::max())
@@ -159,8 +155,8 @@ bool runner_loop::take_commands() {
 void runner_loop::on(launch_job& command) {
   const auto& step_uuid = command.spec.step_uuid;
   if (const auto known = ids_.find(step_uuid); known != ids_.end()) {
-    if (const auto pid = jobs_.at(known->second).started_pid)
-      on_event_(step_uuid, job_started{*pid});
+    if (const auto started = jobs_.at(known->second).started)
+      on_event_(step_uuid, *started);
     return;
   }
   auto& one = remember(step_uuid);
@@ -172,8 +168,8 @@ void runner_loop::on(launch_job& command) {
 
 void runner_loop::on(attach_job& command) {
   if (const auto known = ids_.find(command.step_uuid); known != ids_.end()) {
-    if (const auto pid = jobs_.at(known->second).started_pid)
-      on_event_(command.step_uuid, job_started{*pid});
+    if (const auto started = jobs_.at(known->second).started)
+      on_event_(command.step_uuid, *started);
     return;
   }
   remember(command.step_uuid);
@@ -192,7 +188,7 @@ void runner_loop::on(terminate_job& command) {
 void runner_loop::on(keep_jobs&) {
   for (auto& [id, one] : jobs_)
     if (one.link)
-      say(one, {{"op", "alive"}});
+      send_line(one.link, {{"op", "alive"}});
 }
 
 /// The job is looked for unless it gets a link.
@@ -229,17 +225,56 @@ bool runner_loop::try_to_begin(job& one) {
   return true;
 }
 
-status runner_loop::begin(job& one, const job_spec& spec) {
-  auto folder = spec.repeated ? find_or_create(one.step_uuid)
-                              : run_folder::create(path_of(one.step_uuid));
-  if (!folder)
+/// Fills a folder under a spare name and then renames it, so a folder of an attempt is complete.
+status runner_loop::publish_folder(const job_spec& spec) {
+  const auto spare = queue_.spares.take();
+  const auto path = spare ? *spare : queue_.spares.new_path();
+  const auto folder = spare ? run_folder::open(path) : run_folder::create(path);
+  auto done = folder
+                ? write_job(spec, options_, *folder, spare ? folder_use::reused : folder_use::fresh)
+                : folder.error();
+  if (done && ::rename(path.c_str(), path_of(spec.step_uuid).c_str()) != 0)
+    done = io_error("cannot make run folder " + path_of(spec.step_uuid), errno);
+  if (done)
+    return done;
+  if (::rmdir(path.c_str()) != 0)
+    (void)remove_tree(path);
+  // A damaged spare folder is no reason to refuse the job.
+  return spare ? publish_folder(spec) : done;
+}
+
+/// False if the job may have been started before.
+result<bool> runner_loop::prepare_folder(const job_spec& spec) {
+  std::unique_lock guard{queue_.folder_mutex};
+  const auto folder = spec.repeated
+                        ? ended_runs{options_.ended_dir}.open(options_.runs_dir, spec.step_uuid)
+                        : run_folder::open(path_of(spec.step_uuid));
+  if (folder) {
+    if (auto unstarted = is_unstarted(*folder, spec.step_uuid, options_.boot_id);
+        !unstarted || !*unstarted)
+      return unstarted;
+  } else if (folder.error().code == ec::conflict) {
+    return false;
+  } else if (folder.error().code != ec::not_found) {
     return folder.error();
-  // Somebody started it before; what became of it is found out by looking.
-  if (folder->has(file_name::result) || folder->has(file_name::started))
+  } else {
+    guard.unlock();
+  }
+  if (auto written = folder ? write_job(spec, options_, *folder) : publish_folder(spec); !written)
+    return written.error();
+  return true;
+}
+
+status runner_loop::begin(job& one, const job_spec& spec) {
+  const auto prepared = prepare_folder(spec);
+  if (!prepared)
+    return prepared.error();
+  if (!*prepared) {
+    // What became of the job is found out by looking.
+    one.launched = false;
     return unit{};
-  if (auto written = write_job(spec, options_, *folder); !written)
-    return written;
-  auto started = start_supervisor(options_.step_binary, *folder);
+  }
+  auto started = supervisors_.assign(path_of(one.step_uuid));
   if (!started)
     return started.error();
   one.supervisor = started->pid;
@@ -263,15 +298,8 @@ void runner_loop::adopt_link(job& one, unique_fd link) {
 void runner_loop::tell_termination(job& one) {
   if (!one.terminate_grace || !one.link)
     return;
-  if (say(one, {{"op", "terminate"}, {"grace_ms", *one.terminate_grace}}))
+  if (send_line(one.link, {{"op", "terminate"}, {"grace_ms", *one.terminate_grace}}))
     one.terminate_grace.reset();
-}
-
-/// A short line fits whole or not at all; if not, the caller asks again, or the link breaks.
-bool runner_loop::say(const job& one, const boost::json::object& what) {
-  const auto line = boost::json::serialize(what) + "\n";
-  return ::send(one.link.get(), line.data(), line.size(), MSG_DONTWAIT | MSG_NOSIGNAL)
-         == static_cast<ssize_t>(line.size());
 }
 
 // -- supervisors ----------------------------------------------------------------------------------
@@ -293,7 +321,7 @@ void runner_loop::hear(job& one) {
       const auto text = one.received.substr(0, line);
       one.received.erase(0, line + 1);
       take_line(one, text);
-      if (!jobs_.contains(id))
+      if (!jobs_.contains(id) || !one.link)
         return;
     }
   }
@@ -311,13 +339,13 @@ void runner_loop::take_line(job& one, std::string_view line) {
   if (!kind || !kind->is_string())
     return;
   if (kind->get_string() == "started") {
-    one.started_pid = int_of(event, "pid");
-    on_event_(one.step_uuid, job_started{*one.started_pid});
+    one.started = job_started{.pid = int_of(event, "pid"), .time = int_of(event, "time")};
+    on_event_(one.step_uuid, *one.started);
   } else if (kind->get_string() == "ended") {
     // A result comes with the message only if it could not be stored.
     if (const auto* unstored = event.if_contains("result"))
       keep_unstored(one.step_uuid, boost::json::serialize(*unstored));
-    take_end(one);
+    take_end(one, event.contains("idle"));
   }
 }
 
@@ -330,27 +358,27 @@ void runner_loop::keep_unstored(const std::string& step_uuid, std::string text) 
   }
 }
 
-/// Where anything fails, the end of the link leads to a closer look.
-void runner_loop::take_end(job& one) {
-  if (const auto folder = run_folder::open(path_of(one.step_uuid)))
-    if (const auto report = stored_report(one, *folder))
-      (void)deliver(one, *folder, *report);
+void runner_loop::take_end(job& one, bool idle) {
+  if (idle && one.supervisor > 0
+      && ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, one.link.get(), nullptr) == 0)
+    supervisors_.keep({.pid = std::exchange(one.supervisor, -1), .link = std::move(one.link)});
+  const auto folder = run_folder::open(path_of(one.step_uuid));
+  const auto report = folder ? stored_report(one, *folder) : folder.error();
+  // A job without a link gets a closer look.
+  if (!report || !deliver(one, *folder, *report))
+    lose_link(one);
 }
 
 void runner_loop::lose_link(job& one) {
   one.link.reset();
   one.received.clear();
   if (one.supervisor > 0)
-    leaving_.push_back(one.supervisor);
+    supervisors_.expect_exit(one.supervisor);
   // Our own supervisor has ended; another one may prefer another daemon, so no busy loop.
   one.look_at = clock::now() + (one.supervisor > 0 ? 0ms : first_pause);
   one.supervisor = -1;
   one.pause = first_pause;
   unlinked_.push_back(ids_.at(one.step_uuid));
-}
-
-void runner_loop::reap_supervisors() {
-  std::erase_if(leaving_, [](pid_t pid) { return ::waitpid(pid, nullptr, WNOHANG) != 0; });
 }
 
 // -- jobs without a supervisor to talk to ---------------------------------------------------------
@@ -374,9 +402,10 @@ void runner_loop::look(job& one) {
 
 /// Ends the job, links it, or finds that it lives. After an error it is as it was.
 status runner_loop::inspect(job& one) {
+  const std::scoped_lock guard{queue_.folder_mutex};
   const auto folder = find_or_create(one.step_uuid);
   if (!folder)
-    return folder.error();
+    return folder.error().code == ec::conflict ? end_from_pack(one) : folder.error();
   if (const auto report = stored_report(one, *folder))
     return deliver(one, *folder, *report);
   auto link = connect_supervisor(*folder);
@@ -384,6 +413,16 @@ status runner_loop::inspect(job& one) {
     return judge(one, *folder);
   one.unreadable_since.reset();
   adopt_link(one, std::move(*link));
+  return unit{};
+}
+
+status runner_loop::end_from_pack(job& one) {
+  const auto files = ended_runs{options_.ended_dir}.open_files(one.step_uuid);
+  const auto text = files ? files->read(file_name::result, 0, report_max_bytes) : files.error();
+  if (!text)
+    return text.error();
+  const auto report = decode_report(*text);
+  end(one, report ? report->result : lost_report(report.error().message).result);
   return unit{};
 }
 
@@ -421,7 +460,9 @@ result<job_report> runner_loop::deduce(const job& one, const run_folder& folder)
   if (!text && text.error().code == ec::not_found) {
     const auto never = "step " + one.step_uuid + " was never started: ";
     if (!one.launched)
-      return lost_report(never + "no trace of a start");
+      return lost_report(
+        "step " + one.step_uuid
+        + " has left no trace of a start: it was never started, or the machine went down");
     return refused_report(one.refusal.empty() ? never + complaint_of(folder) : one.refusal);
   }
   auto report = lost_report("step " + one.step_uuid
@@ -429,7 +470,7 @@ result<job_report> runner_loop::deduce(const job& one, const run_folder& folder)
   const auto mark = text ? decode_mark(*text) : result<start_mark>{text.error()};
   if (mark)
     report.result.start_time = mark->time;
-  const bool same_boot = !mark || mark->boot_id == boot_id_;
+  const bool same_boot = !mark || mark->boot_id == options_.boot_id;
   if (same_boot && !kill_marked(environment_mark(folder), stray_rounds))
     report.result.message += "; some of its processes could not be killed";
   return report;
@@ -448,14 +489,15 @@ result<job_report> runner_loop::stored_report(const job& one, const run_folder& 
   auto report = text ? decode_report(*text) : result<job_report>{text.error()};
   if (!report)
     return lost_report(folder.path() + ": " + report.error().message);
+  if (!report->step_uuid.empty() && report->step_uuid != one.step_uuid)
+    return lost_report("step " + one.step_uuid + " left no result: the machine went down");
   return report;
 }
 
 status runner_loop::deliver(job& one, const run_folder& folder, const job_report& report) {
   auto outcome = report.result;
-  // Four bytes a character at most, and some blanks around.
-  const auto max_bytes = static_cast<std::size_t>(report.output_max_chars) * 4 + 4096;
-  const auto file = folder.read(file_name::output, max_bytes);
+  const auto file = report.file_text ? *report.file_text
+                                     : folder.read(file_name::output, report.output_max_bytes());
   // Other errors are the job's own doing: a link, or a file that the daemon may not read.
   if (!file && file.error().code == ec::unavailable)
     return file.error();
@@ -470,16 +512,23 @@ void runner_loop::end(job& one, job_result outcome) {
   const auto step_uuid = std::move(one.step_uuid);
   const auto id = ids_.at(step_uuid);
   if (one.supervisor > 0)
-    leaving_.push_back(one.supervisor);
+    supervisors_.expect_exit(one.supervisor);
   std::erase(unlinked_, id);
   ids_.erase(step_uuid);
   jobs_.erase(id);
-  {
-    // The place is free before the caller hears of it.
-    const std::scoped_lock guard{queue_.mutex};
-    queue_.active.erase(step_uuid);
+  ended_.emplace_back(step_uuid, job_ended{std::move(outcome)});
+}
+
+void runner_loop::report_ends() {
+  for (auto& [step_uuid, event] : ended_) {
+    {
+      // The place is free before the caller hears of it.
+      const std::scoped_lock guard{queue_.mutex};
+      queue_.active.erase(step_uuid);
+    }
+    on_event_(step_uuid, std::move(event));
   }
-  on_event_(step_uuid, job_ended{std::move(outcome)});
+  ended_.clear();
 }
 
 } // namespace tutti::worker

@@ -4,8 +4,7 @@
 #include "actors/worker/run_folder.hpp"
 #include "actors/worker/runner_queue.hpp"
 #include "actors/worker/step_files.hpp"
-
-#include <boost/json/object.hpp>
+#include "actors/worker/supervisor_pool.hpp"
 
 #include <sys/types.h>
 
@@ -39,7 +38,7 @@ private:
     /// The talk with the supervisor; without it, the job is looked for at `look_at`.
     unique_fd link{};
     std::string received{};
-    std::optional<std::int64_t> started_pid{};
+    std::optional<job_started> started{};
     /// A request that the supervisor has not been told yet.
     std::optional<std::int64_t> terminate_grace{};
     /// Our child, to be reaped when the link breaks; -1 if somebody else's.
@@ -73,22 +72,23 @@ private:
   job& remember(const std::string& step_uuid);
   bool try_to_begin(job& one);
   status begin(job& one, const job_spec& spec);
+  result<bool> prepare_folder(const job_spec& spec);
+  status publish_folder(const job_spec& spec);
   void adopt_link(job& one, unique_fd link);
   void tell_termination(job& one);
-  static bool say(const job& one, const boost::json::object& what);
 
   // -- supervisors ----------------------------------------------------------------------
   void hear(job& one);
   void take_line(job& one, std::string_view line);
   void keep_unstored(const std::string& step_uuid, std::string text);
-  void take_end(job& one);
+  void take_end(job& one, bool idle);
   void lose_link(job& one);
-  void reap_supervisors();
 
   // -- jobs without a supervisor to talk to -----------------------------------------------
   void look_for_jobs();
   void look(job& one);
   status inspect(job& one);
+  status end_from_pack(job& one);
   void on_unreadable(job& one, const error& why);
   status judge(job& one, const run_folder& folder);
   result<job_report> deduce(const job& one, const run_folder& folder) const;
@@ -98,6 +98,7 @@ private:
   status deliver(job& one, const run_folder& folder, const job_report& report);
   result<run_folder> find_or_create(const std::string& step_uuid) const;
   void end(job& one, job_result outcome);
+  void report_ends();
   int wait_ms() const;
   std::string path_of(const std::string& step_uuid) const;
 
@@ -105,14 +106,14 @@ private:
   runner_queue& queue_;
   event_sink on_event_;
   unique_fd epoll_;
-  std::string boot_id_;
+  supervisor_pool supervisors_;
   std::unordered_map<std::string, std::uint64_t> ids_;
   std::unordered_map<std::uint64_t, job> jobs_;
   std::uint64_t next_id_ = 1;
+  /// Ends that are reported as soon as no lock is held.
+  std::vector<std::pair<std::string, job_ended>> ended_;
   /// Jobs without a link.
   std::vector<std::uint64_t> unlinked_;
-  /// Supervisors about to exit.
-  std::vector<pid_t> leaving_;
   /// The newest ones. The journal is on the same disk, so their steps are likely to ask again.
   std::deque<unstored_result> unstored_;
   std::size_t unstored_bytes_ = 0;

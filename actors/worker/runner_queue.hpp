@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/worker/job.hpp"
+#include "actors/worker/spare_folders.hpp"
 #include "actors/worker/unique_fd.hpp"
 #include "runtime/base/error.hpp"
 
@@ -34,6 +35,12 @@ using runner_command = std::variant<launch_job, attach_job, terminate_job, keep_
 struct runner_queue {
   /// Commands that may wait; far above what the thread leaves lying.
   static constexpr std::size_t command_max = 65'536;
+
+  explicit runner_queue(const std::string& runs_dir) : spares(runs_dir) {}
+
+  spare_folders spares;
+  /// Held to take a folder from its attempt, and to judge an attempt by its folder.
+  std::mutex folder_mutex;
 
   std::mutex mutex;
   // -- guarded by mutex --

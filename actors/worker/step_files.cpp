@@ -8,6 +8,8 @@
 
 #include <fcntl.h>
 
+#include <chrono>
+
 namespace tutti::worker {
 
 namespace json = boost::json;
@@ -130,6 +132,9 @@ std::string encode(const step_order& order) {
   object["working_dir"] = order.working_dir;
   object["grace_ms"] = order.grace_ms;
   object["limits"] = std::move(limits);
+  object["time"] = order.time;
+  object["boot_id"] = order.boot_id;
+  object["reused_folder"] = order.reused_folder;
   return json::serialize(object);
 }
 
@@ -143,6 +148,9 @@ result<step_order> decode_order(std::string_view text) {
   order.env = texts_of(*object, "env");
   order.working_dir = text_of(*object, "working_dir");
   order.grace_ms = int_of(*object, "grace_ms", 0);
+  order.time = int_of(*object, "time", 0);
+  order.boot_id = text_of(*object, "boot_id");
+  order.reused_folder = flag_of(*object, "reused_folder");
   if (const auto* limits = object->if_contains("limits"); limits && limits->is_object())
     for (const auto& field : limit_fields)
       order.limits.*field.member = int_of(limits->get_object(), field.name,
@@ -179,6 +187,9 @@ std::string encode(const job_report& report) {
     object["token_text"] = *report.token_text;
   object["token_text_too_large"] = report.token_text_too_large;
   object["output_max_chars"] = report.output_max_chars;
+  object["step_uuid"] = report.step_uuid;
+  if (report.file_text)
+    object["file_text"] = *report.file_text;
   return json::serialize(object);
 }
 
@@ -206,7 +217,20 @@ result<job_report> decode_report(std::string_view text) {
     report.token_text = text_of(*object, "token_text");
   report.token_text_too_large = flag_of(*object, "token_text_too_large");
   report.output_max_chars = int_of(*object, "output_max_chars", report.output_max_chars);
+  report.step_uuid = text_of(*object, "step_uuid");
+  if (object->if_contains("file_text"))
+    report.file_text = text_of(*object, "file_text");
   return report;
+}
+
+bool was_quick(const job_result& ended) {
+  return ended.how == job_result::outcome::exited && !ended.terminated
+         && ended.end_time - ended.start_time < quick_job_ms;
+}
+
+std::int64_t now_ms() {
+  using namespace std::chrono;
+  return duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count();
 }
 
 std::string read_boot_id() {

@@ -19,6 +19,12 @@ struct step_order {
   std::string working_dir;
   std::int64_t grace_ms = 0;
   job_limits limits{};
+  /// When and in which boot the order was written, so that the file can serve as the start mark.
+  /// The first release wrote neither.
+  std::int64_t time = 0;
+  std::string boot_id{};
+  /// The folder has served another attempt, so only its new name has yet to reach the disk.
+  bool reused_folder = false;
 };
 
 /// started.json: written before the job starts.
@@ -37,11 +43,25 @@ struct job_report {
   bool token_text_too_large = false;
   /// Bound of the outputs as delivered, see job_limits.
   std::int64_t output_max_chars = job_limits{}.output_max_chars;
+  /// The attempt. After a power cut a reused folder may show the result of its previous one.
+  std::string step_uuid{};
+  /// The content of the output file, empty if there is none. Absent: the daemon reads the file.
+  std::optional<std::string> file_text{};
+
+  /// Allows four bytes a character, and some blanks around.
+  std::size_t output_max_bytes() const {
+    return static_cast<std::size_t>(output_max_chars) * 4 + 4096;
+  }
 };
 
 /// Largest spec.json and result.json that are written and read.
 inline constexpr std::size_t spec_max_bytes = 8 << 20;
 inline constexpr std::size_t report_max_bytes = 32 << 20;
+
+/// A job that ends sooner is quick: its result and logs are not synced, and its folder is reused.
+inline constexpr std::int64_t quick_job_ms = 1000;
+
+bool was_quick(const job_result& ended);
 
 std::string encode(const step_order& order);
 std::string encode(const start_mark& mark);
@@ -55,5 +75,8 @@ std::string_view to_string(job_result::outcome how);
 
 /// Changes with each boot of the machine; empty if unknown.
 std::string read_boot_id();
+
+/// Milliseconds since the epoch.
+std::int64_t now_ms();
 
 } // namespace tutti::worker

@@ -1,5 +1,7 @@
 #include "actors/worker/supervisor_process.hpp"
 
+#include <boost/json/serialize.hpp>
+
 #include <fcntl.h>
 #include <spawn.h>
 #include <sys/socket.h>
@@ -66,7 +68,7 @@ private:
 } // namespace
 
 result<supervisor_process> start_supervisor(const std::string& step_binary,
-                                            const run_folder& folder) {
+                                            const std::string& folder) {
   int ends[2];
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
     return io_error("cannot make a socket pair", errno);
@@ -78,17 +80,23 @@ result<supervisor_process> start_supervisor(const std::string& step_binary,
   if (!theirs)
     return io_error("cannot move a descriptor", errno);
   spawn_plan plan;
-  plan.descriptors(folder.path() + "/" + file_name::supervisor_log, theirs.get());
+  plan.descriptors(folder + "/" + file_name::supervisor_log, theirs.get());
   plan.own_session_and_signals();
   std::string program = step_binary;
-  std::string path = folder.path();
+  std::string path = folder;
   std::string link = std::to_string(supervisor_link_fd);
   char* const argv[] = {program.data(), path.data(), link.data(), nullptr};
   char* const no_env[] = {nullptr};
   pid_t pid = -1;
   if (const auto failure = plan.run(pid, program.c_str(), argv, no_env); failure != 0)
-    return io_error("cannot start " + step_binary + " for " + folder.path(), failure);
+    return io_error("cannot start " + step_binary + " for " + folder, failure);
   return supervisor_process{pid, std::move(ours)};
+}
+
+bool send_line(const unique_fd& link, const boost::json::object& message) {
+  const auto line = boost::json::serialize(message) + "\n";
+  return ::send(link.get(), line.data(), line.size(), MSG_DONTWAIT | MSG_NOSIGNAL)
+         == std::ssize(line);
 }
 
 std::optional<unique_fd> connect_supervisor(const run_folder& folder) {

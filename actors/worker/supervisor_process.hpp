@@ -2,6 +2,8 @@
 
 #include "actors/worker/run_folder.hpp"
 
+#include <boost/json/object.hpp>
+
 #include <sys/types.h>
 
 #include <optional>
@@ -18,7 +20,10 @@ struct supervisor_process {
 /// Starts `step_binary` for the folder, in a session of its own and with nothing inherited but
 /// its end of the link. Whether it gets the folder's lock is for it to find out.
 result<supervisor_process> start_supervisor(const std::string& step_binary,
-                                            const run_folder& folder);
+                                            const std::string& folder);
+
+/// Sends a short message, which fits whole or not at all. Never waits.
+bool send_line(const unique_fd& link, const boost::json::object& message);
 
 /// Connects to the supervisor that listens in the folder, if there is one.
 std::optional<unique_fd> connect_supervisor(const run_folder& folder);

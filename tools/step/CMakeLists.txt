@@ -1,4 +1,4 @@
-# The supervisor of one local job. It starts once per job, so it takes only the few files it
+# The supervisor of local jobs. Each running job has one, so it takes only the few files it
 # needs and is linked statically: no CAF, no RocksDB, no dynamic loading.
 add_executable(tutti-step
   main.cpp
@@ -6,6 +6,7 @@ add_executable(tutti-step
   daemon_link.cpp
   job_start.cpp
   supervisor.cpp
+  ${PROJECT_SOURCE_DIR}/actors/worker/attempt_files.cpp
   ${PROJECT_SOURCE_DIR}/actors/worker/last_line.cpp
   ${PROJECT_SOURCE_DIR}/actors/worker/log_segments.cpp
   ${PROJECT_SOURCE_DIR}/actors/worker/output_scanner.cpp

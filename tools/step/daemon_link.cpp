@@ -25,12 +25,17 @@ constexpr std::size_t line_max_bytes = 64 << 10;
 void take_line(std::string_view line, daemon_words& said) {
   namespace json = boost::json;
   boost::system::error_code failure;
-  const auto value = json::parse({line.data(), line.size()}, failure);
+  json::parse_options options;
+  options.allow_invalid_utf8 = true;
+  const auto value = json::parse({line.data(), line.size()}, failure, {}, options);
   if (failure || !value.is_object())
     return;
   const auto* op = value.get_object().if_contains("op");
   if (!op || !op->is_string())
     return;
+  if (const auto* folder = value.get_object().if_contains("folder");
+      op->get_string() == "run" && folder && folder->is_string())
+    said = {.folder = folder->get_string().c_str()};
   if (op->get_string() == "alive")
     said.alive = true;
   if (op->get_string() != "terminate")
@@ -47,14 +52,15 @@ status daemon_link::listen() {
   address.sun_family = AF_UNIX;
   std::strncpy(address.sun_path, worker::file_name::ctl, sizeof address.sun_path - 1);
   ::unlink(worker::file_name::ctl);
-  listener_.reset(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  if (!listener_)
+  unique_fd fresh(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  if (!fresh)
     return io_error("cannot make a socket", errno);
   const auto* generic = reinterpret_cast<const sockaddr*>(&address);
-  if (::bind(listener_.get(), generic, sizeof address) != 0)
+  if (::bind(fresh.get(), generic, sizeof address) != 0)
     return io_error("cannot bind the socket ctl", errno);
-  if (::listen(listener_.get(), 8) != 0)
+  if (::listen(fresh.get(), 8) != 0)
     return io_error("cannot listen on the socket ctl", errno);
+  listener_ = std::move(fresh);
   return unit{};
 }
 
@@ -112,6 +118,8 @@ void daemon_link::flush(int timeout_ms) {
 }
 
 void daemon_link::close_listener() {
+  if (!listener_)
+    return;
   listener_.reset();
   ::unlink(worker::file_name::ctl);
 }

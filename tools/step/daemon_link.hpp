@@ -16,6 +16,8 @@ struct daemon_words {
   std::optional<std::int64_t> terminate{};
   /// `{"op":"alive"}`: the job may go on for its lease.
   bool alive = false;
+  /// `{"op":"run","folder":PATH}`: the next job of an idle supervisor. The rest is about that job.
+  std::string folder{};
 };
 
 /// The supervisor's end of the talk with the daemon: JSON lines both ways. At most one daemon

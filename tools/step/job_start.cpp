@@ -21,6 +21,7 @@ using worker::unique_fd;
 
 namespace {
 
+/// In the child only, which has its own descriptors.
 constexpr int failure_fd = 3;
 
 struct pipe_ends {
@@ -89,27 +90,18 @@ void raise_oom_score() {
   [[maybe_unused]] const auto n = ::write(file.get(), score.data(), score.size());
 }
 
-void reset_signals() {
-  for (int number = 1; number < NSIG; ++number)
-    ::signal(number, SIG_DFL);
+void unblock_signals() {
   sigset_t none;
   ::sigemptyset(&none);
   // NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread
   ::sigprocmask(SIG_SETMASK, &none, nullptr);
 }
 
-/// Moves the descriptors to 0 to 3, whatever numbers they have now.
+/// The pipes were made in this order, so only the first of them can have the number `failure_fd`.
 void arrange_descriptors(int out, int err, int failure) {
-  constexpr int free_from = 10;
-  const auto null = ::open("/dev/null", O_RDONLY);
-  const int moved[] = {::fcntl(null, F_DUPFD, free_from), ::fcntl(out, F_DUPFD, free_from),
-                       ::fcntl(err, F_DUPFD, free_from), ::fcntl(failure, F_DUPFD, free_from)};
-  for (int target = 0; target < 4; ++target)
-    if (::dup2(moved[target], target) < 0)
-      ::_exit(127);
-  ::fcntl(failure_fd, F_SETFD, FD_CLOEXEC);
-  // Unlike close_range, it also works before Linux 5.9.
-  ::closefrom(failure_fd + 1);
+  if (::dup2(out, STDOUT_FILENO) < 0 || ::dup2(err, STDERR_FILENO) < 0
+      || ::dup3(failure, failure_fd, O_CLOEXEC) < 0)
+    ::_exit(127);
 }
 
 [[noreturn]] void become_job(const worker::step_order& order, char* const* argv, char** env,
@@ -131,11 +123,21 @@ void arrange_descriptors(int out, int err, int failure) {
   limit_open_files_softly(order.limits.open_file_soft_max);
   limit(RLIMIT_NOFILE, order.limits.open_file_max);
   limit(RLIMIT_AS, order.limits.memory_max_bytes);
-  reset_signals();
+  unblock_signals();
   // The program is looked up with the job's PATH.
   ::environ = env;
   ::execvp(argv[0], argv);
   fail("cannot run the program");
+}
+
+/// The child borrows the memory of this process until it runs the program, which spares copying the
+/// page tables. It allocates nothing, and changes nothing but `errno` and `environ`.
+template <class Child>
+[[gnu::noinline]] pid_t spawn(const Child& child) {
+  const auto pid = ::vfork(); // NOLINT(clang-analyzer-security.insecureAPI.vfork)
+  if (pid == 0)
+    child(); // NOLINT(clang-analyzer-unix.Vfork)
+  return pid;
 }
 
 /// Text of the child's failure; empty once the program runs.
@@ -164,13 +166,14 @@ result<running_job> start_job(const worker::step_order& order) {
   const auto argv = pointers(order.argv);
   auto env = pointers(order.env);
   const auto self = ::getpid();
-  const auto pid = ::fork();
-  if (pid < 0)
-    return io_error("cannot fork", errno);
-  if (pid == 0) {
+  auto* const own_env = ::environ;
+  const auto pid = spawn([&] {
     arrange_descriptors(out->write.get(), err->write.get(), failure->write.get());
     become_job(order, argv.data(), env.data(), self);
-  }
+  });
+  ::environ = own_env;
+  if (pid < 0)
+    return io_error("cannot fork", errno);
   out->write.reset();
   err->write.reset();
   failure->write.reset();

@@ -17,7 +17,8 @@ struct running_job {
 /// Runs the program of the order in a session of its own. The process inherits nothing: no
 /// descriptor, no environment, no signal state. It is killed when this process dies.
 /// Fails if the program cannot be run; then no process is left.
-/// @pre the calling process has one thread
+/// @pre the calling process has one thread, neither ignores nor handles a signal, has 0 to 2 open
+///      and all other descriptors marked close-on-exec
 result<running_job> start_job(const worker::step_order& order);
 
 } // namespace tutti::step

@@ -1,13 +1,19 @@
 // tutti-step <run folder> [<descriptor of a connection to the daemon>]
 //
-// Supervises the job of one run folder. Started by the daemon, outlives it.
+// Supervises the job of the run folder, and then those that the daemon names, one at a time.
+// Started by the daemon; outlives it while it has a job.
 
 #include "tools/step/supervisor.hpp"
 
 #include <fcntl.h>
+#include <poll.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
 #include <sys/stat.h>
 
+#include <array>
 #include <charconv>
+#include <csignal>
 #include <cstdio>
 #include <cstring>
 
@@ -34,7 +40,58 @@ result<step_order> take_order(const run_folder& folder) {
   auto text = folder.read(file_name::spec, spec_max_bytes);
   if (!text)
     return text.error();
-  return decode_order(*text);
+  auto order = decode_order(*text);
+  // The folder may have gone to another attempt between its opening and the lock.
+  if (order && !folder.path().ends_with("/" + order->step_uuid))
+    return error{ec::conflict, folder.path() + " holds the order of another attempt", {}};
+  return order;
+}
+
+/// Signals are blocked and never ignored, so that a job has only the mask to reset.
+unique_fd open_signals() {
+  sigset_t watched;
+  ::sigemptyset(&watched);
+  for (const auto number : {SIGCHLD, SIGTERM, SIGINT})
+    ::sigaddset(&watched, number);
+  auto blocked = watched;
+  for (const auto number : {SIGPIPE, SIGHUP})
+    ::sigaddset(&blocked, number);
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread
+  ::sigprocmask(SIG_SETMASK, &blocked, nullptr);
+  return unique_fd{::signalfd(-1, &watched, SFD_CLOEXEC | SFD_NONBLOCK)};
+}
+
+result<step::supervisor::ending> supervise(const step::daemon_words& said, step::daemon_link& link,
+                                           int signals) {
+  const auto folder = run_folder::open(said.folder);
+  if (!folder)
+    return folder.error();
+  if (::fchdir(folder->fd()) != 0)
+    return io_error("cannot enter " + folder->path(), errno);
+  auto lock = folder->lock();
+  if (!lock)
+    return lock.error();
+  auto order = take_order(*folder);
+  if (order)
+    return step::supervisor{*folder, std::move(*lock), std::move(*order), link, signals}.run(said);
+  // Standard error leads to the folder of the first job only.
+  if (order.error().code != ec::conflict)
+    (void)folder->write(file_name::supervisor_log, order.error().message, run_folder::durable::no);
+  return order.error();
+}
+
+/// Names no folder if the daemon is gone or this process is told to stop.
+step::daemon_words await_job(step::daemon_link& link, int signals) {
+  while (link.connected()) {
+    std::array<pollfd, 2> ready{{{link.peer(), POLLIN, 0}, {signals, POLLIN, 0}}};
+    ::poll(ready.data(), ready.size(), -1);
+    if (signalfd_siginfo info{}; ready[1].revents != 0 && ::read(signals, &info, sizeof info) > 0
+                                 && info.ssi_signo != SIGCHLD)
+      break;
+    if (auto said = link.receive(); !said.folder.empty())
+      return said;
+  }
+  return {};
 }
 
 int complain(const error& why) {
@@ -50,18 +107,20 @@ int main(int argc, char** argv) {
     return 2;
   }
   ::umask(077);
-  auto folder = run_folder::open(argv[1]);
-  if (!folder)
-    return complain(folder.error());
-  if (::fchdir(folder->fd()) != 0)
-    return complain(io_error("cannot enter " + folder->path(), errno));
-  const auto link_fd = argc == 3 ? parse_descriptor(argv[2]) : -1;
-  const auto lock = folder->lock();
-  if (!lock)
-    return complain(lock.error());
-  auto order = take_order(*folder);
-  if (!order)
-    return complain(order.error());
-  step::supervisor supervisor{*folder, std::move(*order), link_fd};
-  return supervisor.run() ? 0 : 1;
+  step::daemon_link link{argc == 3 ? parse_descriptor(argv[2]) : -1};
+  const auto signals = open_signals();
+  if (!signals || ::prctl(PR_SET_CHILD_SUBREAPER, 1) != 0)
+    return complain(io_error("cannot watch child processes", errno));
+  const auto shown_bytes = std::strlen(argv[1]);
+  for (step::daemon_words said{.folder = argv[1]}; !said.folder.empty();
+       said = await_job(link, signals.get())) {
+    // `ps` shows the folder of the present job.
+    std::snprintf(argv[1], shown_bytes + 1, "%s", said.folder.c_str());
+    const auto ended = supervise(said, link, signals.get());
+    if (!ended)
+      return complain(ended.error());
+    if (*ended != step::supervisor::ending::idle)
+      return *ended == step::supervisor::ending::done ? 0 : 1;
+  }
+  return 0;
 }

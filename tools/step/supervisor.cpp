@@ -6,7 +6,6 @@
 #include <boost/json/serialize.hpp>
 
 #include <poll.h>
-#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
@@ -16,13 +15,14 @@
 #include <cerrno>
 #include <csignal>
 #include <cstdint>
-#include <ctime>
 #include <thread>
 
 namespace tutti::step {
 
 using namespace std::chrono_literals;
 using worker::job_result;
+using worker::now_ms;
+using durable = worker::run_folder::durable;
 
 namespace {
 
@@ -31,46 +31,38 @@ constexpr auto kill_patience = 30s;
 constexpr auto kill_interval = 20ms;
 constexpr std::int64_t result_writes_min = 60;
 constexpr std::size_t read_bytes = 64 << 10;
+constexpr auto start_report_delay = 20ms;
+constexpr auto listen_delay = 1s;
+/// A child inherits the peak memory of this process, so one that has grown takes no other job.
+constexpr std::size_t idle_report_bytes_max = 256 << 10;
 
-std::int64_t now_ms() {
-  timespec now{};
-  ::clock_gettime(CLOCK_REALTIME, &now);
-  return std::int64_t{now.tv_sec} * 1000 + now.tv_nsec / 1'000'000;
-}
-
-std::int64_t to_ms(const timeval& time) {
-  return std::int64_t{time.tv_sec} * 1000 + time.tv_usec / 1000;
-}
-
-worker::unique_fd open_signals() {
-  sigset_t wanted;
-  ::sigemptyset(&wanted);
-  for (const auto number : {SIGCHLD, SIGTERM, SIGINT})
-    ::sigaddset(&wanted, number);
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread
-  ::sigprocmask(SIG_SETMASK, &wanted, nullptr);
-  ::signal(SIGPIPE, SIG_IGN);
-  ::signal(SIGHUP, SIG_IGN);
-  return worker::unique_fd{::signalfd(-1, &wanted, SFD_CLOEXEC | SFD_NONBLOCK)};
+std::int64_t to_us(const timeval& time) {
+  return std::int64_t{time.tv_sec} * 1'000'000 + time.tv_usec;
 }
 
 } // namespace
 
-supervisor::supervisor(const worker::run_folder& folder, worker::step_order order, int link_fd)
+supervisor::supervisor(const worker::run_folder& folder, worker::unique_fd lock,
+                       worker::step_order order, daemon_link& link, int signals)
   : folder_(folder),
+    lock_(std::move(lock)),
     order_(std::move(order)),
-    link_(link_fd),
+    link_(link),
+    signals_(signals),
     out_log_(folder.fd(), "stdout", order_.limits.segment_bytes, order_.limits.log_max_bytes),
     err_log_(folder.fd(), "stderr", order_.limits.segment_bytes, order_.limits.log_max_bytes),
     scanner_(order_.limits.output_max_chars) {}
 
-bool supervisor::run() {
+supervisor::ending supervisor::run(const daemon_words& said) {
   if (auto started = start(); !started) {
     refuse(started.error().message);
     return deliver();
   }
-  report_start();
+  report_start_at_ = clock::now() + start_report_delay;
+  listen_at_ = clock::now() + listen_delay;
+  obey(said);
   while (!nothing_left_) {
+    stay_reachable();
     wait_for_something();
     watch_deadlines();
   }
@@ -78,22 +70,23 @@ bool supervisor::run() {
   return deliver();
 }
 
+/// Afterwards nobody else starts the job, not even after a power cut: see `is_unstarted`.
+status supervisor::mark_start() const {
+  namespace file_name = worker::file_name;
+  auto marked = order_.boot_id.empty()
+                  ? folder_.write(file_name::started,
+                                  encode(worker::start_mark{now_ms(), worker::read_boot_id()}),
+                                  durable::yes)
+                  : folder_.rename(file_name::spec, file_name::started);
+  if (marked && !order_.reused_folder)
+    marked = folder_.sync(".");
+  return marked ? folder_.sync("..") : marked;
+}
+
 status supervisor::start() {
-  signals_ = open_signals();
-  if (!signals_)
-    return worker::io_error("cannot watch signals", errno);
-  if (::prctl(PR_SET_CHILD_SUBREAPER, 1) != 0)
-    return worker::io_error("cannot become a child subreaper", errno);
-  if (auto listening = link_.listen(); !listening)
-    return listening;
-  result_.start_time = now_ms();
-  // From here on nobody else may start the job, not even after power loss.
-  if (auto marked
-      = folder_.write(worker::file_name::started,
-                      encode(worker::start_mark{result_.start_time, worker::read_boot_id()}),
-                      worker::run_folder::durable::yes);
-      !marked)
+  if (auto marked = mark_start(); !marked)
     return marked;
+  result_.start_time = now_ms();
   auto job = start_job(order_);
   if (!job)
     return job.error();
@@ -122,6 +115,7 @@ void supervisor::read_log(worker::unique_fd& from, worker::segment_writer& into,
       break;
     }
     const std::string_view piece{bytes, static_cast<std::size_t>(n)};
+    into.mark_time(now_ms());
     into.append(piece);
     hear.feed(piece);
   }
@@ -130,7 +124,7 @@ void supervisor::read_log(worker::unique_fd& from, worker::segment_writer& into,
 // -- while the job runs ---------------------------------------------------------------------------
 
 void supervisor::wait_for_something() {
-  std::array<pollfd, 5> ready{{{signals_.get(), POLLIN, 0},
+  std::array<pollfd, 5> ready{{{signals_, POLLIN, 0},
                                {link_.listener(), POLLIN, 0},
                                {link_.peer(), POLLIN, 0},
                                {job_.out.get(), POLLIN, 0},
@@ -144,7 +138,7 @@ void supervisor::wait_for_something() {
   if (ready[1].revents && link_.accept_daemon())
     report_start();
   else if (ready[2].revents)
-    hear_daemon();
+    obey(link_.receive());
   if (ready[0].revents)
     take_signals();
 }
@@ -155,6 +149,7 @@ int supervisor::wait_ms() const {
     until = clock::now() + kill_interval;
   else if (kill_at_)
     until = *kill_at_;
+  until = std::min({until, report_start_at_, listen_at_});
   if (!link_.connected() && !result_.terminated)
     until = std::min(until, alone_since_.value_or(clock::now())
                               + std::chrono::milliseconds{order_.limits.orphan_grace_ms});
@@ -168,9 +163,11 @@ int supervisor::wait_ms() const {
 
 void supervisor::take_signals() {
   signalfd_siginfo info{};
-  while (::read(signals_.get(), &info, sizeof info) == sizeof info)
-    if (info.ssi_signo != SIGCHLD)
+  while (::read(signals_, &info, sizeof info) == sizeof info)
+    if (info.ssi_signo != SIGCHLD) {
+      spent_ = true;
       terminate(-1, "the supervisor was told to stop");
+    }
   reap();
 }
 
@@ -187,7 +184,10 @@ void supervisor::reap() {
     if (info.si_pid == job_.pid)
       on_first_process_ended();
     int how = 0;
-    ::waitpid(info.si_pid, &how, 0);
+    rusage used{};
+    ::wait4(info.si_pid, &how, 0, &used);
+    cpu_us_ += to_us(used.ru_utime) + to_us(used.ru_stime);
+    result_.max_rss_bytes = std::max(result_.max_rss_bytes, std::int64_t{used.ru_maxrss} * 1024);
     if (info.si_pid != job_.pid)
       continue;
     result_.how = WIFSIGNALED(how) ? job_result::outcome::signalled : job_result::outcome::exited;
@@ -206,12 +206,21 @@ void supervisor::on_first_process_ended() {
   kill_at_ = clock::now();
 }
 
-void supervisor::hear_daemon() {
-  const auto said = link_.receive();
+void supervisor::obey(const daemon_words& said) {
   if (said.alive)
     kept_alive_ = clock::now();
   if (said.terminate)
     terminate(*said.terminate, "");
+}
+
+void supervisor::stay_reachable() {
+  const auto now = clock::now();
+  if (now >= report_start_at_)
+    report_start();
+  if (link_.listener() >= 0)
+    listen_at_ = time_point::max();
+  else if (now >= listen_at_ || !link_.connected())
+    listen_at_ = link_.listen() ? time_point::max() : now + listen_delay;
 }
 
 void supervisor::watch_deadlines() {
@@ -265,6 +274,7 @@ void supervisor::kill_all() {
     return;
   result_.message += result_.message.empty() ? "" : "; ";
   result_.message += "some processes of the job could not be killed";
+  spent_ = true;
   nothing_left_ = true;
 }
 
@@ -272,6 +282,8 @@ void supervisor::report_start() {
   boost::json::object event;
   event["event"] = "started";
   event["pid"] = job_.pid;
+  event["time"] = result_.start_time;
+  report_start_at_ = time_point::max();
   link_.send(boost::json::serialize(event));
 }
 
@@ -286,10 +298,7 @@ void supervisor::complete_result() {
   const bool failed = result_.exit_code != 0 || result_.signal != 0;
   if (failed && !result_.terminated && result_.message.empty())
     result_.message = err_end_.text();
-  rusage used{};
-  ::getrusage(RUSAGE_CHILDREN, &used);
-  result_.cpu_ms = to_ms(used.ru_utime) + to_ms(used.ru_stime);
-  result_.max_rss_bytes = std::int64_t{used.ru_maxrss} * 1024;
+  result_.cpu_ms = cpu_us_ / 1000;
   result_.stdout_bytes = out_log_.size();
   result_.stdout_dropped = out_log_.dropped();
   result_.stderr_bytes = err_log_.size();
@@ -301,32 +310,50 @@ void supervisor::complete_result() {
     result_.how = job_result::outcome::lost;
 }
 
-bool supervisor::deliver() {
-  const auto report = encode(worker::job_report{result_, scanner_.text(), scanner_.too_large(),
-                                                order_.limits.output_max_chars});
+/// The outputs are part of the report, so a power cut cannot leave a success without them.
+std::string supervisor::report() const {
+  worker::job_report whole{.result = result_,
+                           .token_text = scanner_.text(),
+                           .token_text_too_large = scanner_.too_large(),
+                           .output_max_chars = order_.limits.output_max_chars,
+                           .step_uuid = order_.step_uuid};
+  if (auto text = folder_.read(worker::file_name::output, whole.output_max_bytes()))
+    whole.file_text = std::move(*text);
+  else if (text.error().code == ec::not_found)
+    whole.file_text.emplace();
+  return encode(whole);
+}
+
+supervisor::ending supervisor::deliver() {
+  const auto text = report();
+  // A listening daemon commits the end at once. A power cut before that loses one quick job.
+  const auto how = link_.connected() && was_quick(result_) && !spent_ ? durable::no : durable::yes;
   bool safe = false;
   // One a second: a result waits for a daemon as long as the job would have.
   const auto writes = std::max(result_writes_min, order_.limits.orphan_grace_ms / 1000);
   for (std::int64_t attempt = 0; attempt < writes && !safe; ++attempt) {
-    const auto written = folder_.write(worker::file_name::result, report,
-                                       worker::run_folder::durable::yes);
-    safe = written.has_value();
+    safe = folder_.write(worker::file_name::result, text, how).has_value();
     if (!safe && link_.connected()) {
       // A full disk must not lose what a listening daemon can record.
-      link_.send(R"({"event":"ended","result":)" + report + "}");
+      link_.send(R"({"event":"ended","result":)" + text + "}");
       link_.flush(5000);
       if (link_.connected())
-        return true;
+        return ending::done;
     }
     if (!safe) {
+      stay_reachable();
       std::this_thread::sleep_for(1s);
       link_.accept_daemon();
     }
   }
   link_.close_listener();
-  link_.send(R"({"event":"ended"})");
+  lock_.reset();
+  const auto idle = safe && !spent_ && text.size() <= idle_report_bytes_max;
+  link_.send(idle ? R"({"event":"ended","idle":true})" : R"({"event":"ended"})");
   link_.flush(5000);
-  return safe;
+  if (!safe)
+    return ending::failed;
+  return idle ? ending::idle : ending::done;
 }
 
 } // namespace tutti::step

@@ -16,20 +16,30 @@ namespace tutti::step {
 
 /// Lives as long as one job: runs it, keeps its logs, ends it on request or when no daemon
 /// cares any more, leaves nothing of it behind, and writes down how it ended.
-/// @pre the run folder is the working directory and locked; this process has one thread
+/// @pre the run folder is the working directory; this process has one thread and is a subreaper
 class supervisor {
 public:
-  supervisor(const worker::run_folder& folder, worker::step_order order, int link_fd);
+  enum class ending : std::uint8_t {
+    /// The result is neither written nor handed over.
+    failed,
+    done,
+    /// Done, and this process is fit for another job.
+    idle,
+  };
 
-  /// Returns when nothing of the job runs and its result is written or handed over.
-  /// @returns whether the result is in safe hands
-  bool run();
+  /// `lock` is that of the folder; `signals` is a signalfd for SIGCHLD, SIGTERM and SIGINT.
+  supervisor(const worker::run_folder& folder, worker::unique_fd lock, worker::step_order order,
+             daemon_link& link, int signals);
+
+  /// Returns when nothing of the job runs. `said` came together with the order to run it.
+  ending run(const daemon_words& said);
 
 private:
   using clock = std::chrono::steady_clock;
   using time_point = clock::time_point;
 
   status start();
+  status mark_start() const;
   void refuse(const std::string& why);
 
   // -- while the job runs ---------------------------------------------------------------
@@ -40,7 +50,8 @@ private:
   void on_first_process_ended();
   template <class Hear>
   void read_log(worker::unique_fd& from, worker::segment_writer& into, Hear& hear, int rounds);
-  void hear_daemon();
+  void obey(const daemon_words& said);
+  void stay_reachable();
   void watch_deadlines();
   void terminate(std::int64_t grace_ms, const std::string& why);
   void kill_all();
@@ -48,12 +59,14 @@ private:
 
   // -- at the end -----------------------------------------------------------------------
   void complete_result();
-  bool deliver();
+  std::string report() const;
+  ending deliver();
 
   const worker::run_folder& folder_;
+  worker::unique_fd lock_;
   worker::step_order order_;
-  daemon_link link_;
-  worker::unique_fd signals_;
+  daemon_link& link_;
+  int signals_;
   running_job job_;
   worker::segment_writer out_log_;
   worker::segment_writer err_log_;
@@ -69,6 +82,12 @@ private:
   std::optional<time_point> killing_since_{};
   std::optional<time_point> alone_since_{};
   bool out_of_touch_ = false;
+  /// This process was told to stop, or has children that it could not kill.
+  bool spent_ = false;
+  std::int64_t cpu_us_ = 0;
+  /// A quick job needs neither a report of its start nor a socket.
+  time_point report_start_at_ = time_point::max();
+  time_point listen_at_ = time_point::max();
   time_point kept_alive_ = clock::now(); ///< by the daemon
 };
 

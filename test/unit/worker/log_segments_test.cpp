@@ -16,7 +16,7 @@ struct log_fixture {
   run_folder folder = run_folder::open(temp.path()).value();
 
   log_chunk read(std::int64_t offset, std::int64_t limit = 1000) const {
-    auto chunk = read_segments(folder.fd(), "stdout", offset, limit);
+    auto chunk = read_segments(*attempt_files::open(temp.path()), "stdout", offset, limit);
     REQUIRE_MESSAGE(chunk.has_value(), chunk.error().message);
     return *chunk;
   }
@@ -86,5 +86,5 @@ TEST_CASE_FIXTURE(log_fixture, "a disk that refuses costs bytes, not the job") {
 }
 
 TEST_CASE_FIXTURE(log_fixture, "a negative offset is refused") {
-  CHECK(read_segments(folder.fd(), "stdout", -1, 10).error().code == ec::bad_request);
+  CHECK(read_segments(*attempt_files::open(temp.path()), "stdout", -1, 10).error().code == ec::bad_request);
 }

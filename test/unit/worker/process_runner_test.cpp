@@ -273,8 +273,8 @@ TEST_CASE_FIXTURE(runner_fixture, "a job sees only the environment it was given"
   for (std::string line; std::getline(lines, line);)
     names += line.substr(0, line.find('=')) + " ";
   CHECK(names
-        == "A HOME LANG MAESTRO_OUTPUT_END MAESTRO_OUTPUT_START PATH TUTTI_OUTPUT TUTTI_PARAMS "
-           "TUTTI_STEP_UUID TZ ");
+        == "A HOME LANG MAESTRO_OUTPUT_END MAESTRO_OUTPUT_START PATH PYTHONUNBUFFERED "
+           "TUTTI_OUTPUT TUTTI_PARAMS TUTTI_STEP_UUID TZ ");
 }
 
 TEST_CASE_FIXTURE(runner_fixture, "a job works in a private folder, or where it was told") {
