@@ -12,7 +12,7 @@ using namespace tutti::worker;
 namespace {
 
 struct log_fixture {
-  test::temp_folder temp;
+  worker::test::temp_folder temp;
   run_folder folder = run_folder::open(temp.path()).value();
 
   log_chunk read(std::int64_t offset, std::int64_t limit = 1000) const {
