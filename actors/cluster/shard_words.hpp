@@ -333,6 +333,9 @@ struct log_answered {
   std::int64_t next = 0;
   std::int64_t dropped = 0;
   bool at_end = true;
+  /// As in `worker::log_chunk`; older nodes send neither.
+  std::int64_t size = 0;
+  std::vector<std::int64_t> time_marks;
 
   template <class self = log_answered>
   static constexpr auto fields() {
@@ -340,7 +343,7 @@ struct log_answered {
                       model::field(2, "found", &self::found), model::field(3, "text", &self::text),
                       model::field(4, "from", &self::from), model::field(5, "next", &self::next),
                       model::field(6, "dropped", &self::dropped),
-                      model::field(7, "at_end", &self::at_end));
+                      model::field(7, "at_end", &self::at_end), model::field(8, "size", &self::size), model::field(9, "time_marks", &self::time_marks));
   }
 };
 

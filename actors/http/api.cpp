@@ -6,6 +6,7 @@
 
 #include <charconv>
 #include <limits>
+#include "actors/routes/openapi.hpp"
 
 namespace tutti::http {
 
@@ -31,6 +32,9 @@ api::api(api_deps deps) {
   add_instance_routes(*table, shared);
   add_step_routes(*table, shared);
   add_insight_routes(*table, shared);
+  add_log_routes(*table, shared);
+  add_output_routes(*table, shared);
+  add_openapi_routes(*table);
   add_node_routes(*table, shared);
   add_cluster_routes(*table, shared);
   session_ = shared->read_session;
@@ -123,6 +127,15 @@ result<std::int64_t> number_or_latest(const std::string& text) {
     return not_a_number(text);
   // A negative number names nothing; it must not be taken for the latest.
   return *n < 0 ? std::numeric_limits<std::int64_t>::max() : *n;
+}
+
+result<run_name> run_of(param_reader& read) {
+  auto name = instance_name(read);
+  auto run = number_or_latest(read.required_text("workflowRun"));
+  if (!run)
+    return run.error();
+  name.run_id = *run;
+  return name;
 }
 
 result<page_request> page_of(param_reader& read) {

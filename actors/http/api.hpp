@@ -26,6 +26,9 @@ struct log_text {
   std::int64_t offset = 0;      ///< of the first byte
   std::int64_t next_offset = 0; ///< behind the last byte
   std::int64_t dropped = 0;     ///< bytes in front of the piece that are lost
+  std::int64_t size = 0;        ///< of the whole log so far
+  /// Offsets and times in turn: the bytes from each offset on were written at that time.
+  std::vector<std::int64_t> time_marks{};
 };
 
 /// What a node in a cluster adds to the API. Each `done` is called once, on any thread.
@@ -68,6 +71,8 @@ struct api_deps {
   std::function<result<log_text>(std::string step_uuid, bool stderr_stream, std::int64_t offset,
                                  std::int64_t limit)>
     read_log;
+  /// A sentence on who has the process slots of this node; may be absent.
+  std::function<std::string()> describe_slots{};
   /// Calls a function after a pause.
   std::function<void(std::chrono::milliseconds, std::function<void()>)> later;
 };

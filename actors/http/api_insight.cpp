@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-/// Our own additions: progress as an answer and as a stream, reasons, and logs.
+/// Our own additions: progress as an answer and as a stream, and reasons.
 namespace tutti::http {
 
 namespace json = boost::json;
@@ -15,16 +15,6 @@ namespace {
 
 constexpr milliseconds stream_pause{250};
 constexpr milliseconds ping_pause{15'000};
-
-/// The run in a path that also takes `latest`.
-result<views::run_name> run_of(param_reader& read) {
-  auto name = instance_name(read);
-  auto run = number_or_latest(read.required_text("workflowRun"));
-  if (!run)
-    return run.error();
-  name.run_id = *run;
-  return name;
-}
 
 // -- progress -------------------------------------------------------------------------------------
 
@@ -94,101 +84,15 @@ void open_progress(const deps_ptr& deps, const request& asked, const responder& 
     std::make_shared<progress_stream>(progress_stream{deps, std::move(*name), to.open_stream()}));
 }
 
-// -- logs -----------------------------------------------------------------------------------------
+// -- reasons --------------------------------------------------------------------------------------
 
-constexpr std::int64_t log_limit_default = 65'536;
-constexpr std::int64_t log_limit_max = 1'048'576;
-constexpr std::int64_t log_wait_max_ms = 60'000;
-constexpr std::int64_t log_pause_ms = 100;
-
-struct log_wait {
-  deps_ptr deps;
-  views::run_name name;
-  std::string step_id;
-  std::int64_t attempt = 0;
-  bool of_stderr = false;
-  std::int64_t offset = 0;
-  std::int64_t limit = 0;
-  std::int64_t left_ms = 0;
-  responder to;
-};
-
-/// A character may be cut at the end of a piece: its bytes come with the next one.
-void keep_whole_characters(log_text& x) {
-  for (std::size_t back = 1; back <= 3 && back < x.text.size(); ++back) {
-    auto at = x.text.size() - back;
-    auto byte = static_cast<unsigned char>(x.text[at]);
-    if ((byte & 0xC0U) == 0x80U)
-      continue;
-    auto size = byte >= 0xF0U ? 4U : byte >= 0xE0U ? 3U : byte >= 0xC0U ? 2U : 1U;
-    if (size > back) {
-      x.text.resize(at);
-      x.next_offset -= static_cast<std::int64_t>(back);
-    }
-    return;
+/// Rows do not know who has the process slots, so the node adds that.
+void name_slot_holders(const api_deps& deps, json::array& reasons) {
+  for (auto& reason : reasons) {
+    auto& message = reason.as_object().at("message").as_string();
+    if (reason.at("waits_for") == "process" && message.find("process slot") != json::string::npos)
+      message.append("; ").append(deps.describe_slots());
   }
-}
-
-json_result log_json(log_text piece, bool over) {
-  auto nothing = piece.text.empty();
-  keep_whole_characters(piece);
-  return json::value(json::object{{"text", json::string_view{piece.text}},
-                                  {"offset", piece.offset},
-                                  {"next_offset", piece.next_offset},
-                                  {"dropped", piece.dropped},
-                                  {"complete", over && nothing}});
-}
-
-void read_log(std::shared_ptr<log_wait> x) {
-  // The status first: what an ended attempt wrote is all there.
-  auto attempt = views::attempt(x->deps->rows, x->name, x->step_id, x->attempt);
-  if (!attempt)
-    return x->to(to_response(attempt.error()));
-  auto piece = x->deps->read_log(attempt->step_uuid, x->of_stderr, x->offset, x->limit);
-  if (!piece && piece.error().code == ec::not_found) {
-    auto none = views::why_no_log(x->deps->rows, x->name, x->step_id, x->attempt);
-    if (!none.may_come)
-      return x->to(to_response(none.why));
-    piece = log_text{{}, x->offset, x->offset, 0};
-  }
-  if (!piece)
-    return x->to(to_response(piece.error()));
-  auto over = model::is_terminal(attempt->status);
-  if (!piece->text.empty() || over || x->left_ms <= 0 || x->deps->ending() || x->to.client_gone())
-    return reply(x->to, log_json(std::move(*piece), over));
-  if (!x->to.begin_wait())
-    return;
-  auto pause = std::min(log_pause_ms, x->left_ms);
-  x->left_ms -= pause;
-  auto& later = x->deps->later;
-  later(milliseconds{pause}, [x = std::move(x)] { read_log(x); });
-}
-
-void serve_log(const deps_ptr& deps, const request& asked, const responder& to) {
-  param_reader read{asked};
-  auto name = run_of(read);
-  auto* which = read.text("stream");
-  auto offset = read.int64("offset").value_or(0);
-  auto limit = read.int64("limit").value_or(log_limit_default);
-  auto wait_ms = read.int64("wait_ms").value_or(0);
-  if (read.refusal())
-    return to(*read.refusal());
-  if (!name)
-    return to(to_response(name.error()));
-  auto attempt = number_or_latest(read.required_text("stepAttempt"));
-  if (!attempt)
-    return to(to_response(attempt.error()));
-  if (which && *which != "stdout" && *which != "stderr")
-    return to(
-      to_response({ec::bad_request, "stream is [" + *which + "], expected stdout or stderr"}));
-  if (offset < 0 || limit < 1)
-    return to(
-      to_response({ec::bad_request, "offset must be 0 or more and limit 1 or more, found "
-                                      + std::to_string(offset) + " and " + std::to_string(limit)}));
-  read_log(std::make_shared<log_wait>(
-    log_wait{deps, std::move(*name), read.required_text("stepId"), *attempt,
-             which && *which == "stderr", offset, std::min(limit, log_limit_max),
-             std::clamp<std::int64_t>(wait_ms, 0, log_wait_max_ms), to}));
 }
 
 json_result why(const api_deps& deps, param_reader& read) {
@@ -196,7 +100,10 @@ json_result why(const api_deps& deps, param_reader& read) {
   if (!name)
     return name.error();
   auto* step_id = read.text("stepId");
-  return views::why(deps.rows, *name, step_id ? *step_id : std::string{});
+  auto out = views::why(deps.rows, *name, step_id ? *step_id : std::string{});
+  if (out && deps.describe_slots)
+    name_slot_holders(deps, out->as_object().at("reasons").as_array());
+  return out;
 }
 
 } // namespace
@@ -218,8 +125,6 @@ void add_insight_routes(route_table& to, const deps_ptr& deps) {
   add_read(to, run + "/why", [deps](param_reader& read) { return why(*deps, read); });
   add_read(to, run + "/steps/{stepId}/why",
            [deps](param_reader& read) { return why(*deps, read); });
-  to.add({"GET", run + "/steps/{stepId}/attempts/{stepAttempt}/logs",
-          [deps](request asked, responder answer) { serve_log(deps, asked, answer); }});
 }
 
 } // namespace tutti::http

@@ -32,6 +32,8 @@ void add_unblock_routes(route_table& to, const deps_ptr& deps);
 void add_instance_routes(route_table& to, const deps_ptr& deps);
 void add_step_routes(route_table& to, const deps_ptr& deps);
 void add_insight_routes(route_table& to, const deps_ptr& deps);
+void add_log_routes(route_table& to, const deps_ptr& deps);
+void add_output_routes(route_table& to, const deps_ptr& deps);
 void add_cluster_routes(route_table& to, const deps_ptr& deps);
 void add_node_routes(route_table& to, const deps_ptr& deps);
 
@@ -77,6 +79,9 @@ void add_read(route_table& to, std::string pattern,
 
 /// The instance named by a path.
 engine::views::run_name instance_name(param_reader& read);
+
+/// The run in a path whose `{workflowRun}` also takes `latest`.
+result<engine::views::run_name> run_of(param_reader& read);
 
 /// The latest run of an instance, with its number; or its absence as an error.
 result<engine::views::run_name> latest_of(const api_deps& deps, engine::views::run_name name);

@@ -3,6 +3,7 @@
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/signal_flaws.hpp"
+#include <cmath>
 
 /// Signals: announced and read (spec 05 §9), and steps that go on without them (05 §5.10).
 namespace tutti::http {
@@ -29,6 +30,20 @@ std::optional<ordered_map<model::raw_json>> payload_of(const model::signal_creat
   return out;
 }
 
+/// Maestro cuts 1.9 to 1, which would wake the steps that wait for 1.
+std::optional<error> refuse_fractions(const request& asked) {
+  if (asked.body.find_first_of(".-") == std::string::npos)
+    return std::nullopt;
+  boost::system::error_code failure;
+  const auto body = boost::json::parse(asked.body, failure, {}, {.max_depth = 1000});
+  const auto* params = body.is_object() ? body.get_object().if_contains("params") : nullptr;
+  if (params && params->is_object())
+    for (const auto& [name, value] : params->get_object())
+      if (value.is_double() && std::trunc(value.get_double()) != value.get_double())
+        return error{ec::bad_request, "param [" + std::string{name} + "] of the signal has decimals, expected a whole number or a text; put it in quotes, or into the payload"};
+  return std::nullopt;
+}
+
 void announce(const api_deps& deps, const request& asked, const responder& to) {
   auto body = read_body<model::signal_create_request>(asked, "SignalCreateRequest");
   if (!body)
@@ -39,6 +54,8 @@ void announce(const api_deps& deps, const request& asked, const responder& to) {
     return to(to_response({ec::bad_request, "signal [" + body->name + "] has "
                                               + std::to_string(size) + " bytes, more than "
                                               + std::to_string(deps.limits.definition_max_bytes)}));
+  if (const auto refused = refuse_fractions(asked))
+    return to(to_response(*refused));
   engine::announce_signal order;
   order.request = deps.make_uuid();
   order.what.name = body->name;

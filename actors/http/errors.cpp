@@ -5,6 +5,9 @@
 
 #include <array>
 #include <cstdio>
+#include "runtime/model/json.hpp"
+#include <boost/json/value.hpp>
+#include <cctype>
 
 namespace tutti::http {
 
@@ -199,6 +202,27 @@ response problem(unsigned http_status, std::string_view title, std::string_view 
   append_json(answer.body, instance);
   answer.body += R"(,"properties":null})";
   return answer;
+}
+
+response as_problem(response failure, std::string_view instance) {
+  const auto title = status_title(failure.status);
+  std::string code{title};
+  for (auto& c : code)
+    c = c == ' ' ? '_' : static_cast<char>(std::toupper(c));
+  boost::json::object out{{"type", "about:blank"}, {"title", title}, {"status", failure.status}, {"detail", title}, {"instance", instance}, {"code", code}, {"errors", boost::json::array{}},
+    {"retryable", failure.status == 429 || failure.status == 503}};
+  if (const auto body = model::parse_text(failure.body); body && body->is_object())
+    for (const auto& [name, value] : body->get_object()) {
+      if (name == "status" && value.is_string())
+        out["code"] = value;
+      else if (name == "message")
+        out["detail"] = value;
+      else if (name != "status" && name != "type" && name != "properties")
+        out[name] = value;
+    }
+  failure.content_type = "application/problem+json";
+  failure.body = model::to_text(out);
+  return failure;
 }
 
 } // namespace tutti::http

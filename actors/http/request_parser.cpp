@@ -182,6 +182,10 @@ std::size_t request_parser::body_size() const {
   return grammar_->message.body.size();
 }
 
+const request& request_parser::so_far() const {
+  return grammar_->message;
+}
+
 request request_parser::take() {
   return std::move(grammar_->message);
 }

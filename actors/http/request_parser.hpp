@@ -33,6 +33,9 @@ public:
   /// Bytes of the body so far.
   std::size_t body_size() const;
 
+  /// The request as far as it has been read.
+  const request& so_far() const;
+
   /// The request, once. @pre `done`
   request take();
 

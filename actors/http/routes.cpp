@@ -7,6 +7,7 @@
 #include <cassert>
 #include <cctype>
 #include <utility>
+#include <tuple>
 
 namespace tutti::http {
 
@@ -114,7 +115,7 @@ std::optional<response> refusal(const route& what, const request& asked) {
     return problem(415, status_title(415), "Content-Type '" + type + "' is not supported.",
                    asked.path);
   }
-  if (!what.produces.empty() && !accepts(asked.accept, what.produces))
+  if (!what.produces.empty() && !accepts(asked.accept, what.produces) && !asks_for_problems(asked.accept))
     return problem(406, status_title(406), "Acceptable representations: [" + what.produces + "].",
                    asked.path);
   if (what.needs_user && !asked.has_user)
@@ -138,6 +139,24 @@ bool accepts(std::string_view accept, std::string_view media_type) {
       return true;
   }
   return false;
+}
+
+bool asks_for_problems(std::string_view accept) {
+  while (!accept.empty()) {
+    auto parameters = take_until(accept, ',');
+    if (same_letters(take_until(parameters, ';'), "application/problem+json"))
+      return !is_excluded(parameters);
+  }
+  return false;
+}
+
+std::vector<const route*> route_table::all() const {
+  std::vector<const route*> routes;
+  for (const auto& entries : by_size_)
+    for (const auto& one : entries)
+      routes.push_back(&one.what);
+  std::sort(routes.begin(), routes.end(), [](const route* a, const route* b) { return std::tie(a->pattern, a->method) < std::tie(b->pattern, b->method); });
+  return routes;
 }
 
 void route_table::add(route one) {

@@ -43,6 +43,9 @@ public:
   /// Serves the request by its route, or answers why not.
   void operator()(request asked, responder answer) const;
 
+  /// All routes, ordered by pattern and method.
+  std::vector<const route*> all() const;
+
 private:
   struct entry {
     route what;
@@ -58,5 +61,8 @@ private:
 
 /// True if the value of `Accept` allows the media type.
 bool accepts(std::string_view accept, std::string_view media_type);
+
+/// True if the value of `Accept` names `application/problem+json` itself, not by a wildcard.
+bool asks_for_problems(std::string_view accept);
 
 } // namespace tutti::http

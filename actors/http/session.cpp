@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <exception>
 #include <utility>
+#include "actors/http/routes.hpp"
 
 namespace tutti::http {
 
@@ -232,6 +233,7 @@ void session::run_request() {
   enter(phase::running);
   keep_alive_ = parser_.keep_alive() && !spare_;
   is_http_1_0_ = parser_.is_http_1_0();
+  choose_error_shape();
   auto message = parser_.take();
   parser_.restart();
   is_head_ = message.method == "HEAD";
@@ -310,6 +312,12 @@ void session::answer(std::uint64_t request_number, response with) {
   end_answer();
 }
 
+void session::choose_error_shape() {
+  problem_instance_.reset();
+  if (const auto& asked = parser_.so_far(); asks_for_problems(asked.accept))
+    problem_instance_ = asked.path;
+}
+
 void session::end_answer() {
   enter(keep_alive_ && !host_.draining ? phase::idle : phase::leaving);
   process();
@@ -320,6 +328,7 @@ void session::reject(const response& with) {
   is_head_ = false;
   is_http_1_0_ = false;
   refused_ = true;
+  choose_error_shape();
   parser_.restart();
   host_.count->body_bytes -= std::exchange(body_counted_, 0);
   append_response(with);
@@ -331,7 +340,10 @@ void session::append_response(const response& with) {
   const auto then = !goes_on       ? after_answer::close
                     : is_http_1_0_ ? after_answer::keep_alive
                                    : after_answer::goes_on;
-  append_answer(out_, with, then, is_head_);
+  if (with.status >= 400 && problem_instance_)
+    append_answer(out_, as_problem(with, *problem_instance_), then, is_head_);
+  else
+    append_answer(out_, with, then, is_head_);
 }
 
 // -- streams ----

@@ -93,6 +93,7 @@ private:
   void reject(const response& with);
   void append_response(const response& with);
   void end_answer();
+  void choose_error_shape();
   void append_events(std::string_view events);
   void flush();
   void wait_writable();
@@ -125,6 +126,8 @@ private:
   std::shared_ptr<stream_state> stream_;
   /// Bytes of events within the output.
   std::size_t stream_pending_ = 0;
+  /// The path of the present request, if it wants errors as `application/problem+json`.
+  std::optional<std::string> problem_instance_;
   bool chunked_ = false;
   bool keep_alive_ = true;
   /// The client may still be sending what is not read any more.

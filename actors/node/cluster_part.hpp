@@ -32,7 +32,7 @@ namespace tutti::actors {
 
 /// What a node has to do with other nodes, as one part: links, pictures, the care for replicas,
 /// reads of what others lead. Wires, and decides nothing. Any thread, unless said otherwise.
-class cluster_part final : log_peers, gateway_peers, keeper_peers, link_listener {
+class cluster_part final : log_peers, gateway_peers, keeper_peers, job_peers, link_listener {
 public:
   cluster_part(cluster_seat seat, const config::node_options& options, engine::shard_no shards,
                std::shared_ptr<node_host> host);
@@ -125,6 +125,23 @@ private:
   bool send_messages(engine::shard_no to, const wire::letters& what) override;
   bool send_confirmation(engine::shard_no to, const wire::letters_received& what) override;
 
+  // -- job_peers ----------------------------------------------------------------------------------
+
+  std::vector<jobs::peer> other_members() const override;
+  std::int64_t agreed_silence_ms(jobs::node_no node) const override;
+  bool casts_vote() const override;
+  std::vector<jobs::node_room> other_nodes() const override;
+  bool is_open_here() const override;
+  std::uint64_t incarnation() const override;
+  bool leads(const engine::entity_id& step, std::uint64_t term) const override;
+  void confirm_lead(const engine::entity_id& step, std::uint64_t term, std::function<void(bool)> done) override;
+  void send_job_request(jobs::node_no to, const wire::job_asked& x) override;
+  void send_job_response(jobs::node_no to, const wire::job_answer& x) override;
+  bool send_job_offer(jobs::node_no to, const wire::job_offered& x) override;
+  void send_job_order(jobs::node_no to, const wire::job_order& x) override;
+  void send_capacity(const jobs::node_room& x) override;
+  bool forward_event(const engine::entity_id& step, const engine::message_ptr& event) override;
+
   // -- link_listener ------------------------------------------------------------------------------
 
   void on_consensus(cluster::node_no from, link::frame_kind kind,
@@ -144,7 +161,6 @@ private:
   status start_courier(const wire::log_actor& log);
   cluster::placement_rules own_rules() const;
   std::shared_ptr<picture_carrier> courier() const;
-  std::vector<jobs::node_room> other_nodes() const;
   bool is_open(cluster::node_no node) const;
   void on_job_frame(cluster::node_no from, shard_word kind, std::string_view payload);
   void ask(cluster::membership_command what, std::function<void(result<engine::answer>)> done);

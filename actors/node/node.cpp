@@ -25,6 +25,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <thread>
+#include "actors/node/remote_dispatch.hpp"
 
 namespace tutti::actors {
 
@@ -200,7 +201,7 @@ status node::open_runner(const data_folder& folder) {
     return runner.error();
   runner_ = std::move(*runner);
   cleaner_ = std::make_shared<worker::run_cleaner>(
-    runner_, worker::cleaner_options{options_.step_log_retention_ms, wall_ms});
+    runner_, worker::cleaner_options{.keep_ms = options_.step_log_retention_ms, .now_ms = wall_ms, .reserve_bytes = options_.reserve_disk_bytes});
   return unit{};
 }
 
@@ -256,8 +257,8 @@ void node::start_executor() {
   work.shards = shards_;
   work.peer = keeper_finder(map_);
   work.now = wall_ms;
-  work.forget = [cleaner = cleaner_](const std::string& uuid) { cleaner->forget(uuid); };
-  work.erase = [cleaner = cleaner_](const std::string& uuid) { cleaner->erase(uuid); };
+  work.cleaner = cleaner_;
+  work.slots = slots_;
   work.room.node = static_cast<jobs::node_no>(options_.node_id);
   work.room.slots = static_cast<std::uint64_t>(options_.process_slots);
   work.room.memory_mb = options_.process_memory_bytes / bytes_per_mb;
@@ -268,8 +269,9 @@ void node::start_executor() {
   work.limits.open_file_soft_max = options_.job_open_files;
   if (cluster_)
     cluster_->wire_up(work);
-  give_pods(work);
-  give_calls(work);
+  start_pods(work);
+  start_caller(work);
+  work.remote = std::make_shared<remote_dispatch>(caller_, pods_, teller(work));
   executor_ = spawn_executor(*system_, std::move(work));
 }
 
@@ -337,6 +339,8 @@ status node::open_links() {
     out.next = piece->next_offset;
     out.dropped = piece->skipped;
     out.at_end = piece->at_end;
+    out.size = piece->size;
+    out.time_marks = std::move(piece->time_marks);
     return out;
   };
   return cluster_->open(std::move(around));
@@ -354,48 +358,33 @@ void node::watch_clock() {
 
 std::function<void(const engine::entity_id&, engine::message_ptr)>
 node::teller(const executor_deps& work) const {
-  auto abroad = work.peers ? work.peers->tell_abroad : decltype(work.peers->tell_abroad){};
-  return [abroad = std::move(abroad), map = map_, shards = shards_](const engine::entity_id& step,
+  return [peers = work.peers, map = map_, shards = shards_](const engine::entity_id& step,
                                                                     engine::message_ptr news) {
-    if (abroad && abroad(step, news))
+    if (peers && peers->forward_event(step, news))
       return;
     caf::anon_send(map->keeper(engine::shard_of(step, shards)),
                    wire::request{step, std::move(news), 0});
   };
 }
 
-void node::give_pods(executor_deps& work) {
+void node::start_pods(const executor_deps& work) {
   const auto tell = teller(work);
   remote::pods_deps deps;
   deps.place = kubernetes_of(options_, real_surroundings());
-  if (deps.place.api.empty()) {
-    // A step may have begun on a node that knows one, and its pod may run.
-    work.pod = [tell](const wire::work& x) {
-      auto* order = std::get_if<engine::run_pod>(x.what.get());
-      if (!order)
-        return;
-      engine::pod_update news;
-      news.step_uuid = order->step_uuid;
-      news.phase = engine::pod_update::phase_type::waiting;
-      news.time = wall_ms();
-      news.message = "the node that leads the step now knows no Kubernetes (option kubernetes-api)";
-      tell(x.step, engine::make_message(std::move(news)));
-    };
+  if (deps.place.api.empty())
     return;
-  }
   remote::http_limits limits;
   limits.in_flight_max = limits.streams_max = files_.kubernetes_calls;
   deps.client = std::make_shared<remote::http_client>(limits);
   deps.log_reads_max = limits.streams_max - 1;
   deps.tell = tell;
   if (work.peers)
-    deps.leads = work.peers->leads;
+    deps.leads = std::bind_front(&job_peers::leads, work.peers);
   deps.now = wall_ms;
   pods_ = remote::spawn_pods(*system_, std::move(deps));
-  work.pod = [pods = pods_](const wire::work& x) { caf::anon_send(pods, x); };
 }
 
-void node::give_calls(executor_deps& work) {
+void node::start_caller(const executor_deps& work) {
   remote::caller_options calls;
   calls.hosts = ::tutti::config::http_step_hosts_of(options_);
   calls.connect_timeout_ms = options_.http_step_connect_timeout_ms;
@@ -406,11 +395,8 @@ void node::give_calls(executor_deps& work) {
   calls.limits.per_host_max = static_cast<std::size_t>(options_.http_step_calls_per_host);
   calls.limits.queued_max = static_cast<std::size_t>(options_.http_step_queue_max);
   if (work.peers)
-    calls.leads = work.peers->leads;
+    calls.leads = std::bind_front(&job_peers::leads, work.peers);
   caller_ = std::make_shared<remote::http_caller>(std::move(calls), teller(work));
-  work.call = [caller = caller_](const engine::entity_id& step, const engine::call_http& what,
-                                 std::uint64_t term) { caller->call(step, what, term); };
-  work.end_call = [caller = caller_](const std::string& uuid) { caller->end(uuid); };
 }
 
 node::~node() {

@@ -27,6 +27,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include "actors/run/executor_slots.hpp"
 
 namespace tutti::storage {
 
@@ -101,6 +102,8 @@ public:
 
   worker::process_runner& runner() const { return *runner_; }
 
+  const slot_table& slots() const { return *slots_; }
+
   /// For requests whose expressions take long. Drops all work when the node ends.
   std::shared_ptr<const params::slow_lane> slow_lane() const { return slow_.lane(); }
 
@@ -134,8 +137,8 @@ private:
   std::function<void(const engine::entity_id& step, engine::message_ptr news)>
   teller(const executor_deps& work) const;
 
-  void give_pods(executor_deps& work);
-  void give_calls(executor_deps& work);
+  void start_pods(const executor_deps& work);
+  void start_caller(const executor_deps& work);
 
   ::tutti::config::node_options options_;
   engine::shard_no shards_ = 0;
@@ -147,6 +150,7 @@ private:
   std::shared_ptr<storage::node_store> store_;
   std::shared_ptr<worker::process_runner> runner_;
   std::shared_ptr<worker::run_cleaner> cleaner_;
+  std::shared_ptr<slot_table> slots_ = std::make_shared<slot_table>();
   std::shared_ptr<remote::http_caller> caller_;
   std::shared_ptr<shard_map> map_;
   // Its handlers use the actors: it ends before the system does.

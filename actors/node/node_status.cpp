@@ -68,6 +68,9 @@ boost::json::object node_status(const node& of, const std::string& data, const s
   };
   if (const auto inodes = disk_space_of(data).free_inodes)
     out["free_inodes"] = *inodes;
+  out["process_slots"] = of.job_slots();
+  out["process_slots_taken"] = of.slots().taken();
+  out["waiting_steps"] = of.slots().waiting();
   if (const auto count = of.runner().unremovable(); count > 0)
     out["unremovable_run_folders"] = count;
   if (auto why = of.trouble())

@@ -48,6 +48,10 @@ void executor::on_exit() {
 }
 
 void executor::on_work(const wire::work& x) {
+  const auto pass_on = [&] {
+    if (deps_.remote)
+      deps_.remote->carry_out(x);
+  };
   std::visit(overload{
                [&](const engine::launch_job& job) {
                  on_launch({x.step, job, x.term});
@@ -61,16 +65,12 @@ void executor::on_work(const wire::work& x) {
                  order(order_kind::erase, job.step_uuid);
                  erase(job.step_uuid);
                },
-               [&](const engine::call_http& call) { deps_.call(x.step, call, x.term); },
-               [&](const engine::run_pod&) { deps_.pod(x); },
-               [&](const engine::end_remote& last) {
-                 if (last.pod.empty())
-                   deps_.end_call(last.step_uuid);
-                 else
-                   deps_.pod(x);
-               },
+               [&](const engine::call_http&) { pass_on(); },
+               [&](const engine::run_pod&) { pass_on(); },
+               [&](const engine::end_remote&) { pass_on(); },
              },
              *x.what);
+  deps_.slots->set_waiting(queue_.size());
 }
 
 void executor::on_launch(launch_order what) {
@@ -79,7 +79,7 @@ void executor::on_launch(launch_order what) {
     fence_.raise(what.step, what.term);
   if (fence_.is_too_late(what))
     return;
-  if (deps_.peers && deps_.peers->skip_fence)
+  if (deps_.peers && deps_.skip_fence)
     what.job.find_only = false;
   if (const auto refused = refused_.extract(uuid);
       refused && refused.mapped() == what.term && deps_.peers)
@@ -132,13 +132,14 @@ void executor::forget(const std::string& uuid) {
   drop_offer(uuid);
   fence_.finish(uuid);
   // One that was given up must not run beside the next attempt; its end brings it here again.
-  if (!deps_.runner->terminate(uuid, deps_.grace_ms))
-    deps_.forget(uuid);
+  if (!deps_.runner->terminate(uuid, deps_.grace_ms) && deps_.cleaner)
+    deps_.cleaner->forget(uuid);
 }
 
 void executor::erase(const std::string& uuid) {
   fence_.finish(uuid);
-  deps_.erase(uuid);
+  if (deps_.cleaner)
+    deps_.cleaner->erase(uuid);
 }
 
 // -- places ---------------------------------------------------------------------------------------
@@ -148,7 +149,7 @@ jobs::node_room executor::room() const {
 }
 
 std::vector<jobs::node_room> executor::rooms_abroad() const {
-  return deps_.peers ? places_.others(deps_.peers->nodes()) : std::vector<jobs::node_room>{};
+  return deps_.peers ? places_.others(deps_.peers->other_nodes()) : std::vector<jobs::node_room>{};
 }
 
 jobs::node_no executor::place_for(const jobs::needs& what) const {
@@ -181,7 +182,7 @@ void executor::on_tell_room() {
   telling_room_ = false;
   auto now = room();
   if (now != told_room_)
-    deps_.peers->tell_room(now);
+    deps_.peers->send_capacity(now);
   told_room_ = std::move(now);
   // A node may have become open, or come.
   start_waiting();
@@ -232,7 +233,7 @@ bool executor::place_now(const launch_order& what) {
 status executor::launch_here(const launch_order& what) {
   auto limits = deps_.limits;
   if (deps_.peers)
-    limits.lease_ms = deps_.peers->lease_ms / 2;
+    limits.lease_ms = deps_.lease_ms / 2;
   // Its first news may be here before this function ends.
   steps_[what.job.step_uuid] = what.step;
   auto ok = deps_.runner->launch(spec_of(what.job, limits, deps_.grace_ms));
@@ -244,13 +245,14 @@ status executor::launch_here(const launch_order& what) {
     return ok;
   }
   places_.take(what.job.step_uuid, what.job.needs);
+  deps_.slots->take(what.job.step_uuid, what.step);
   room_later();
   look_later();
   return ok;
 }
 
 bool executor::offer(jobs::node_no node, const launch_order& what) {
-  const auto members = deps_.peers->members();
+  const auto members = deps_.peers->other_members();
   auto to = std::find_if(members.begin(), members.end(), [&](auto& x) { return x.node == node; });
   if (to == members.end())
     return false;
@@ -259,7 +261,7 @@ bool executor::offer(jobs::node_no node, const launch_order& what) {
   auto whole = std::make_shared<launch_order>(what);
   whole->job.params_json = engine::all_params_json(what.job);
   whole->job.long_ranges = {};
-  if (!deps_.peers->offer(node, {0, number, std::move(whole)}))
+  if (!deps_.peers->send_job_offer(node, {0, number, std::move(whole)}))
     return false;
   places_.expect(node, what.job.needs);
   searches_.insert_or_assign(what.job.step_uuid, search{what}).first->second.offer(number, *to);
@@ -273,8 +275,9 @@ void executor::start_waiting() {
   while (auto next = queue_.take([this](auto& x) { return place_for(x) != 0; }))
     if (!is_superseded(*next) && !place_now(*next)) {
       queue_.put_back(std::move(*next));
-      return;
+      break;
     }
+  deps_.slots->set_waiting(queue_.size());
 }
 
 // -- jobs -----------------------------------------------------------------------------------------
@@ -291,7 +294,9 @@ void executor::end_job(const std::string& uuid) {
     log::debug("job-not-terminated", {{"why", ok.error().message}});
 }
 
-void executor::on_news(const engine::job_update& x) {
+void executor::on_news(engine::job_update x) {
+  if (x.process)
+    x.process->node = static_cast<std::int64_t>(places_.self());
   auto step = steps_.find(x.step_uuid);
   // Where nobody asked yet: whoever resumes the step will.
   if (step != steps_.end())
@@ -304,15 +309,16 @@ void executor::on_news(const engine::job_update& x) {
   if (x.phase == engine::job_update::phase_type::started)
     return;
   places_.free(x.step_uuid);
+  deps_.slots->free(x.step_uuid);
   room_later();
-  if (fence_.is_finished(x.step_uuid))
-    deps_.forget(x.step_uuid);
+  if (fence_.is_finished(x.step_uuid) && deps_.cleaner)
+    deps_.cleaner->forget(x.step_uuid);
   start_waiting();
 }
 
 void executor::tell(const engine::entity_id& step, const engine::job_update& news) {
   auto word = engine::make_message(news);
-  if (deps_.peers && deps_.peers->tell_abroad(step, word))
+  if (deps_.peers && deps_.peers->forward_event(step, word))
     return;
   auto keeper = deps_.peer(engine::shard_of(step, deps_.shards));
   send(keeper, wire::request{step, std::move(word), 0});

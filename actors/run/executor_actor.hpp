@@ -71,7 +71,7 @@ private:
   std::vector<jobs::peer> members_in_full() const;
 
   /// Other nodes may have or start what this one is told to start.
-  bool has_rivals() const { return deps_.peers && !deps_.peers->skip_fence; }
+  bool has_rivals() const { return deps_.peers && !deps_.skip_fence; }
 
   /// Out of touch, or just woken from a standstill: others may have given up its jobs.
   bool may_be_given_up() const;
@@ -158,7 +158,7 @@ private:
   // -- jobs ---------------------------------------------------------------------------------------
 
   void end_job(const std::string& uuid);
-  void on_news(const engine::job_update& x);
+  void on_news(engine::job_update x);
   void tell(const engine::entity_id& step, const engine::job_update& news);
 
   executor_deps deps_;
@@ -171,7 +171,7 @@ private:
 
   std::map<std::string, search> searches_;
   std::map<std::string, job_offer> offers_; ///< that are not confirmed
-  jobs::question_numbers numbers_{deps_.room.node, deps_.peers ? deps_.peers->incarnation : 0};
+  jobs::question_numbers numbers_{deps_.room.node, deps_.peers ? deps_.peers->incarnation() : 0};
   jobs::untold_ends untold_;
   jobs::fence fence_{deps_.shards, finished_max};
   jobs::node_room told_room_;

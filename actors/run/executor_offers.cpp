@@ -44,7 +44,7 @@ void executor::refuse(jobs::node_no node, const std::string& uuid, std::uint64_t
 
 void executor::ask_back(const std::string& uuid, job_offer& x) {
   x.asked = clock().now();
-  deps_.peers->ask(x.from, {0, uuid, x.what.step, x.what.term, x.number});
+  deps_.peers->send_job_request(x.from, {0, uuid, x.what.step, x.what.term, x.number});
 }
 
 void executor::drop_offer(const std::string& uuid) {
@@ -62,7 +62,7 @@ bool executor::decline_offer(const std::string& uuid) {
 }
 
 bool executor::is_fresh(const job_offer& x) const {
-  return clock().now() - x.asked < std::chrono::milliseconds{deps_.peers->lease_ms / 4};
+  return clock().now() - x.asked < std::chrono::milliseconds{deps_.lease_ms / 4};
 }
 
 void executor::on_confirmed_offer(const wire::job_answer& x) {

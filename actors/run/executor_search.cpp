@@ -22,15 +22,15 @@ constexpr int looks_per_word = 5;
 bool executor::in_touch() const {
   if (!deps_.peers)
     return true;
-  auto members = deps_.peers->members();
+  auto members = deps_.peers->other_members();
   auto heard = std::count_if(members.begin(), members.end(),
-                             [&](auto& x) { return x.unheard_ms < deps_.peers->lease_ms / 2; });
+                             [&](auto& x) { return x.unheard_ms < deps_.lease_ms / 2; });
   const auto twice = 2 * (static_cast<std::size_t>(heard) + 1);
   return twice > members.size() + 1 || (twice == members.size() + 1 && deps_.peers->casts_vote());
 }
 
 std::vector<jobs::peer> executor::members_in_full() const {
-  auto out = deps_.peers->members();
+  auto out = deps_.peers->other_members();
   for (auto& x : out)
     x.agreed_silence_ms = deps_.peers->agreed_silence_ms(x.node);
   return out;
@@ -40,7 +40,7 @@ bool executor::may_be_given_up() const {
   if (!has_rivals())
     return false;
   // After a standstill the links may be back before this actor runs, but its look is overdue.
-  const auto overdue = look_pause + std::chrono::milliseconds{deps_.peers->lease_ms / 2};
+  const auto overdue = look_pause + std::chrono::milliseconds{deps_.lease_ms / 2};
   return (looking_ && clock().now() - look_planned_ > overdue) || !in_touch();
 }
 
@@ -56,7 +56,7 @@ void executor::order(order_kind kind, const std::string& uuid) {
     to = i->second.is_offered() ? i->second.offered_to() : i->second.holder();
   else if (deps_.runner->knows(uuid))
     return;
-  deps_.peers->order(to, {kind, uuid});
+  deps_.peers->send_job_order(to, {kind, uuid});
 }
 
 void executor::seek(launch_order what) {
@@ -67,19 +67,19 @@ void executor::seek(launch_order what) {
   decline_offer(uuid);
   auto& state = searches_.insert_or_assign(uuid, search{std::move(what)}).first->second;
   state.seek(numbers_.next());
-  ask(state, state.look(members_in_full(), deps_.peers->lease_ms, state.number()));
+  ask(state, state.look(members_in_full(), deps_.lease_ms, state.number()));
   settle(uuid);
   look_later();
 }
 
 void executor::ask(const search& what, const std::vector<jobs::node_no>& whom) {
   for (auto node : whom)
-    deps_.peers->ask(node, {0, what.order().job.step_uuid, what.order().step, what.order().term,
+    deps_.peers->send_job_request(node, {0, what.order().job.step_uuid, what.order().step, what.order().term,
                             what.number()});
 }
 
 bool executor::is_settled(const search& x) const {
-  return !may_be_given_up() && x.nobody_has_it(deps_.peers->members());
+  return !may_be_given_up() && x.nobody_has_it(deps_.peers->other_members());
 }
 
 void executor::settle(const std::string& uuid) {
@@ -88,7 +88,7 @@ void executor::settle(const std::string& uuid) {
     return;
   auto& state = i->second;
   state.question = numbers_.next();
-  deps_.peers->confirm(state.order().step, state.order().term,
+  deps_.peers->confirm_lead(state.order().step, state.order().term,
                        [to = caf::actor_cast<caf::actor>(this->address()), uuid,
                         question = state.question](bool leads) {
                          caf::anon_send(to, wire::search_confirmed{uuid, question, leads});
@@ -167,6 +167,7 @@ void executor::on_asked_back(const wire::job_asked& x) {
 void executor::adopt(const std::string& uuid, const engine::entity_id& step) {
   steps_[uuid] = step;
   places_.adopt(uuid);
+  deps_.slots->take(uuid, step);
   if (auto ok = deps_.runner->attach(uuid); !ok)
     log::warning("job-not-attached", {{"why", ok.error().message}});
   look_later();
@@ -174,7 +175,7 @@ void executor::adopt(const std::string& uuid, const engine::entity_id& step) {
 
 void executor::answer(std::uint64_t node, const std::string& uuid, bool found,
                       std::uint64_t number) {
-  deps_.peers->answer(node, {0, uuid, found, deps_.peers->incarnation, number});
+  deps_.peers->send_job_response(node, {0, uuid, found, deps_.peers->incarnation(), number});
 }
 
 void executor::on_answer(const wire::job_answer& x) {
@@ -192,13 +193,13 @@ void executor::on_answer(const wire::job_answer& x) {
   jobs::peer from;
   from.node = x.node;
   from.incarnation = x.incarnation;
-  for (auto& peer : deps_.peers->members())
+  for (auto& peer : deps_.peers->other_members())
     if (peer.node == x.node && from.incarnation == 0)
       from.incarnation = peer.incarnation;
   switch (i->second.on_answer(from, x.found, x.number)) {
     case search::answer_kind::held:
       if (i->second.ended)
-        deps_.peers->order(x.node, {order_kind::terminate, x.step_uuid});
+        deps_.peers->send_job_order(x.node, {order_kind::terminate, x.step_uuid});
       break;
     case search::answer_kind::no:
       settle(x.step_uuid);
@@ -259,7 +260,7 @@ void executor::on_look_around() {
   std::erase_if(searches_,
                 [&](auto& x) { return !x.second.is_offered() && is_superseded(x.second.order()); });
   for (auto& [uuid, state] : searches_) {
-    ask(state, state.look(members, deps_.peers->lease_ms, numbers_.next()));
+    ask(state, state.look(members, deps_.lease_ms, numbers_.next()));
     if (!state.is_offered() && state.holder() == 0)
       sought.push_back(uuid);
     // What a majority said before a standstill is void.
@@ -284,6 +285,7 @@ void executor::on_look_around() {
     doubt_queue();
   else if (++looks_ % looks_per_word == 0)
     deps_.runner->keep_alive();
+  deps_.slots->set_waiting(queue_.size());
   look_later();
 }
 

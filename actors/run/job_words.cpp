@@ -55,8 +55,7 @@ worker::job_spec spec_of(const engine::launch_job& job, const worker::job_limits
   spec.step_uuid = job.step_uuid;
   spec.argv = job.argv;
   spec.script = job.script;
-  if (!job.interpreter.empty())
-    spec.interpreter = job.interpreter;
+  spec.interpreter = job.interpreter;
   for (auto& [name, value] : job.env)
     spec.env.emplace_back(name, value);
   spec.params_json = engine::all_params_json(job);
@@ -78,6 +77,8 @@ engine::job_update to_update(const std::string& step_uuid, const worker::job_eve
   auto* ended = std::get_if<worker::job_ended>(&event);
   if (!ended) {
     news.phase = engine::job_update::phase_type::started;
+    news.start_time = std::get<worker::job_started>(event).time;
+    news.process.emplace();
     return news;
   }
   auto& r = ended->result;
@@ -86,6 +87,8 @@ engine::job_update to_update(const std::string& step_uuid, const worker::job_eve
                : r.how == outcome::refused_to_start
                  ? engine::job_update::phase_type::failed_to_start
                  : engine::job_update::phase_type::ended;
+  news.start_time = r.start_time;
+  news.process = {.cpu_ms = r.cpu_ms, .peak_memory_bytes = r.max_rss_bytes};
   news.exit_code = r.exit_code;
   news.signal = r.signal;
   news.outputs_json = r.outputs_json;

@@ -43,4 +43,16 @@ public:
   virtual void keep_alive() = 0;
 };
 
+/// Clears away what ended jobs have left on this node. Neither function waits.
+class job_cleaner {
+public:
+  virtual ~job_cleaner() = default;
+
+  /// The end of the attempt is durable: only its logs and its result are still needed.
+  virtual void forget(std::string step_uuid) = 0;
+
+  /// The attempt is deleted: nothing of it is needed.
+  virtual void erase(std::string step_uuid) = 0;
+};
+
 } // namespace tutti::worker

@@ -25,22 +25,22 @@ struct cleaner_options {
 /// Puts away the run folders of attempts whose end is recorded, and removes them when they are too
 /// old or the disk is short. Owns one thread, which sleeps unless there is work; it looks at the
 /// free space every ten seconds and at the kept days once an hour. Any thread may call.
-class run_cleaner {
+class run_cleaner final : public job_cleaner {
 public:
   run_cleaner(std::shared_ptr<process_runner> runner, cleaner_options options);
   run_cleaner(const run_cleaner&) = delete;
   run_cleaner& operator=(const run_cleaner&) = delete;
 
   /// Stops. Work that takes more than another second is left: the folders stay where they are.
-  ~run_cleaner();
+  ~run_cleaner() override;
 
   /// The end of the attempt is durable: its files go, its logs are put away. Over `waiting_max`
   /// attempts the folder stays as it is, and is put away when the node starts again.
-  void forget(std::string step_uuid);
+  void forget(std::string step_uuid) override;
 
   /// The attempt is deleted: all of its folder goes. Over `waiting_max` attempts it stays until it
   /// is too old.
-  void erase(std::string step_uuid);
+  void erase(std::string step_uuid) override;
 
   /// Ends the thread. May be repeated.
   void stop();

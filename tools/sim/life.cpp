@@ -48,6 +48,19 @@ wire::executor_actor::behavior_type orders_seen(wire::executor_actor::pointer, o
   };
 }
 
+/// Simulated jobs have no logs to erase.
+class forgetting_cleaner final : public worker::job_cleaner {
+public:
+  explicit forgetting_cleaner(std::function<void(const std::string&)> on_forget) : on_forget_(std::move(on_forget)) {}
+
+  void forget(std::string step_uuid) override { on_forget_(step_uuid); }
+
+  void erase(std::string) override {}
+
+private:
+  std::function<void(const std::string&)> on_forget_;
+};
+
 } // namespace
 
 life::config::config() {
@@ -170,15 +183,13 @@ void life::spawn_executor(const std::function<wire::shard_keeper_actor(shard_no)
     work.shards = options_.shards;
     work.peer = peer;
     work.now = [world = &world_] { return world->now; };
-    work.forget = options_.forget_job;
+    work.cleaner = std::make_shared<forgetting_cleaner>(options_.forget_job);
     work.room.node = options_.groups.node;
     work.room.slots = machine::slots;
     if (options_.cluster)
       options_.cluster->wire_up(work);
-    if (work.peers) {
-      work.peers->skip_fence = options_.skip_fence;
-      tell_abroad_ = work.peers->tell_abroad;
-    }
+    work.skip_fence = options_.skip_fence;
+    peers_ = work.peers;
     worker_ = actors::spawn_executor(system_, std::move(work));
   }
   executor_ = system_.spawn(orders_seen, &world_, worker_);
@@ -249,7 +260,7 @@ void life::ask(engine::entity_id to, engine::message_ptr what,
 }
 
 void life::tell(const engine::entity_id& step, engine::message_ptr news) {
-  if (tell_abroad_ && tell_abroad_(step, news))
+  if (peers_ && peers_->forward_event(step, news))
     return;
   auto keeper = map_->keeper(engine::shard_of(step, options_.shards));
   caf::anon_send(keeper, wire::request{step, std::move(news), 0});

@@ -19,6 +19,7 @@
 #include <random>
 #include <string>
 #include <vector>
+#include "actors/run/executor.hpp"
 
 namespace tutti::sim {
 
@@ -153,8 +154,8 @@ private:
   wire::executor_actor executor_; ///< what keepers order from
   wire::executor_actor worker_;   ///< the real one, if there is a runner
   wire::log_actor log_;
-  /// As in `actors::job_peers`; empty on a node alone.
-  std::function<bool(const engine::entity_id&, const engine::message_ptr&)> tell_abroad_;
+  /// Null on a node alone.
+  actors::job_peers* peers_ = nullptr;
 };
 
 } // namespace tutti::sim

@@ -20,6 +20,7 @@
 #include <string>
 #include <variant>
 #include <vector>
+#include "runtime/model/process_usage.hpp"
 
 /// Everything that one entity may say to another, and what clients and executors ask.
 /// All of it can be stored (outbox, pending messages), so: append members and alternatives only.
@@ -613,6 +614,9 @@ struct job_update {
   /// Why the outputs of a process that ended well cannot be used. Its exit code is told as 1 then,
   /// since nodes of older versions do not know this field.
   std::string outputs_error;
+  /// When the process began; 0 if that is not known. A quick one reports its end only.
+  std::int64_t start_time = 0;
+  std::optional<model::process_usage> process{};
 
   template <class self = job_update>
   static constexpr auto fields() {
@@ -622,7 +626,7 @@ struct job_update {
                       field(5, "signal", &self::signal),
                       field(6, "outputs_json", &self::outputs_json),
                       field(7, "message", &self::message),
-                      field(8, "outputs_error", &self::outputs_error));
+                      field(8, "outputs_error", &self::outputs_error), field(20, "start_time", &self::start_time), field(21, "process", &self::process));
   }
 };
 

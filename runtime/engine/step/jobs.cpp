@@ -68,7 +68,7 @@ void step_processor::on(const job_update& x) {
   }
   switch (x.phase) {
     case job_update::phase_type::started:
-      on_job_started();
+      on_job_started(x);
       break;
     case job_update::phase_type::refused:
       on_job_refused();
@@ -78,11 +78,23 @@ void step_processor::on(const job_update& x) {
   }
 }
 
-/// The timeout counts from here: waiting for a slot or for memory is not the step's doing.
-void step_processor::on_job_started() {
-  if (mem_.state.state.status != step_status::starting)
+void step_processor::record_process(const job_update& x) {
+  if (x.process)
+    mem_.state.process = x.process;
+  auto& state = mem_.state.state;
+  if (state.status != step_status::starting)
     return;
   move(step_status::running);
+  // The report comes a little late, and maybe from a node with another clock.
+  if (x.start_time != 0)
+    state.execute_time = std::min(ctx_.now, std::max(x.start_time, state.start_time.value_or(0)));
+}
+
+/// The timeout counts from here: waiting for a slot or for memory is not the step's doing.
+void step_processor::on_job_started(const job_update& x) {
+  if (mem_.state.state.status != step_status::starting)
+    return;
+  record_process(x);
   clear_timer(timer_kind::sleep, mem_.state.wake_due);
   clear_timer(timer_kind::step_timeout, mem_.state.timeout_due);
   arm_long_timeout();
@@ -114,8 +126,7 @@ void step_processor::on_job_ended(const job_update& x) {
   out_.effects.emplace_back(forget_job{x.step_uuid});
   mem_.state.external = false;
   clear_timer(timer_kind::sleep, mem_.state.wake_due);
-  if (mem_.state.state.status == step_status::starting)
-    move(step_status::running);
+  record_process(x);
   if (mem_.state.ending) {
     end_as_asked();
     return;

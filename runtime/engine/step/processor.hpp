@@ -105,7 +105,8 @@ private:
   void send_launch(bool again = false);
   void order_job_again();
   void end_job();
-  void on_job_started();
+  void on_job_started(const job_update& x);
+  void record_process(const job_update& x);
   void on_job_refused();
   void on_job_ended(const job_update& x);
 

@@ -268,6 +268,7 @@ struct step_state {
   std::optional<http_state> http;
   std::optional<pod_state> pod;
   std::optional<model::artifact_map> artifacts; ///< that its job reported
+  std::optional<model::process_usage> process;
   model::param_map hook_params;                 ///< as in `start_step`
 
   bool operator==(const step_state&) const;
@@ -292,7 +293,7 @@ struct step_state {
       field(42, "dependencies", &self::dependencies), field(43, "matched", &self::matched),
       field(44, "outputs", &self::outputs), field(45, "permits", &self::permits),
       field(46, "http", &self::http), field(47, "pod", &self::pod),
-      field(50, "artifacts", &self::artifacts), field(70, "hook_params", &self::hook_params));
+      field(50, "artifacts", &self::artifacts), field(60, "process", &self::process), field(70, "hook_params", &self::hook_params));
   }
 };
 

@@ -186,6 +186,15 @@ json::value timeline(const run_context& run, const model::step& step, const step
   return enriched_timeline(attempt.timeline, std::move(begun), ended);
 }
 
+json::object process_json(const model::process_usage& used) {
+  json::object out{{"node", used.node}};
+  if (used.peak_memory_bytes != 0) {
+    out["cpu_ms"] = used.cpu_ms;
+    out["peak_memory_bytes"] = used.peak_memory_bytes;
+  }
+  return out;
+}
+
 json::object names_json(const run_view& view, std::size_t at, const step_state& attempt) {
   auto& run = *view.run;
   json::object out;
@@ -258,6 +267,8 @@ result<json::object> step_json(const shard_reader& from, const run_view& view, s
   if (attempt.timeout_ms != 0)
     out["timeout_in_millis"] = attempt.timeout_ms;
   out["runtime_state"] = model::to_json(attempt.state);
+  if (attempt.process)
+    out["process"] = process_json(*attempt.process);
   if (attempt.dependencies)
     out["signal_dependencies"] = model::to_json(*attempt.dependencies);
   if (attempt.outputs)

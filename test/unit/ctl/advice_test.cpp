@@ -153,7 +153,7 @@ TEST_CASE("logs -f waits for a step that has not begun, and for a server that we
   server.answer(log, 200, R"({"next_offset":8,"text":"two\n"})");
   server.answer(log, 200, R"({"next_offset":8,"text":"","complete":true})");
   shell sh;
-  CHECK(sh.run({"logs", "wf", "3", "a", "-f", "-s", server.url()}) == exit_code::ok);
+  CHECK(sh.run({"logs", "wf", "3", "a", "-f", "--stdout", "-s", server.url()}) == exit_code::ok);
   CHECK(sh.said() == "one\ntwo\n");
   CHECK(contains(sh.complained(), "step 'a' has not begun yet"));
 }

@@ -10,37 +10,26 @@ exit_code logs_verb(const invocation& call) {
     return report_usage(call.err(), "logs",
                         asked ? "STEP is missing; expected ID INSTANCE STEP"
                               : asked.error().message);
-  log_name name{asked->step_id};
-  if (call.given.has("stderr"))
-    name.stream = "stderr";
-  if (call.given.has("attempt")) {
-    name.attempt = call.given.text("attempt");
-    if (auto ok = config::read_integer(name.attempt, {1, INT64_MAX});
-        !ok && name.attempt != "latest")
-      return report_usage(call.err(), "logs",
-                          "--attempt " + name.attempt + ": must be a number from 1, or 'latest'");
-  }
+  for (const std::string flag : {"attempt", "run"})
+    if (call.given.has(flag) && call.given.text(flag) != "latest" && !config::read_integer(call.given.text(flag), {1, INT64_MAX}))
+      return report_usage(call.err(), "logs", "--" + flag + " " + call.given.text(flag) + ": must be a number from 1, or 'latest'");
+  if (call.given.has("find") && call.given.has("follow"))
+    return report_usage(call.err(), "logs", "--find cannot follow; pipe --follow into grep");
   const auto link = call.link();
   auto run = latest_run(link, *asked);
   if (!run)
     return report(call, run.error(), "tutti ps --all");
-  *run = run_with_step(link, *run, name.step_id);
-  const bool follow = call.given.has("follow");
-  if (follow)
-    wait_for_step(link, *run, name.step_id, [&] {
-      call.err() << "tutti: step '" << one_line(name.step_id) << "' has not begun yet; waiting\n";
+  if (call.given.has("run") && call.given.text("run") != "latest")
+    run->run_id = *config::read_integer(call.given.text("run"), {1, INT64_MAX});
+  else
+    *run = run_with_step(link, *run, asked->step_id);
+  if (call.given.has("follow"))
+    wait_for_step(link, *run, asked->step_id, [&] {
+      call.err() << "tutti: step '" << one_line(asked->step_id) << "' has not begun yet; waiting\n";
     });
-  // What a step wrote is passed on as it is, bytes and all: it may be piped somewhere.
-  auto end = read_log(link, *run, name, follow, [&](std::string_view text) {
-    call.out() << text << std::flush;
-    return call.out().good();
-  });
-  if (!end)
+  if (const auto end = print_step_log(call, link, *run, asked->step_id); !end)
     return report(call, end.error(),
                   "tutti get " + run->workflow_id + " " + std::to_string(run->instance_id));
-  if (end->bytes_dropped > 0)
-    call.err() << "tutti: the step wrote more than is kept: " << end->bytes_dropped
-               << " bytes are missing between its beginning and its end\n";
   return exit_code::ok;
 }
 

@@ -1,0 +1,28 @@
+#include "actors/node/remote_dispatch.hpp"
+
+#include "actors/node/node.hpp"
+
+#include <caf/send.hpp>
+
+namespace tutti::actors {
+
+void remote_dispatch::carry_out(const wire::work& order) {
+  if (const auto* call = std::get_if<engine::call_http>(order.what.get())) {
+    caller_->call(order.step, *call, order.term);
+  } else if (const auto* end = std::get_if<engine::end_remote>(order.what.get());
+             end && end->pod.empty()) {
+    caller_->end(end->step_uuid);
+  } else if (pods_) {
+    caf::anon_send(pods_, order);
+  } else if (const auto* pod = std::get_if<engine::run_pod>(order.what.get())) {
+    // The step may have begun on a node that knows Kubernetes, and its pod may run.
+    engine::pod_update event;
+    event.step_uuid = pod->step_uuid;
+    event.phase = engine::pod_update::phase_type::waiting;
+    event.time = wall_ms();
+    event.message = "the node that leads the step now knows no Kubernetes (option kubernetes-api)";
+    send_(order.step, engine::make_message(std::move(event)));
+  }
+}
+
+} // namespace tutti::actors

@@ -1,0 +1,31 @@
+#pragma once
+
+#include "actors/remote/http_caller.hpp"
+#include "actors/run/executor.hpp"
+
+#include <functional>
+#include <memory>
+
+namespace tutti::actors {
+
+/// Hands the remote work of steps to the node's HTTP caller and to its actor for pods.
+class remote_dispatch final : public remote_jobs {
+public:
+  using step_sender = std::function<void(const engine::entity_id&, engine::message_ptr)>;
+
+  /// `pods` is null on a node that knows no Kubernetes.
+  remote_dispatch(std::shared_ptr<remote::http_caller> caller, wire::pods_actor pods,
+                  step_sender send)
+    : caller_(std::move(caller)),
+      pods_(std::move(pods)),
+      send_(std::move(send)) {}
+
+  void carry_out(const wire::work& order) override;
+
+private:
+  std::shared_ptr<remote::http_caller> caller_;
+  wire::pods_actor pods_;
+  step_sender send_;
+};
+
+} // namespace tutti::actors

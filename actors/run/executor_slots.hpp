@@ -1,0 +1,35 @@
+#pragma once
+
+#include "runtime/engine/messages/address.hpp"
+
+#include <atomic>
+#include <cstddef>
+#include <mutex>
+#include <string>
+#include <unordered_map>
+
+namespace tutti::actors {
+
+/// Which steps have the process slots of this node. The executor writes it, any thread reads it.
+class slot_table {
+public:
+  void take(const std::string& step_uuid, const engine::entity_id& step);
+  void free(const std::string& step_uuid);
+
+  void set_waiting(std::size_t count) { waiting_ = count; }
+
+  std::size_t taken() const;
+
+  /// Jobs in the queue of the executor.
+  std::size_t waiting() const { return waiting_; }
+
+  /// "4 of 4 process slots are taken by wild/1/a, ...".
+  std::string describe(std::size_t total) const;
+
+private:
+  mutable std::mutex mutex_;
+  std::unordered_map<std::string, engine::entity_id> holders_; ///< guarded by `mutex_`
+  std::atomic<std::size_t> waiting_{0};
+};
+
+} // namespace tutti::actors

@@ -1,0 +1,88 @@
+#include "runtime/engine/views/outputs.hpp"
+
+#include "runtime/engine/views/rows.hpp"
+#include "runtime/model/json.hpp"
+
+namespace tutti::engine::views {
+
+namespace {
+
+struct reported_outputs {
+  std::int64_t run_id = 0;
+  step_state attempt{};
+  json::object values{};
+};
+
+result<reported_outputs> read_reported(const shard_reader& from, const run_view& view,
+                                       std::size_t at) {
+  auto id = step_entity(view.name.workflow_id, view.name.instance_id, view.name.run_id,
+                        view.steps()[at].id);
+  auto attempt = read_attempt(from, id, 0);
+  while (attempt && attempt->attempt == 0 && !view.in_dag[at] && id.run_id > 1) {
+    --id.run_id;
+    attempt = read_attempt(from, id, 0);
+  }
+  if (!attempt)
+    return attempt.error();
+  reported_outputs out{.run_id = id.run_id, .attempt = std::move(*attempt)};
+  const auto row = read_row<model::param_map>(from.of(id),
+                                              rows::step_params(id, out.attempt.attempt));
+  if (!row)
+    return row.error();
+  if (*row)
+    for (const auto& [key, one] : **row)
+      if (one.source == model::param_source::output_parameter && one.evaluated_result)
+        out.values[key] = model::to_json(*one.evaluated_result);
+  return out;
+}
+
+} // namespace
+
+json_result step_outputs(const shard_reader& from, const run_name& name,
+                         const std::string& step_id) {
+  const auto view = read_run(from, name);
+  if (!view)
+    return view.error();
+  const auto at = view->run->workflow->position(step_id);
+  if (at == compiled_workflow::npos)
+    return error{ec::not_found,
+                 "workflow [" + name.workflow_id + "] has no step [" + step_id + "]"};
+  auto found = read_reported(from, *view, at);
+  if (!found)
+    return found.error();
+  const auto step_status = found->attempt.attempt == 0 ? model::step_status::not_created
+                                                       : found->attempt.state.status;
+  return json::value(json::object{{"workflow_id", text(name.workflow_id)},
+                                  {"workflow_instance_id", name.instance_id},
+                                  {"workflow_run_id", found->run_id},
+                                  {"step_id", text(step_id)},
+                                  {"step_attempt_id", found->attempt.attempt},
+                                  {"status", text(model::to_string(step_status))},
+                                  {"outputs", std::move(found->values)}});
+}
+
+json_result run_outputs(const shard_reader& from, const run_name& name) {
+  const auto view = read_run(from, name);
+  if (!view)
+    return view.error();
+  json::object all;
+  std::size_t bytes = 0;
+  for (std::size_t at = 0; at < view->steps().size(); ++at) {
+    auto found = read_reported(from, *view, at);
+    if (!found)
+      return found.error();
+    if (!found->values.empty())
+      bytes += written_bytes(all[view->steps()[at].id] = std::move(found->values));
+    if (bytes > list_bytes_max)
+      return error{ec::too_large, "the outputs of this run have more than "
+                                    + std::to_string(list_bytes_max)
+                                    + " bytes; read them step by step, at steps/STEP/outputs"};
+  }
+  return json::value(json::object{{"workflow_id", text(name.workflow_id)},
+                                  {"workflow_instance_id", name.instance_id},
+                                  {"workflow_run_id", view->name.run_id},
+                                  {"status", text(model::to_string(view->state.status))},
+                                  {"outputs", std::move(all)}});
+}
+
+} // namespace tutti::engine::views
