@@ -96,7 +96,7 @@ TEST_CASE("iterations that fail or never begin after a restart have no values of
   w.restart(run_policy::restart_from_beginning);
   w.done("s", w.iteration("f", 1), R"({"n": 2})");
   w.kill_step("s", w.iteration("f", 2));
-  CHECK(w.step_param("b", "all") == "[2,0,0]");
+  CHECK(w.step_param("b", "all") == "[2]");
 }
 
 TEST_CASE("a restarted iteration keeps the values of steps that it does not repeat") {

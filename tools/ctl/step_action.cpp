@@ -1,6 +1,7 @@
 #include "tools/ctl/step_action.hpp"
 
 #include "tools/ctl/locate.hpp"
+#include "tools/ctl/restart_request.hpp"
 
 namespace tutti::ctl {
 
@@ -54,14 +55,11 @@ exit_code end_step(const invocation& call, std::string_view action, const addres
               call.link().send("PUT", step_path(*known) + "/actions/" + std::string{action}));
 }
 
-exit_code restart_step(const invocation& call, const address& step, const std::string& policy) {
+exit_code restart_step(const invocation& call, const address& step) {
   auto known = with_instance(call.link(), step);
   if (!known)
     return report(call, known.error(), "tutti ps --all");
-  const boost::json::object body{{"restart_policy", policy}};
-  return tell(call, *known,
-              call.link().send("POST", step_path(*known) + "/actions/restart",
-                               boost::json::serialize(body), "application/json"));
+  return tell(call, *known, send_restart(call, *known));
 }
 
 exit_code skip_verb(const invocation& call) {

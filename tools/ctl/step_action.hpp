@@ -12,7 +12,7 @@ namespace tutti::ctl {
 /// `stop`, `kill` or `skip`. Waits until the step has ended, for the server's time.
 exit_code end_step(const invocation& call, std::string_view action, const address& step);
 
-exit_code restart_step(const invocation& call, const address& step, const std::string& policy);
+exit_code restart_step(const invocation& call, const address& step);
 
 /// Holds the queue of the workflow that is named first, or lets it go.
 exit_code pause_workflow(const invocation& call, bool paused);

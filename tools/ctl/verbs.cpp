@@ -77,7 +77,9 @@ constexpr std::string_view kill_help
 constexpr std::string_view restart_help
   = "  INSTANCE may be 'latest'. Steps that are complete are not run again, unless\n"
     "  --from-beginning says so. The new run has the next run number. With STEP that step runs\n"
-    "  again and what is behind it; while the instance still runs, only a step that failed.\n";
+    "  again and what is behind it; while the instance still runs, only a step that failed.\n"
+    "  The version of the definition stays, unless --version names another: push the mended\n"
+    "  file, then restart with --version latest. What had succeeded is kept.\n";
 
 constexpr std::string_view skip_help = "  INSTANCE may be 'latest'. A step that runs is ended, one "
                                        "that failed is passed over: what is\n"
@@ -278,11 +280,14 @@ std::vector<verb> acting_verbs() {
      "ID INSTANCE [STEP]",
      1,
      3,
-     {{"from-beginning", 0, "", "run everything again, not only what is incomplete"}},
+     {{"from-beginning", 0, "", "run everything again, not only what is incomplete"},
+      {"version", 0, "V", "go on with this version: a number, latest, active or default"},
+      {"param", 'p', "NAME=VALUE", "another value for a param; may be repeated"}},
      "run an ended instance or step again",
      restart_help,
      "  tutti restart backfill 3\n"
      "  tutti restart backfill 3 load\n"
+     "  tutti restart backfill 3 --version latest\n"
      "  tutti restart backfill latest --from-beginning\n",
      restart_verb},
     {"skip",

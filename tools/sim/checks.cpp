@@ -362,6 +362,13 @@ private:
           + std::to_string(leaves));
   }
 
+  static bool hook_is_due(const model::step& hook, const engine::run_spec& run,
+                          model::run_status result) {
+    if (result == model::run_status::stopped || (run.partial && run.start_steps.empty()))
+      return false;
+    return (result == model::run_status::succeeded) == (hook.runs_on == model::run_result::success);
+  }
+
   void check_run(std::string_view key, const engine::run_state& x) {
     if (!model::is_terminal(x.status)) {
       say("run " + printable(key) + " has not ended: " + std::string{to_string(x.status)});
@@ -381,6 +388,10 @@ private:
     }
     auto& steps = (*run)->workflow->workflow.steps;
     for (std::size_t i = 0; i < steps.size() && i < x.steps.size(); ++i) {
+      if (steps[i].runs_on
+          && (x.steps[i].attempt != 0) != hook_is_due(steps[i], (*run)->spec, x.status))
+        say("run " + printable(key) + " is " + std::string{to_string(x.status)} + ", its hook "
+            + steps[i].id + " is " + std::string{to_string(x.steps[i].status)});
       auto step = engine::load_step(engine::step_entity(id->workflow_id, id->instance_id,
                                                         id->run_id, steps[i].id),
                                     *run, reader);

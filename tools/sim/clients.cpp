@@ -261,6 +261,8 @@ bool clients::restart(model::restart_config wanted, bool from_inline_root) {
   if (!point)
     return false;
   auto order = std::move(point->order);
+  if (dice(4) == 0)
+    order.version = engine::restart_version{.name = "latest"};
   order.caller = "sim";
   order.uuid = server_.make_uuid();
   auto at = engine::instance_entity(point->run.workflow_id, point->run.instance_id,

@@ -36,10 +36,21 @@ private:
     made.workflow.steps = steps("", 1 + dice(4), 0);
     for (auto& x : made.workflow.steps)
       add_signals(x);
+    for (auto when : {model::run_result::failure, model::run_result::success})
+      if (dice(4) == 0)
+        made.workflow.steps.push_back(hook(when));
     if (dice(4) == 0)
       made.workflow.signal_triggers = std::vector{trigger()};
     if (dice(5) == 0)
       made.workflow.timeout = model::parsable_long{1 + dice(20)};
+    return made;
+  }
+
+  model::step hook(model::run_result when) {
+    model::step made;
+    made.id = "on_" + std::string{to_string(when)};
+    made.type = dice(2) == 0 ? model::step_type::sleep : model::step_type::noop;
+    made.runs_on = when;
     return made;
   }
 
@@ -246,6 +257,9 @@ private:
     made.concurrency = 1 + dice(6);
     if (dice(3) == 0)
       made.strict_ordering = true;
+    if (dice(3) == 0)
+      made.max_failures = dice(2) == 0 ? model::parsable_long{"all"}
+                                       : model::parsable_long{1 + dice(3)};
     const auto outside = step_count_;
     auto n = dice(4) == 0 ? 60 + dice(90) : dice(12);
     made.steps = steps(made.id + "_", 1 + dice(2), depth + 1);

@@ -54,6 +54,8 @@ protected:
 
   void send(entity_id to, message_ptr what);
 
+  void send(envelope x) { send(std::move(x.to), std::move(x.what)); }
+
   void arm(timer_kind kind, time_ms due, std::int64_t generation = 0);
 
   /// `due` is the time that the timer was armed for.

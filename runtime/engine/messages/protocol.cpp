@@ -19,6 +19,19 @@ bool has_newer_parts(const std::vector<model::step>& steps) {
   });
 }
 
+bool has_failure_rules(const std::vector<model::step>& steps) {
+  return std::any_of(steps.begin(), steps.end(), [](const auto& x) {
+    return x.runs_on || x.max_failures || (x.steps && has_failure_rules(*x.steps));
+  });
+}
+
+/// Older nodes would run a hook at the start, stop a loop early, or restart with the old version.
+bool needs_newer_runs(const message& x) {
+  const auto* push = std::get_if<push_definition>(&x);
+  const auto* restart = std::get_if<restart_instance>(&x);
+  return (push && has_failure_rules(push->request.workflow.steps)) || (restart && restart->version);
+}
+
 /// An older leader would drop the property from the row.
 bool sets_retention(const message& x) {
   auto sets = [](const auto* order) {
@@ -36,7 +49,7 @@ std::uint64_t protocol_of(const message& x) {
   constexpr std::size_t known_to_second = 69;
   static_assert(
     std::is_same_v<std::variant_alternative_t<known_to_second - 1, message>, pause_workflow>);
-  if (x.index() >= known_to_second || sets_retention(x))
+  if (x.index() >= known_to_second || sets_retention(x) || needs_newer_runs(x))
     return 3;
   if (x.index() >= known_to_first)
     return 2;

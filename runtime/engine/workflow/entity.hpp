@@ -8,11 +8,11 @@
 namespace tutti::engine {
 
 using workflow_inbox
-  = std::variant<push_definition, start_run, admit_restart, change_activation, pause_workflow,
-                 stop_workflow, stop_instance, run_ended, change_properties, change_tag,
-                 unblock_runs, delete_workflow, change_breakpoint, timer_fired, shard_purged,
-                 terminate_child, resume_entity, start_scheduled, runs_purged, ask_parent,
-                 release_child>;
+  = std::variant<push_definition, start_run, restart_instance, admit_restart, change_activation,
+                 pause_workflow, stop_workflow, stop_instance, run_ended, change_properties,
+                 change_tag, unblock_runs, delete_workflow, change_breakpoint, timer_fired,
+                 shard_purged, terminate_child, resume_entity, start_scheduled, runs_purged,
+                 ask_parent, release_child>;
 
 /// Changes `memory` in place. After an error the memory must be loaded again.
 result<outcome> decide(workflow_memory& memory, const message& what, const surroundings& ctx);

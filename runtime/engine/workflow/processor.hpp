@@ -35,6 +35,7 @@ public:
 
   status on(const push_definition& x);
   status on(const start_run& x);
+  status on(const restart_instance& x);
   status on(const admit_restart& x);
   status on(const change_activation& x);
   status on(const pause_workflow& x);

@@ -74,6 +74,25 @@ status workflow_processor::start(const start_run& x, arrival order) {
   return admit(std::move(*spec), x.request.initiator, order);
 }
 
+/// A run asks for the version that its restart names.
+status workflow_processor::on(const restart_instance& x) {
+  invariant(x.version.has_value(), "only a restart that names a version goes to the workflow");
+  out_.client = x.version->client;
+  if (mem_.state.latest_version == 0)
+    return refuse(not_found(mem_.state.workflow_id));
+  const auto number = resolve(x.version->name);
+  if (!number)
+    return refuse(number.error());
+  const auto definition = definition_of(*number);
+  if (!definition)
+    return definition.error();
+  auto response = x;
+  response.version->number = *number;
+  response.version->definition = (*definition)->workflow;
+  send(x.version->run, std::move(response));
+  return unit{};
+}
+
 status workflow_processor::on(const admit_restart& x) {
   auto& state = mem_.state;
   auto known = request_of(x.spec.uuid);

@@ -107,7 +107,16 @@ void world::check_run(const rows::run_key& key) const {
   auto* overview = run ? run->as_object().if_contains("runtime_overview") : nullptr;
   if (!overview)
     return;
-  auto steps = counts_of(views::run_steps(reader(), name));
+  auto listed = views::run_steps(reader(), name);
+  // Hooks are not in the graph, and so not in its overview.
+  if (listed) {
+    auto& all = listed->as_array();
+    const auto is_hook = [](const auto& x) {
+      return x.at("step_id").as_string().starts_with("on_");
+    };
+    all.erase(std::remove_if(all.begin(), all.end(), is_hook), all.end());
+  }
+  auto steps = counts_of(listed);
   CHECK(shown(counts_of(overview->as_object().at("step_overview").as_object())) == shown(steps));
   auto& rollup = overview->as_object().at("rollup_overview").as_object();
   std::int64_t leaves = 0;

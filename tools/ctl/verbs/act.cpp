@@ -1,4 +1,5 @@
 #include "tools/ctl/locate.hpp"
+#include "tools/ctl/restart_request.hpp"
 #include "tools/ctl/step_action.hpp"
 #include "tools/ctl/verb.hpp"
 
@@ -87,21 +88,17 @@ exit_code restart_verb(const invocation& call) {
   auto asked = read_target(call, true);
   if (!asked)
     return report_usage(call.err(), "restart", asked.error().message);
-  const std::string policy = call.given.has("from-beginning") ? "RESTART_FROM_BEGINNING"
-                                                              : "RESTART_FROM_INCOMPLETE";
   if (!asked->step_id.empty())
-    return restart_step(call, *asked, policy);
+    return restart_step(call, *asked);
   auto known = with_instance(call.link(), *asked);
   if (!known)
     return report(call, known.error(), "tutti ps --all");
-  const boost::json::object body{{"restart_policy", policy}};
-  auto answer
-    = call.link().send("POST",
-                       instance_path(known->workflow_id, known->instance_id) + "/actions/restart",
-                       boost::json::serialize(body), "application/json");
+  auto answer = send_restart(call, *known);
   if (!answer)
     return report(call, answer.error(), next_of(answer.error(), *known));
-  print(call, *answer, page_of(*answer) + "Next: tutti watch " + name_of(*known) + "\n");
+  print(call, *answer,
+        page_of(*answer) + "It runs version " + text_of(*answer, "workflow_version_id")
+          + ".\nNext: tutti watch " + name_of(*known) + "\n");
   return exit_code::ok;
 }
 
