@@ -343,7 +343,9 @@ struct log_answered {
                       model::field(2, "found", &self::found), model::field(3, "text", &self::text),
                       model::field(4, "from", &self::from), model::field(5, "next", &self::next),
                       model::field(6, "dropped", &self::dropped),
-                      model::field(7, "at_end", &self::at_end), model::field(8, "size", &self::size), model::field(9, "time_marks", &self::time_marks));
+                      model::field(7, "at_end", &self::at_end),
+                      model::field(8, "size", &self::size),
+                      model::field(9, "time_marks", &self::time_marks));
   }
 };
 

@@ -2,11 +2,11 @@
 
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
+#include "actors/routes/openapi.hpp"
 #include "actors/routes/web_files.hpp"
 
 #include <charconv>
 #include <limits>
-#include "actors/routes/openapi.hpp"
 
 namespace tutti::http {
 

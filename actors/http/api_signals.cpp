@@ -3,6 +3,7 @@
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/signal_flaws.hpp"
+
 #include <cmath>
 
 /// Signals: announced and read (spec 05 §9), and steps that go on without them (05 §5.10).
@@ -40,7 +41,9 @@ std::optional<error> refuse_fractions(const request& asked) {
   if (params && params->is_object())
     for (const auto& [name, value] : params->get_object())
       if (value.is_double() && std::trunc(value.get_double()) != value.get_double())
-        return error{ec::bad_request, "param [" + std::string{name} + "] of the signal has decimals, expected a whole number or a text; put it in quotes, or into the payload"};
+        return error{ec::bad_request, "param [" + std::string{name}
+                                        + "] of the signal has decimals, expected a whole number "
+                                          "or a text; put it in quotes, or into the payload"};
   return std::nullopt;
 }
 

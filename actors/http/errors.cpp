@@ -2,12 +2,13 @@
 
 #include "actors/http/utf8.hpp"
 #include "runtime/engine/messages/protocol.hpp"
+#include "runtime/model/json.hpp"
+
+#include <boost/json/value.hpp>
 
 #include <array>
-#include <cstdio>
-#include "runtime/model/json.hpp"
-#include <boost/json/value.hpp>
 #include <cctype>
+#include <cstdio>
 
 namespace tutti::http {
 
@@ -209,8 +210,14 @@ response as_problem(response failure, std::string_view instance) {
   std::string code{title};
   for (auto& c : code)
     c = c == ' ' ? '_' : static_cast<char>(std::toupper(c));
-  boost::json::object out{{"type", "about:blank"}, {"title", title}, {"status", failure.status}, {"detail", title}, {"instance", instance}, {"code", code}, {"errors", boost::json::array{}},
-    {"retryable", failure.status == 429 || failure.status == 503}};
+  boost::json::object out{{"type", "about:blank"},
+                          {"title", title},
+                          {"status", failure.status},
+                          {"detail", title},
+                          {"instance", instance},
+                          {"code", code},
+                          {"errors", boost::json::array{}},
+                          {"retryable", failure.status == 429 || failure.status == 503}};
   if (const auto body = model::parse_text(failure.body); body && body->is_object())
     for (const auto& [name, value] : body->get_object()) {
       if (name == "status" && value.is_string())

@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <cassert>
 #include <cctype>
-#include <utility>
 #include <tuple>
+#include <utility>
 
 namespace tutti::http {
 
@@ -115,7 +115,8 @@ std::optional<response> refusal(const route& what, const request& asked) {
     return problem(415, status_title(415), "Content-Type '" + type + "' is not supported.",
                    asked.path);
   }
-  if (!what.produces.empty() && !accepts(asked.accept, what.produces) && !asks_for_problems(asked.accept))
+  if (!what.produces.empty() && !accepts(asked.accept, what.produces)
+      && !asks_for_problems(asked.accept))
     return problem(406, status_title(406), "Acceptable representations: [" + what.produces + "].",
                    asked.path);
   if (what.needs_user && !asked.has_user)
@@ -155,7 +156,9 @@ std::vector<const route*> route_table::all() const {
   for (const auto& entries : by_size_)
     for (const auto& one : entries)
       routes.push_back(&one.what);
-  std::sort(routes.begin(), routes.end(), [](const route* a, const route* b) { return std::tie(a->pattern, a->method) < std::tie(b->pattern, b->method); });
+  std::sort(routes.begin(), routes.end(), [](const route* a, const route* b) {
+    return std::tie(a->pattern, a->method) < std::tie(b->pattern, b->method);
+  });
   return routes;
 }
 

@@ -2,6 +2,7 @@
 
 #include "actors/http/answer_text.hpp"
 #include "actors/http/errors.hpp"
+#include "actors/http/routes.hpp"
 
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/error.hpp>
@@ -9,7 +10,6 @@
 #include <algorithm>
 #include <exception>
 #include <utility>
-#include "actors/http/routes.hpp"
 
 namespace tutti::http {
 

@@ -134,7 +134,8 @@ private:
   bool is_open_here() const override;
   std::uint64_t incarnation() const override;
   bool leads(const engine::entity_id& step, std::uint64_t term) const override;
-  void confirm_lead(const engine::entity_id& step, std::uint64_t term, std::function<void(bool)> done) override;
+  void confirm_lead(const engine::entity_id& step, std::uint64_t term,
+                    std::function<void(bool)> done) override;
   void send_job_request(jobs::node_no to, const wire::job_asked& x) override;
   void send_job_response(jobs::node_no to, const wire::job_answer& x) override;
   bool send_job_offer(jobs::node_no to, const wire::job_offered& x) override;

@@ -4,6 +4,7 @@
 #include "actors/node/data_folder.hpp"
 #include "actors/node/default_params.hpp"
 #include "actors/node/kubernetes_place.hpp"
+#include "actors/node/remote_dispatch.hpp"
 #include "actors/node/uuid.hpp"
 #include "actors/node/version.hpp"
 #include "actors/node/workflow_sizes.hpp"
@@ -25,7 +26,6 @@
 #include <algorithm>
 #include <filesystem>
 #include <thread>
-#include "actors/node/remote_dispatch.hpp"
 
 namespace tutti::actors {
 
@@ -201,7 +201,9 @@ status node::open_runner(const data_folder& folder) {
     return runner.error();
   runner_ = std::move(*runner);
   cleaner_ = std::make_shared<worker::run_cleaner>(
-    runner_, worker::cleaner_options{.keep_ms = options_.step_log_retention_ms, .now_ms = wall_ms, .reserve_bytes = options_.reserve_disk_bytes});
+    runner_, worker::cleaner_options{.keep_ms = options_.step_log_retention_ms,
+                                     .now_ms = wall_ms,
+                                     .reserve_bytes = options_.reserve_disk_bytes});
   return unit{};
 }
 
@@ -359,7 +361,7 @@ void node::watch_clock() {
 std::function<void(const engine::entity_id&, engine::message_ptr)>
 node::teller(const executor_deps& work) const {
   return [peers = work.peers, map = map_, shards = shards_](const engine::entity_id& step,
-                                                                    engine::message_ptr news) {
+                                                            engine::message_ptr news) {
     if (peers && peers->forward_event(step, news))
       return;
     caf::anon_send(map->keeper(engine::shard_of(step, shards)),

@@ -10,6 +10,7 @@
 #include "actors/node/resource_watch.hpp"
 #include "actors/node/slow_threads.hpp"
 #include "actors/remote/http_caller.hpp"
+#include "actors/run/executor_slots.hpp"
 #include "actors/wire/shard_map.hpp"
 #include "actors/wire/shard_messages.hpp"
 #include "actors/worker/process_runner.hpp"
@@ -27,7 +28,6 @@
 #include <mutex>
 #include <optional>
 #include <string>
-#include "actors/run/executor_slots.hpp"
 
 namespace tutti::storage {
 

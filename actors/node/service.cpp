@@ -166,10 +166,12 @@ private:
   }
 
   std::string describe_slots() const {
-    auto text = node_->slots().describe(static_cast<std::size_t>(options_.process_slots)) + " (option --process-slots)";
+    auto text = node_->slots().describe(static_cast<std::size_t>(options_.process_slots))
+                + " (option --process-slots)";
     if (!node_->cluster())
       return text;
-    return "on node " + std::to_string(node_->id()) + ", " + text + "; 'tutti cluster status' has the other nodes";
+    return "on node " + std::to_string(node_->id()) + ", " + text
+           + "; 'tutti cluster status' has the other nodes";
   }
 
   result<http::log_text> read_log(const std::string& uuid, bool errors, std::int64_t offset,
@@ -177,14 +179,15 @@ private:
     auto chunk = node_->runner().read_log(uuid, errors ? "stderr" : "stdout", offset, limit);
     if (chunk)
       return http::log_text{std::move(chunk->data), chunk->offset, chunk->next_offset,
-                            chunk->skipped, chunk->size, std::move(chunk->time_marks)};
+                            chunk->skipped,         chunk->size,   std::move(chunk->time_marks)};
     auto* others = node_->cluster();
     if (!others || chunk.error().code != ec::not_found)
       return chunk.error();
     auto there = others->logs().fetch(uuid, errors, offset, limit);
     if (!there)
       return there.error();
-    return http::log_text{std::move(there->text), there->from, there->next, there->dropped, there->size, std::move(there->time_marks)};
+    return http::log_text{std::move(there->text), there->from, there->next,
+                          there->dropped,         there->size, std::move(there->time_marks)};
   }
 
   ::tutti::config::node_options options_;

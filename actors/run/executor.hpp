@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/run/executor_slots.hpp"
 #include "actors/wire/job_lease.hpp"
 #include "actors/wire/shard_messages.hpp"
 #include "actors/worker/job_runner.hpp"
@@ -13,7 +14,6 @@
 #include <memory>
 #include <string>
 #include <vector>
-#include "actors/run/executor_slots.hpp"
 
 namespace tutti::actors {
 
@@ -44,7 +44,9 @@ public:
   virtual bool leads(const engine::entity_id& step, std::uint64_t term) const = 0;
 
   /// Asks a majority the same. `done` is called once, on any thread; false if it cannot be said.
-  virtual void confirm_lead(const engine::entity_id& step, std::uint64_t term, std::function<void(bool)> done) = 0;
+  virtual void confirm_lead(const engine::entity_id& step, std::uint64_t term,
+                            std::function<void(bool)> done)
+    = 0;
 
   /// Asks a node whether it has a job.
   virtual void send_job_request(jobs::node_no to, const wire::job_asked& x) = 0;

@@ -74,8 +74,8 @@ void executor::seek(launch_order what) {
 
 void executor::ask(const search& what, const std::vector<jobs::node_no>& whom) {
   for (auto node : whom)
-    deps_.peers->send_job_request(node, {0, what.order().job.step_uuid, what.order().step, what.order().term,
-                            what.number()});
+    deps_.peers->send_job_request(node, {0, what.order().job.step_uuid, what.order().step,
+                                         what.order().term, what.number()});
 }
 
 bool executor::is_settled(const search& x) const {
@@ -89,10 +89,10 @@ void executor::settle(const std::string& uuid) {
   auto& state = i->second;
   state.question = numbers_.next();
   deps_.peers->confirm_lead(state.order().step, state.order().term,
-                       [to = caf::actor_cast<caf::actor>(this->address()), uuid,
-                        question = state.question](bool leads) {
-                         caf::anon_send(to, wire::search_confirmed{uuid, question, leads});
-                       });
+                            [to = caf::actor_cast<caf::actor>(this->address()), uuid,
+                             question = state.question](bool leads) {
+                              caf::anon_send(to, wire::search_confirmed{uuid, question, leads});
+                            });
 }
 
 void executor::on_confirmed(const wire::search_confirmed& x) {

@@ -20,8 +20,11 @@ constexpr std::chrono::milliseconds retry_pause{500};
 constexpr std::int64_t piece_max = 65'536;
 constexpr std::int64_t wait_ms = 500;
 
-std::string log_target(const run_name& run, const log_name& name, const char* below, std::int64_t offset) {
-  return run.path() + "/steps/" + client::percent_encode(name.step_id) + "/attempts/" + client::percent_encode(name.attempt) + "/logs" + below + "?stream=" + name.stream + "&offset=" + std::to_string(offset);
+std::string log_target(const run_name& run, const log_name& name, const char* below,
+                       std::int64_t offset) {
+  return run.path() + "/steps/" + client::percent_encode(name.step_id) + "/attempts/"
+         + client::percent_encode(name.attempt) + "/logs" + below + "?stream=" + name.stream
+         + "&offset=" + std::to_string(offset);
 }
 
 /// A server that went away may come back while a log is followed.
@@ -56,7 +59,9 @@ struct log_printer {
 
   /// Prints the next piece, and says whether there was one.
   result<bool> print_piece(const server_link& link, const run_name& run, bool wait) {
-    const auto piece = link.get(log_target(run, name, "", offset) + "&limit=" + std::to_string(piece_max) + "&wait_ms=" + std::to_string(wait ? wait_ms : 0) + (with_times ? "&times=true" : ""));
+    const auto piece = link.get(
+      log_target(run, name, "", offset) + "&limit=" + std::to_string(piece_max)
+      + "&wait_ms=" + std::to_string(wait ? wait_ms : 0) + (with_times ? "&times=true" : ""));
     if (!piece)
       return piece.error();
     const auto text = text_of(*piece, "text");
@@ -75,8 +80,10 @@ struct log_printer {
     return offset > before;
   }
 
-  result<bool> print_matches(const server_link& link, const run_name& run, const std::string& wanted) {
-    const auto found = link.get(log_target(run, name, "/matches", offset) + "&first=200&find=" + client::percent_encode(wanted));
+  result<bool> print_matches(const server_link& link, const run_name& run,
+                             const std::string& wanted) {
+    const auto found = link.get(log_target(run, name, "/matches", offset)
+                                + "&first=200&find=" + client::percent_encode(wanted));
     if (!found)
       return found.error();
     if (const auto* matches = member(*found, "matches").if_array())
@@ -87,10 +94,12 @@ struct log_printer {
   }
 };
 
-status print_logs(const invocation& call, const server_link& link, const run_name& run, std::vector<log_printer>& printers) {
+status print_logs(const invocation& call, const server_link& link, const run_name& run,
+                  std::vector<log_printer>& printers) {
   for (auto& printer : printers)
     for (result<bool> more = true; *more && printer.to->good();) {
-      more = call.given.has("find") ? printer.print_matches(link, run, call.given.text("find")) : printer.print_piece(link, run, false);
+      more = call.given.has("find") ? printer.print_matches(link, run, call.given.text("find"))
+                                    : printer.print_piece(link, run, false);
       if (!more)
         return more.error();
     }
@@ -98,10 +107,12 @@ status print_logs(const invocation& call, const server_link& link, const run_nam
 }
 
 /// Reads the streams in turn. The server waits only after all of them had nothing new.
-status follow_logs(const server_link& link, const run_name& run, std::vector<log_printer>& printers) {
+status follow_logs(const server_link& link, const run_name& run,
+                   std::vector<log_printer>& printers) {
   auto deadline = steady::now() + patience;
   const auto complete = [](const log_printer& x) { return x.complete; };
-  for (std::size_t turn = 0, quiet = 0; !std::all_of(printers.begin(), printers.end(), complete); ++turn) {
+  for (std::size_t turn = 0, quiet = 0; !std::all_of(printers.begin(), printers.end(), complete);
+       ++turn) {
     auto& printer = printers[turn % printers.size()];
     const auto more = printer.print_piece(link, run, quiet >= printers.size());
     if (!more && (!may_come_back(more.error()) || steady::now() >= deadline))
@@ -135,17 +146,23 @@ void wait_for_step(const server_link& link, const run_name& run, const std::stri
   }
 }
 
-status print_step_log(const invocation& call, const server_link& link, const run_name& run, const std::string& step_id) {
+status print_step_log(const invocation& call, const server_link& link, const run_name& run,
+                      const std::string& step_id) {
   const auto& given = call.given;
   std::vector<log_printer> printers;
   for (const auto* stream : {"stdout", "stderr"})
     if (given.has(stream) || (!given.has("stdout") && !given.has("stderr")))
-      printers.push_back({.name = {step_id, given.has("attempt") ? given.text("attempt") : "latest", stream},
-        .to = printers.empty() || given.has(stream) || given.has("find") ? &call.out() : &call.err(), .with_times = given.has("times")});
-  auto done = given.has("follow") ? follow_logs(link, run, printers) : print_logs(call, link, run, printers);
+      printers.push_back(
+        {.name = {step_id, given.has("attempt") ? given.text("attempt") : "latest", stream},
+         .to = printers.empty() || given.has(stream) || given.has("find") ? &call.out()
+                                                                          : &call.err(),
+         .with_times = given.has("times")});
+  auto done = given.has("follow") ? follow_logs(link, run, printers)
+                                  : print_logs(call, link, run, printers);
   for (const auto& printer : printers)
     if (printer.bytes_dropped > 0)
-      call.err() << "tutti: the step wrote more than is kept: " << printer.bytes_dropped << " bytes are missing between its beginning and its end\n";
+      call.err() << "tutti: the step wrote more than is kept: " << printer.bytes_dropped
+                 << " bytes are missing between its beginning and its end\n";
   return done;
 }
 
@@ -154,7 +171,10 @@ std::vector<std::string> last_log_lines(const server_link& link, const run_name&
   auto piece = link.get(log_target(run, name, "", 0));
   // The second read begins behind a short first segment, since a read ends where bytes are dropped.
   if (piece && number_of(*piece, "size") > number_of(*piece, "next_offset"))
-    piece = link.get(log_target(run, name, "", std::max(number_of(*piece, "size") - piece_max, std::min(number_of(*piece, "next_offset"), piece_max / 2))));
+    piece
+      = link.get(log_target(run, name, "",
+                            std::max(number_of(*piece, "size") - piece_max,
+                                     std::min(number_of(*piece, "next_offset"), piece_max / 2))));
   const auto tail = piece ? text_of(*piece, "text") : std::string{};
   std::vector<std::string> lines;
   std::size_t begin = 0;

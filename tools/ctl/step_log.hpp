@@ -1,13 +1,13 @@
 #pragma once
 
 #include "tools/ctl/locate.hpp"
+#include "tools/ctl/verb.hpp"
 
 #include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
-#include "tools/ctl/verb.hpp"
 
 namespace tutti::ctl {
 
@@ -26,7 +26,8 @@ void wait_for_step(const server_link& link, const run_name& run, const std::stri
 
 /// Prints the logs of a step as the flags of `tutti logs` say. While a log is followed, a server
 /// that goes away is asked again for a minute.
-status print_step_log(const invocation& call, const server_link& link, const run_name& run, const std::string& step_id);
+status print_step_log(const invocation& call, const server_link& link, const run_name& run,
+                      const std::string& step_id);
 
 /// The last lines of an output, made safe for a terminal; none when it cannot be had.
 std::vector<std::string> last_log_lines(const server_link& link, const run_name& run,

@@ -51,7 +51,8 @@ wire::executor_actor::behavior_type orders_seen(wire::executor_actor::pointer, o
 /// Simulated jobs have no logs to erase.
 class forgetting_cleaner final : public worker::job_cleaner {
 public:
-  explicit forgetting_cleaner(std::function<void(const std::string&)> on_forget) : on_forget_(std::move(on_forget)) {}
+  explicit forgetting_cleaner(std::function<void(const std::string&)> on_forget)
+    : on_forget_(std::move(on_forget)) {}
 
   void forget(std::string step_uuid) override { on_forget_(step_uuid); }
 

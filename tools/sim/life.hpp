@@ -3,6 +3,7 @@
 #include "actors/journal/log_writer.hpp"
 #include "actors/journal/shard_keeper.hpp"
 #include "actors/node/cluster_part.hpp"
+#include "actors/run/executor.hpp"
 #include "actors/wire/shard_map.hpp"
 #include "actors/worker/job_runner.hpp"
 #include "runtime/params/slow_lane.hpp"
@@ -19,7 +20,6 @@
 #include <random>
 #include <string>
 #include <vector>
-#include "actors/run/executor.hpp"
 
 namespace tutti::sim {
 

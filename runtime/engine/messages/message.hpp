@@ -13,6 +13,7 @@
 #include "runtime/engine/messages/workflow.hpp"
 #include "runtime/engine/run/spec.hpp"
 #include "runtime/model/definition.hpp"
+#include "runtime/model/process_usage.hpp"
 #include "runtime/model/requests.hpp"
 
 #include <cstdint>
@@ -20,7 +21,6 @@
 #include <string>
 #include <variant>
 #include <vector>
-#include "runtime/model/process_usage.hpp"
 
 /// Everything that one entity may say to another, and what clients and executors ask.
 /// All of it can be stored (outbox, pending messages), so: append members and alternatives only.
@@ -621,12 +621,12 @@ struct job_update {
   template <class self = job_update>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "step_uuid", &self::step_uuid), field(2, "phase", &self::phase),
-                      field(3, "time", &self::time), field(4, "exit_code", &self::exit_code),
-                      field(5, "signal", &self::signal),
-                      field(6, "outputs_json", &self::outputs_json),
-                      field(7, "message", &self::message),
-                      field(8, "outputs_error", &self::outputs_error), field(20, "start_time", &self::start_time), field(21, "process", &self::process));
+    return field_list(
+      field(1, "step_uuid", &self::step_uuid), field(2, "phase", &self::phase),
+      field(3, "time", &self::time), field(4, "exit_code", &self::exit_code),
+      field(5, "signal", &self::signal), field(6, "outputs_json", &self::outputs_json),
+      field(7, "message", &self::message), field(8, "outputs_error", &self::outputs_error),
+      field(20, "start_time", &self::start_time), field(21, "process", &self::process));
   }
 };
 

@@ -293,7 +293,8 @@ struct step_state {
       field(42, "dependencies", &self::dependencies), field(43, "matched", &self::matched),
       field(44, "outputs", &self::outputs), field(45, "permits", &self::permits),
       field(46, "http", &self::http), field(47, "pod", &self::pod),
-      field(50, "artifacts", &self::artifacts), field(60, "process", &self::process), field(70, "hook_params", &self::hook_params));
+      field(50, "artifacts", &self::artifacts), field(60, "process", &self::process),
+      field(70, "hook_params", &self::hook_params));
   }
 };
 

@@ -11,8 +11,11 @@ exit_code logs_verb(const invocation& call) {
                         asked ? "STEP is missing; expected ID INSTANCE STEP"
                               : asked.error().message);
   for (const std::string flag : {"attempt", "run"})
-    if (call.given.has(flag) && call.given.text(flag) != "latest" && !config::read_integer(call.given.text(flag), {1, INT64_MAX}))
-      return report_usage(call.err(), "logs", "--" + flag + " " + call.given.text(flag) + ": must be a number from 1, or 'latest'");
+    if (call.given.has(flag) && call.given.text(flag) != "latest"
+        && !config::read_integer(call.given.text(flag), {1, INT64_MAX}))
+      return report_usage(call.err(), "logs",
+                          "--" + flag + " " + call.given.text(flag)
+                            + ": must be a number from 1, or 'latest'");
   if (call.given.has("find") && call.given.has("follow"))
     return report_usage(call.err(), "logs", "--find cannot follow; pipe --follow into grep");
   const auto link = call.link();
