@@ -327,7 +327,8 @@ private:
         stalled > deps_.disk_patience && stalled_ticks_ > 2 * deps_.groups.election_ticks)
       return go_down({ec::unavailable, "the disk has finished no write for "
                                          + std::to_string(stalled.count())
-                                         + " ms; writing goes on by itself when it does"});
+                                         + " ms; writing goes on by itself when it does"},
+                     "disk-stalled");
     groups_->tick();
     repeat_reads();
     on_flush(std::max(rounds_max, rounds_ + 1));
@@ -335,11 +336,10 @@ private:
 
   // -- the disk -----------------------------------------------------------------------------------
 
-  void go_down(const error& why) {
+  void go_down(const error& why, std::string_view passing_event = "disk-full") {
     ++deps_.counters->failures;
     down_ = error{ec::unavailable, why.message};
     final_ = !storage::is_temporary(why.code);
-    const auto* passing_event = why.code == ec::disk_full ? "disk-full" : "disk-stalled";
     log::error(final_ ? "disk-failed" : passing_event, {{"why", why.message}});
     if (final_)
       down_->message += "; this node answers reads only until it is restarted";

@@ -25,7 +25,7 @@ file_budget share_files(std::size_t limit, const config::node_options& options,
   };
   file_budget out;
   out.process_slots = take(static_cast<std::size_t>(options.process_slots), 1, 60, 4);
-  out.store_files = take(512, 1, 25, 20);
+  out.store_files = take(std::clamp<std::size_t>(limit / 32, 512, 8192), 1, 25, 20);
   // Each peer that dials this node is dialled, too.
   out.accepted_links = take(parts.cluster ? 256 : 0, 2, 20, 10);
   // A call may try IPv4 and IPv6 at a time, or wait for the resolver on a pair of sockets.

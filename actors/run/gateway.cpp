@@ -14,7 +14,7 @@ namespace tutti::actors {
 
 namespace {
 
-constexpr auto retry_pause = std::chrono::milliseconds{20};
+constexpr auto leader_retry_pause = std::chrono::milliseconds{20};
 
 /// Earlier releases do not know `ec::disk_full`, so between nodes only the text tells.
 constexpr std::string_view disk_full_prefix = "disk full";
@@ -149,7 +149,7 @@ private:
     if (again_planned_)
       return;
     again_planned_ = true;
-    delayed_send(this, retry_pause, wire::again{});
+    delayed_send(this, leader_retry_pause, wire::again{});
   }
 
   void on_again() {

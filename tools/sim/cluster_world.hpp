@@ -105,6 +105,8 @@ public:
   }
 
 private:
+  class host;
+
   struct event {
     node_no node = 0;
     std::uint64_t life_no = 0;
@@ -149,8 +151,6 @@ private:
     }
 
   private:
-    class host;
-
     inline static const error nobody{ec::unavailable, "no node is up"};
 
     const cluster_world& world_;

@@ -1,4 +1,5 @@
 #include "config/options/machine.hpp"
+#include "config/options/memory_plan.hpp"
 
 #include <doctest/doctest.h>
 
@@ -45,4 +46,14 @@ TEST_CASE("cores and memory are the least that a cgroup or one above it allows")
 TEST_CASE("cgroups without limits leave the whole machine") {
   CHECK(share_under("0::/", {{"memory.max", "max"}}) == machine_share{64, 1000});
   CHECK(share_under("", {}) == machine_share{64, 1000});
+}
+
+TEST_CASE("buffers take at most a quarter of the memory, and the cache grows with it") {
+  std::int64_t cache_before = 0;
+  for (const std::int64_t mib : {128, 512, 2048, 65'536}) {
+    const auto plan = tutti::config::plan_memory(mib << 20);
+    CHECK(plan.write_buffer_bytes + plan.block_cache_bytes + plan.backlog_bytes <= (mib << 20) / 4);
+    CHECK(plan.block_cache_bytes > cache_before);
+    cache_before = plan.block_cache_bytes;
+  }
 }

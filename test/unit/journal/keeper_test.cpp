@@ -402,14 +402,126 @@ TEST_CASE("an entity in the slow lane delays no batch, and keeps nobody else in 
   CHECK(x.deps.counters->active.load() == 1);
 }
 
-TEST_CASE("freed memory is given back in the slow lane") {
-  std::vector<params::slow_work> lane;
+// -- back pressure --------------------------------------------------------------------------------
+
+namespace {
+
+struct fake_resources final : node_resources {
+  std::optional<error> shortage;
+  bool memory_short = false;
+
+  std::optional<error> disk_shortage() override { return shortage; }
+
+  void on_cleanup() override {}
+
+  bool memory_is_short() override { return memory_short; }
+};
+
+/// Twenty steps side by side that all have these members.
+std::string twenty_steps(const std::string& members) {
+  std::string out;
+  for (auto i = 0; i < 20; ++i)
+    out += (i == 0 ? "[" : ",") + (R"({"step":{"id":"s)" + std::to_string(i)) + "\"," + members
+           + "}}";
+  return out + "]";
+}
+
+constexpr auto short_sleep
+  = R"("type":"Sleep","params":{"sleep_seconds":{"type":"LONG","value":2}})";
+
+} // namespace
+
+TEST_CASE("due timers wait while the budget is used up, and clients do not") {
   keeper_world x;
-  use_slow_lane(x, lane);
-  x.deps.counters->idle_dropped = 1999;
+  x.deps.limits.node_load_max = 40;
   x.lead();
+  x.start(twenty_steps(short_sleep));
+  x.log_stalls = true;
+  x.pass(5000);
+  CHECK(x.deps.counters->timers_fired.load() == 5);
+  const auto before = x.deps.counters->deliveries.load();
   x.ask(home_template(), put_version("1"));
-  x.pass(30'000);
-  REQUIRE(lane.size() == 1);
-  CHECK(lane.front().attempt([] { return true; }));
+  CHECK(x.deps.counters->deliveries.load() == before + 1);
+  x.log_stalls = false;
+  x.run();
+  CHECK(x.run_status() == "SUCCEEDED");
+  CHECK(x.deps.counters->load.load() == 0);
+}
+
+TEST_CASE("timers still trickle while other shards hold the whole budget") {
+  keeper_world x;
+  x.lead();
+  x.start(twenty_steps(short_sleep));
+  x.deps.counters->load += 1'000'000;
+  x.pass(3000);
+  CHECK(x.run_status() == "IN_PROGRESS");
+  x.pass(2000);
+  CHECK(x.run_status() == "SUCCEEDED");
+}
+
+TEST_CASE("a new leader resumes jobs as the budget allows, each of them once") {
+  keeper_world x;
+  x.lead();
+  x.start(twenty_steps(R"("type":"Shell","params":{"command":{"type":"STRING","value":"true"}})"));
+  x.orders.clear();
+  x.deps.counters->load += 1'000'000;
+  x.lead();
+  CHECK(x.orders.size() <= 1);
+  x.deps.counters->load -= 1'000'000;
+  x.pass(200);
+  CHECK(x.orders.size() == 20);
+}
+
+TEST_CASE("no request overtakes a message that waits on disk") {
+  keeper_world x;
+  for (std::uint64_t i = 1; i <= 3; ++i)
+    x.rows->items[engine::rows::pending(i)] = engine::encode_envelope(
+      {engine::template_entity("t" + std::to_string(i)), put_version("1")});
+  x.deps.counters->load += 1'000'000;
+  x.lead();
+  REQUIRE(x.row_count('M') == 2);
+  SUBCASE("when its row can be read") {}
+  SUBCASE("when that fails once") {
+    x.rows->fail('M', 1);
+    CHECK(x.replies[x.ask(engine::template_entity("t3"), remove_versions())].bad != nullptr);
+    x.lead();
+  }
+  x.ask(engine::template_entity("t3"), remove_versions());
+  x.pass(500);
+  CHECK(x.row_count('M') == 0);
+  CHECK(x.row_count('J') == 2);
+}
+
+TEST_CASE("idle entities leave when memory is short") {
+  keeper_world x;
+  const auto resources = std::make_shared<fake_resources>();
+  x.deps.resources = resources;
+  x.lead();
+  const auto touch = [&](int from) {
+    for (auto i = from; i < from + 100; ++i) {
+      engine::push_definition push;
+      const auto id = "w" + std::to_string(i);
+      push.request = *model::from_json<model::workflow_create_request>(
+        *model::parse_text(R"({"properties":{"owner":"me"},"workflow":{"id":")" + id
+                           + R"(","steps":)" + one_expression + "}}"));
+      x.ask(engine::workflow_entity(id), engine::make_message(std::move(push)));
+    }
+  };
+  touch(0);
+  CHECK(x.deps.counters->active.load() >= 100);
+  resources->memory_short = true;
+  touch(100);
+  CHECK(x.deps.counters->active.load() <= 32);
+}
+
+TEST_CASE("below the reserve of the disk new work is refused, and running work ends") {
+  keeper_world x;
+  const auto resources = std::make_shared<fake_resources>();
+  x.deps.resources = resources;
+  x.lead();
+  x.start(value_behind_sleep);
+  resources->shortage = error{ec::disk_full, "disk full"};
+  CHECK(x.replies[x.ask(home_template(), put_version("1"))].not_taken);
+  x.pass(3000);
+  CHECK(x.run_status() == "SUCCEEDED");
 }

@@ -552,6 +552,12 @@ TEST_CASE("rows that were replaced or dropped give their space back without furt
   SUBCASE("dropped") {
     must_ok(sut.store->drop(1));
   }
+  SUBCASE("erased row by row") {
+    sut.options.lasting_tables = name_of(0).substr(0, 1);
+    sut.reopen();
+    for (auto i = 0; i < 30; ++i)
+      must_ok(sut.store->write({rows(1, {erase_row(name_of(i))})}, false));
+  }
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{20};
   while (fs::exists(tables.front()) && std::chrono::steady_clock::now() < deadline)
     std::this_thread::yield();

@@ -1,0 +1,127 @@
+#!/usr/bin/env python3
+"""Many schedules on one second: how soon all runs have begun, with how much memory, and what other clients feel.
+
+    tools/bench/midnight.py --schedules 50000 --lead 90 [--step sleep|shell] [--down] [--restart]
+
+Prints one JSON object. Fails if a run is missing, or if the node ever needed more than --limit-mb.
+"""
+
+import argparse
+import concurrent.futures
+import datetime
+import json
+import pathlib
+import sys
+import tempfile
+import time
+from typing import Any
+
+import nodes
+
+STEPS: dict[str, dict[str, Any]] = {
+    "noop": {"type": "NoOp"},
+    "sleep": {"type": "Sleep", "params": {"sleep_seconds": {"type": "LONG", "value": 3600}}},
+    "shell": {"type": "Shell", "params": {"command": {"type": "STRING", "value": "sleep 20"}}},
+}
+CLIENTS = 16
+PATIENCE_S = 600
+
+
+def get(node: nodes.Node, path: str) -> Any:
+    return json.loads(node.call("GET", "/api/v3" + path, patience=PATIENCE_S)[1])
+
+
+def peak_mb(node: nodes.Node) -> int:
+    status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
+    return int(status.split("VmHWM:")[1].split()[0]) // 1024
+
+
+def push(link: nodes.Link, workflow_id: str, step: str, triggers: list[dict[str, str]]) -> None:
+    status, text = link.post("/api/v3/workflows", json.dumps({
+        "properties": {"owner": "bench"},
+        "workflow": {"id": workflow_id, "time_triggers": triggers, "steps": [{"step": {"id": "only", **STEPS[step]}}]}}))
+    if status != 200:
+        sys.exit(f"push of {workflow_id}: {status} {text[:300]!r}")
+
+
+def push_all(node: nodes.Node, count: int, step: str, due: int) -> None:
+    at = datetime.datetime.fromtimestamp(due, datetime.UTC)
+    trigger = {"type": "CRON", "cron": f"{at.second} {at.minute} {at.hour} {at.day} {at.month} ? {at.year}"}
+
+    def share(first: int) -> None:
+        link = nodes.Link(node.address, PATIENCE_S)
+        for i in range(first, count, CLIENTS):
+            push(link, f"s{i}", step, [trigger])
+        link.close()
+
+    with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
+        list(pool.map(share, range(CLIENTS)))
+    if time.time() > due - 1:
+        sys.exit("the pushes took longer than --lead")
+
+
+def wait_until_quiet(node: nodes.Node, firings: int) -> float:
+    """Returns the seconds of the slowest write of another client meanwhile."""
+    link = nodes.Link(node.address, PATIENCE_S)
+    slowest, deadline = 0.0, time.monotonic() + PATIENCE_S
+    while (begun := time.monotonic()) < deadline:
+        push(link, "other", "noop", [])
+        slowest = max(slowest, time.monotonic() - begun)
+        time.sleep(0.25)
+        seen = get(node, "/node")
+        if seen["counters"]["time_triggers_fired"] >= firings and seen["messages_under_way"] == 0:
+            link.close()
+            return slowest
+    sys.exit(f"the node is still busy after {PATIENCE_S} s")
+
+
+def measure(node: nodes.Node, asked: argparse.Namespace) -> dict[str, float]:
+    due: float = int(time.time()) + asked.lead
+    push_all(node, asked.schedules, asked.step, int(due))
+    before_mb, cpu_ms = peak_mb(node), get(node, "/node")["processor_ms"]
+    if asked.down:
+        node.kill()
+    time.sleep(max(0, due - time.time()))
+    if asked.down:
+        due, cpu_ms = time.time(), 0
+        node.start()
+    slowest = wait_until_quiet(node, asked.schedules)
+    seen = {"schedules": asked.schedules, "before_mb": before_mb, "peak_mb": peak_mb(node),
+            "cpu_s": (get(node, "/node")["processor_ms"] - cpu_ms) / 1000, "slowest_other_write_s": round(slowest, 2)}
+    starts = [get(node, f"/workflows/s{i}/instances/1/runs/1").get("start_time") for i in range(asked.schedules)]
+    if None in starts:
+        sys.exit(f"{starts.count(None)} runs have not begun")
+    seen["all_begun_s"] = round(max(starts) / 1000 - due, 1)
+    if asked.restart:
+        node.kill()
+        node.start()
+        wait_until_quiet(node, 0)
+        seen["after_restart_mb"] = peak_mb(node)
+    return seen
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("--bin", default="build/release/bin")
+    parser.add_argument("--schedules", type=int, default=50_000)
+    parser.add_argument("--lead", type=int, default=90, help="seconds for the pushes")
+    parser.add_argument("--step", choices=STEPS, default="noop", help="shell steps wait for a process slot")
+    parser.add_argument("--down", action="store_true", help="the node is down at that second")
+    parser.add_argument("--restart", action="store_true", help="kill the node afterwards, and measure its recovery")
+    parser.add_argument("--limit-mb", type=int, default=500)
+    asked = parser.parse_args()
+    with tempfile.TemporaryDirectory(prefix="tutti-midnight-", ignore_cleanup_errors=True) as folder:
+        node = nodes.Node(f"{asked.bin}/tuttid", f"{folder}/node", nodes.Seat(), [])
+        node.start()
+        try:
+            seen = measure(node, asked)
+        finally:
+            if node.process:
+                node.kill()
+    print(json.dumps(seen))
+    if any(value > asked.limit_mb for name, value in seen.items() if name.endswith("_mb")):
+        sys.exit(f"the node needed more than {asked.limit_mb} MB")
+
+
+if __name__ == "__main__":
+    main()
