@@ -79,7 +79,7 @@ status workflow_processor::on(const restart_instance& x) {
   invariant(x.version.has_value(), "only a restart that names a version goes to the workflow");
   out_.client = x.version->client;
   if (mem_.state.latest_version == 0)
-    return refuse(not_found(mem_.state.workflow_id));
+    return refuse(no_such_workflow());
   const auto number = resolve(x.version->name);
   if (!number)
     return refuse(number.error());
