@@ -38,6 +38,7 @@ api::api(api_deps deps) {
   add_node_routes(*table, shared);
   add_cluster_routes(*table, shared);
   session_ = shared->read_session;
+  resolve_instances(*table, shared);
   routes_ = std::move(table);
 }
 

@@ -82,7 +82,7 @@ json::value bypassed_json(const engine::signals_bypassed& x) {
 } // namespace
 
 response answer_of(const engine::answer& x) {
-  return json_response(std::visit(
+  auto out = json_response(std::visit(
     overload{[](const engine::started& y) { return started_json(y); },
              [](const engine::workflow_acted& y) { return workflow_acted_json(y); },
              [](const engine::instance_acted& y) { return instance_acted_json(y); },
@@ -105,6 +105,12 @@ response answer_of(const engine::answer& x) {
              [](const engine::breakpoint_removed& y) { return model::to_json(y.what); },
              [](const engine::pushed&) { return json::value(json::object{}); }},
     x));
+  // The body of a repeated start is Maestro's, which does not name the run.
+  if (const auto* run = std::get_if<engine::started>(&x); run && run->known_instance_id != 0)
+    out.headers.emplace_back("Location", workflows_path + "/" + run->workflow_id + "/instances/"
+                                           + std::to_string(run->known_instance_id) + "/runs/"
+                                           + std::to_string(run->known_run_id));
+  return out;
 }
 
 void ask(const api_deps& deps, engine::entity_id entity, engine::message_ptr order,
@@ -168,8 +174,18 @@ void start(const api_deps& deps, const request& asked, const responder& to) {
   order.version = read.required_text("version");
   order.uuid = body->request_id ? *body->request_id : deps.make_uuid();
   order.request = std::move(*body);
-  ask(deps, engine::workflow_entity(read.required_text("workflowId")),
-      engine::make_message(std::move(order)), to);
+  const auto with_ids = read.flag("existing_ids", false);
+  if (read.refusal())
+    return to(*read.refusal());
+  deps.ask(engine::workflow_entity(read.required_text("workflowId")),
+           engine::make_message(std::move(order)), [to, with_ids](result<engine::answer> got) {
+             auto* run = got ? std::get_if<engine::started>(&*got) : nullptr;
+             if (with_ids && run && run->known_instance_id != 0) {
+               run->instance_id = run->known_instance_id;
+               run->run_id = run->known_run_id;
+             }
+             to(got ? answer_of(*got) : to_response(got.error()));
+           });
 }
 
 // -- stop and kill --------------------------------------------------------------------------------

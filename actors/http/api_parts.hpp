@@ -37,6 +37,10 @@ void add_output_routes(route_table& to, const deps_ptr& deps);
 void add_cluster_routes(route_table& to, const deps_ptr& deps);
 void add_node_routes(route_table& to, const deps_ptr& deps);
 
+/// Makes all routes of an instance accept `latest` for its number, and say why an expired one is
+/// gone. Call it after the last route is added.
+void resolve_instances(route_table& table, const deps_ptr& deps);
+
 inline const std::string workflows_path = "/api/v3/workflows";
 inline const std::string workflow_path = workflows_path + "/{workflowId}";
 inline const std::string instance_path = workflow_path + "/instances/{workflowInstanceId}";

@@ -176,6 +176,12 @@ void route_table::add(route one) {
   peers.insert(place, {std::move(one), std::move(segments), std::move(shape)});
 }
 
+void route_table::wrap_handlers(const std::function<handler(const route&)>& wrap) {
+  for (auto& peers : by_size_)
+    for (auto& one : peers)
+      one.what.serve = wrap(one.what);
+}
+
 std::variant<const route*, response> route_table::find(request& asked) const {
   if (has_encoded_slash(asked.path))
     return to_response(

@@ -37,6 +37,9 @@ public:
   /// @pre the pattern starts with `/`, and no other route has its method and shape
   void add(route one);
 
+  /// Lets `wrap` replace the handlers of the routes that have been added.
+  void wrap_handlers(const std::function<handler(const route&)>& wrap);
+
   /// Fills `path_vars` if there is a route. The route lives as long as the table.
   std::variant<const route*, response> find(request& asked) const;
 

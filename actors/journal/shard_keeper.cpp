@@ -1,5 +1,7 @@
 #include "actors/journal/keeper_actor.hpp"
 #include "runtime/base/log.hpp"
+#include "runtime/engine/census/state.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -50,6 +52,11 @@ void shard_keeper::recover() {
     if (auto peer = deps_.peer(to))
       send(peer, wire::letters_wanted{deps_.shard});
   }
+  const auto& protocol = deps_.entity.protocol;
+  if ((!protocol || protocol() >= engine::retention_protocol)
+      && engine::census_is_outdated(disk, deps_.entity.options->retention))
+    deliver({engine::census_entity(deps_.shard), engine::make_message(engine::resume_entity{})},
+            origin::request, 0, {});
   admit_due();
 }
 

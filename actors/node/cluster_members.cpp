@@ -4,6 +4,7 @@
 #include "runtime/base/log.hpp"
 #include "runtime/base/units.hpp"
 #include "runtime/cluster/newcomer.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 
 #include <caf/send.hpp>
 
@@ -101,6 +102,12 @@ void cluster_part::use_protocol(std::uint64_t fresh) {
       return;
     seat_.protocol = fresh;
     keep_seat();
+    // A keeper that does not lead drops this, and looks at its census when it begins to lead.
+    if (keepers_ && fresh >= engine::retention_protocol)
+      for (engine::shard_no shard = 0; shard < keepers_->size(); ++shard)
+        caf::anon_send(keepers_->keeper(shard),
+                       wire::request{.to = engine::census_entity(shard),
+                                     .what = engine::make_message(engine::resume_entity{})});
   }
   links_->raise_protocol(fresh);
   log::info("protocol-raised", {{"protocol", std::to_string(fresh)}});

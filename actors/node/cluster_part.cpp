@@ -104,6 +104,7 @@ status cluster_part::open(surroundings around) {
   {
     const std::lock_guard guard{lock_};
     gateway_ = around.gateway;
+    keepers_ = around.keepers;
     log_ = around.log;
     executor_ = around.executor;
   }
@@ -207,6 +208,7 @@ void cluster_part::stop() {
     const std::lock_guard guard{lock_};
     carrier.swap(courier_);
     gateway_ = nullptr;
+    keepers_ = nullptr;
     log_ = nullptr;
     executor_ = nullptr;
   }

@@ -191,6 +191,7 @@ private:
   engine::cluster_changed members_;
   std::condition_variable members_changed_;
   wire::gateway_actor gateway_;
+  std::shared_ptr<const shard_map> keepers_;
   wire::log_actor log_;
   wire::executor_actor executor_;
   std::shared_ptr<picture_carrier> courier_;

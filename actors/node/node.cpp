@@ -281,6 +281,12 @@ std::shared_ptr<const engine::engine_options> node::engine_options() const {
   auto limits = std::make_shared<engine::engine_options>();
   limits->set_limits(options_);
   limits->shards = shards_;
+  limits->retention = {.max_age_ms = options_.run_retention_ms == 0 ? model::forever_ms
+                                                                    : options_.run_retention_ms,
+                       .keep_failed_ms = options_.failed_run_retention_ms,
+                       .max_runs = options_.runs_kept_max,
+                       .min_runs = options_.runs_kept_min,
+                       .default_age = options_.run_retention_ms == policy::run_retention_ms};
   limits->environment = options_.environment;
   limits->kubernetes = static_cast<bool>(pods_);
   limits->default_params = default_params_;

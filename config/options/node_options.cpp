@@ -109,6 +109,16 @@ lines engine_lines() {
             "memory, at most 24000."),
     duration("passivate-after", &self::passivate_after_ms, {second, day},
              "A run that is idle for this long leaves memory until something happens to it."),
+    duration("run-retention", &self::run_retention_ms, {0, 3650 * day},
+             "Ended runs are removed after this time, unless their workflow has its own retention; "
+             "0s sets no limit."),
+    duration("failed-run-retention", &self::failed_run_retention_ms, {0, 3650 * day},
+             "Runs that failed or timed out stay at least this long, also beyond run-retention and "
+             "runs-kept-max."),
+    integer("runs-kept-max", &self::runs_kept_max, {0, 1'000'000'000},
+            "Each workflow keeps only this many ended runs, the newest; 0 = any number."),
+    integer("runs-kept-min", &self::runs_kept_min, {0, 1'000'000'000},
+            "Each workflow keeps this many of its newest ended runs, however old they are."),
     duration<self>(
       "signal-retention", &self::signal_retention_ms, {0, 3650 * day},
       "Instances of signals are forgotten after this time, except the newest ten of each "

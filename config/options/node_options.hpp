@@ -42,6 +42,11 @@ struct node_options : workflow_limits {
   std::int64_t entities_in_memory = plan_memory(memory_of_machine()).entities;
   std::int64_t passivate_after_ms = policy::passivate_after_ms;
 
+  std::int64_t run_retention_ms = policy::run_retention_ms;
+  std::int64_t failed_run_retention_ms = 0;
+  std::int64_t runs_kept_max = 0;
+  std::int64_t runs_kept_min = 0;
+
   std::int64_t process_slots = process_slots_of_machine();
   std::int64_t process_memory_bytes = memory_of_machine();
   std::int64_t step_log_max_bytes = 16LL << 20;

@@ -34,6 +34,8 @@ namespace tutti::policy {
 inline constexpr std::int64_t default_timeout_ms = 10LL * 86'400'000;
 inline constexpr std::int64_t timeout_max_ms = 120LL * 86'400'000;
 
+inline constexpr std::int64_t run_retention_ms = 90LL * 86'400'000;
+
 inline constexpr std::int64_t passivate_after_ms = 60'000;
 
 /// How one kind of failure is retried where the definition does not say.

@@ -1,6 +1,8 @@
 #pragma once
 
+#include "runtime/engine/census/state.hpp"
 #include "runtime/engine/loop/state.hpp"
+#include "runtime/engine/purge/state.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/run/state.hpp"
 #include "runtime/engine/signal/state.hpp"
@@ -22,6 +24,7 @@ using stored_types
                engine::run_state, engine::loop_part_state, engine::step_state, model::param_map,
                engine::rows::stored_timer, engine::entity_id, model::workflow_create_request,
                engine::signal_state, engine::stored_signal, engine::watch_signal,
-               engine::trigger_state, engine::trigger_candidate>;
+               engine::trigger_state, engine::trigger_candidate, engine::schedule_state,
+               engine::census_state, engine::purge_state>;
 
 } // namespace tutti::fuzz

@@ -460,3 +460,21 @@ TEST_CASE("equal triggers that need two looks have two timers, and their run beg
   CHECK(times.size() == 2);
   CHECK(w.runs(2) == "SUCCEEDED NC");
 }
+
+TEST_CASE("a schedule of the earlier protocol is taken over without losing or repeating a run") {
+  world w;
+  w.protocol = [] { return 2; };
+  w.now = at("2026-01-01T10:05Z");
+  w.push(one_noop(), timed(hourly));
+  w.push(one_noop(), {.workflow = "unvisited", .time_triggers = hourly});
+  go_on_until(w, "2026-01-01T11:30Z");
+  CHECK(uuid_of(w).empty());
+  w.protocol = nullptr;
+  w.now = at("2026-01-01T13:30Z");
+  w.post(workflow_entity("wf"), make_message(resume_entity{}));
+  w.settle();
+  CHECK_FALSE(uuid_of(w).empty());
+  go_on_until(w, "2026-01-01T14:30Z");
+  CHECK(fired(w) == "01-01T11:00 01-01T12:00 01-01T13:00 01-01T14:00");
+  CHECK(fired(w, "unvisited") == fired(w));
+}

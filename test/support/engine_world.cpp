@@ -122,6 +122,7 @@ result<engine::outcome> engine_world::judge(memory& mem, const letter_of& mail) 
   engine::surroundings around{now,         [this] { return make_uuid(); },
                               &options_,   &rows,
                               mail.client, language_.get()};
+  around.protocol = protocol ? &protocol : nullptr;
   return std::visit(
     [&](auto& x) -> result<engine::outcome> {
       auto todo = engine::decide(x, *mail.letter.what, around);

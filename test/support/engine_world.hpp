@@ -81,6 +81,8 @@ public:
   bool store_messages = false;
   /// Messages that get lost on their way, for looks at what waits.
   std::function<bool(const engine::entity_id& to, const engine::message& what)> hold_back;
+  /// The protocol that all nodes speak; unset: the newest.
+  std::function<std::uint64_t()> protocol;
   /// Timers and words of executors come twice.
   bool repeat = false;
 

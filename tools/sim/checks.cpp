@@ -132,7 +132,7 @@ private:
             loops.insert(kind + model::hash_key(x.internal_id) + "_");
       });
     for (shard_no shard = 0; shard < shards_; ++shard)
-      for (auto table : std::string_view{"spiICDLUSVHEfB"})
+      for (auto table : std::string_view{"spiICDLUSVHEfBFR2"})
         check_gone(shard, table, loops);
   }
 
@@ -178,10 +178,22 @@ private:
       say("schedule row " + printable(key) + " has a next run and no timer, or the reverse");
     if (x.due == 0)
       return;
-    auto timer = rows::timer(x.due, engine::timer_kind::time_trigger,
-                             engine::workflow_entity(std::string{rows::first_text(key)}));
-    auto row = view_.get(shard, timer);
-    if (!row || !*row)
+    const std::string id{rows::first_text(key)};
+    const auto owner = x.definitions.empty() ? engine::workflow_entity(id)
+                                             : engine::schedule_entity(id);
+    auto row = view_.get(shard, rows::timer(x.due, engine::timer_kind::time_trigger, owner));
+    auto wakes = row && *row;
+    // Between two timers, a message to or from the schedule is pending.
+    const auto [from, to] = rows::table('M');
+    auto ok = view_.scan(shard, from, to, [&](auto, std::string_view value) {
+      const auto pending = engine::decode_envelope(value);
+      wakes = wakes
+              || (pending && pending->to.workflow_id == id
+                  && (pending->to.kind == engine::entity_kind::schedule
+                      || std::holds_alternative<engine::start_scheduled>(*pending->what)));
+      return !wakes;
+    });
+    if (!ok || !wakes)
       say("schedule row " + printable(key) + " waits for a timer that has no row");
   }
 

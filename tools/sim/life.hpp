@@ -55,6 +55,7 @@ std::shared_ptr<const params::slow_lane> slow_lane_by(std::mt19937_64& random);
 actors::keeper_limits keeper_limits_of(std::uint64_t seed);
 
 struct life_options {
+  engine::retention_policy retention;
   shard_no shards = 3;
   actors::keeper_sabotage sabotage{};
   actors::disk_mode mode = actors::disk_mode::inside;

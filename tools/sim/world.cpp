@@ -12,6 +12,7 @@
 #include "tools/sim/checks.hpp"
 #include "tools/sim/clients.hpp"
 #include "tools/sim/cluster_world.hpp"
+#include "tools/sim/expiry.hpp"
 #include "tools/sim/handed_values.hpp"
 #include "tools/sim/pods.hpp"
 
@@ -75,6 +76,8 @@ public:
     if (found_.violations.empty() && !rested)
       say("did not come to rest: " + pending_text());
     finish();
+    if (found_.violations.empty() && options_.seed % 3 == 2)
+      expire_runs();
     // Whoever still waits hears nothing of the end.
     dying_ = true;
     life_.reset();
@@ -118,6 +121,7 @@ private:
     how.sabotage = options_.sabotage;
     how.limits = keeper_limits_of(options_.seed);
     how.kubernetes = true;
+    how.retention = retention_;
     how.mode = options_.seed % 2 == 0 ? actors::disk_mode::beside : actors::disk_mode::inside;
     life_.emplace(outside_, disk_, std::move(how));
     ++found_.lives;
@@ -214,7 +218,7 @@ private:
     ++rests_;
   }
 
-  bool clients_act() { return life_->serving() && clients_->act(); }
+  bool clients_act() { return life_->serving() && retention_.max_runs == 0 && clients_->act(); }
 
   // -- jobs
   // -----------------------------------------------------------------------------------------
@@ -414,6 +418,22 @@ private:
       say(std::to_string(life_->failures()) + " messages could not be handled");
   }
 
+  /// The node comes back with a short retention, and crashes while it removes what has ended.
+  void expire_runs() {
+    retention_ = {.max_age_ms = 20'000, .keep_failed_ms = 60'000, .max_runs = 2};
+    crashes_left_ = 1 + std::min(options_.crashes_max, 3);
+    crash();
+    while (found_.violations.empty()
+           && !(calm() && retention_is_applied(life_->store(), options_.shards, retention_))) {
+      if (!has_budget())
+        return say("retention did not come to rest: " + pending_text());
+      act();
+    }
+    check_expired(life_->store(), options_.shards, found_.violations);
+    if (life_->failures() != 0)
+      say(std::to_string(life_->failures()) + " messages of retention could not be handled");
+  }
+
   void check_jobs() {
     for (auto& [uuid, j] : jobs_)
       if (j.starts > 0 && !j.ended)
@@ -421,6 +441,7 @@ private:
   }
 
   world_options options_;
+  engine::retention_policy retention_;
   std::shared_ptr<storage::memory_disk> disk_;
   outside outside_;
   std::mt19937_64 expression_random_;

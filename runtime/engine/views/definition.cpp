@@ -1,4 +1,5 @@
 #include "runtime/base/text.hpp"
+#include "runtime/engine/census/state.hpp"
 #include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/views/page.hpp"
 #include "runtime/engine/views/rows.hpp"
@@ -294,7 +295,7 @@ json_result overview(const shard_reader& from, const std::string& workflow_id) {
 
 namespace {
 
-/// What counting the workflows may read for one page.
+/// What counting the workflows in front of a page may read.
 constexpr std::int64_t workflows_counted_max = 10'000;
 constexpr std::size_t workflow_bytes_counted_max = std::size_t{8} << 20U;
 
@@ -317,20 +318,42 @@ bool is_listed(std::string_view row) {
 struct workflow_count {
   std::int64_t total = 0;
   std::int64_t before = 0; ///< in front of the page
-  bool exact = true;
+  bool exact = true;       ///< false if there are too many to count `before`
 };
+
+/// The census follows a push by a moment, so a few workflows are counted one by one.
+result<std::int64_t> workflows_in_shard(const row_reader& shard) {
+  constexpr std::int64_t few = 16;
+  const auto census = read_row<census_state>(shard, std::string{census_key});
+  if (!census)
+    return census.error();
+  if (*census && (*census)->count_is_complete && (*census)->workflow_count > few)
+    return (*census)->workflow_count;
+  std::int64_t count = 0;
+  const auto [begin, end] = rows::table('W');
+  auto ok = shard.scan(begin, end, [&](std::string_view, std::string_view value) {
+    count += is_listed(value) ? 1 : 0;
+    return true;
+  });
+  if (!ok)
+    return ok.error();
+  return count;
+}
 
 result<workflow_count> count_workflows(const shard_reader& from, std::string_view page_begin) {
   workflow_count out;
   std::int64_t row_count = 0;
   std::size_t bytes = 0;
-  auto [begin, end] = rows::table('W');
-  for (shard_no shard = 0; shard < from.shards && out.exact; ++shard) {
-    auto ok = from.rows(shard).scan(begin, end, [&](std::string_view key, std::string_view value) {
-      if (is_listed(value)) {
-        ++out.total;
-        out.before += key < page_begin ? 1 : 0;
-      }
+  const auto begin = rows::table('W').first;
+  for (shard_no shard = 0; shard < from.shards; ++shard) {
+    const auto count = workflows_in_shard(from.rows(shard));
+    if (!count)
+      return count.error();
+    out.total += *count;
+    if (!out.exact || page_begin <= begin)
+      continue;
+    auto ok = from.rows(shard).scan(begin, page_begin, [&](auto, std::string_view value) {
+      out.before += is_listed(value) ? 1 : 0;
       bytes += value.size();
       out.exact = ++row_count <= workflows_counted_max && bytes <= workflow_bytes_counted_max;
       return out.exact;
@@ -405,10 +428,9 @@ json_result workflows(const shard_reader& from, std::int64_t first, std::string_
     if (count->exact)
       info["start_index"] = count->before + 1;
   }
-  return json::value(
-    json::object{{"page_info", std::move(info)},
-                 {"total_count", count->exact ? json::value(count->total) : json::value{}},
-                 {"elements", std::move(elements)}});
+  return json::value(json::object{{"page_info", std::move(info)},
+                                  {"total_count", count->total},
+                                  {"elements", std::move(elements)}});
 }
 
 } // namespace tutti::engine::views

@@ -32,7 +32,10 @@ json::value page_json(const page_range& range, bool newer, bool older, json::arr
                                     {"has_previous_page", newer},
                                     {"has_next_page", older},
                                     {"start_index", range.highest + 1 - range.from}};
-  out["total_count"] = range.highest - range.lowest + 1;
+  // The place of an id among gaps would have to be counted.
+  if (range.gaps && range.from <= range.gaps->up_to && range.from != range.highest)
+    out["page_info"].as_object()["start_index"] = nullptr;
+  out["total_count"] = range.gaps ? range.gaps->total : range.highest - range.lowest + 1;
   out["elements"] = std::move(elements);
   return out;
 }
@@ -61,6 +64,10 @@ result<page_walk> walk_ids(const page_range& range, bool down, const element_rea
       return one.error();
     if (one->is_null()) {
       --missing_left;
+      const auto next = range.gaps ? range.gaps->next(id, down) : result<std::int64_t>{id + step};
+      if (!next)
+        return next.error();
+      id = std::clamp(*next, range.lowest - 1, range.highest + 1) - step;
       continue;
     }
     if (out.elements.empty())

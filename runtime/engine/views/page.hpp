@@ -7,6 +7,14 @@
 
 namespace tutti::engine::views {
 
+/// Describes a list of ids from which many are missing.
+struct page_gaps {
+  std::int64_t total = 0; ///< ids that exist
+  std::int64_t up_to = 0; ///< no higher id is missing
+  /// The next id that exists; one past the end of the list if there is none.
+  std::function<result<std::int64_t>(std::int64_t id, bool down)> next;
+};
+
 /// The ids of one page, by the rules of spec 05 §1.8.
 struct page_range {
   std::int64_t lowest = 1;  ///< that exists (E)
@@ -14,6 +22,7 @@ struct page_range {
   std::int64_t from = 0;    ///< the highest of the page
   std::int64_t to = 0;      ///< the lowest of the page
   bool empty = true;
+  std::optional<page_gaps> gaps{};
 };
 
 /// `highest` 0 means that there is nothing at all; so does one below `lowest`.

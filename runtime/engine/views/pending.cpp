@@ -1,4 +1,5 @@
 #include "runtime/engine/views/rows.hpp"
+#include "runtime/engine/views/run_pages.hpp"
 
 /// Runs that their workflow has made and their own shard has not heard of yet.
 namespace tutti::engine::views {
@@ -64,12 +65,12 @@ result<run_view> read_pending(const shard_reader& from, const run_name& name) {
   if (!state)
     return state.error();
   if (!*summary || !*state)
-    return unknown_run(name);
+    return missing_run(from, name);
   auto version = read_version(from, name.workflow_id, (*summary)->version_id);
   if (!version)
     return version.error();
   if (!*version)
-    return unknown_run(name);
+    return missing_run(from, name);
   auto definition = compile(std::move((*version)->workflow));
   if (!definition)
     return definition.error();

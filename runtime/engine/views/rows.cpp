@@ -1,6 +1,7 @@
 #include "runtime/engine/views/rows.hpp"
 
 #include "runtime/engine/step/failure.hpp"
+#include "runtime/engine/views/run_pages.hpp"
 #include "runtime/model/json.hpp"
 
 #include <algorithm>
@@ -74,7 +75,7 @@ result<run_name> resolved(const shard_reader& from, const run_name& name) {
   if (!latest)
     return latest.error();
   if (*latest == 0)
-    return unknown_run(name);
+    return missing_run(from, name);
   return run_name{name.workflow_id, name.instance_id, *latest};
 }
 
@@ -91,7 +92,7 @@ result<run_view> read_run(const shard_reader& from, const run_name& asked) {
   if (!state)
     return state.error();
   if (!*state && is_inline(name->workflow_id))
-    return unknown_run(asked);
+    return missing_run(from, asked);
   if (!*state) {
     auto view = read_pending(from, *name);
     if (!view || !view->pending)
@@ -121,12 +122,12 @@ result<model::run_status> status_of_run(const shard_reader& from, const run_name
   if (*state)
     return (*state)->status;
   if (is_inline(name->workflow_id))
-    return unknown_run(asked);
+    return missing_run(from, asked);
   auto summary = read_summary(from, *name);
   if (!summary)
     return summary.error();
   if (!*summary)
-    return unknown_run(asked);
+    return missing_run(from, asked);
   return (*summary)->status;
 }
 

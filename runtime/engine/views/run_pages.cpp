@@ -1,4 +1,7 @@
+#include "runtime/engine/views/run_pages.hpp"
+
 #include "runtime/base/text.hpp"
+#include "runtime/engine/rows/retention.hpp"
 #include "runtime/engine/views/page.hpp"
 #include "runtime/engine/views/rows.hpp"
 
@@ -11,7 +14,27 @@ namespace {
 struct id_range {
   std::int64_t lowest = 1;
   std::int64_t highest = 0;
+  std::optional<page_gaps> gaps{};
 };
+
+/// The next instance after `id` that retention has left; one past the end if there is none.
+result<std::int64_t> next_retained(const row_reader& reader, const std::string& workflow_id,
+                                   const retention_state& retention, std::int64_t id, bool down) {
+  const auto neighbour = down ? id - 1 : id + 1;
+  if (neighbour > retention.cursor || neighbour < retention.lowest_kept)
+    return neighbour;
+  auto found = down ? retention.lowest_kept - 1 : retention.cursor + 1;
+  auto take = [&](std::string_view key, std::string_view) {
+    found = rows::number_at(key, 0);
+    return false;
+  };
+  auto key = [&](std::int64_t instance) { return rows::kept(workflow_id, instance); };
+  auto ok = down ? reader.scan_back(key(retention.lowest_kept), key(id), take)
+                 : reader.scan(key(neighbour), key(found), take);
+  if (!ok)
+    return ok.error();
+  return found;
+}
 
 result<id_range> instance_ids(const shard_reader& from, const std::string& workflow_id) {
   if (is_inline(workflow_id)) {
@@ -27,7 +50,21 @@ result<id_range> instance_ids(const shard_reader& from, const std::string& workf
     return state.error();
   if (!*state)
     return id_range{};
-  return id_range{(*state)->deleted_instance_id + 1, (*state)->latest_instance_id};
+  const auto& retention = (*state)->retention;
+  const auto latest = (*state)->latest_instance_id;
+  if (retention.kept_count == 0)
+    return id_range{std::max((*state)->deleted_instance_id, retention.cursor) + 1, latest};
+  auto next = [&reader = from.of(workflow_entity(workflow_id)), workflow_id,
+               retention](std::int64_t id, bool down) {
+    return next_retained(reader, workflow_id, retention, id, down);
+  };
+  const auto highest = next(latest + 1, true);
+  if (!highest)
+    return highest.error();
+  return id_range{retention.lowest_kept, *highest,
+                  page_gaps{.total = latest - retention.cursor + retention.kept_count,
+                            .up_to = retention.cursor,
+                            .next = std::move(next)}};
 }
 
 /// Null if there is no such run.
@@ -65,6 +102,37 @@ json_result run_with_sum_before(const shard_reader& from, const run_name& name,
 
 } // namespace
 
+status check_not_expired(const shard_reader& from, const std::string& workflow_id,
+                         std::int64_t instance_id) {
+  if (is_inline(workflow_id))
+    return unit{};
+  const auto state = read_workflow(from, workflow_id);
+  if (!state)
+    return state.error();
+  if (!*state)
+    return unit{};
+  const auto why = expiry_of(**state, instance_id, from.of(workflow_entity(workflow_id)));
+  if (!why)
+    return why.error();
+  return *why ? status{**why} : status{unit{}};
+}
+
+error missing_run(const shard_reader& from, const run_name& name) {
+  const auto ok = check_not_expired(from, name.workflow_id, name.instance_id);
+  return ok ? unknown_run(name) : ok.error();
+}
+
+result<std::int64_t> newest_instance(const shard_reader& from, const std::string& workflow_id) {
+  const auto ids = instance_ids(from, workflow_id);
+  if (!ids)
+    return ids.error();
+  if (ids->highest >= ids->lowest)
+    return ids->highest;
+  if (auto ok = check_not_expired(from, workflow_id, ids->highest); !ok)
+    return ok.error();
+  return error{ec::not_found, "workflow [" + workflow_id + "] has no instance, or does not exist"};
+}
+
 json_result runs(const shard_reader& from, const std::string& workflow_id, std::int64_t instance_id,
                  const page_request& page) {
   auto latest = latest_run(from, workflow_id, instance_id);
@@ -81,8 +149,10 @@ json_result instances(const shard_reader& from, const std::string& workflow_id,
   auto ids = instance_ids(from, workflow_id);
   if (!ids)
     return ids.error();
+  auto range = range_of(page, ids->highest, ids->lowest);
+  range.gaps = std::move(ids->gaps);
   // The page is of the newest, but in the order of their numbers: so clients know it.
-  return read_page(page, range_of(page, ids->highest, ids->lowest), page_order::oldest_first,
+  return read_page(page, std::move(range), page_order::oldest_first,
                    [&](std::int64_t id, page_budget& budget) {
                      return run_element(from, {workflow_id, id, 0}, aggregated, budget);
                    });
@@ -90,14 +160,18 @@ json_result instances(const shard_reader& from, const std::string& workflow_id,
 
 json_result run_of_request(const shard_reader& from, const std::string& workflow_id,
                            std::string_view request_id) {
-  const error unknown{ec::not_found, "no run of workflow [" + workflow_id + "] has the request id ["
-                                       + std::string{request_id} + "]"};
+  error unknown{ec::not_found, "no run of workflow [" + workflow_id + "] has the request id ["
+                                 + std::string{request_id} + "]"};
   auto run = read_row<rows::run_reference>(from.of(workflow_entity(workflow_id)),
                                            rows::request(workflow_id, lower(request_id)));
   if (!run)
     return run.error();
-  if (!*run)
+  if (!*run) {
+    const auto state = read_workflow(from, workflow_id);
+    if (state && *state && (*state)->retention.cursor > (*state)->deleted_instance_id)
+      unknown.message += "; retention removes request ids together with their runs";
     return unknown;
+  }
   const run_name name{workflow_id, (*run)->instance_id, (*run)->run_id};
   auto summary = read_summary(from, name);
   if (!summary)

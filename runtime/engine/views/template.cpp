@@ -63,9 +63,11 @@ json_result job_templates_page(const shard_reader& from, const std::string& vers
 
 json_result job_templates(const shard_reader& from, const std::string& version) {
   constexpr std::int64_t page_size = 10'000;
+  // Clients of the first release know no pages, so this only keeps the node alive.
+  constexpr std::size_t answer_bytes_max = std::size_t{512} << 20U;
   json::array out;
   std::string cursor;
-  for (std::size_t bytes = 0; bytes <= element_bytes_max;) {
+  for (std::size_t bytes = 0; bytes <= answer_bytes_max;) {
     auto page = job_templates_page(from, version, page_size, cursor);
     if (!page)
       return page;
@@ -78,7 +80,7 @@ json_result job_templates(const shard_reader& from, const std::string& version) 
     cursor = std::string_view{info.at("end_cursor").as_string()};
   }
   return error{ec::too_large, "the job templates of version [" + version + "] have more than "
-                                + std::to_string(element_bytes_max)
+                                + std::to_string(answer_bytes_max)
                                 + " bytes; ask for pages with first and cursor"};
 }
 

@@ -1,3 +1,4 @@
+#include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/signal/state.hpp"
@@ -136,8 +137,17 @@ void world::check_timers() const {
   for (auto& x : timers()) {
     INFO("timer of " << to_string(x.entity));
     if (x.what.kind == timer_kind::time_trigger) {
+      auto schedule = read_row<schedule_state>(reader().of(x.entity),
+                                               rows::schedule(x.entity.workflow_id));
+      CHECK((schedule && *schedule && (*schedule)->due == x.what.due
+             && (*schedule)->definitions.empty() == (x.entity.kind == entity_kind::workflow)));
+      continue;
+    }
+    if (x.entity.kind == entity_kind::census)
+      continue;
+    if (x.what.kind == timer_kind::retention) {
       auto workflow = load_workflow(x.entity.workflow_id, reader().of(x.entity));
-      CHECK((workflow && workflow->schedule && workflow->schedule->due == x.what.due));
+      CHECK((workflow && workflow->state.retention.due == x.what.due));
       continue;
     }
     if (x.entity.kind == entity_kind::output_data)

@@ -191,11 +191,17 @@ TEST_CASE("a page of workflows does not read all of them") {
     state.latest_version = i == 20'002 ? 0 : 1;
     shard.items[rows::workflow(state.workflow_id)] = model::encode(state);
   }
+  CHECK(good(workflows(shard.reader(), 2, "")).at("total_count") == 14'999);
+  census_state census;
+  census.workflow_count = 14'999;
+  census.count_is_complete = true;
+  shard.items[std::string{census_key}] = model::encode(census);
+  shard.visited = 0;
   auto page = good(workflows(shard.reader(), 2, "w20000"));
   CHECK(model::to_text(page.at("page_info"))
         == R"({"start_cursor":"w20001","end_cursor":"w20003","has_previous_page":true,)"
            R"("has_next_page":true,"start_index":null})");
-  CHECK(page.at("total_count").is_null());
+  CHECK(page.at("total_count") == 14'999);
   CHECK(shard.visited < 11'000);
   CHECK(good(workflows(shard.reader(), 2, "w24997")).at("page_info").at("has_next_page") == false);
 }
