@@ -32,12 +32,32 @@ struct log_text {
 };
 
 /// What a node in a cluster adds to the API. Each `done` is called once, on any thread.
-struct cluster_api {
+class cluster_api {
+public:
+  virtual ~cluster_api() = default;
+
   /// `GET /api/v3/cluster`.
-  std::function<void(std::function<void(boost::json::object)> done)> describe;
-  std::function<void(std::int64_t valid_ms, std::int64_t uses, const std::string& caller,
-                     std::function<void(result<std::string>)> done)>
-    make_token;
+  virtual void describe(std::function<void(boost::json::object)> done) = 0;
+  virtual void make_token(std::int64_t valid_ms, std::int64_t uses, const std::string& caller,
+                          std::function<void(result<std::string>)> done)
+    = 0;
+};
+
+/// What the API asks about the node that it runs on.
+class node_api {
+public:
+  virtual ~node_api() = default;
+
+  /// `GET /api/v3/node`.
+  virtual boost::json::object node_status() const = 0;
+  /// Why this node should get no requests, if so.
+  virtual std::optional<error> not_ready() const = 0;
+  /// The node is about to end: what waits is answered as it is now.
+  virtual bool ending() const = 0;
+  virtual result<log_text> read_log(const std::string& step_uuid, bool stderr_stream,
+                                    std::int64_t offset, std::int64_t limit) const = 0;
+  /// A sentence on who has the process slots of this node.
+  virtual std::string describe_slots() const = 0;
 };
 
 /// What the API is wired to. All of it may be called from any thread.
@@ -52,7 +72,7 @@ struct api_deps {
   std::function<std::shared_ptr<void>(std::shared_ptr<std::atomic<std::int64_t>> age_ms)>
     read_session{};
   /// Absent on a node alone.
-  std::optional<cluster_api> cluster{};
+  cluster_api* cluster = nullptr;
   std::function<engine::time_ms()> now;
   std::function<std::string()> make_uuid;
   model::limits limits;
@@ -62,17 +82,7 @@ struct api_deps {
   std::shared_ptr<const params::expression_evaluator> language;
   /// Where a push is tried out whose expressions take long. Absent: where its request came in.
   std::shared_ptr<const params::slow_lane> slow{};
-  /// `GET /api/v3/node`.
-  std::function<boost::json::object()> node_status;
-  /// Why this node should get no requests, if so.
-  std::function<std::optional<error>()> not_ready;
-  /// The node is about to end: what waits is answered as it is now.
-  std::function<bool()> ending = [] { return false; };
-  std::function<result<log_text>(std::string step_uuid, bool stderr_stream, std::int64_t offset,
-                                 std::int64_t limit)>
-    read_log;
-  /// A sentence on who has the process slots of this node; may be absent.
-  std::function<std::string()> describe_slots{};
+  const node_api* node = nullptr;
   /// Calls a function after a pause.
   std::function<void(std::chrono::milliseconds, std::function<void()>)> later;
 };

@@ -91,7 +91,7 @@ void name_slot_holders(const api_deps& deps, json::array& reasons) {
   for (auto& reason : reasons) {
     auto& message = reason.as_object().at("message").as_string();
     if (reason.at("waits_for") == "process" && message.find("process slot") != json::string::npos)
-      message.append("; ").append(deps.describe_slots());
+      message.append("; ").append(deps.node->describe_slots());
   }
 }
 
@@ -101,7 +101,7 @@ json_result why(const api_deps& deps, param_reader& read) {
     return name.error();
   auto* step_id = read.text("stepId");
   auto out = views::why(deps.rows, *name, step_id ? *step_id : std::string{});
-  if (out && deps.describe_slots)
+  if (out)
     name_slot_holders(deps, out->as_object().at("reasons").as_array());
   return out;
 }

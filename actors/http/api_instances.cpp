@@ -47,7 +47,8 @@ json_result view_of(const run_wait& x, model::run_status status) {
 /// Answers if the run has ended or there is no time left; false if there is reason to wait.
 bool answer_if_due(run_wait& x) {
   auto status = views::status_of_run(x.deps->rows, x.name);
-  if (status && !is_terminal(*status) && x.left_ms > 0 && !x.deps->ending() && !x.to.client_gone())
+  if (status && !is_terminal(*status) && x.left_ms > 0 && !x.deps->node->ending()
+      && !x.to.client_gone())
     return false;
   if (!x.answered.exchange(true))
     reply(x.to, status ? view_of(x, *status) : json_result{status.error()});

@@ -134,12 +134,12 @@ void add_node_routes(route_table& to, const deps_ptr& deps) {
   add_read(to, "/livez", [](param_reader&) { return up(); });
   add_read(to, "/actuator/health", [](param_reader&) { return up(); });
   add_read(to, "/readyz", [deps](param_reader&) -> json_result {
-    if (auto why = deps->not_ready())
+    if (auto why = deps->node->not_ready())
       return *why;
     return up();
   });
   add_read(to, "/api/v3/node",
-           [deps](param_reader&) { return json_result{json::value(deps->node_status())}; });
+           [deps](param_reader&) { return json_result{json::value(deps->node->node_status())}; });
   add_read(to, "/api/v3/instances", [deps](param_reader& read) -> json_result {
     auto first = list_size(read, 100);
     if (!first)

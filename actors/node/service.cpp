@@ -25,7 +25,7 @@ namespace tutti::actors {
 
 namespace {
 
-class node_service final : public service {
+class node_service final : public service, http::node_api, http::cluster_api {
 public:
   explicit node_service(const ::tutti::config::node_options& options) : options_(options) {}
 
@@ -113,7 +113,7 @@ private:
       deps.read_session = [cluster](std::shared_ptr<std::atomic<std::int64_t>> age_ms) {
         return std::make_shared<read_session>(&cluster->rows(), std::move(age_ms));
       };
-      deps.cluster = cluster_deps(*cluster);
+      deps.cluster = this;
     } else
       deps.rows.rows = [this](engine::shard_no shard) -> const engine::row_reader& {
         return *rows_[shard];
@@ -127,12 +127,7 @@ private:
     deps.slow = node_->slow_lane();
     deps.default_params = node_->default_params();
     deps.limits.set_limits(options_);
-    deps.node_status = [this] { return node_status(*node_, options_.data, address_, started_); };
-    deps.not_ready = [this] { return not_ready(); };
-    deps.ending = [this] { return draining_.load(); };
-    deps.describe_slots = [this] { return describe_slots(); };
-    deps.read_log = [this](const std::string& uuid, bool errors, std::int64_t offset,
-                           std::int64_t limit) { return read_log(uuid, errors, offset, limit); };
+    deps.node = this;
     deps.later = [this](std::chrono::milliseconds pause, std::function<void()> call) {
       if (!waiting_calls_)
         return later_(pause, std::move(call));
@@ -141,19 +136,22 @@ private:
     return deps;
   }
 
-  static http::cluster_api cluster_deps(cluster_part& of) {
-    http::cluster_api out;
-    out.describe = [&of](std::function<void(boost::json::object)> done) {
-      of.describe(std::move(done));
-    };
-    out.make_token = [&of](std::int64_t valid_ms, std::int64_t uses, const std::string& caller,
-                           std::function<void(result<std::string>)> done) {
-      of.make_token(valid_ms, uses, caller, std::move(done));
-    };
-    return out;
+  void describe(std::function<void(boost::json::object)> done) override {
+    node_->cluster()->describe(std::move(done));
   }
 
-  std::optional<error> not_ready() const {
+  void make_token(std::int64_t valid_ms, std::int64_t uses, const std::string& caller,
+                  std::function<void(result<std::string>)> done) override {
+    node_->cluster()->make_token(valid_ms, uses, caller, std::move(done));
+  }
+
+  boost::json::object node_status() const override {
+    return actors::node_status(*node_, options_.data, address_, started_);
+  }
+
+  bool ending() const override { return draining_; }
+
+  std::optional<error> not_ready() const override {
     if (draining_)
       return error{ec::unavailable, "this node is shutting down"};
     if (auto why = node_->trouble())
@@ -165,7 +163,7 @@ private:
     return std::nullopt;
   }
 
-  std::string describe_slots() const {
+  std::string describe_slots() const override {
     auto text = node_->slots().describe(static_cast<std::size_t>(options_.process_slots))
                 + " (option --process-slots)";
     if (!node_->cluster())
@@ -175,7 +173,7 @@ private:
   }
 
   result<http::log_text> read_log(const std::string& uuid, bool errors, std::int64_t offset,
-                                  std::int64_t limit) {
+                                  std::int64_t limit) const override {
     auto chunk = node_->runner().read_log(uuid, errors ? "stderr" : "stdout", offset, limit);
     if (chunk)
       return http::log_text{std::move(chunk->data), chunk->offset, chunk->next_offset,

@@ -59,7 +59,7 @@ result<log_request> read_log_request(const deps_ptr& deps, param_reader& read) {
 
 /// A log that may still come is empty.
 result<log_text> read_log_piece(const log_request& x, const std::string& step_uuid) {
-  auto piece = x.deps->read_log(step_uuid, x.of_stderr, x.offset, x.limit);
+  auto piece = x.deps->node->read_log(step_uuid, x.of_stderr, x.offset, x.limit);
   if (piece || piece.error().code != ec::not_found)
     return piece;
   auto none = engine::views::why_no_log(x.deps->rows, x.name, x.step_id, x.attempt);
@@ -128,7 +128,7 @@ void answer_log(log_request x, const responder& to) {
   if (!piece)
     return to(to_response(piece.error()));
   const auto over = model::is_terminal(attempt->status);
-  if (!piece->text.empty() || over || x.wait_ms <= 0 || x.deps->ending() || to.client_gone())
+  if (!piece->text.empty() || over || x.wait_ms <= 0 || x.deps->node->ending() || to.client_gone())
     return to(json_response(log_json(std::move(*piece), over, x.with_times)));
   if (!to.begin_wait())
     return;

@@ -123,6 +123,29 @@ public:
   std::string accept;
 
 private:
+  struct fake_node final : http::node_api {
+    explicit fake_node(const api_fixture& fixture) : of(fixture) {}
+
+    boost::json::object node_status() const override { return {{"version", "1"}}; }
+
+    std::optional<error> not_ready() const override { return of.not_ready; }
+
+    bool ending() const override { return of.ending; }
+
+    std::string describe_slots() const override { return "all slots are taken"; }
+
+    result<http::log_text> read_log(const std::string&, bool of_stderr, std::int64_t offset,
+                                    std::int64_t limit) const override {
+      auto all = of_stderr ? std::string{"errors"} : of.log;
+      auto from = std::min(static_cast<std::size_t>(offset), all.size());
+      auto text = all.substr(from, static_cast<std::size_t>(limit));
+      auto next = static_cast<std::int64_t>(from + text.size());
+      return http::log_text{std::move(text), static_cast<std::int64_t>(from), next, 0};
+    }
+
+    const api_fixture& of;
+  };
+
   http::api_deps deps() {
     http::api_deps out;
     out.ask = [this](engine::entity_id to, engine::message_ptr what, auto done) {
@@ -146,23 +169,14 @@ private:
       params::slow_lane{[this] { return [up = hurry] { return up; }; },
                         [this](params::slow_work work) { put_aside.push_back(std::move(work)); }});
     out.make_uuid = [this] { return world.make_uuid(); };
-    out.node_status = [] { return boost::json::object{{"version", "1"}}; };
-    out.not_ready = [this] { return not_ready; };
-    out.ending = [this] { return ending; };
-    out.read_log = [this](const std::string&, bool of_stderr, std::int64_t offset,
-                          std::int64_t limit) -> result<http::log_text> {
-      auto all = of_stderr ? std::string{"errors"} : log;
-      auto from = std::min(static_cast<std::size_t>(offset), all.size());
-      auto text = all.substr(from, static_cast<std::size_t>(limit));
-      auto next = static_cast<std::int64_t>(from + text.size());
-      return http::log_text{std::move(text), static_cast<std::int64_t>(from), next, 0};
-    };
+    out.node = &node_;
     out.later = [this](std::chrono::milliseconds pause, std::function<void()> call) {
       waiting.emplace_back(pause, std::move(call));
     };
     return out;
   }
 
+  fake_node node_{*this};
   http::api api_;
 };
 

@@ -1,6 +1,7 @@
 // The keeper of a shard with real entities: letters, sizes, failed reads, slow decisions.
 
 #include "runtime/engine/loop/foreach.hpp"
+#include "runtime/engine/run/entity.hpp"
 #include "test/unit/journal/keeper_world.hpp"
 
 using namespace tutti;
