@@ -4,6 +4,7 @@
 #include "runtime/engine/loop/concurrency.hpp"
 #include "runtime/engine/loop/failures.hpp"
 #include "runtime/engine/loop/seed.hpp"
+#include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/run/carried_leaves.hpp"
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/model/failure_limit.hpp"
@@ -127,7 +128,7 @@ void order_iterations(step_memory& mem, std::int64_t first, std::int64_t last,
   order.last = last;
   if (seed(loop.seeded, shard_of(to, ctx.options->shards)))
     order.spec = spec_of_foreach(mem, ctx);
-  out.sends.push_back({std::move(to), make_message(std::move(order))});
+  send(out, std::move(to), std::move(order));
   mark_running(loop, first, last);
 }
 
@@ -138,8 +139,7 @@ void tell_part(step_memory& mem, std::int64_t chunk, const surroundings& ctx, ou
   auto to = loop_part_entity(loop.inline_id, chunk, loop.inline_run);
   if (!seed(loop.seeded, shard_of(to, ctx.options->shards)))
     return;
-  out.sends.push_back(
-    {std::move(to), make_message(run_iterations{1, 0, spec_of_foreach(mem, ctx), {}})});
+  send(out, std::move(to), run_iterations{1, 0, spec_of_foreach(mem, ctx), {}});
 }
 
 void mark_running(foreach_state& loop, std::int64_t first, std::int64_t last) {
@@ -280,9 +280,8 @@ void count_iterations(foreach_state& loop, const iterations_ended& report) {
 void terminate_loop(const step_memory& mem, const terminate_run& how, outcome& out) {
   auto& loop = *mem.state.loop;
   for (auto& part : loop.running)
-    out.sends.push_back(
-      {loop_part_entity(loop.inline_id, part.chunk, loop.inline_run),
-       make_message(terminate_iterations{{how.kind, how.caller, true, how.reason}})});
+    send(out, loop_part_entity(loop.inline_id, part.chunk, loop.inline_run),
+         terminate_iterations{{how.kind, how.caller, true, how.reason}});
 }
 
 std::int64_t running_count(const foreach_state& loop) {

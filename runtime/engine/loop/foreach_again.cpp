@@ -2,6 +2,7 @@
 
 #include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/loop/seed.hpp"
+#include "runtime/engine/machine/processor.hpp"
 
 #include <algorithm>
 
@@ -50,8 +51,7 @@ void launch_again(step_memory& mem, restart_below below, const surroundings& aro
   order.spec.restart = std::move(below.restart);
   const auto chunk = (iteration - 1) / chunk_size;
   tell_part(mem, chunk, around, out);
-  out.sends.push_back(
-    {loop_part_entity(loop.inline_id, chunk, loop.inline_run), make_message(std::move(order))});
+  send(out, loop_part_entity(loop.inline_id, chunk, loop.inline_run), std::move(order));
   mark_running(loop, iteration, iteration);
 }
 

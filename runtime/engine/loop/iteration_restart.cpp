@@ -1,6 +1,7 @@
 #include "runtime/engine/loop/iteration_restart.hpp"
 
 #include "runtime/engine/loop/changed_values.hpp"
+#include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/carried_leaves.hpp"
@@ -25,12 +26,12 @@ result<std::optional<earlier_run>> read_earlier(const loop_ptr& loop, std::int64
   auto& inline_id = loop->spec.inline_id;
   auto from = rows::range_of_prefix(rows::runs_prefix('i', inline_id, iteration)).first;
   auto to = rows::run_state(inline_id, iteration, run);
-  std::optional<result<run_state>> state;
+  std::optional<run_state> state;
   std::int64_t at = 0;
-  auto ok = reader.scan_back(from, to, [&](std::string_view key, std::string_view value) {
+  auto ok = scan_rows_back<run_state>(reader, from, to, [&](std::string_view key, run_state&& row) {
     if (auto parts = rows::parse_run_key(key))
       at = parts->run_id;
-    state = model::decode<run_state>(value);
+    state = std::move(row);
     return false;
   });
   if (!ok)
@@ -38,9 +39,7 @@ result<std::optional<earlier_run>> read_earlier(const loop_ptr& loop, std::int64
   if (!state)
     return std::optional<earlier_run>{};
   auto name = to_string(instance_entity(inline_id, iteration, at));
-  if (!*state)
-    return error{ec::corrupt, "row of run " + name + ": " + state->error().message};
-  if (!is_terminal((*state)->status))
+  if (!is_terminal(state->status))
     return error{ec::unavailable, "run " + name + " is not over yet"};
   auto spec = load_run_spec(instance_entity(inline_id, iteration, at), reader);
   if (!spec)
@@ -55,7 +54,7 @@ result<std::optional<earlier_run>> read_earlier(const loop_ptr& loop, std::int64
     return then.error();
   return std::optional{
     earlier_run{std::make_shared<const run_context>(std::move(**spec), (*then)->body, *then),
-                std::move(**state)}};
+                std::move(*state)}};
 }
 
 } // namespace

@@ -134,23 +134,9 @@ namespace {
 result<std::optional<step_state>> attempt_before(const step_memory& mem, const entity_id& step,
                                                  const row_reader& reader,
                                                  bool (*has_begun)(const step_state&)) {
-  std::optional<result<step_state>> found;
-  auto [from, to] = rows::range_of_prefix(rows::attempts_prefix(step));
-  auto ok = reader.scan_back(from, to, [&](std::string_view, std::string_view value) {
-    auto state = model::decode<step_state>(value);
-    if (!state
-        || ((step.run_id < mem.id.run_id || state->attempt < mem.state.attempt)
-            && has_begun(*state)))
-      found = std::move(state);
-    return !found;
+  return find_attempt(step, reader, [&](const step_state& x) {
+    return (step.run_id < mem.id.run_id || x.attempt < mem.state.attempt) && has_begun(x);
   });
-  if (!ok)
-    return ok.error();
-  if (!found)
-    return std::optional<step_state>{};
-  if (!*found)
-    return error{ec::corrupt, "row of step " + to_string(step) + ": " + found->error().message};
-  return std::optional{std::move(**found)};
 }
 
 } // namespace

@@ -1,6 +1,7 @@
 #include "runtime/engine/loop/while.hpp"
 
 #include "runtime/engine/loop/seed.hpp"
+#include "runtime/engine/machine/processor.hpp"
 #include "runtime/model/ids.hpp"
 
 #include <algorithm>
@@ -59,8 +60,7 @@ void tell_first_part(step_memory& mem, const surroundings& around, outcome& out)
   auto& loop = *mem.state.repeat;
   auto to = loop_part_entity(loop.inline_id, 0, loop.inline_run);
   if (seed(loop.seeded, shard_of(to, around.options->shards)))
-    out.sends.push_back(
-      {std::move(to), make_message(run_iterations{1, 0, spec_of(mem, around), {}})});
+    send(out, std::move(to), run_iterations{1, 0, spec_of(mem, around), {}});
 }
 
 } // namespace
@@ -127,7 +127,7 @@ result<bool> launch_next(step_memory& mem, const step_scope& scope, const surrou
   order.values = loop.values;
   if (seed(loop.seeded, shard_of(to, around.options->shards)))
     order.spec = spec_of(mem, around);
-  out.sends.push_back({std::move(to), make_message(std::move(order))});
+  send(out, std::move(to), std::move(order));
   return true;
 }
 
@@ -155,9 +155,8 @@ bool count_iteration(while_state& loop, const iterations_ended& x) {
 
 void terminate_while(const while_state& loop, const terminate_run& how, outcome& out) {
   if (loop.running)
-    out.sends.push_back(
-      {loop_part_entity(loop.inline_id, (loop.last - 1) / chunk_size, loop.inline_run),
-       make_message(terminate_iterations{{how.kind, how.caller, true, how.reason}})});
+    send(out, loop_part_entity(loop.inline_id, (loop.last - 1) / chunk_size, loop.inline_run),
+         terminate_iterations{{how.kind, how.caller, true, how.reason}});
 }
 
 // -- values ---------------------------------------------------------------------------------------

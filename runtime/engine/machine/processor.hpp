@@ -74,6 +74,12 @@ protected:
   outcome out_;
 };
 
+/// `processor::send` for a rule that a processor calls with its outcome.
+template <class Message>
+void send(outcome& out, entity_id to, Message what) {
+  out.sends.push_back({std::move(to), make_message(std::move(what))});
+}
+
 namespace detail {
 
 template <class Processor, class... Messages>

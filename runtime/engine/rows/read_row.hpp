@@ -59,4 +59,18 @@ status scan_rows(const row_reader& reader, std::string_view from, std::string_vi
   return scanned ? decoded : scanned;
 }
 
+/// The same from the last row to the first.
+template <class T, class Visitor>
+status scan_rows_back(const row_reader& reader, std::string_view from, std::string_view to,
+                      Visitor visit) {
+  status decoded = unit{};
+  auto scanned = reader.scan_back(from, to, [&](std::string_view key, std::string_view bytes) {
+    auto value = model::decode<T>(bytes);
+    if (!value)
+      decoded = corrupt_row(key, value.error());
+    return value && visit(key, std::move(*value));
+  });
+  return scanned ? decoded : scanned;
+}
+
 } // namespace tutti::engine

@@ -7,17 +7,27 @@
 namespace tutti::engine {
 
 result<step_state> load_latest_attempt(const entity_id& step, const row_reader& reader) {
-  result<step_state> state{step_state{}};
-  auto [from, to] = rows::range_of_prefix(rows::attempts_prefix(step));
-  auto ok = reader.scan_back(from, to, [&](std::string_view, std::string_view value) {
-    state = model::decode<step_state>(value);
-    return false;
-  });
+  const auto [from, to] = rows::range_of_prefix(rows::attempts_prefix(step));
+  auto state = read_last_row<step_state>(reader, from, to);
+  if (!state)
+    return state.error();
+  return *state ? std::move(**state) : step_state{};
+}
+
+result<std::optional<step_state>>
+find_attempt(const entity_id& step, const row_reader& reader,
+             const std::function<bool(const step_state&)>& wanted) {
+  std::optional<step_state> found;
+  const auto [from, to] = rows::range_of_prefix(rows::attempts_prefix(step));
+  auto ok = scan_rows_back<step_state>(reader, from, to,
+                                       [&](std::string_view, step_state&& attempt) {
+                                         if (wanted(attempt))
+                                           found = std::move(attempt);
+                                         return !found;
+                                       });
   if (!ok)
     return ok.error();
-  if (!state)
-    return error{ec::corrupt, "row of step " + to_string(step) + ": " + state.error().message};
-  return state;
+  return found;
 }
 
 result<std::optional<run_spec>> load_run_spec(const entity_id& id, const row_reader& reader) {

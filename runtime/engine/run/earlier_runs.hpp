@@ -13,6 +13,11 @@ namespace tutti::engine {
 /// The latest attempt of a step in one run; its `attempt` is 0 if the step has none there.
 result<step_state> load_latest_attempt(const entity_id& step, const row_reader& reader);
 
+/// The latest attempt of a step in one run for which `wanted` is true.
+result<std::optional<step_state>>
+find_attempt(const entity_id& step, const row_reader& reader,
+             const std::function<bool(const step_state&)>& wanted);
+
 /// The spec of the run that `id` belongs to; nothing if there is no such run.
 result<std::optional<run_spec>> load_run_spec(const entity_id& id, const row_reader& reader);
 

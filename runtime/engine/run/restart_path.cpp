@@ -149,26 +149,14 @@ result<std::int64_t> next_loop_run(const entity_id& step, std::int64_t attempt,
   if (step.run_id == 1 && attempt <= 1)
     return std::int64_t{1};
   std::int64_t used = 0;
-  std::optional<error> broken;
   for (auto id = step; id.run_id > 0 && used == 0; --id.run_id) {
-    auto [from, to] = rows::range_of_prefix(rows::attempts_prefix(id));
-    auto ok = reader.scan_back(from, to, [&](std::string_view, std::string_view value) {
-      auto state = model::decode<step_state>(value);
-      if (!state) {
-        broken = error{ec::corrupt, "row of step " + to_string(id) + ": " + state.error().message};
-        return false;
-      }
-      if (id.run_id == step.run_id && state->attempt >= attempt)
-        return true;
-      used = state->loop     ? std::max(state->loop->inline_run, state->loop->last_run)
-             : state->repeat ? state->repeat->inline_run
-                             : 0;
-      return used == 0;
+    const auto found = find_attempt(id, reader, [&](const step_state& x) {
+      return (id.run_id < step.run_id || x.attempt < attempt) && (x.loop || x.repeat);
     });
-    if (!ok)
-      return ok.error();
-    if (broken)
-      return *broken;
+    if (!found)
+      return found.error();
+    if (const auto& x = *found)
+      used = x->loop ? std::max(x->loop->inline_run, x->loop->last_run) : x->repeat->inline_run;
   }
   return std::max(step.run_id, used + 1);
 }

@@ -1,5 +1,6 @@
 #include "runtime/engine/step/asked_values.hpp"
 
+#include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
@@ -34,19 +35,16 @@ result<latest_run> latest_of(const std::string& inline_id, std::int64_t iteratio
   auto from = rows::range_of_prefix(rows::runs_prefix('i', inline_id, iteration)).first;
   auto to = rows::run_state(inline_id, iteration, run_max + 1);
   latest_run out;
-  std::optional<error> broken;
-  auto ok = reader.scan_back(from, to, [&](std::string_view key, std::string_view value) {
-    auto state = model::decode<run_state>(value);
-    if (!state)
-      broken = state.error();
-    else if (auto parts = rows::parse_run_key(key))
-      out = {parts->run_id, is_terminal(state->status), is_flawless(*state)};
-    return false;
-  });
+  auto ok = scan_rows_back<run_state>(reader, from, to,
+                                      [&](std::string_view key, const run_state& state) {
+                                        if (auto parts = rows::parse_run_key(key))
+                                          out = {.run_id = parts->run_id,
+                                                 .over = is_terminal(state.status),
+                                                 .flawless = is_flawless(state)};
+                                        return false;
+                                      });
   if (!ok)
     return ok.error();
-  if (broken)
-    return *broken;
   return out;
 }
 

@@ -1,6 +1,7 @@
 #include "runtime/engine/step/child_run.hpp"
 
 #include "runtime/base/overload.hpp"
+#include "runtime/engine/machine/processor.hpp"
 
 namespace tutti::engine {
 
@@ -82,7 +83,7 @@ void tell_refusal(const message& order, outcome& out) {
   news.why_kind = kind_of(*out.refusal);
   news.details = out.refusal->details;
   out.refusal.reset();
-  out.sends.push_back({parent_step(*place.initiator), make_message(std::move(news))});
+  send(out, parent_step(*place.initiator), std::move(news));
 }
 
 } // namespace tutti::engine

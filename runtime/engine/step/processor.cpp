@@ -1,5 +1,6 @@
 #include "runtime/engine/step/processor.hpp"
 
+#include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/build.hpp"
@@ -123,7 +124,7 @@ std::optional<outcome> decide_without_step(const entity_id& id, const message& w
     return outcome{};
   if (auto* given = std::get_if<permits_given>(&what)) {
     outcome out;
-    out.sends.push_back({permits_entity(), make_message(return_permits{{id, given->attempt}})});
+    send(out, permits_entity(), return_permits{{id, given->attempt}});
     return out;
   }
   auto* news = std::get_if<job_update>(&what);

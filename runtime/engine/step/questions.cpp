@@ -1,5 +1,6 @@
 #include "runtime/engine/step/questions.hpp"
 
+#include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/run/state.hpp"
 #include "runtime/engine/step/asked_values.hpp"
@@ -238,7 +239,7 @@ void ask_place(const step_memory& mem, std::int64_t number, const step_question&
                outcome& out) {
   auto what = message_of(mem, number, question);
   what.chunk = -1;
-  out.sends.push_back({asked_step(mem, question.args[0]), make_message(std::move(what))});
+  send(out, asked_step(mem, question.args[0]), std::move(what));
 }
 
 void take_place(step_question& question, const values_told& x) {
@@ -262,7 +263,7 @@ void ask_on(const step_memory& mem, std::int64_t number, step_question& question
     auto to = question.instance_id != 0
                 ? instance_entity(question.workflow_id, question.instance_id, question.run_id)
                 : loop_part_entity(question.workflow_id, question.asked, question.run_id);
-    out.sends.push_back({std::move(to), make_message(std::move(what))});
+    send(out, std::move(to), std::move(what));
   }
 }
 

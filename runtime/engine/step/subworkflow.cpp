@@ -1,5 +1,6 @@
 #include "runtime/engine/step/subworkflow.hpp"
 
+#include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
@@ -87,22 +88,12 @@ struct earlier_child {
 
 /// The latest child of a step in one run.
 result<std::optional<child_state>> child_in_run(const entity_id& id, const row_reader& reader) {
-  std::optional<child_state> found;
-  std::optional<error> broken;
-  auto [from, to] = rows::range_of_prefix(rows::attempts_prefix(id));
-  auto ok = reader.scan_back(from, to, [&](std::string_view, std::string_view value) {
-    auto state = model::decode<step_state>(value);
-    if (!state)
-      broken = error{ec::corrupt, "row of step " + to_string(id) + ": " + state.error().message};
-    else if (state->child && state->child->instance_id != 0)
-      found = std::move(state->child);
-    return !found && !broken;
+  auto found = find_attempt(id, reader, [](const step_state& x) {
+    return x.child && x.child->instance_id != 0;
   });
-  if (!ok)
-    return ok.error();
-  if (broken)
-    return *broken;
-  return found;
+  if (!found)
+    return found.error();
+  return *found ? (*found)->child : std::nullopt;
 }
 
 /// The latest child of an earlier attempt or run.
@@ -191,9 +182,8 @@ result<child_state> order_subworkflow(const step_memory& mem, const surroundings
   child.sync = sync;
   const auto renew = mem.run->versions() == version_history::changed_now;
   if (!before->child || replacement || (renew && before->child->workflow_id != to->workflow_id)) {
-    out.sends.push_back({workflow_entity(to->workflow_id),
-                         make_message(fresh_start(*to, std::move(order), std::move(initiator),
-                                                  std::move(params), around.now))});
+    send(out, workflow_entity(to->workflow_id),
+         fresh_start(*to, std::move(order), std::move(initiator), std::move(params), around.now));
     return child;
   }
   // Only a restart that names a version looks at the id and version that the params say now.
@@ -210,8 +200,7 @@ result<child_state> order_subworkflow(const step_memory& mem, const surroundings
   again.request_time = around.now;
   again.child = std::move(order);
   again.initiator = std::move(initiator);
-  out.sends.push_back({instance_entity(old.workflow_id, old.instance_id, old.run_id),
-                       make_message(std::move(again))});
+  send(out, instance_entity(old.workflow_id, old.instance_id, old.run_id), std::move(again));
   return child;
 }
 
@@ -229,9 +218,8 @@ result<bool> old_child_is_deleted(const step_memory& memory, const child_news& r
 void terminate_subworkflow(const child_state& child, const terminate_run& how, outcome& out) {
   if (!child.sync)
     return;
-  out.sends.push_back(
-    {workflow_entity(child.workflow_id),
-     make_message(terminate_child{child.request, {how.kind, how.caller, true, how.reason}})});
+  send(out, workflow_entity(child.workflow_id),
+       terminate_child{child.request, {how.kind, how.caller, true, how.reason}});
 }
 
 } // namespace tutti::engine
