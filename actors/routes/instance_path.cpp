@@ -11,7 +11,7 @@ namespace {
 
 status resolve_latest_instance(const api_deps& deps, request& asked) {
   auto& instance = asked.path_vars[1].second;
-  if (!equal_any_case(instance, "latest"))
+  if (lower(instance) != "latest")
     return unit{};
   const auto newest = engine::views::newest_instance(deps.rows, asked.path_vars[0].second);
   if (!newest)

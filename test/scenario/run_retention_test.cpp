@@ -75,7 +75,7 @@ TEST_CASE("an expired run takes all its rows along, and leaves those of its neig
 
 TEST_CASE("a running run and a kept failure hold back no other, and go in their own time") {
   world w;
-  w.push(one_job() + "run_strategy: {parallel: 9}");
+  w.push(one_job() + "run_strategy: parallel");
   retain(w, R"({"max_runs":2,"keep_failed":"1h"})");
   w.starts(7);
   w.kill(3);

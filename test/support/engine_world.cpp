@@ -1,7 +1,19 @@
 #include "test/support/engine_world.hpp"
 
+#include "runtime/engine/breakpoint/entity.hpp"
 #include "runtime/engine/census/entity.hpp"
+#include "runtime/engine/loop/entity.hpp"
+#include "runtime/engine/membership/entity.hpp"
+#include "runtime/engine/output_data/entity.hpp"
+#include "runtime/engine/permit/entity.hpp"
+#include "runtime/engine/purge/entity.hpp"
+#include "runtime/engine/run/entity.hpp"
 #include "runtime/engine/schedule/entity.hpp"
+#include "runtime/engine/signal/entity.hpp"
+#include "runtime/engine/step/entity.hpp"
+#include "runtime/engine/template/entity.hpp"
+#include "runtime/engine/trigger/entity.hpp"
+#include "runtime/engine/workflow/entity.hpp"
 
 namespace tutti::test {
 
