@@ -1,0 +1,14 @@
+#pragma once
+
+#include "runtime/engine/messages/outcome.hpp"
+#include "runtime/engine/metrics/state.hpp"
+
+#include <variant>
+
+namespace tutti::engine {
+
+using metrics_inbox = std::variant<save_samples>;
+
+result<outcome> decide(metrics_memory& memory, const message& what, const surroundings& ctx);
+
+} // namespace tutti::engine

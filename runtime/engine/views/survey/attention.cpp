@@ -1,0 +1,239 @@
+#include "runtime/cron/due.hpp"
+#include "runtime/engine/breakpoint/state.hpp"
+#include "runtime/engine/views/survey/reader.hpp"
+
+#include <algorithm>
+#include <set>
+
+/// What needs a person. A workflow has at most one element of each kind.
+namespace tutti::engine::views::survey {
+
+namespace {
+
+/// A start is promised within a minute, so a shorter wait needs nobody.
+constexpr std::int64_t patience_ms = 60'000;
+/// Runs in progress whose steps one answer reads: overdue ones, then the oldest.
+constexpr std::size_t inspected_max = 100;
+constexpr std::size_t inspected_per_workflow_max = 5;
+
+class attention_list {
+public:
+  attention_list(const shard_reader& from, const query& asked) : read_(from), asked_(asked) {}
+
+  json_result make() {
+    add_failures();
+    add_unfinished();
+    each_workflow(rows::facet_prefix(facet::expected), [&](auto& x, auto&) { add_missed(x); });
+    each_workflow("b", [&](auto& x, auto& at) { add_held(x, at); });
+    each_workflow(rows::facet_prefix(facet::paused), [&](auto& x, auto&) { add_paused(x); });
+    json::object counts{{"attention", listed_.size()}, {"running", running_}, {"queued", queued_}};
+    return read_.finish(json::object{{"now", asked_.now},
+                                     {"incomplete", incomplete_},
+                                     {"counts", std::move(counts)},
+                                     {"elements", std::move(elements_)}});
+  }
+
+private:
+  using visitor = std::function<void(const workflow_state&, const merged_scan::item&)>;
+
+  /// Visits the first `per_workflow` rows of each matching workflow in an index.
+  void each_workflow(const std::string& prefix, const visitor& visit,
+                     std::size_t per_workflow = 1) {
+    merged_scan scan{read_};
+    scan.add_all(prefix);
+    std::map<std::string, std::size_t> seen;
+    while (const auto at = scan.next()) {
+      const auto id = at->id();
+      const auto state = read_.matches(id, asked_.filter) ? read_.workflow(id) : std::nullopt;
+      if (state)
+        visit(*state, *at);
+      if (!state || ++seen[id] == per_workflow)
+        scan.skip_id(*at);
+    }
+    incomplete_ = incomplete_ || scan.more();
+  }
+
+  /// Counts an element. Gives it to be filled unless the list is full or has it.
+  json::object* add(std::string_view kind, const std::string& id, time_ms since) {
+    if (!listed_.emplace(kind, id).second || elements_.size() == asked_.first)
+      return nullptr;
+    json::object out{{"kind", text(kind)}, {"workflow_id", text(id)}};
+    if (const auto* entry = read_.entry(id))
+      out["owner"] = text(entry->owner);
+    put_time(out, "since", since);
+    return &elements_.emplace_back(std::move(out)).as_object();
+  }
+
+  static void fill(json::object* out, const json::object& members) {
+    if (out)
+      for (const auto& x : members)
+        (*out)[x.key()] = x.value();
+  }
+
+  /// Nobody has restarted or unblocked it.
+  bool is_open_failure(const known_run& run) {
+    const auto state = read_.workflow(run.name.workflow_id);
+    return state && has_failed(run.summary.status) && !run.summary.unblocked
+           && run.summary.clearings == state->clearings && !read_.was_restarted(run.name);
+  }
+
+  void add_failures() {
+    std::vector<known_run> newest;
+    std::map<std::string, std::int64_t> counts;
+    const auto note = [&](const std::optional<known_run>& run) {
+      if (run && read_.matches(run->name.workflow_id, asked_.filter) && is_open_failure(*run)
+          && ++counts[run->name.workflow_id] == 1)
+        newest.push_back(*run);
+    };
+    const auto failures = {model::run_status::failed, model::run_status::timed_out};
+    merged_scan scan{read_, true};
+    for (const auto ended_as : failures)
+      for (shard_no shard = 0; shard < read_.from.shards; ++shard)
+        scan.add_ended(shard, ended_as, asked_);
+    while (const auto at = scan.next())
+      note(read_.run_at(at->key));
+    incomplete_ = scan.more();
+    for (const auto ended_as : failures)
+      each_workflow(rows::facet_prefix(facet::last_status, to_string(ended_as)),
+                    [&](const workflow_state& x, const auto&) {
+                      if (x.active_version != 0 && !counts.contains(x.workflow_id))
+                        note(read_.run({x.workflow_id, x.last_ended_instance, x.last_ended_run}));
+                    });
+    std::ranges::sort(newest, std::greater{}, [](const auto& x) { return x.summary.end_time; });
+    for (const auto& run : newest)
+      if (auto* out = add("failed", run.name.workflow_id, run.summary.end_time)) {
+        fill(out, explained_json(read_, run));
+        (*out)["count"] = counts[run.name.workflow_id];
+      }
+  }
+
+  bool is_overdue(const run_summary& x) const { return x.due_time != 0 && x.due_time < asked_.now; }
+
+  /// The oldest runs of each workflow, and the heads of queues that wait too long.
+  std::vector<known_run> unfinished_runs() {
+    std::vector<known_run> out;
+    std::string counted;
+    const auto running = [&](const workflow_state& x, const merged_scan::item& at) {
+      if (std::exchange(counted, x.workflow_id) != x.workflow_id)
+        running_ += x.active_count;
+      if (auto run = read_.run_at(at.key))
+        out.push_back(std::move(*run));
+    };
+    each_workflow("A", running, inspected_per_workflow_max);
+    each_workflow("Q", [&](const workflow_state& x, const merged_scan::item& at) {
+      queued_ += x.queued_count;
+      auto run = read_.run_at(at.key);
+      if (run
+          && (is_overdue(run->summary)
+              || (!x.paused && asked_.now - planned_start(run->summary) > patience_ms)))
+        out.push_back(std::move(*run));
+    });
+    std::ranges::sort(out, {}, [&](const known_run& x) {
+      return std::pair{!is_overdue(x.summary), x.summary.create_time};
+    });
+    return out;
+  }
+
+  /// Since when a run is late; 0 = it is not.
+  time_ms late_since(const run_summary& run, const json::object& told) const {
+    if (is_overdue(run))
+      return run.due_time;
+    if (run.queued)
+      return planned_start(run);
+    const auto usual = number_in(told, "usual_ms");
+    const auto start = number_in(told, "start_time");
+    const auto slow = usual != 0 && start != 0 && asked_.now > start + 2 * usual + patience_ms;
+    return slow && run.due_time == 0 && text_in(told, "waits_for") != "breakpoint" ? start + usual
+                                                                                   : 0;
+  }
+
+  void add_unfinished() {
+    const auto all = unfinished_runs();
+    incomplete_ = incomplete_ || all.size() > inspected_max;
+    std::vector<json::object> told;
+    for (const auto& run : all) {
+      told.push_back(told.size() < inspected_max ? explained_json(read_, run) : brief_json(run));
+      const auto* so_far = told.back().if_contains("progress");
+      const auto failed = so_far ? number_in(so_far->as_object(), "failed") : 0;
+      if (auto* out = failed > 0 ? add("failing", run.name.workflow_id, 0) : nullptr) {
+        fill(out, told.back());
+        (*out)["count"] = failed;
+      }
+    }
+    for (std::size_t i = 0; i < all.size(); ++i)
+      if (const auto since = late_since(all[i].summary, told[i]); since != 0)
+        fill(add("late", all[i].name.workflow_id, since), told[i]);
+  }
+
+  /// No signal has started a run for the last deadline.
+  void add_missed(const workflow_state& state) {
+    const auto& properties = state.snapshot.properties;
+    const auto due = cron::parse_due(properties.due.value_or(""));
+    if (!due || !state.signal_triggers)
+      return;
+    const auto deadline = due->previous(asked_.now);
+    const auto last = read_.last_runs(state.workflow_id, 1);
+    if (last.empty() ? state.activate_time > deadline
+                     : last.front().summary.create_time >= due->previous(deadline - 1))
+      return;
+    fill(add("late", state.workflow_id, deadline),
+         {{"due_time", deadline},
+          {"waits_for", "signal"},
+          {"message", text("it was due at " + *properties.due + ", and no signal has started it")},
+          {"command", text("tutti lineage workflow:" + state.workflow_id)}});
+  }
+
+  void add_held(const workflow_state& state, const merged_scan::item& at) {
+    const auto& id = state.workflow_id;
+    const auto x = read_.take(model::decode<model::paused_step_attempt>(at.value));
+    auto* out = x ? add("breakpoint", id, x->create_time) : nullptr;
+    if (!out)
+      return;
+    run_name run{x->workflow_id, x->workflow_instance_id, x->workflow_run_id};
+    reasons::offer_resume(*out,
+                          step_entity(run.workflow_id, run.instance_id, run.run_id, x->step_id),
+                          x->step_attempt_id);
+    auto message = "held at a breakpoint, attempt " + std::to_string(x->step_attempt_id);
+    if (is_inline(run.workflow_id))
+      if (const auto view = read_.take(read_run(read_.from, run))) {
+        message += " in iteration " + std::to_string(run.instance_id);
+        for (const auto& above : view->run->initiator().ancestors)
+          if (above.workflow_id == id)
+            run = {id, above.instance_id, above.run_id};
+      }
+    fill(out, reasons::run_json(run));
+    fill(out, {{"step_id", text(x->step_id)}, {"message", text(message)}});
+    const auto all = read_.row<breakpoints_state>(workflow_entity(id), rows::breakpoints(id));
+    if (const auto* set = all ? find_breakpoint(*all, x->step_id) : nullptr)
+      (*out)["by"] = text(set->created_by.name);
+  }
+
+  void add_paused(const workflow_state& state) {
+    const auto& id = state.workflow_id;
+    auto* out = state.paused ? add("paused", id, state.pause_time) : nullptr;
+    if (!out)
+      return;
+    if (!state.paused_by.empty())
+      (*out)["by"] = text(state.paused_by);
+    (*out)["count"] = state.queued_count;
+    (*out)["message"]
+      = text(reasons::number(state.queued_count, "start waits", "starts wait") + " in its queue");
+    reasons::offer_resume(*out, id);
+  }
+
+  reader read_;
+  const query& asked_;
+  std::set<std::pair<std::string_view, std::string>> listed_;
+  json::array elements_;
+  std::int64_t running_ = 0;
+  std::int64_t queued_ = 0;
+  bool incomplete_ = false;
+};
+
+} // namespace
+
+json_result attention(const shard_reader& from, const query& asked) {
+  return attention_list{from, asked}.make();
+}
+
+} // namespace tutti::engine::views::survey

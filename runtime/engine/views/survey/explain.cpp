@@ -1,0 +1,110 @@
+#include "runtime/engine/views/survey/reader.hpp"
+
+/// One run as an element of a list.
+namespace tutti::engine::views::survey {
+
+namespace {
+
+struct tally {
+  std::string_view unit = "steps";
+  std::int64_t total = 0;
+  std::int64_t done = 0;
+  std::int64_t running = 0;
+  std::int64_t failed = 0;
+};
+
+tally tally_iterations(const foreach_state& loop) {
+  tally out{.unit = "iterations", .total = loop.total};
+  for (const auto& [now, count] : iteration_counts(loop))
+    if (now == model::run_status::succeeded)
+      out.done += count;
+    else if (is_terminal(now))
+      out.failed += count;
+    else
+      out.running += count;
+  return out;
+}
+
+tally tally_steps(const run_view& view, const std::vector<step_state>& attempts) {
+  tally out;
+  for (std::size_t i = 0; i < attempts.size(); ++i) {
+    const auto now = attempts[i].state.status;
+    out.total += view.in_dag[i] ? 1 : 0;
+    if (!view.in_dag[i] || attempts[i].attempt == 0)
+      continue;
+    if (model::is_complete(now))
+      ++out.done;
+    else if (model::is_terminal(now) && !model::is_retryable(now))
+      ++out.failed;
+    else
+      ++out.running;
+  }
+  return out;
+}
+
+void add_wait(json::object& out, reader& read, const run_view& view,
+              const std::vector<step_state>& attempts, const reasons::reason& why) {
+  put_time(out, "start_time", view.state.start_time);
+  put_time(out, "usual_ms", read.usual_ms(view.name.workflow_id));
+  put_time(out, "waits_since", why.held_up ? why.since : 0);
+  out["waits_for"] = text(why.waits_for);
+  const auto at = view.run->workflow->position(why.step_id);
+  const auto x = at != compiled_workflow::npos && attempts[at].loop
+                   ? tally_iterations(*attempts[at].loop)
+                   : tally_steps(view, attempts);
+  out["progress"] = json::object{{"unit", text(x.unit)},
+                                 {"total", x.total},
+                                 {"done", x.done},
+                                 {"running", x.running},
+                                 {"failed", x.failed}};
+  read.take(reasons::add_remedy(out, read.from, view, why));
+}
+
+/// The element names the status already.
+std::string without_status(const std::string& message) {
+  const auto colon = message.find(": ");
+  return message.starts_with("it ended as ") && colon != std::string::npos
+           ? message.substr(colon + 2)
+           : message;
+}
+
+} // namespace
+
+json::object brief_json(const known_run& run) {
+  const auto& x = run.summary;
+  auto out = reasons::run_json(run.name);
+  out["workflow_version_id"] = x.version_id;
+  out["status"] = text(to_string(shown_status(x)));
+  put_time(out, "planned_time", x.planned_time);
+  put_time(out, "create_time", x.create_time);
+  put_time(out, "start_time", x.start_time);
+  put_time(out, "end_time", x.end_time);
+  put_time(out, "due_time", x.due_time);
+  return out;
+}
+
+json::object explained_json(reader& read, const known_run& run) {
+  auto out = brief_json(run);
+  if (const auto* entry = read.entry(run.name.workflow_id))
+    out["owner"] = text(entry->owner);
+  if (run.summary.status == model::run_status::succeeded)
+    return out;
+  const auto view = read.take(read_run(read.from, run.name));
+  const auto attempts = view ? read.take(latest_attempts(read.from, *view)) : std::nullopt;
+  const auto why = attempts ? read.take(reasons::main_reason(read.from, *view, *attempts))
+                            : std::nullopt;
+  if (!why)
+    return out;
+  if (!why->step_id.empty())
+    out["step_id"] = text(why->step_id);
+  out["message"] = text(without_status(why->message));
+  if (!is_terminal(run.summary.status))
+    add_wait(out, read, *view, *attempts, *why);
+  else if (read.was_restarted(run.name))
+    out["restarted"] = true;
+  else
+    reasons::offer_restart(out, run.name);
+  return out;
+}
+
+} // namespace tutti::engine::views::survey

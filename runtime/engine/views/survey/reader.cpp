@@ -1,0 +1,224 @@
+#include "runtime/engine/views/survey/reader.hpp"
+
+#include "runtime/base/text.hpp"
+
+#include <algorithm>
+
+namespace tutti::engine::views::survey {
+
+std::optional<workflow_state> reader::workflow(const std::string& id) {
+  auto state = row<workflow_state>(workflow_entity(id), rows::workflow(id));
+  if (state && state->latest_version == 0)
+    state.reset();
+  return state;
+}
+
+std::optional<model::workflow> reader::definition(const workflow_state& state) {
+  const auto number = state.active_version != 0 ? state.active_version : state.latest_version;
+  auto version = row<model::workflow_version>(workflow_entity(state.workflow_id),
+                                              rows::version(state.workflow_id, number));
+  if (!version)
+    return std::nullopt;
+  return std::move(version->workflow);
+}
+
+const catalog_entry* reader::entry(const std::string& id) {
+  const auto [at, fresh] = entries_.try_emplace(id);
+  auto& found = at->second;
+  if (fresh)
+    found = row<catalog_entry>(workflow_entity(id), rows::catalog(id));
+  // A workflow of an older release has no entry until it has been indexed.
+  if (const auto state = fresh && !found ? workflow(id) : std::nullopt)
+    if (const auto version = definition(*state))
+      found = catalog_entry_of(*state, *version);
+  return found ? &*found : nullptr;
+}
+
+bool reader::matches(const std::string& id, const workflow_filter& filter) {
+  const auto* x = filter.workflow.empty() || filter.workflow == id ? entry(id) : nullptr;
+  if (!x)
+    return false;
+  const auto has_part = [part = lower(filter.part)](const std::string& whole) {
+    return lower(whole).find(part) != std::string::npos;
+  };
+  const auto is_tag = [&](const std::string& tag) { return lower(tag) == lower(filter.tag); };
+  return (has_part(id) || has_part(x->name))
+         && (filter.owner.empty() || lower(filter.owner) == lower(x->owner))
+         && (filter.tag.empty() || std::any_of(x->tags.begin(), x->tags.end(), is_tag));
+}
+
+std::optional<known_run> reader::run(const run_name& name) {
+  auto summary = row<run_summary>(workflow_entity(name.workflow_id),
+                                  rows::summary(name.workflow_id, name.instance_id, name.run_id));
+  if (!summary)
+    return std::nullopt;
+  return known_run{.name = name, .summary = std::move(*summary)};
+}
+
+std::optional<known_run> reader::run_at(std::string_view key) {
+  if (!key.starts_with('Y')) {
+    const auto x = rows::parse_run_key(key);
+    return x ? run({x->workflow_id, x->instance_id, x->run_id}) : std::nullopt;
+  }
+  const auto x = rows::parse_ended_key(key);
+  return x ? run({x->run.workflow_id, x->run.instance_id, x->run.run_id}) : std::nullopt;
+}
+
+bool reader::was_restarted(const run_name& name) {
+  return run({name.workflow_id, name.instance_id, name.run_id + 1}).has_value();
+}
+
+std::vector<known_run> reader::last_runs(const std::string& id, std::size_t count,
+                                         std::int64_t before) {
+  std::vector<known_run> out;
+  if (count == 0 || failed())
+    return out;
+  std::size_t visits = 0;
+  const auto visit = [&](std::string_view key, std::string_view value) {
+    const auto x = rows::parse_run_key(key);
+    if (x && (out.empty() || out.back().name.instance_id != x->instance_id))
+      if (auto summary = take(model::decode<run_summary>(value)))
+        out.push_back({{id, x->instance_id, x->run_id}, std::move(*summary)});
+    return out.size() < count && ++visits < visits_max;
+  };
+  take(from.of(workflow_entity(id))
+         .scan_back(rows::workflow_prefix('S', id), rows::runs_prefix('S', id, before), visit));
+  return out;
+}
+
+std::int64_t reader::usual_ms(const std::string& id) {
+  const auto [at, fresh] = usual_.try_emplace(id);
+  if (const auto state = fresh ? workflow(id) : std::nullopt) {
+    std::vector<std::int64_t> durations;
+    for (const auto& x : last_runs(id, 20, state->last_ended_instance + 1))
+      if (x.summary.status == model::run_status::succeeded && x.name.run_id == 1)
+        durations.push_back(x.summary.end_time - x.summary.start_time);
+    if (durations.size() >= 3)
+      at->second = median(std::move(durations));
+  }
+  return at->second;
+}
+
+// -- merged_scan ----------------------------------------------------------------------------------
+
+void merged_scan::add(shard_no shard, const std::string& prefix, const std::string& low,
+                      const std::string& high) {
+  source x{.shard = shard,
+           .prefix_size = prefix.size(),
+           .from = prefix + low,
+           .to = high.empty() ? rows::range_of_prefix(prefix).second : prefix + high};
+  refill(x);
+  if (!x.buffered.empty())
+    sources_.push_back(std::move(x));
+}
+
+void merged_scan::add_all(const std::string& prefix, const std::string& low,
+                          const std::string& high) {
+  for (shard_no shard = 0; shard < read_.from.shards; ++shard)
+    add(shard, prefix, low, high);
+}
+
+void merged_scan::add_ended(shard_no shard, model::run_status ended_as, const query& asked,
+                            const std::string& below) {
+  constexpr auto size = rows::ended_prefix_size;
+  for (const bool late : {true, false}) {
+    const auto low = rows::ended_from(ended_as, late, asked.since);
+    const auto high = rows::ended_from(ended_as, late, asked.until).substr(size);
+    if (late || asked.late_by_ms == 0)
+      add(shard, low.substr(0, size), low.substr(size),
+          below.empty() ? high : std::min(high, below));
+  }
+}
+
+void merged_scan::refill(source& x) {
+  constexpr std::size_t batch_max = 256;
+  if (!x.buffered.empty() || x.from >= x.to || read_.failed())
+    return;
+  const auto keep = [&](std::string_view key, std::string_view value) {
+    x.buffered.push_back({std::string{key}, std::string{value}, x.prefix_size});
+    return x.buffered.size() < x.batch;
+  };
+  const auto& shard = read_.from.rows(x.shard);
+  read_.take(descending_ ? shard.scan_back(x.from, x.to, keep) : shard.scan(x.from, x.to, keep));
+  if (x.buffered.size() < x.batch)
+    x.from = x.to;
+  else if (descending_)
+    x.to = x.buffered.back().key;
+  else
+    x.from = x.buffered.back().key + '\0';
+  x.batch = std::min(x.batch * 2, batch_max);
+}
+
+merged_scan::source* merged_scan::head() {
+  if (last_)
+    refill(*last_);
+  source* best = nullptr;
+  for (auto& x : sources_)
+    if (!x.buffered.empty()
+        && (!best || (x.buffered.front().suffix() < best->buffered.front().suffix()) != descending_))
+      best = &x;
+  return best;
+}
+
+std::optional<merged_scan::item> merged_scan::next() {
+  if (visits_++ >= visits_max || read_.failed())
+    return std::nullopt;
+  last_ = head();
+  if (!last_)
+    return std::nullopt;
+  auto out = std::move(last_->buffered.front());
+  last_->buffered.pop_front();
+  return out;
+}
+
+void merged_scan::skip_id(const item& last) {
+  const auto behind = last.key.substr(0, last.prefix_size) + last.id() + '\1';
+  while (!last_->buffered.empty() && last_->buffered.front().key < behind)
+    last_->buffered.pop_front();
+  if (last_->from < behind) {
+    last_->from = behind;
+    last_->batch = 4;
+  }
+}
+
+bool merged_scan::more() {
+  return head() != nullptr;
+}
+
+// -- small pieces ---------------------------------------------------------------------------------
+
+model::run_status shown_status(const run_summary& run) {
+  return is_terminal(run.status) || run.queued ? run.status : model::run_status::in_progress;
+}
+
+bool has_failed(model::run_status x) {
+  return x == model::run_status::failed || x == model::run_status::timed_out;
+}
+
+std::int64_t median(std::vector<std::int64_t> values) {
+  std::sort(values.begin(), values.end());
+  return values.empty() ? 0 : (values[(values.size() - 1) / 2] + values[values.size() / 2]) / 2;
+}
+
+error no_workflow(const std::string& id) {
+  return {ec::not_found, "Workflow [" + id + "] has not been created yet or has been deleted."};
+}
+
+json::object page_of(json::array elements, const std::string& cursor, bool more) {
+  json::object info{{"end_cursor", nullptr}, {"has_next_page", more}};
+  if (!cursor.empty())
+    info["end_cursor"] = text(cursor);
+  return {{"page_info", std::move(info)}, {"elements", std::move(elements)}};
+}
+
+std::int64_t number_in(const json::object& x, std::string_view name) {
+  const auto* found = x.if_contains(name);
+  return found && found->is_int64() ? found->get_int64() : 0;
+}
+
+std::string text_in(const json::object& x, std::string_view name) {
+  const auto* found = x.if_contains(name);
+  return found && found->is_string() ? std::string{found->get_string()} : std::string{};
+}
+
+} // namespace tutti::engine::views::survey

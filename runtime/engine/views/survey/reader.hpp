@@ -1,0 +1,151 @@
+#pragma once
+
+#include "runtime/engine/index/state.hpp"
+#include "runtime/engine/views/survey/survey.hpp"
+#include "runtime/engine/views/why.hpp"
+
+#include <deque>
+#include <limits>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace tutti::engine::views::survey {
+
+/// Index rows that one walk of an answer may visit.
+inline constexpr std::size_t visits_max = 5000;
+
+struct known_run {
+  run_name name;
+  run_summary summary;
+};
+
+/// The reads of one answer. A read that fails looks like a missing row; `finish` then gives the
+/// first such error in place of the answer.
+class reader {
+public:
+  explicit reader(const shard_reader& shards) : from(shards) {}
+
+  const shard_reader& from;
+
+  template <class T>
+  std::optional<T> take(result<T> read) {
+    if (read)
+      return std::move(*read);
+    if (!failure_ && read.error().code != ec::not_found)
+      failure_ = read.error();
+    return std::nullopt;
+  }
+
+  template <class T>
+  std::optional<T> row(const entity_id& owner, const std::string& key) {
+    if (failed())
+      return std::nullopt;
+    return take(read_row<T>(from.of(owner), key)).value_or(std::nullopt);
+  }
+
+  bool failed() const { return failure_.has_value(); }
+
+  template <class T>
+  result<T> finish(T answer) const {
+    return failure_ ? result<T>{*failure_} : result<T>{std::move(answer)};
+  }
+
+  json_result finish(json::object answer) const { return finish(json::value(std::move(answer))); }
+
+  std::optional<workflow_state> workflow(const std::string& id);
+  /// The active version, else the latest.
+  std::optional<model::workflow> definition(const workflow_state& state);
+  /// Null if there is no such workflow.
+  const catalog_entry* entry(const std::string& id);
+  /// False if there is no such workflow.
+  bool matches(const std::string& id, const workflow_filter& filter);
+
+  std::optional<known_run> run(const run_name& name);
+  /// The run that a key of S, A, Q or Y points to.
+  std::optional<known_run> run_at(std::string_view key);
+  bool was_restarted(const run_name& name);
+  /// The latest run of the newest instances below `before`, newest first.
+  std::vector<known_run> last_runs(const std::string& id, std::size_t count,
+                                   std::int64_t before = std::numeric_limits<std::int64_t>::max());
+  /// The median duration of recent successful runs; 0 = there are too few.
+  std::int64_t usual_ms(const std::string& id);
+
+private:
+  std::optional<error> failure_;
+  std::map<std::string, std::optional<catalog_entry>> entries_;
+  std::map<std::string, std::int64_t> usual_;
+};
+
+/// Merges ranges of rows from several shards, in the order of their keys behind the prefix.
+class merged_scan {
+public:
+  struct item {
+    std::string key;
+    std::string value;
+    std::size_t prefix_size = 0;
+
+    std::string_view suffix() const { return std::string_view{key}.substr(prefix_size); }
+
+    /// The first text of the suffix.
+    std::string id() const { return key.c_str() + prefix_size; }
+  };
+
+  explicit merged_scan(reader& read, bool descending = false)
+    : read_(read),
+      descending_(descending) {}
+
+  /// Adds the keys of a shard whose suffix is in [low, high). An empty `high` is no bound.
+  void add(shard_no shard, const std::string& prefix, const std::string& low = {},
+           const std::string& high = {});
+  void add_all(const std::string& prefix, const std::string& low = {},
+               const std::string& high = {});
+  /// Adds the runs that ended in [since, until); their suffix begins with the end time.
+  void add_ended(shard_no shard, model::run_status ended_as, const query& asked,
+                 const std::string& below = {});
+
+  /// Nothing at the end, or after `visits_max` rows.
+  std::optional<item> next();
+  /// Ascending: leaves out the other rows of the last item's range that have its id.
+  void skip_id(const item& last);
+  /// Whether rows are left.
+  bool more();
+
+private:
+  struct source {
+    shard_no shard = 0;
+    std::size_t prefix_size = 0;
+    std::string from;
+    std::string to;
+    std::size_t batch = 4;
+    std::deque<item> buffered{};
+  };
+
+  void refill(source& x);
+  source* head();
+
+  reader& read_;
+  bool descending_;
+  std::vector<source> sources_;
+  source* last_ = nullptr;
+  std::size_t visits_ = 0;
+};
+
+/// A summary does not follow its run: what is neither queued nor ended is in progress.
+model::run_status shown_status(const run_summary& run);
+bool has_failed(model::run_status x);
+std::int64_t median(std::vector<std::int64_t> values);
+error no_workflow(const std::string& id);
+
+/// Numbers, status and times.
+json::object brief_json(const known_run& run);
+/// The same with the owner, and with what the run's own rows say: cause, progress and remedy.
+json::object explained_json(reader& read, const known_run& run);
+json::object page_of(json::array elements, const std::string& cursor, bool more);
+
+/// 0 or empty where the member is absent.
+std::int64_t number_in(const json::object& x, std::string_view name);
+std::string text_in(const json::object& x, std::string_view name);
+
+} // namespace tutti::engine::views::survey

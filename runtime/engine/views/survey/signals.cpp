@@ -1,0 +1,159 @@
+#include "runtime/engine/views/survey/signals.hpp"
+
+#include "runtime/base/text.hpp"
+#include "runtime/engine/signal/rows.hpp"
+#include "runtime/model/json.hpp"
+
+namespace tutti::engine::views::survey {
+
+namespace {
+
+json::object step_place(reader& read, run_name run, const std::string& step_id) {
+  if (is_inline(run.workflow_id))
+    if (const auto view = read.take(read_run(read.from, run)))
+      for (const auto& above : view->run->initiator().ancestors)
+        if (!is_inline(above.workflow_id))
+          run = {above.workflow_id, above.instance_id, above.run_id};
+  auto out = reasons::run_json(run);
+  out["step_id"] = text(step_id);
+  return out;
+}
+
+json::object event_json(reader& read, const model::signal_instance& event) {
+  json::object values;
+  if (event.params)
+    for (const auto& [name, value] : *event.params)
+      values[name] = model::to_json(value);
+  json::object out{
+    {"seq_id", event.seq_id}, {"time", event.create_time}, {"params", std::move(values)}};
+  const auto* source = event.payload ? event.payload->find("signal_source") : nullptr;
+  const auto parsed = model::parse_text(source ? source->text : "null");
+  if (const auto* x = parsed ? parsed->if_object() : nullptr)
+    out["source"] = step_place(read,
+                               {text_in(*x, "workflow_id"), number_in(*x, "workflow_instance_id"),
+                                number_in(*x, "workflow_run_id")},
+                               text_in(*x, "step_id"));
+  return out;
+}
+
+/// When an instance was made, and by which event of a signal; 0 = by none.
+struct instance_origin {
+  time_ms time = far_future_ms;
+  std::int64_t seq_id = 0;
+};
+
+instance_origin origin_of(reader& read, const std::string& id, std::int64_t instance,
+                          const std::string& name) {
+  const auto spec = read.row<run_spec>(instance_entity(id, instance, 1),
+                                       rows::run_spec(id, instance, 1));
+  // Either it is on its way to its shard, or it was old enough to be deleted.
+  if (!spec)
+    return {.time = read.run({id, instance, 1}) ? far_future_ms : 0};
+  const auto& ids = spec->initiator.signal_id_map;
+  const auto* seq_id = ids ? ids->find(name) : nullptr;
+  return {.time = spec->create_time, .seq_id = seq_id ? *seq_id : 0};
+}
+
+} // namespace
+
+json::array signal_events(reader& read, const std::string& name, std::int64_t newest,
+                          std::size_t count) {
+  json::array out;
+  const auto id = signal_entity(name);
+  const auto state = read.row<signal_state>(id, rows::signal(name)).value_or(signal_state{});
+  auto number = newest == 0 ? state.latest : std::min(newest, state.latest);
+  for (; number >= state.oldest && count > 0; --number, --count)
+    if (const auto event = read.row<stored_signal>(id, rows::signal_instance(name, number)))
+      out.push_back(event_json(read, event->what));
+  return out;
+}
+
+json::object signal_json(reader& read, const std::string& name) {
+  const auto state = read.row<signal_state>(signal_entity(name), rows::signal(name));
+  json::object out{{"name", text(name)}, {"kept", state ? state->latest + 1 - state->oldest : 0}};
+  if (auto last = signal_events(read, name, 0, 1); !last.empty())
+    out["last_event"] = std::move(last.front());
+  return out;
+}
+
+json::array signal_waiters(reader& read, const std::string& name) {
+  constexpr std::size_t waiters_max = 20;
+  merged_scan scan{read};
+  scan.add(shard_of(signal_entity(name), read.from.shards), rows::workflow_prefix('w', name));
+  json::array out;
+  for (auto at = scan.next(); at && out.size() < waiters_max; at = scan.next()) {
+    const auto watch = read.take(model::decode<watch_signal>(at->value));
+    if (!watch || watch->by.who.kind != entity_kind::step)
+      continue;
+    const auto& who = watch->by.who;
+    std::string conditions;
+    for (const auto& [param, wanted] : watch->conditions)
+      conditions.append(conditions.empty() ? "" : " ")
+        .append(param)
+        .append(to_string(*wanted.op))
+        .append(model::json_text(*wanted.value));
+    auto one = step_place(read, {who.workflow_id, who.instance_id, who.run_id}, who.step_id);
+    one["conditions"] = text(conditions);
+    out.push_back(std::move(one));
+  }
+  return out;
+}
+
+/// Instances are numbered in the order of time, and a trigger uses events in their order. So the
+/// runs of an event are found by bisection, and need no index.
+void add_started_runs(json::array& events, reader& read, const std::string& name,
+                      const std::string& workflow_id) {
+  constexpr std::int64_t neighbours_max = 30;
+  const auto state = read.workflow(workflow_id);
+  if (!state)
+    return;
+  std::map<std::int64_t, instance_origin> known;
+  const auto origin = [&](std::int64_t instance) {
+    const auto [at, fresh] = known.try_emplace(instance);
+    if (fresh)
+      at->second = origin_of(read, workflow_id, instance, name);
+    return at->second;
+  };
+  for (auto& event : events) {
+    const auto seq_id = number_in(event.as_object(), "seq_id");
+    const auto time = number_in(event.as_object(), "time");
+    auto low = state->deleted_instance_id + 1;
+    for (auto high = state->latest_instance_id; low < high;) {
+      const auto middle = low + (high - low) / 2;
+      const auto x = origin(middle);
+      if (x.seq_id != 0 ? x.seq_id < seq_id : x.time < time)
+        low = middle + 1;
+      else
+        high = middle;
+    }
+    // Starts by hand and by other triggers lie between them.
+    const auto last = std::min(low + neighbours_max, state->latest_instance_id);
+    for (auto instance = std::max<std::int64_t>(1, low - 5); instance <= last; ++instance)
+      if (origin(instance).seq_id == seq_id)
+        for (const auto& run : read.last_runs(workflow_id, 1, instance + 1))
+          event.as_object()["started"].as_array().push_back(brief_json(run));
+  }
+}
+
+json_result signal_names(const shard_reader& from, const query& asked) {
+  reader read{from};
+  merged_scan scan{read};
+  scan.add_all("g", asked.cursor + '\1');
+  scan.add_all(rows::facet_prefix(facet::signal).substr(0, 2), asked.cursor + '\1');
+  json::array elements;
+  page_budget budget;
+  std::string cursor;
+  while (const auto at = scan.next()) {
+    scan.skip_id(*at);
+    const auto name = at->id();
+    if (name != cursor && lower(name).find(lower(asked.filter.part)) != std::string::npos) {
+      if (elements.size() == asked.first || budget.full())
+        return read.finish(page_of(std::move(elements), cursor, true));
+      budget.add(elements.emplace_back(signal_json(read, name)));
+    }
+    cursor = name;
+  }
+  return read.finish(page_of(std::move(elements), cursor, scan.more()));
+}
+
+} // namespace tutti::engine::views::survey

@@ -1,0 +1,99 @@
+#pragma once
+
+#include "runtime/engine/views/views.hpp"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+/// Views over many workflows and runs. Each reads a bounded number of rows. A page that has used
+/// up its reads ends early and says where to go on; other answers say `incomplete`.
+namespace tutti::engine::views::survey {
+
+/// An empty member matches all. Letter case matters for `workflow` only.
+struct workflow_filter {
+  std::string workflow;
+  std::string part; ///< of the id or the name
+  std::string owner;
+  std::string tag;
+
+  bool operator==(const workflow_filter&) const = default;
+};
+
+/// Later than any time that is stored.
+inline constexpr time_ms far_future_ms = 253'402'300'800'000;
+
+struct query {
+  workflow_filter filter;
+  /// Any of them. A queued run is CREATED.
+  std::vector<model::run_status> statuses;
+  bool inactive = false; ///< one more status of workflows
+  /// Of the end of a run; runs that have not ended match if they were made before `until`.
+  time_ms since = 0;
+  time_ms until = far_future_ms;
+  std::int64_t late_by_ms = 0; ///< only runs that are this late; 0 = all
+  std::size_t first = 50;
+  std::string cursor;
+  time_ms now = 0;
+};
+
+/// A page of runs with the cause of their failure or wait.
+json_result find_runs(const shard_reader& from, const query& asked);
+
+/// Whether the latest run of an instance has the status and time asked for.
+result<bool> instance_matches(const shard_reader& from, const std::string& workflow_id,
+                              std::int64_t instance_id, const query& asked);
+
+/// `views::instances` with only those that match.
+json_result find_instances(const shard_reader& from, const std::string& workflow_id,
+                           const page_request& page, bool aggregated, const query& asked);
+
+struct found_workflow {
+  std::string id;
+  bool paused = false;
+};
+
+struct workflow_page {
+  std::vector<found_workflow> found;
+  std::string cursor;
+  bool more = false;
+};
+
+result<workflow_page> match_workflows(const shard_reader& from, const query& asked);
+
+/// A page of workflows by id, each with its last `run_count` runs.
+json_result find_workflows(const shard_reader& from, const query& asked, std::size_t run_count);
+
+/// What needs a person, worst first. Failures count from `since` on, or while they are the last.
+json_result attention(const shard_reader& from, const query& asked);
+
+/// The starts by time triggers from `now` to `until`.
+json_result starts(const shard_reader& from, const query& asked);
+
+/// Runs by steps, of the newest `run_count` instances below `before`.
+json_result grid(const shard_reader& from, const std::string& workflow_id, std::size_t run_count,
+                 std::int64_t before);
+
+/// Workflows and signals around `focus`. `event` is the newest event to tell; 0 = the latest.
+json_result lineage(const shard_reader& from, const std::string& focus, std::int64_t hops,
+                    std::int64_t event);
+
+/// A page of the signals that were announced or that a workflow names.
+json_result signal_names(const shard_reader& from, const query& asked);
+
+struct run_event {
+  run_name run;
+  model::run_status status = model::run_status::in_progress;
+  time_ms start_time = 0;
+};
+
+struct run_events {
+  std::vector<run_event> runs;
+  bool complete = true;
+};
+
+/// Runs of the workflows in `shards` that have begun or ended since a time.
+result<run_events> events_since(const shard_reader& from, const std::vector<shard_no>& shards,
+                                time_ms since);
+
+} // namespace tutti::engine::views::survey
