@@ -52,7 +52,7 @@ status add_queue_remedy(json::object& out, const shard_reader& from, const run_n
     offer_resume(out, id);
   else if (strategy && strategy->rule == model::run_rule::strict_sequential
            && (*state)->blocking_failures > 0)
-    offer(out, "unblock " + id, "Unblock", "POST", "/api/v3/workflows/" + id + "/actions/unblock");
+    offer(out, "unblock " + id, "Unblock", "PUT", "/api/v3/workflows/" + id + "/actions/unblock");
   return unit{};
 }
 

@@ -1,0 +1,69 @@
+#include "actors/routes/change_feed.hpp"
+
+#include "runtime/engine/index/state.hpp"
+#include "runtime/engine/rows/row_key.hpp"
+
+namespace tutti::http {
+
+void change_feed::observe(const std::vector<storage::shard_write>& parts) {
+  if (!listening_)
+    return;
+  const std::lock_guard guard{lock_};
+  for (const auto& part : parts)
+    for (const auto& row : part.apply)
+      if (!row.key.empty() && (row.what == storage::row_op::kind::put || row.key[0] == 'd'))
+        note(row);
+}
+
+applied_changes change_feed::take() {
+  const std::lock_guard guard{lock_};
+  return std::exchange(changes_, {});
+}
+
+void change_feed::note(const storage::row_op& row) {
+  const std::string_view key = row.key;
+  switch (key[0]) {
+    case 'A':
+    case 'Y':
+      return note_run(row);
+    case 's':
+      // Iterations show as progress of the step that has the loop.
+      if (!engine::is_inline(key.substr(1)))
+        note_name(changes_.progressed, key.substr(0, key.find('\0') + 17));
+      return;
+    case 'b':
+    case 'd':
+    case 'Q':
+      return note_name(changes_.workflows, engine::rows::first_text(key));
+    case 'n':
+      return note_name(changes_.signals, engine::rows::first_text(key));
+    default:
+      return;
+  }
+}
+
+void change_feed::note_run(const storage::row_op& row) {
+  constexpr std::size_t runs_max = 50'000;
+  namespace rows = engine::rows;
+  if (changes_.runs.size() == runs_max)
+    changes_.overflow = true;
+  else if (auto begun = row.key[0] == 'A' ? rows::parse_run_key(row.key) : std::nullopt)
+    changes_.runs.push_back(
+      {.run = {std::move(begun->workflow_id), begun->instance_id, begun->run_id}});
+  else if (auto x = rows::parse_ended_key(row.key))
+    changes_.runs.push_back(
+      {.run = {std::move(x->run.workflow_id), x->run.instance_id, x->run.run_id},
+       .status = x->status,
+       .start_time = static_cast<engine::time_ms>(rows::read_number(row.value, 0)),
+       .end_time = x->end_time});
+}
+
+void change_feed::note_name(applied_changes::names& to, std::string_view name) {
+  constexpr std::size_t names_max = 1000;
+  if (to.size() == names_max)
+    changes_.overflow = true;
+  else if (!to.contains(name))
+    to.emplace(name);
+}
+
+} // namespace tutti::http

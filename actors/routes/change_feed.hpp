@@ -1,0 +1,49 @@
+#pragma once
+
+#include "runtime/engine/views/survey/survey.hpp"
+#include "storage/journal/shard_write.hpp"
+
+#include <atomic>
+#include <functional>
+#include <mutex>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace tutti::http {
+
+/// What the rows that this node has applied say about runs, workflows and signals.
+struct applied_changes {
+  using names = std::set<std::string, std::less<>>;
+
+  std::vector<engine::views::survey::run_event> runs; ///< begun or ended
+  names progressed; ///< keys of steps, cut behind their run
+  names workflows;
+  names signals;
+  bool overflow = false; ///< some were dropped
+};
+
+/// Collects changes from the thread that writes the store, while somebody listens. It reads keys
+/// only, and holds a bounded number of them. Any thread may use it.
+class change_feed {
+public:
+  void observe(const std::vector<storage::shard_write>& parts);
+
+  void set_listening(bool on) { listening_ = on; }
+
+  applied_changes take();
+
+  /// The shards of which this node has no replica, and so sees no changes. Set before use.
+  std::function<std::vector<engine::shard_no>()> unseen_shards;
+
+private:
+  void note(const storage::row_op& row);
+  void note_run(const storage::row_op& row);
+  void note_name(applied_changes::names& to, std::string_view name);
+
+  std::atomic<bool> listening_{false};
+  std::mutex lock_;
+  applied_changes changes_;
+};
+
+} // namespace tutti::http

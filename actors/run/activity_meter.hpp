@@ -1,0 +1,47 @@
+#pragma once
+
+#include "runtime/engine/messages/message.hpp"
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <vector>
+
+namespace tutti::actors {
+
+/// Counts the starts and steps of a node minute by minute, until they are stored. Any thread may
+/// use it.
+class activity_meter {
+public:
+  /// Call it before `sample`.
+  void identify(std::uint64_t node, engine::time_ms process_start);
+
+  /// A run has reached its shard. Waiting in the queue of its workflow is not part of the delay.
+  void count_start(const engine::run_spec& spec, engine::time_ms now);
+
+  void count_step() { steps_.fetch_add(1, std::memory_order_relaxed); }
+
+  /// Steps that wait for a process slot now.
+  void set_waiting(std::size_t count) { waiting_ = static_cast<std::int64_t>(count); }
+
+  /// Books what was counted under the minute of `now`; gives the samples that are not stored.
+  std::vector<engine::node_sample> sample(engine::time_ms now);
+
+  void mark_saved(const std::vector<engine::node_sample>& samples);
+
+private:
+  struct minute {
+    engine::node_sample counted;
+    bool saved = false;
+  };
+
+  std::atomic<std::int64_t> steps_{0};
+  std::atomic<std::int64_t> waiting_{0};
+  std::mutex lock_;
+  engine::node_sample blank_;
+  engine::node_sample fresh_;
+  std::map<engine::time_ms, minute> minutes_;
+};
+
+} // namespace tutti::actors
