@@ -3,6 +3,7 @@
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/routes/openapi.hpp"
+#include "actors/routes/survey.hpp"
 #include "actors/routes/web_files.hpp"
 
 #include <charconv>
@@ -35,6 +36,9 @@ api::api(api_deps deps) {
   add_log_routes(*table, shared);
   add_output_routes(*table, shared);
   add_openapi_routes(*table);
+  add_survey_routes(*table, shared);
+  add_bulk_pause_routes(*table, shared);
+  add_event_routes(*table, shared);
   add_node_routes(*table, shared);
   add_cluster_routes(*table, shared);
   session_ = shared->read_session;

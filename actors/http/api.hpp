@@ -18,7 +18,15 @@
 #include <optional>
 #include <string>
 
+namespace tutti::actors {
+
+class activity_meter;
+
+} // namespace tutti::actors
+
 namespace tutti::http {
+
+class change_feed;
 
 /// A piece of a step's log.
 struct log_text {
@@ -85,6 +93,9 @@ struct api_deps {
   const node_api* node = nullptr;
   /// Calls a function after a pause.
   std::function<void(std::chrono::milliseconds, std::function<void()>)> later;
+  /// For the event stream and the history of metrics; both may be null.
+  std::shared_ptr<change_feed> changes{};
+  std::shared_ptr<actors::activity_meter> activity{};
 };
 
 class route_table;

@@ -120,13 +120,6 @@ void one_run(const deps_ptr& deps, const request& asked, const responder& to, bo
 } // namespace
 
 void add_instance_routes(route_table& to, const deps_ptr& deps) {
-  add_read(to, workflow_path + "/instances", [deps](param_reader& read) -> json_result {
-    auto page = page_of(read);
-    if (!page)
-      return page.error();
-    return views::instances(deps->rows, read.required_text("workflowId"), *page,
-                            read.flag("aggregated", true));
-  });
   add_read(to, instance_path, [deps](param_reader& read) {
     return views::instance(deps->rows, instance_name(read), {read.flag("enriched", true), true});
   });

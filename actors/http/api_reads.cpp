@@ -10,14 +10,6 @@ using views::json_result;
 
 namespace {
 
-json_result list_workflows(const api_deps& deps, param_reader& read) {
-  auto first = list_size(read, 50);
-  if (!first)
-    return first.error();
-  auto* cursor = read.text("cursor");
-  return views::workflows(deps.rows, *first, cursor ? *cursor : std::string{});
-}
-
 json_result list_versions(const api_deps& deps, param_reader& read) {
   auto page = page_of(read);
   if (!page)
@@ -87,7 +79,6 @@ json_result up() {
 } // namespace
 
 void add_definition_routes(route_table& to, const deps_ptr& deps) {
-  add_read(to, workflows_path, [deps](param_reader& read) { return list_workflows(*deps, read); });
   add_read(to, workflow_path + "/versions/{version}", [deps](param_reader& read) {
     return views::workflow_definition(deps->rows, read.required_text("workflowId"),
                                       read.required_text("version"), read.flag("enriched", false),
@@ -140,13 +131,6 @@ void add_node_routes(route_table& to, const deps_ptr& deps) {
   });
   add_read(to, "/api/v3/node",
            [deps](param_reader&) { return json_result{json::value(deps->node->node_status())}; });
-  add_read(to, "/api/v3/instances", [deps](param_reader& read) -> json_result {
-    auto first = list_size(read, 100);
-    if (!first)
-      return first.error();
-    auto* cursor = read.text("cursor");
-    return views::active_runs(deps->rows, *first, cursor ? *cursor : std::string{});
-  });
 }
 
 } // namespace tutti::http

@@ -39,6 +39,8 @@ public:
   /// May be empty.
   std::string required_text(std::string_view name);
 
+  const request& asked() const { return asked_; }
+
   const std::optional<response>& refusal() const { return refusal_; }
 
 private:

@@ -109,10 +109,12 @@ stream_handle::~stream_handle() {
   close();
 }
 
-bool stream_handle::send_event(std::string_view name, std::string_view data) {
+bool stream_handle::send_event(std::string_view name, std::string_view data, std::string_view id) {
   if (closed_ || state_->gone)
     return false;
   auto events = encode_event(name, data);
+  if (!id.empty())
+    events.insert(0, "id: " + std::string{id} + "\n");
   if (state_->buffered.fetch_add(events.size()) + events.size() > state_->buffer_max) {
     if (!state_->gone.exchange(true)) {
       ++count_->slow_streams_total;
@@ -190,8 +192,8 @@ bool responder::client_gone() const {
   return to_->gone();
 }
 
-bool stream::send_event(std::string_view name, std::string_view data) const {
-  return to_->send_event(name, data);
+bool stream::send_event(std::string_view name, std::string_view data, std::string_view id) const {
+  return to_->send_event(name, data, id);
 }
 
 void stream::close() const {

@@ -105,7 +105,7 @@ public:
 
   ~stream_handle();
 
-  bool send_event(std::string_view name, std::string_view data);
+  bool send_event(std::string_view name, std::string_view data, std::string_view id = {});
 
   void close();
 

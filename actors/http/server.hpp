@@ -25,7 +25,7 @@ public:
 
   /// Sends one event; `name` may be empty, line breaks in `data` are kept. False if the
   /// client is gone. A client that reads so slowly that its buffer is full is dropped.
-  bool send_event(std::string_view name, std::string_view data) const;
+  bool send_event(std::string_view name, std::string_view data, std::string_view id = {}) const;
 
   /// Ends the stream in order. Further events are not sent.
   void close() const;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/journal/node_resources.hpp"
+#include "actors/run/activity_meter.hpp"
 #include "actors/run/entity.hpp"
 #include "actors/wire/shard_messages.hpp"
 #include "runtime/base/limits.hpp"
@@ -55,6 +56,7 @@ struct keeper_counters {
   /// The work in progress now, in messages; see `shard_keeper::publish_load`.
   std::atomic<std::int64_t> load{0};
   std::atomic<std::size_t> backlog_bytes{0};
+  std::shared_ptr<activity_meter> activity = std::make_shared<activity_meter>();
 };
 
 /// What can be broken on purpose, so that tests prove that they would see it. Never set outside

@@ -15,6 +15,7 @@ void sample_saver::flush() {
 }
 
 void sample_saver::tick(unsigned count) {
+  node_.counters().keepers->activity->set_waiting(node_.slots().waiting());
   if (count % 5 == 0)
     save();
   else

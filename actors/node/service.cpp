@@ -8,10 +8,13 @@
 #include "actors/node/later.hpp"
 #include "actors/node/node_status.hpp"
 #include "actors/node/request_threads.hpp"
+#include "actors/node/sample_saver.hpp"
 #include "actors/node/uuid.hpp"
+#include "actors/routes/change_feed.hpp"
 #include "actors/run/process_language.hpp"
 #include "actors/run/shard_rows.hpp"
 #include "runtime/base/log.hpp"
+#include "storage/rocks/rocks_store.hpp"
 
 #include <boost/json.hpp>
 
@@ -33,10 +36,15 @@ public:
     started_ = wall_ms();
     if (auto ok = check_port(); !ok)
       return ok;
-    auto made = node::start(options_);
+    auto made = node::start(options_, [feed = changes_](storage::rocks_options& store) {
+      store.after_write = [feed](const auto& parts) { feed->observe(parts); };
+    });
     if (!made)
       return made.error();
     node_ = std::move(*made);
+    samples_.emplace(*node_);
+    if (node_->cluster())
+      changes_->unseen_shards = [this] { return shards_without_replica(); };
     for (engine::shard_no shard = 0; shard < node_->shards(); ++shard)
       rows_.push_back(std::make_unique<shard_rows>(node_->rows(), shard));
     http::server_options server;
@@ -81,6 +89,7 @@ public:
 
   void drain() override {
     draining_ = true;
+    samples_->flush();
     constexpr auto hand_over_patience = std::chrono::milliseconds{3'000};
     if (auto* cluster = node_->cluster())
       cluster->hand_over(hand_over_patience);
@@ -118,6 +127,8 @@ private:
       deps.rows.rows = [this](engine::shard_no shard) -> const engine::row_reader& {
         return *rows_[shard];
       };
+    deps.changes = changes_;
+    deps.activity = node_->counters().keepers->activity;
     deps.now = wall_ms;
     deps.make_uuid = [] {
       thread_local uuid_source source;
@@ -163,6 +174,14 @@ private:
     return std::nullopt;
   }
 
+  std::vector<engine::shard_no> shards_without_replica() const {
+    std::vector<engine::shard_no> out;
+    for (engine::shard_no shard = 0; shard < node_->shards(); ++shard)
+      if (const auto at = node_->store().position(shard); !at || at->applied == 0)
+        out.push_back(shard);
+    return out;
+  }
+
   std::string describe_slots() const override {
     auto text = node_->slots().describe(static_cast<std::size_t>(options_.process_slots))
                 + " (option --process-slots)";
@@ -192,7 +211,9 @@ private:
   engine::time_ms started_ = 0;
   std::string address_;
   std::atomic<bool> draining_{false};
+  std::shared_ptr<http::change_feed> changes_ = std::make_shared<http::change_feed>();
   std::unique_ptr<node> node_;
+  std::optional<sample_saver> samples_;
   std::vector<std::unique_ptr<shard_rows>> rows_;
   /// In a cluster: reads for clients that wait, apart from new requests.
   std::optional<call_pool> waiting_calls_;

@@ -17,7 +17,7 @@ struct applied_changes {
   using names = std::set<std::string, std::less<>>;
 
   std::vector<engine::views::survey::run_event> runs; ///< begun or ended
-  names progressed; ///< keys of steps, cut behind their run
+  names progressed;                                   ///< keys of steps, cut behind their run
   names workflows;
   names signals;
   bool overflow = false; ///< some were dropped

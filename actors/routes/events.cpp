@@ -99,7 +99,8 @@ private:
     constexpr std::size_t runs_per_event = 30;
     std::vector<engine::shard_no> shards(deps_->rows.shards);
     std::iota(shards.begin(), shards.end(), engine::shard_no{0});
-    const auto since = std::max<engine::time_ms>(1, static_cast<engine::time_ms>(id.time) - overlap_ms);
+    const auto since
+      = std::max<engine::time_ms>(1, static_cast<engine::time_ms>(id.time) - overlap_ms);
     const auto found = engine::views::survey::events_since(deps_->rows, shards, since);
     if (!found || !found->complete || found->runs.size() > runs_max)
       return false;

@@ -23,9 +23,10 @@ std::optional<std::int64_t> filter_number(std::string_view text) {
 
 /// `90s`, `15min`, `1h30m`.
 std::optional<std::int64_t> filter_duration(std::string_view text) {
-  static const std::map<std::string, std::int64_t> units{
-    {"ms", 1},        {"s", 1000},       {"m", 60'000},     {"min", 60'000},
-    {"h", 3'600'000}, {"d", 86'400'000}, {"w", 604'800'000}};
+  static const std::map<std::string, std::int64_t> units{{"ms", 1},         {"s", 1000},
+                                                         {"m", 60'000},     {"min", 60'000},
+                                                         {"h", 3'600'000},  {"d", 86'400'000},
+                                                         {"w", 604'800'000}};
   std::int64_t sum = 0;
   while (!text.empty()) {
     const auto digits = digits_at(text, 0);

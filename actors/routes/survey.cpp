@@ -55,7 +55,14 @@ json_result survey_late(survey_call& call) {
   auto asked = run_query(call.filters, 50, survey_day_ms);
   asked.late_by_ms = std::max(call.filters.duration("by", 0), engine::late_start_ms);
   const auto ok = call.filters.check();
-  return ok ? survey::find_runs(call.deps.rows, asked) : ok.error();
+  auto page = ok ? survey::find_runs(call.deps.rows, asked) : ok.error();
+  if (!page || !call.deps.describe_slots)
+    return page;
+  // Rows do not know who has the process slots.
+  for (auto& run : page->at("elements").as_array())
+    if (run.at("late") == "wait" && run.at("waits_for") == "process")
+      run.at("message").as_string().append("; ").append(call.deps.describe_slots());
+  return page;
 }
 
 json_result survey_active(survey_call& call) {
@@ -157,8 +164,8 @@ json_result survey_history(survey_call& call) {
   if (const auto ok = filters.check(); !ok)
     return ok.error();
   return survey::metric_history(call.deps.rows, asked,
-                                call.deps.samples ? call.deps.samples->unsaved()
-                                                  : std::vector<engine::node_sample>{});
+                                call.deps.activity ? call.deps.activity->sample(now)
+                                                   : std::vector<engine::node_sample>{});
 }
 
 } // namespace

@@ -4,6 +4,7 @@
 #include "runtime/engine/census/entity.hpp"
 #include "runtime/engine/loop/entity.hpp"
 #include "runtime/engine/membership/entity.hpp"
+#include "runtime/engine/metrics/entity.hpp"
 #include "runtime/engine/output_data/entity.hpp"
 #include "runtime/engine/permit/entity.hpp"
 #include "runtime/engine/purge/entity.hpp"
@@ -44,6 +45,7 @@ struct stored_kind : plain_rules {
 
 using breakpoints_kind = stored_kind<engine::breakpoints_memory, engine::load_breakpoints>;
 using loop_part_kind = stored_kind<engine::loop_part_memory, engine::load_loop_part>;
+using metrics_kind = stored_kind<engine::metrics_memory, engine::load_metrics>;
 using output_data_kind = stored_kind<engine::output_data_memory, engine::load_output_data>;
 using permits_kind = stored_kind<engine::permits_memory, engine::load_permits>;
 using purge_kind = stored_kind<engine::purge_memory, engine::load_purge>;

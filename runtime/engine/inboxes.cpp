@@ -2,6 +2,7 @@
 #include "runtime/engine/census/entity.hpp"
 #include "runtime/engine/loop/entity.hpp"
 #include "runtime/engine/membership/entity.hpp"
+#include "runtime/engine/metrics/entity.hpp"
 #include "runtime/engine/output_data/entity.hpp"
 #include "runtime/engine/permit/entity.hpp"
 #include "runtime/engine/purge/entity.hpp"
@@ -41,10 +42,10 @@ constexpr bool inboxes_cover(std::type_identity<std::variant<Messages...>>) {
   return (is_in_an_inbox<Messages, Inboxes...>() && ...);
 }
 
-static_assert(
-  inboxes_cover<breakpoint_inbox, census_inbox, loop_inbox, membership_inbox, output_data_inbox,
-                permit_inbox, purge_inbox, run_inbox, schedule_inbox, signal_inbox, step_inbox,
-                template_inbox, trigger_inbox, workflow_inbox>(std::type_identity<message>{}));
+static_assert(inboxes_cover<breakpoint_inbox, census_inbox, loop_inbox, membership_inbox,
+                            metrics_inbox, output_data_inbox, permit_inbox, purge_inbox, run_inbox,
+                            schedule_inbox, signal_inbox, step_inbox, template_inbox, trigger_inbox,
+                            workflow_inbox>(std::type_identity<message>{}));
 
 } // namespace
 

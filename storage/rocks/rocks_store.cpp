@@ -65,7 +65,10 @@ public:
   // -- writes -----------------------------------------------------------------
 
   status write(const std::vector<shard_write>& parts, bool sync) override {
-    return contain_write([&] { return write_batch(parts, sync); });
+    auto ok = contain_write([&] { return write_batch(parts, sync); });
+    if (ok && options_.after_write)
+      options_.after_write(parts);
+    return ok;
   }
 
   status install(shard_id shard, shard_snapshot& from) override {

@@ -33,6 +33,8 @@ struct rocks_options {
   /// Free space below which erasing any of them does.
   std::uint64_t scarce_bytes = 0;
 
+  /// Called on the writing thread after each batch, when its rows can be read. Must not wait.
+  std::function<void(const std::vector<shard_write>&)> after_write{};
   /// For tests: asked before every batch. `ec::unavailable` refuses it; any other error counts as
   /// a failed write.
   std::function<status(std::size_t bytes)> before_write{};

@@ -4,6 +4,7 @@
 #include "runtime/engine/census/entity.hpp"
 #include "runtime/engine/loop/entity.hpp"
 #include "runtime/engine/membership/entity.hpp"
+#include "runtime/engine/metrics/entity.hpp"
 #include "runtime/engine/output_data/entity.hpp"
 #include "runtime/engine/permit/entity.hpp"
 #include "runtime/engine/purge/entity.hpp"
@@ -117,6 +118,8 @@ result<engine_world::memory> engine_world::load(const engine::envelope& letter) 
       return wrap(engine::load_breakpoints(letter.to, rows));
     case engine::entity_kind::permits:
       return wrap(engine::load_permits(letter.to, rows));
+    case engine::entity_kind::metrics:
+      return wrap(engine::load_metrics(letter.to, rows));
     case engine::entity_kind::output_data:
       return wrap(engine::load_output_data(letter.to, rows));
     case engine::entity_kind::step:

@@ -4,6 +4,7 @@
 #include "runtime/engine/census/state.hpp"
 #include "runtime/engine/loop/state.hpp"
 #include "runtime/engine/membership/state.hpp"
+#include "runtime/engine/metrics/state.hpp"
 #include "runtime/engine/output_data/state.hpp"
 #include "runtime/engine/permit/state.hpp"
 #include "runtime/engine/purge/state.hpp"
@@ -194,7 +195,7 @@ private:
                    engine::loop_part_memory, engine::purge_memory, engine::schedule_memory,
                    engine::census_memory, engine::cluster_memory, engine::template_memory,
                    engine::breakpoints_memory, engine::signal_memory, engine::triggers_memory,
-                   engine::output_data_memory, engine::permits_memory>;
+                   engine::output_data_memory, engine::permits_memory, engine::metrics_memory>;
 
   struct letter_of {
     engine::envelope letter;

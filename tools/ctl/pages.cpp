@@ -172,31 +172,6 @@ void append_facts(fact_sheet& sheet, const json_value& facts, const std::string&
   }
 }
 
-/// The last column is the one that must not be cut: it goes on in lines below.
-void wrap_last_column(table& x, const look& how) {
-  constexpr std::size_t readable = 30;
-  std::size_t used = 0;
-  for (std::size_t i = 0; i + 1 < x.head.size(); ++i) {
-    auto widest = width_of(x.head[i]);
-    for (const auto& row : x.rows)
-      widest = std::max(widest, width_of(row[i]));
-    used += widest + 2;
-  }
-  if (how.width < used + readable)
-    return;
-  std::vector<std::vector<std::string>> wrapped;
-  for (auto& row : x.rows) {
-    const auto lines = wrap(row.back(), how.width - used);
-    row.back() = lines.front();
-    wrapped.push_back(row);
-    for (std::size_t i = 1; i < lines.size(); ++i) {
-      wrapped.emplace_back(x.head.size());
-      wrapped.back().back() = lines[i];
-    }
-  }
-  x.rows = std::move(wrapped);
-}
-
 /// Empty if there are none.
 std::string reasons_table(const json_value& answer, const std::string& step_id, std::int64_t now_ms,
                           const look& how) {
@@ -221,14 +196,38 @@ std::string reasons_table(const json_value& answer, const std::string& step_id, 
 }
 
 /// How to see the next page of a list; empty on the last one.
+} // namespace
+
+void wrap_last_column(table& x, const look& how) {
+  constexpr std::size_t readable = 30;
+  std::size_t used = 0;
+  for (std::size_t i = 0; i + 1 < x.head.size(); ++i) {
+    auto widest = width_of(x.head[i]);
+    for (const auto& row : x.rows)
+      widest = std::max(widest, width_of(row[i]));
+    used += widest + 2;
+  }
+  if (how.width < used + readable)
+    return;
+  std::vector<std::vector<std::string>> wrapped;
+  for (auto& row : x.rows) {
+    const auto lines = wrap(row.back(), how.width - used);
+    row.back() = lines.front();
+    wrapped.push_back(row);
+    for (std::size_t i = 1; i < lines.size(); ++i) {
+      wrapped.emplace_back(x.head.size());
+      wrapped.back().back() = lines[i];
+    }
+  }
+  x.rows = std::move(wrapped);
+}
+
 std::string more_text(const json_value& answer) {
   const auto& info = member(answer, "page_info");
   if (text_of(info, "has_next_page") != "true")
     return {};
   return "There are more; with -n N, or --after " + one_line(text_of(info, "end_cursor")) + ".\n";
 }
-
-} // namespace
 
 std::string param_text(const json_value& param) {
   for (auto key : {"evaluated_result", "value"})
@@ -248,7 +247,9 @@ std::string active_runs_page(const json_value& answer, std::int64_t now_ms, cons
                          text_of(x, "workflow_instance_id"), text_of(x, "workflow_run_id"),
                          time_text(number_of(x, "create_time")),
                          span_text(number_of(x, "start_time"), number_of(x, "end_time"), now_ms),
-                         one_line(text_of(x, "message"))});
+                         one_line(text_of(x, "message") == "runs" && !text_of(x, "step_id").empty()
+                                    ? "runs " + text_of(x, "step_id")
+                                    : text_of(x, "message"))});
   if (runs.rows.empty())
     return "No run is active. All workflows: tutti ps --all\n";
   return render(runs, how) + more_text(answer);

@@ -46,4 +46,10 @@ std::string node_page(const json_value& answer, const look& how);
 /// The evaluated value of a param, or its literal or expression, in one line.
 std::string param_text(const json_value& param);
 
+/// The last column is the one that must not be cut: it goes on in lines below.
+void wrap_last_column(table& x, const look& how);
+
+/// How to get the next page of a list; empty if there is none.
+std::string more_text(const json_value& answer);
+
 } // namespace tutti::ctl

@@ -16,7 +16,8 @@ result<json_value> get_list(const server_link& link, const std::string& target, 
     return all;
   auto& elements = all->as_object().at("elements").as_array();
   auto& info = all->as_object().at("page_info");
-  for (std::int64_t pages = 1; pages < count && std::ssize(elements) < count; ++pages) {
+  constexpr std::int64_t pages_max = 200;
+  for (std::int64_t pages = 1; pages < pages_max && std::ssize(elements) < count; ++pages) {
     auto next = text_of(info, "end_cursor");
     if (text_of(info, "has_next_page") != "true" || next == cursor)
       break;

@@ -2,6 +2,7 @@
 
 #include "tools/ctl/locate.hpp"
 #include "tools/ctl/restart_request.hpp"
+#include "tools/ctl/verbs/on_call.hpp"
 
 namespace tutti::ctl {
 
@@ -77,6 +78,8 @@ constexpr std::string_view breakpoints_path = "/api/v3/workflows/steps/breakpoin
 } // namespace
 
 exit_code resume_verb(const invocation& call) {
+  if (is_bulk_pause(call))
+    return pause_matching(call, false);
   auto asked = read_step(call);
   if (!asked && call.given.words.size() == 1
       && call.given.words.front().find('/') == std::string::npos)

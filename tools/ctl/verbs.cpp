@@ -1,6 +1,7 @@
 #include "tools/ctl/verbs.hpp"
 
 #include "config/options/nearest.hpp"
+#include "tools/ctl/verbs/on_call.hpp"
 
 #include <algorithm>
 
@@ -191,15 +192,13 @@ std::vector<verb> running_verbs() {
 
 std::vector<verb> looking_verbs() {
   return {
-    {"ps",
-     "",
-     0,
-     0,
-     {{"number", 'n', "N", "show at most N, 1 to 200; 20 by default"},
-      {"all", 'a', "", "all workflows, not only what runs now"},
-      {"after", 0, "CURSOR", "show the next page, as the last line of a list says"}},
-     "list active runs, or all workflows",
-     "",
+    {"ps", "", 0, 0,
+     with_filter_flags(
+       {{"number", 'n', "N", "show at most N, 1 to 200; 20 by default"},
+        {"all", 'a', "", "all workflows, not only what runs now"},
+        {"after", 0, "CURSOR", "show the next page, as the last line of a list says"},
+        {"status", 0, "LIST", "queued, running; with --all also failed, paused, ..."}}),
+     "list active runs, or all workflows", "",
      "  tutti ps\n"
      "  tutti ps --all -n 100\n"
      "  tutti ps -o json | jq -r '.elements[].workflow_id'\n",
@@ -261,17 +260,18 @@ std::vector<verb> acting_verbs() {
      "ID [INSTANCE [STEP]]",
      1,
      3,
-     {},
+     {{"all", 'a', "", "all runs of the workflow, queued ones too"}},
      "stop an instance or a step in good order",
      stop_help,
      "  tutti stop backfill\n"
+     "  tutti stop backfill --all\n"
      "  tutti stop backfill 3 load\n",
      stop_verb},
     {"kill",
      "ID INSTANCE [STEP]",
      1,
      3,
-     {},
+     {{"all", 'a', "", "all runs of the workflow, queued ones too"}},
      "end an instance or a step as failed",
      kill_help,
      "  tutti kill backfill 3\n",
@@ -309,22 +309,12 @@ std::vector<verb> acting_verbs() {
      "  tutti break backfill load\n"
      "  tutti break backfill load --remove\n",
      break_verb},
-    {"pause",
-     "ID",
-     1,
-     1,
-     {},
-     "let no run of a workflow begin",
-     pause_help,
-     "  tutti pause backfill\n",
+    {"pause", "[ID]", 0, 1, bulk_pause_flags(), "let no run of a workflow begin", pause_help,
+     "  tutti pause backfill\n"
+     "  tutti pause --tag warehouse --dry-run\n",
      pause_verb},
-    {"resume",
-     "ID [INSTANCE STEP]",
-     1,
-     3,
-     {},
-     "let a paused workflow, or a step at a breakpoint, go on",
-     resume_help,
+    {"resume", "[ID [INSTANCE STEP]]", 0, 3, bulk_pause_flags(),
+     "let a paused workflow, or a step at a breakpoint, go on", resume_help,
      "  tutti resume backfill\n"
      "  tutti resume backfill 3 load\n",
      resume_verb},
@@ -502,7 +492,7 @@ exit_code act(const verb& x, const std::vector<std::string>& texts, surroundings
 const std::vector<verb>& verb_table() {
   static const std::vector<verb> table = [] {
     auto all = running_verbs();
-    for (const auto& part : {looking_verbs(), acting_verbs()})
+    for (const auto& part : {looking_verbs(), on_call_verbs(), acting_verbs()})
       all.insert(all.end(), part.begin(), part.end());
     return all;
   }();

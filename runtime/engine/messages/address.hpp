@@ -40,6 +40,8 @@ enum class entity_kind : std::uint8_t {
   schedule = 40,
   /// Counts and visits the workflows of the shard `instance_id`.
   census = 41,
+  /// The history of what the nodes count; the only one of its kind.
+  metrics = 50,
 };
 
 /// Iterations are placed in contiguous chunks of this size. On disk for ever: a bit of a 64-bit

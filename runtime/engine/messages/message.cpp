@@ -73,7 +73,7 @@ std::string_view name_of(const message& x) {
     "pod_update",           "put_output_data",   "ask_output_data",     "output_data_told",
     "pause_workflow",       "set_schedule",      "start_scheduled",     "scheduled_started",
     "purge_runs",           "runs_purged",       "ask_parent",          "release_child",
-    "count_workflow"};
+    "count_workflow",       "save_samples"};
   return names[x.index()];
 }
 

@@ -4,6 +4,7 @@
 #include "runtime/cluster/membership.hpp"
 #include "runtime/engine/messages/action.hpp"
 #include "runtime/engine/messages/breakpoint.hpp"
+#include "runtime/engine/messages/metrics.hpp"
 #include "runtime/engine/messages/permit.hpp"
 #include "runtime/engine/messages/remote.hpp"
 #include "runtime/engine/messages/retention.hpp"
@@ -675,7 +676,8 @@ using message = std::variant<
   signal_announced, set_signal_triggers, await_triggers, tidy_trigger, bypass_signals, hold_start,
   ask_permits, permits_given, return_permits, change_tag_permit, http_answered, pod_update,
   put_output_data, ask_output_data, output_data_told, pause_workflow, set_schedule, start_scheduled,
-  scheduled_started, purge_runs, runs_purged, ask_parent, release_child, count_workflow>;
+  scheduled_started, purge_runs, runs_purged, ask_parent, release_child, count_workflow,
+  save_samples>;
 
 using message_ptr = std::shared_ptr<const message>;
 

@@ -16,8 +16,9 @@ inline constexpr std::int64_t promised_delay_ms = 60'000;
 
 /// Upper bounds of the buckets of start delays; one more bucket has the rest. Part of the format.
 inline constexpr auto delay_bounds_ms = std::to_array<std::int64_t>(
-  {2,    5,    10,   20,   30,     50,     70,     100,    150,    200,    300,     400,     500, 700,
-   1000, 1500, 2000, 3000, 5000, 7000, 10'000, 15'000, 20'000, 30'000, 45'000, 60'000, 120'000, 300'000});
+  {2,      5,      10,     20,     30,     50,     70,      100,    150,  200,
+   300,    400,    500,    700,    1000,   1500,   2000,    3000,   5000, 7000,
+   10'000, 15'000, 20'000, 30'000, 45'000, 60'000, 120'000, 300'000});
 
 /// Adds the counts and keeps the larger maxima.
 void merge_sample(node_sample& into, const node_sample& x);

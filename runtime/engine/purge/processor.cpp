@@ -1,5 +1,6 @@
 #include "runtime/engine/purge/processor.hpp"
 
+#include "runtime/engine/index/state.hpp"
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
@@ -169,6 +170,9 @@ status purge_processor::erase_found(std::string key, std::string_view value) {
     return foreign.error();
   if (*foreign)
     return unit{};
+  if (const auto run = key[0] == 'S' ? rows::parse_run_key(key) : std::nullopt)
+    if (const auto summary = model::decode<run_summary>(value))
+      erase_row(rows::ended_run(run->workflow_id, run->instance_id, run->run_id, *summary));
   if (key[0] == 's') {
     // Only steps with params can have had a process.
     auto attempt = model::decode<step_state>(value);

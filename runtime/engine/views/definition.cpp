@@ -364,6 +364,8 @@ result<workflow_count> count_workflows(const shard_reader& from, std::string_vie
   return out;
 }
 
+} // namespace
+
 result<json::object> list_entry(const shard_reader& from, const workflow_state& x) {
   json::object out{{"workflow_id", text(x.workflow_id)}};
   auto version = read_version(from, x.workflow_id, x.latest_version);
@@ -382,10 +384,12 @@ result<json::object> list_entry(const shard_reader& from, const workflow_state& 
     return schedule.error();
   if (*schedule)
     put_time(out, "next_execution_time", next_run(**schedule));
+  if (x.paused)
+    out["paused"] = true;
+  if (const auto& due = x.snapshot.properties.due)
+    out["due"] = text(*due);
   return out;
 }
-
-} // namespace
 
 json_result workflows(const shard_reader& from, std::int64_t first, std::string_view cursor) {
   auto [begin, end] = rows::table('W');

@@ -1,5 +1,6 @@
 #include "runtime/engine/views/page.hpp"
 #include "runtime/engine/views/rows.hpp"
+#include "runtime/engine/views/why.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -168,6 +169,22 @@ status list_runs(const shard_reader& from, bool queued, listed_run last, std::si
   return unit{};
 }
 
+/// Says what holds up a run that has begun; one that just works keeps its message.
+status add_hold_up(json::object& out, const shard_reader& from, const run_name& name) {
+  const auto view = read_run(from, name);
+  const auto attempts = view ? latest_attempts(from, *view) : view.error();
+  const auto cause = attempts ? reasons::main_reason(from, *view, *attempts) : attempts.error();
+  if (!cause)
+    return cause.error().code == ec::not_found ? status{unit{}} : status{cause.error()};
+  if (cause->step_id.empty())
+    return unit{};
+  out["step_id"] = text(cause->step_id);
+  out["waits_for"] = text(cause->waits_for);
+  if (cause->held_up || cause->waits_for == "nothing")
+    out["message"] = text(cause->step_id + ": " + cause->message);
+  return unit{};
+}
+
 /// The status and times come from the run itself where it is known already.
 result<json::object> active_json(const shard_reader& from, const listed_run& run) {
   auto& name = run.name;
@@ -193,6 +210,15 @@ result<json::object> active_json(const shard_reader& from, const listed_run& run
                           + now.ending->caller + "]");
   else
     out["message"] = now.launched ? "runs" : "is about to begin";
+  if (run.place != 0) {
+    const auto workflow = read_workflow(from, name.workflow_id);
+    if (workflow && *workflow && (*workflow)->paused)
+      out["message"].as_string().append("; the workflow is paused");
+    out["waits_for"] = "queue";
+  } else if (now.launched && !now.ending) {
+    if (auto ok = add_hold_up(out, from, name); !ok)
+      return ok.error();
+  }
   return out;
 }
 

@@ -96,6 +96,9 @@ inline json::value text(std::string_view x) {
   return json::value(json::string_view{x.data(), x.size()});
 }
 
+/// A workflow as an element of a list.
+result<json::object> list_entry(const shard_reader& from, const workflow_state& x);
+
 /// Adds a member unless it is 0 or absent.
 void put_time(json::object& out, std::string_view name, std::int64_t time);
 

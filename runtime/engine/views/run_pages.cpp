@@ -4,6 +4,7 @@
 #include "runtime/engine/rows/retention.hpp"
 #include "runtime/engine/views/page.hpp"
 #include "runtime/engine/views/rows.hpp"
+#include "runtime/engine/views/survey/survey.hpp"
 
 /// Finding runs: of an instance, of a workflow or loop, and by request id.
 namespace tutti::engine::views {
@@ -156,6 +157,29 @@ json_result instances(const shard_reader& from, const std::string& workflow_id,
                    [&](std::int64_t id, page_budget& budget) {
                      return run_element(from, {workflow_id, id, 0}, aggregated, budget);
                    });
+}
+
+json_result survey::find_instances(const shard_reader& from, const std::string& workflow_id,
+                                   const page_request& page, bool aggregated, const query& asked) {
+  auto ids = instance_ids(from, workflow_id);
+  if (!ids)
+    return ids.error();
+  auto out = read_page(
+    page, range_of(page, ids->highest, ids->lowest), page_order::oldest_first,
+    [&](std::int64_t id, page_budget& budget) -> json_result {
+      const auto wanted = instance_matches(from, workflow_id, id, asked);
+      if (!wanted)
+        return wanted.error();
+      return *wanted ? run_element(from, {workflow_id, id, 0}, aggregated, budget) : json::value{};
+    });
+  if (!out)
+    return out;
+  // The matches are counted only when one page has them all.
+  const auto& info = out->at("page_info");
+  const auto whole = info.at("has_next_page") == false && info.at("has_previous_page") == false;
+  out->at("total_count") = whole ? json::value(out->at("elements").as_array().size())
+                                 : json::value{};
+  return out;
 }
 
 json_result run_of_request(const shard_reader& from, const std::string& workflow_id,

@@ -124,7 +124,48 @@ result<std::vector<reason>> reasons_of(const shard_reader& from, const run_view&
   return of_steps(from, view, *attempts, {at});
 }
 
+/// How much an attempt says about its run; 0 = nothing.
+int weight_of(const step_state& attempt) {
+  using enum model::step_status;
+  const auto x = attempt.state.status;
+  if (attempt.attempt == 0 || model::is_complete(x))
+    return 0;
+  if (model::is_terminal(x) && !model::is_retryable(x))
+    return x == stopped ? 1 : 7;
+  if (attempt.loop && !(attempt.loop->failed.empty() && attempt.loop->with_errors.empty()))
+    return 6;
+  if (x == paused)
+    return 5;
+  if (x != running && x != finishing)
+    return 4;
+  return attempt.loop || attempt.repeat || attempt.child ? 3 : 2;
+}
+
 } // namespace
+
+result<reason> main_reason(const shard_reader& from, const run_view& view,
+                           const std::vector<step_state>& attempts) {
+  constexpr std::int64_t reads_max = 10;
+  const auto over = is_terminal(view.state.status);
+  if (!over && !view.state.launched)
+    return queue_reason(from, view);
+  if (view.state.ending)
+    return ending_run(view);
+  std::size_t best = 0;
+  auto weight = 0;
+  for (std::size_t i = 0; i < attempts.size(); ++i)
+    if (view.in_dag[i] && weight_of(attempts[i]) > weight) {
+      best = i;
+      weight = weight_of(attempts[i]);
+    }
+  if (over && !view.state.launched && !view.state.timeline.empty())
+    return reason{"run", {}, "nothing", failure_message(view.state.timeline)};
+  if (over && weight <= 1)
+    return ended_run(view, attempts);
+  if (weight == 0)
+    return reason{"run", {}, "nothing", "it runs"};
+  return std::move(of_steps(from, view, attempts, {best}, reads_max).front());
+}
 
 } // namespace reasons
 
@@ -136,8 +177,12 @@ json_result why(const shard_reader& from, const run_name& name, const std::strin
   if (!found)
     return found.error();
   json::array list;
-  for (auto& x : *found)
-    list.push_back(reasons::reason_json(x));
+  for (auto& x : *found) {
+    auto one = reasons::reason_json(x);
+    if (auto ok = reasons::add_remedy(one, from, *view, x); !ok)
+      return ok.error();
+    list.push_back(std::move(one));
+  }
   return json::value(json::object{{"workflow_id", text(view->name.workflow_id)},
                                   {"workflow_instance_id", view->name.instance_id},
                                   {"workflow_run_id", view->name.run_id},

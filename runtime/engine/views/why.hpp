@@ -19,6 +19,7 @@ struct reason {
   std::int64_t until = 0;
   /// It does more than work or sleep, so the steps above it repeat this reason.
   bool held_up = false;
+  std::int64_t position = 0; ///< in the queue; 0 = not known
 };
 
 inline std::string number(std::int64_t n, std::string_view one, std::string_view many) {
@@ -38,6 +39,29 @@ std::string signals_text(const step_state& attempt);
 /// One reason for each step at `positions`. The steps share one budget of reads in runs below them.
 std::vector<reason> of_steps(const shard_reader& from, const run_view& view,
                              const std::vector<step_state>& attempts,
-                             const std::vector<std::size_t>& positions);
+                             const std::vector<std::size_t>& positions,
+                             std::int64_t reads_max = 2000);
+
+/// The one reason that says most about a run, for lists.
+result<reason> main_reason(const shard_reader& from, const run_view& view,
+                           const std::vector<step_state>& attempts);
+
+/// Adds `command`, `action`, `position` and `ahead` where the reason has them.
+status add_remedy(json::object& out, const shard_reader& from, const run_view& view,
+                  const reason& why);
+
+/// These add `command` and `action`.
+void offer_restart(json::object& out, const run_name& run);
+void offer_resume(json::object& out, const std::string& workflow_id);
+void offer_resume(json::object& out, const entity_id& step, std::int64_t attempt);
+
+/// The three members that name a run.
+json::object run_json(const run_name& run);
+
+/// Quoted where a shell would change it.
+std::string shell_word(const std::string& text);
+
+/// The arguments of `tutti` that announce the first signal that an attempt lacks.
+std::string signal_command(const step_state& attempt);
 
 } // namespace tutti::engine::views::reasons

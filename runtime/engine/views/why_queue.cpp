@@ -21,16 +21,17 @@ result<std::int64_t> place_in_queue(const shard_reader& from, const run_name& na
   return place <= places_counted_max ? place : 0;
 }
 
-result<std::string> place_text(const shard_reader& from, const run_name& name,
-                               std::int64_t queued) {
+/// 0 = too far from both ends.
+result<std::int64_t> position_in_queue(const shard_reader& from, const run_name& name,
+                                       std::int64_t queued) {
   for (const auto from_back : {false, true}) {
     auto place = place_in_queue(from, name, from_back);
     if (!place)
       return place.error();
     if (*place != 0)
-      return "place " + std::to_string(from_back ? queued + 1 - *place : *place);
+      return from_back ? queued + 1 - *place : *place;
   }
-  return "a place behind the first " + std::to_string(places_counted_max);
+  return std::int64_t{0};
 }
 
 std::string queue_text(const workflow_state& state, const std::string& place) {
@@ -67,11 +68,15 @@ result<reason> queue_reason(const shard_reader& from, const run_view& view) {
   auto state = read_workflow(from, view.name.workflow_id);
   if (!state)
     return state.error();
-  auto place = place_text(from, name, *state ? (*state)->queued_count : 0);
+  auto place = position_in_queue(from, name, *state ? (*state)->queued_count : 0);
   if (!place)
     return place.error();
   out.held_up = true;
-  out.message = queue_text(state->value_or(workflow_state{}), *place);
+  out.position = *place;
+  out.message = queue_text(state->value_or(workflow_state{}),
+                           *place != 0
+                             ? "place " + std::to_string(*place)
+                             : "a place behind the first " + std::to_string(places_counted_max));
   return out;
 }
 

@@ -27,26 +27,34 @@ std::string fitting_text(const model::signal_match_param& wanted) {
 
 /// Words for a shell.
 std::string command_text(const model::signal_dependency& x) {
-  auto word = [](const std::string& text) {
-    auto plain = text.find_first_not_of("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                        "0123456789_-./=")
-                 == std::string::npos;
-    if (text.find_first_of("$`\"\\!") == std::string::npos)
-      return plain ? text : "\"" + text + "\"";
-    // A shell would expand these inside double quotes.
-    std::string quoted = "'";
-    for (const char c : text)
-      quoted += c == '\'' ? std::string{"'\\''"} : std::string(1, c);
-    return quoted + "'";
-  };
-  auto out = word(x.name);
+  auto out = shell_word(x.name);
   if (x.match_params)
     for (auto& [name, wanted] : *x.match_params)
-      out += " -p " + word(name + "=" + fitting_text(wanted));
+      out += " -p " + shell_word(name + "=" + fitting_text(wanted));
   return out;
 }
 
 } // namespace
+
+std::string shell_word(const std::string& text) {
+  auto plain = text.find_first_not_of("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                                      "0123456789_-./=")
+               == std::string::npos;
+  if (text.find_first_of("$`\"\\!") == std::string::npos)
+    return plain ? text : "\"" + text + "\"";
+  // A shell would expand these inside double quotes.
+  std::string quoted = "'";
+  for (const char c : text)
+    quoted += c == '\'' ? std::string{"'\\''"} : std::string(1, c);
+  return quoted + "'";
+}
+
+std::string signal_command(const step_state& attempt) {
+  for (const auto& x : *attempt.dependencies->dependencies)
+    if (x.status == model::signal_match_status::pending)
+      return "signal " + command_text(x);
+  return {};
+}
 
 std::string signals_text(const step_state& attempt) {
   constexpr std::size_t shown_max = 5;

@@ -14,8 +14,6 @@ namespace {
 
 /// What a look into a loop may cost: each iteration is a few reads.
 constexpr std::int64_t iterations_looked_at_max = 100;
-/// Runs below that one answer reads in search of causes, over all steps and levels.
-constexpr std::int64_t runs_below_max = 2000;
 /// Finding a place in a queue counts as this many runs below.
 constexpr std::int64_t queue_cost = 100;
 
@@ -367,8 +365,8 @@ std::string cause_in(const shard_reader& from, const run_name& name, std::int64_
 
 std::vector<reason> of_steps(const shard_reader& from, const run_view& view,
                              const std::vector<step_state>& attempts,
-                             const std::vector<std::size_t>& positions) {
-  auto reads_left = runs_below_max;
+                             const std::vector<std::size_t>& positions, std::int64_t reads_max) {
+  auto reads_left = reads_max;
   const step_reasons steps{from, view, attempts, reads_left};
   std::vector<reason> out;
   out.reserve(positions.size());

@@ -36,6 +36,8 @@ status workflow_processor::on(const delete_workflow& x) {
   if (state.signal_triggers)
     send(triggers_entity(state.workflow_id), set_signal_triggers{});
   begin_deletion(x.caller);
+  if (auto ok = update_catalog(); !ok)
+    return ok;
   if (auto ok = update_schedule(); !ok)
     return ok;
   if (all_speak(actions_protocol, ctx_))

@@ -22,6 +22,10 @@ status workflow_processor::on(const pause_workflow& x) {
                     + " queued runs";
   if (x.paused != state.paused) {
     state.paused = x.paused;
+    state.pause_time = x.paused ? ctx_.now : 0;
+    state.paused_by = x.paused ? x.caller : std::string{};
+    if (auto ok = update_catalog(); !ok)
+      return ok;
     touch();
     note(x.caller, event.message);
   }

@@ -122,6 +122,7 @@ private:
   result<std::optional<error>> trigger_flaw(const start_run& x, std::int64_t version);
   void note_refused_trigger(const start_run& x, const error& why);
   status update_schedule();
+  status update_catalog();
   result<std::size_t> superseded_count(const start_scheduled& x) const;
   result<scheduled_started> start_due(const start_scheduled& x);
   status fire_own_schedule();

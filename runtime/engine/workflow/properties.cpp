@@ -35,6 +35,8 @@ model::properties updated(model::properties now,
     keep(now.time_trigger_disabled, given.time_trigger_disabled);
     keep(now.retention, given.retention);
     keep(now.description, given.description);
+    if (given.due)
+      now.due = given.due->empty() ? std::nullopt : given.due;
   }
   if (request.reset_run_strategy_rule)
     now.run_strategy.reset();

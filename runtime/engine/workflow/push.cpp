@@ -28,6 +28,7 @@ model::properties_snapshot workflow_processor::merged(const push_definition& x) 
   props.run_strategy = given.run_strategy;
   props.step_concurrency = given.step_concurrency;
   props.alerting = given.alerting;
+  props.due = given.due && given.due->empty() ? std::nullopt : given.due;
   // Taken also when nothing changed, as recorded answers show.
   next.author = x.author;
   // The time of a snapshot is its version, so it must move on.

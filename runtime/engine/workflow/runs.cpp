@@ -52,6 +52,7 @@ void workflow_processor::record_admission(run_ref run, run_summary summary) {
             rows::run_reference{.instance_id = run.first, .run_id = run.second});
   if (is_terminal(summary.status)) {
     state.blocking_failures += blocks(state, summary) ? 1 : 0;
+    index_run(state, run.first, run.second, summary, out_.rows);
     plan_expiry(run.first);
   } else if (summary.queued) {
     mem_.queue.insert(std::lower_bound(mem_.queue.begin(), mem_.queue.end(), run), run);
@@ -86,6 +87,7 @@ void workflow_processor::record_end(run_ref run, run_summary summary) {
     erase_row(rows::active(mem_.state.workflow_id, run.first, run.second));
   }
   mem_.state.blocking_failures += blocks(mem_.state, summary) ? 1 : 0;
+  index_run(mem_.state, run.first, run.second, summary, out_.rows);
   plan_expiry(run.first);
   summaries_[run] = std::move(summary);
   touch();

@@ -1,3 +1,4 @@
+#include "runtime/engine/index/update.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/build.hpp"
@@ -155,7 +156,11 @@ status workflow_processor::admit(run_spec spec, const model::initiator& by, arri
   if (spec.is_child)
     tell_parent_started(spec);
   const run_ref run{spec.instance_id, spec.run_id};
+  const auto definition = definition_of(spec.version_id);
+  if (!definition)
+    return definition.error();
   auto summary = summary_for(spec);
+  plan_run(summary, spec, mem_.state, (*definition)->workflow);
   create_run request;
   if (auto why = refusal_of_strategy(spec, order)) {
     request.ended_as = summary.status = run_status::stopped;
@@ -197,7 +202,11 @@ void workflow_processor::free_tags_above(const run_spec& queued) {
 status workflow_processor::admit_failed(run_spec spec, const model::initiator& by,
                                         const error& why) {
   complete(spec, ctx_.now);
+  const auto definition = definition_of(spec.version_id);
+  if (!definition)
+    return definition.error();
   auto summary = summary_for(spec);
+  plan_run(summary, spec, mem_.state, (*definition)->workflow);
   summary.status = run_status::failed;
   summary.end_time = ctx_.now;
   record_admission({spec.instance_id, spec.run_id}, std::move(summary));

@@ -165,6 +165,8 @@ struct workflow_state {
   std::int64_t last_ended_instance = 0;
   std::int64_t last_ended_run = 0;
   model::run_status last_status = model::run_status::created;
+  std::int64_t pause_time = 0;
+  std::string paused_by;
   bool signal_triggers = false; ///< some are in force
   bool paused = false;          ///< queued runs wait, also where there is room
   /// Of all versions; none: not known (step_tags.hpp).
@@ -196,7 +198,8 @@ struct workflow_state {
       field(17, "deleted_instance_id", &self::deleted_instance_id),
       field(50, "last_ended_instance", &self::last_ended_instance),
       field(51, "last_ended_run", &self::last_ended_run),
-      field(52, "last_status", &self::last_status),
+      field(52, "last_status", &self::last_status), field(53, "pause_time", &self::pause_time),
+      field(54, "paused_by", &self::paused_by),
       field(40, "signal_triggers", &self::signal_triggers),
       field(41, "step_tags", &self::step_tags), field(42, "paused", &self::paused),
       field(43, "stops", &self::stops), field(44, "last_stop_number", &self::last_stop_number),

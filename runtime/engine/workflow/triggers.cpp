@@ -1,3 +1,4 @@
+#include "runtime/engine/index/update.hpp"
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 
@@ -9,7 +10,19 @@ namespace tutti::engine {
 /// Puts in force what the active version and the properties say now.
 status workflow_processor::update_triggers() {
   auto ok = update_signal_triggers();
+  if (ok)
+    ok = update_catalog();
   return ok ? update_schedule() : ok;
+}
+
+status workflow_processor::update_catalog() {
+  const auto& state = mem_.state;
+  if (state.latest_version == 0)
+    return index_workflow(state, nullptr, *ctx_.rows, out_.rows);
+  const auto definition = definition_of(state.active_version != 0 ? state.active_version
+                                                                  : state.latest_version);
+  return definition ? index_workflow(state, &(*definition)->workflow, *ctx_.rows, out_.rows)
+                    : definition.error();
 }
 
 /// Tells the triggers of the active version, unless there are none and were none.

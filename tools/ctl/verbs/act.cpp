@@ -2,6 +2,7 @@
 #include "tools/ctl/restart_request.hpp"
 #include "tools/ctl/step_action.hpp"
 #include "tools/ctl/verb.hpp"
+#include "tools/ctl/verbs/on_call.hpp"
 
 namespace tutti::ctl {
 
@@ -40,6 +41,8 @@ std::string page_of(const json_value& answer) {
 }
 
 exit_code end_instance(const invocation& call, std::string_view action, bool instance_needed) {
+  if (call.given.has("all"))
+    return act_on_all_runs(call, action);
   auto asked = read_target(call, instance_needed);
   if (!asked)
     return report_usage(call.err(), action, asked.error().message);
@@ -57,6 +60,8 @@ exit_code end_instance(const invocation& call, std::string_view action, bool ins
   if (member(*answer, "completed") == json_value(false))
     page += "Next: tutti watch " + name_of(*known) + "\n";
   print(call, *answer, page);
+  if (asked->instance_id == 0)
+    mention_other_runs(call, known->workflow_id, known->instance_id);
   return exit_code::ok;
 }
 
@@ -81,7 +86,7 @@ exit_code pause_workflow(const invocation& call, bool paused) {
 }
 
 exit_code pause_verb(const invocation& call) {
-  return pause_workflow(call, true);
+  return is_bulk_pause(call) ? pause_matching(call, true) : pause_workflow(call, true);
 }
 
 exit_code restart_verb(const invocation& call) {

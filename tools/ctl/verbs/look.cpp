@@ -3,6 +3,7 @@
 #include "tools/ctl/pages.hpp"
 #include "tools/ctl/paging.hpp"
 #include "tools/ctl/verb.hpp"
+#include "tools/ctl/verbs/on_call.hpp"
 
 namespace tutti::ctl {
 
@@ -76,10 +77,12 @@ exit_code ps_verb(const invocation& call) {
     number = *asked;
   }
   const bool all = call.given.has("all");
-  const std::string target = all ? "/api/v3/workflows" : "/api/v3/instances";
+  const auto target = with_filters(call, all ? "/api/v3/workflows" : "/api/v3/instances");
   return show(
     call, get_list(call.link(), target, number, call.given.text("after")),
     [&](const json_value& x) {
+      if (elements_of(x, "elements").empty() && !with_filters(call, {}).empty())
+        return "Nothing matches.\n" + more_text(x);
       return all ? workflows_page(x, call.how) : active_runs_page(x, wall_clock_ms(), call.how);
     },
     "");

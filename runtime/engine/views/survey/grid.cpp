@@ -37,10 +37,8 @@ std::vector<step_brief> briefs_of(reader& read, const run_view& view) {
   for (const auto& x : view.run->spec.carried)
     if (const auto at = view.run->workflow->position(x.step_id);
         at != compiled_workflow::npos && !view.in_dag[at])
-      out[at] = {.status = x.status,
-                 .attempt = 1,
-                 .start_time = x.start_time,
-                 .end_time = x.end_time};
+      out[at]
+        = {.status = x.status, .attempt = 1, .start_time = x.start_time, .end_time = x.end_time};
   return out;
 }
 

@@ -85,8 +85,10 @@ json_result metric_history(const shard_reader& from, const history_query& asked,
   node_sample total;
   for (const auto& x : all)
     merge_sample(total, x.second);
-  json::object out{
-    {"name", text(asked.name)}, {"from", begin}, {"until", asked.until}, {"step_ms", asked.step_ms}};
+  json::object out{{"name", text(asked.name)},
+                   {"from", begin},
+                   {"until", asked.until},
+                   {"step_ms", asked.step_ms}};
   if (auto sum = point_json(asked.name, begin, asked.until + 1 - begin, total); !sum.empty())
     out["total"] = std::move(sum);
   out["points"] = points_json(asked, all);

@@ -92,8 +92,9 @@ public:
   }
 
   json::object answer(const lineage_node& focus, std::int64_t event) {
-    json::object out{
-      {"focus", text(focus.id())}, {"nodes", std::move(nodes_)}, {"edges", std::move(edges_)}};
+    json::object out{{"focus", text(focus.id())},
+                     {"nodes", std::move(nodes_)},
+                     {"edges", std::move(edges_)}};
     if (focus.is_signal) {
       auto events = signal_events(read_, focus.name, event, events_max);
       for (auto& x : events)
@@ -181,9 +182,8 @@ private:
       out.emplace("last_time", number_in(event.as_object(), "time"));
       announced_by = std::max(announced_by, number_in(source->as_object(), "workflow_instance_id"));
     }
-    const auto known_since = events.size() < events_max
-                               ? 0
-                               : number_in(events.back().as_object(), "time");
+    const auto known_since
+      = events.size() < events_max ? 0 : number_in(events.back().as_object(), "time");
     for (const auto& run : read_.last_runs(edge.workflow_id, 1))
       if (has_failed(run.summary.status) && run.name.instance_id > announced_by
           && run.summary.create_time >= known_since)

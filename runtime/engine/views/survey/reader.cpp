@@ -155,7 +155,8 @@ merged_scan::source* merged_scan::head() {
   source* best = nullptr;
   for (auto& x : sources_)
     if (!x.buffered.empty()
-        && (!best || (x.buffered.front().suffix() < best->buffered.front().suffix()) != descending_))
+        && (!best
+            || (x.buffered.front().suffix() < best->buffered.front().suffix()) != descending_))
       best = &x;
   return best;
 }

@@ -30,9 +30,9 @@ struct run_cursor {
 
 /// `TABLE:end time:instance:run:workflow`.
 std::string cursor_text(const merged_scan::item& at) {
-  auto x = at.key[0] == 'Y' ? rows::parse_ended_key(at.key).value_or(rows::ended_key{})
-                            : rows::ended_key{.run = rows::parse_run_key(at.key).value_or(
-                                                rows::run_key{})};
+  auto x = at.key[0] == 'Y'
+             ? rows::parse_ended_key(at.key).value_or(rows::ended_key{})
+             : rows::ended_key{.run = rows::parse_run_key(at.key).value_or(rows::run_key{})};
   return at.key.substr(0, 1) + ":" + std::to_string(x.end_time) + ":"
          + std::to_string(x.run.instance_id) + ":" + std::to_string(x.run.run_id) + ":"
          + x.run.workflow_id;
@@ -186,8 +186,9 @@ result<bool> instance_matches(const shard_reader& from, const std::string& workf
                               std::int64_t instance_id, const query& asked) {
   reader read{from};
   const auto run = read.take(latest_run(from, workflow_id, instance_id)).value_or(0);
-  const auto state = read.row<run_state>(instance_entity(workflow_id, instance_id, run),
-                                         rows::run_state(workflow_id, instance_id, run))
+  const auto state = read
+                       .row<run_state>(instance_entity(workflow_id, instance_id, run),
+                                       rows::run_state(workflow_id, instance_id, run))
                        .value_or(run_state{});
   const auto known = is_terminal(state.status) ? std::nullopt
                                                : read.run({workflow_id, instance_id, run});
@@ -219,7 +220,8 @@ result<run_events> events_since(const shard_reader& from, const std::vector<shar
     if (const auto x = rows::parse_ended_key(at->key))
       out.runs.push_back({.run = {x->run.workflow_id, x->run.instance_id, x->run.run_id},
                           .status = x->status,
-                          .start_time = static_cast<time_ms>(rows::read_number(at->value, 0))});
+                          .start_time = static_cast<time_ms>(rows::read_number(at->value, 0)),
+                          .end_time = x->end_time});
   out.complete = !running.more() && !ended.more();
   return read.finish(std::move(out));
 }

@@ -24,8 +24,9 @@ json::object event_json(reader& read, const model::signal_instance& event) {
   if (event.params)
     for (const auto& [name, value] : *event.params)
       values[name] = model::to_json(value);
-  json::object out{
-    {"seq_id", event.seq_id}, {"time", event.create_time}, {"params", std::move(values)}};
+  json::object out{{"seq_id", event.seq_id},
+                   {"time", event.create_time},
+                   {"params", std::move(values)}};
   const auto* source = event.payload ? event.payload->find("signal_source") : nullptr;
   const auto parsed = model::parse_text(source ? source->text : "null");
   if (const auto* x = parsed ? parsed->if_object() : nullptr)

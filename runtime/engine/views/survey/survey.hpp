@@ -85,6 +85,7 @@ struct run_event {
   run_name run;
   model::run_status status = model::run_status::in_progress;
   time_ms start_time = 0;
+  time_ms end_time = 0;
 };
 
 struct run_events {
