@@ -94,6 +94,7 @@ struct surveyed_node {
   bool read_only = false;
   std::int64_t certificate_until_s = 0; ///< since the epoch; 0: links in the clear
   std::vector<engine::shard_no> lost{}; ///< whose copy on the node cannot be used
+  node_gauges gauges{};
 };
 
 /// Each shard as its newest leader sees it, ascending; those that nobody leads are missing.

@@ -92,8 +92,14 @@ void node_links::answer_survey(cluster::node_no to, std::uint64_t number) {
 
 void node_links::take_views(cluster::node_no from, shards_seen told) {
   const auto number = told.number;
-  surveyed_node what{from,           std::move(told.shards),   told.jobs,           told.job_slots,
-                     told.read_only, told.certificate_until_s, std::move(told.lost)};
+  surveyed_node what{from,
+                     std::move(told.shards),
+                     told.jobs,
+                     told.job_slots,
+                     told.read_only,
+                     told.certificate_until_s,
+                     std::move(told.lost),
+                     told.gauges};
   // Who heard no word of a new leader hears it here.
   for (auto& x : what.shards)
     learn(what.node, x.shard, x.term);

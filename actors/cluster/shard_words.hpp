@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/cluster/node_gauges.hpp"
 #include "actors/link/frame.hpp"
 #include "actors/wire/shard_messages.hpp"
 #include "runtime/cluster/placement.hpp"
@@ -211,16 +212,16 @@ struct shards_seen {
   bool read_only = false;               ///< the disk of the node takes nothing
   std::int64_t certificate_until_s = 0; ///< since the epoch; 0: links in the clear
   std::vector<engine::shard_no> lost{}; ///< whose copy on the node cannot be used
+  node_gauges gauges{};
 
   template <class self = shards_seen>
   static constexpr auto fields() {
-    return field_list(model::field(1, "number", &self::number),
-                      model::field(2, "shards", &self::shards),
-                      model::field(3, "jobs", &self::jobs),
-                      model::field(4, "job_slots", &self::job_slots),
-                      model::field(5, "read_only", &self::read_only),
-                      model::field(6, "certificate_until_s", &self::certificate_until_s),
-                      model::field(7, "lost", &self::lost));
+    return field_list(
+      model::field(1, "number", &self::number), model::field(2, "shards", &self::shards),
+      model::field(3, "jobs", &self::jobs), model::field(4, "job_slots", &self::job_slots),
+      model::field(5, "read_only", &self::read_only),
+      model::field(6, "certificate_until_s", &self::certificate_until_s),
+      model::field(7, "lost", &self::lost), model::field(8, "gauges", &self::gauges));
   }
 };
 

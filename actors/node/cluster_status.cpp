@@ -67,6 +67,13 @@ boost::json::object member_json(const cluster::node_record& x, const node_tally&
     {"jobs", tally.survey.jobs},
     {"job_slots", tally.survey.job_slots},
   };
+  if (const auto& gauges = tally.survey.gauges; gauges != node_gauges{}) {
+    out["uptime_ms"] = gauges.uptime_ms;
+    out["processor_ms"] = gauges.processor_ms;
+    out["resident_bytes"] = gauges.resident_bytes;
+    out["memory_limit_bytes"] = gauges.memory_limit_bytes;
+    out["free_disk_bytes"] = gauges.free_disk_bytes;
+  }
   if (tally.survey.certificate_until_s > 0)
     out["certificate_until_ms"] = tally.survey.certificate_until_s * ms_per_s;
   return out;
@@ -79,6 +86,16 @@ std::string link_error(const std::vector<link::peer_state>& peers, cluster::node
 
 bool is_moving_shard(const cluster::shard_view& x) {
   return x.changing || !x.learners.empty();
+}
+
+/// The leader of each shard in turn; null if it has none.
+boost::json::array shard_leaders(const std::vector<cluster::shard_view>& shards,
+                                 engine::shard_no total) {
+  boost::json::array out(total);
+  for (const auto& x : shards)
+    if (x.shard < total)
+      out[x.shard] = x.leader;
+  return out;
 }
 
 boost::json::array leaderless_shards(const std::vector<cluster::shard_view>& shards,
@@ -152,6 +169,7 @@ boost::json::object cluster_part::described(const std::vector<surveyed_node>& se
       {"whole", shards.size() - health.incomplete.size()},
       {"copies_min", health.copies_min},
       {"moving", std::count_if(shards.begin(), shards.end(), is_moving_shard)},
+      {"leaders", shard_leaders(shards, shards_)},
       {"without_leader", leaderless_shards(shards, shards_)},
       {"incomplete", boost::json::array(health.incomplete.begin(), health.incomplete.end())}}},
     {"nodes", std::move(nodes)},

@@ -119,6 +119,7 @@ void cluster_part::on_members_announced(const engine::cluster_changed& members) 
 void cluster_part::on_survey(shards_seen& response) const {
   response.jobs = load_->running_jobs();
   response.job_slots = load_->job_slots();
+  response.gauges = load_->gauges();
   response.read_only = load_->read_only();
   const std::lock_guard guard{lock_};
   if (seat_.certificate.empty())

@@ -79,6 +79,8 @@ public:
   /// Whether the disk is so full that no shard can serve.
   bool waits_for_space() const;
 
+  node_gauges gauges() const override;
+
   bool read_only() const override { return trouble().has_value(); }
 
   std::uint64_t running_jobs() const override { return runner_->running(); }
@@ -142,6 +144,7 @@ private:
 
   ::tutti::config::node_options options_;
   engine::shard_no shards_ = 0;
+  std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
   group_settings groups_;
   file_budget files_;
   node_counters counters_;

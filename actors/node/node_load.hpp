@@ -1,5 +1,7 @@
 #pragma once
 
+#include "actors/cluster/node_gauges.hpp"
+
 #include <cstdint>
 
 namespace tutti::actors {
@@ -11,6 +13,7 @@ public:
 
   virtual std::uint64_t running_jobs() const = 0;
   virtual std::uint64_t job_slots() const = 0;
+  virtual node_gauges gauges() const = 0;
   /// Whether the disk is full or broken, so that other nodes should lead.
   virtual bool read_only() const = 0;
 };

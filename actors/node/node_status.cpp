@@ -29,6 +29,15 @@ boost::json::object disk_json(const disk_usage& used) {
 
 } // namespace
 
+node_gauges node::gauges() const {
+  return {.uptime_ms = (std::chrono::steady_clock::now() - started_) / std::chrono::milliseconds{1},
+          .processor_ms = processor_ms(),
+          .resident_bytes = resident_bytes(),
+          .memory_limit_bytes = ::tutti::config::memory_of_machine(),
+          .free_disk_bytes
+          = static_cast<std::int64_t>(disk_space_of(options_.data).free_bytes.value_or(0))};
+}
+
 boost::json::object node_status(const node& of, const std::string& data, const std::string& address,
                                 engine::time_ms started) {
   auto& k = *of.counters().keepers;

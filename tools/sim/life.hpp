@@ -134,6 +134,8 @@ private:
 
   std::uint64_t job_slots() const override { return 0; }
 
+  actors::node_gauges gauges() const override { return {}; }
+
   bool read_only() const override { return disk_takes_nothing_; }
 
   bool is_stalled(caf::resumable* job) const;
