@@ -1,5 +1,8 @@
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
+#include "actors/routes/definition_advice.hpp"
+#include "actors/routes/editor.hpp"
+#include "runtime/dsl/changes.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/params/timed_evaluator.hpp"
 
@@ -13,24 +16,22 @@ using model::workflow_create_request;
 
 namespace {
 
-using body_reader = result<workflow_create_request> (*)(const api_deps&, const request&);
-
-result<workflow_create_request> from_json(const api_deps&, const request& asked) {
-  return read_body<workflow_create_request>(asked, "WorkflowCreateRequest");
-}
-
 /// A job type that is no step type names a job template.
-result<workflow_create_request> from_yaml(const api_deps& deps, const request& asked) {
+result<workflow_create_request> from_yaml(const api_deps& deps, const request& asked,
+                                          std::vector<dsl::mistake>& hints) {
   auto find = engine::views::templates_of(deps.rows);
-  return dsl::read_workflow(asked.body, [&](std::string_view job_type, std::string_view version) {
-    auto found = find(job_type, version);
-    return found && *found && (*found)->definition ? (*found)->definition->step_type
-                                                   : std::optional<model::step_type>{};
-  });
+  return dsl::read_workflow(
+    asked.body,
+    [&](std::string_view job_type, std::string_view version) {
+      auto found = find(job_type, version);
+      return found && *found && (*found)->definition ? (*found)->definition->step_type
+                                                     : std::optional<model::step_type>{};
+    },
+    &hints);
 }
 
 /// `WorkflowCreateResponse`.
-json::value pushed_json(const engine::pushed& x) {
+json::value pushed_json(const engine::pushed& x, const std::vector<std::string>& warnings) {
   json::object out;
   out["properties_snapshot"] = model::to_json(x.snapshot);
   out["metadata"] = model::to_json(x.version.metadata);
@@ -44,7 +45,10 @@ json::value pushed_json(const engine::pushed& x) {
   out["is_default"] = x.is_default;
   out["internal_id"] = x.internal_id;
   out["modify_time"] = x.modify_time;
-  return json::object{{"workflow_definition", std::move(out)}};
+  json::object answer{{"workflow_definition", std::move(out)}};
+  if (!warnings.empty())
+    answer["warnings"] = json::value_from(warnings);
+  return answer;
 }
 
 /// What a definition may have, but a push may not (spec 05 §2.1).
@@ -60,8 +64,14 @@ std::optional<error> not_for_push(const workflow_create_request& x) {
 struct submission {
   deps_ptr deps;
   request asked;
-  workflow_create_request body;
   responder to;
+  bool yaml = false;
+  bool details = false;    ///< a validation is to answer with all that an editor shows
+  bool if_changed = false; ///< a push is to make no version that repeats the active one
+  bool readable = false;
+  workflow_create_request body{};
+  std::vector<dsl::mistake> hints{};
+  json::value stored{};   ///< the active version, else the latest; null if none could be read
   push_verdict verdict{}; ///< of the slow lane
 };
 
@@ -74,12 +84,27 @@ push_verdict judge(const submission& x, const params::expression_evaluator& lang
 }
 
 /// Its expressions are tried out: where that takes long, on a thread that serves nobody else.
-void submit(const deps_ptr& deps, body_reader read, request asked, responder to, verdict_use then) {
-  auto body = read(*deps, asked);
+void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, verdict_use then) {
+  auto x = std::make_shared<submission>(submission{
+    .deps = deps, .asked = std::move(asked), .to = std::move(to), .yaml = kind == body_kind::yaml});
+  param_reader read{x->asked};
+  x->details = read.flag("details", false);
+  x->if_changed = read.flag("if_changed", false);
+  if (read.refusal())
+    return x->to(*read.refusal());
+  auto body = x->yaml ? from_yaml(*deps, x->asked, x->hints)
+                      : read_body<workflow_create_request>(x->asked, "WorkflowCreateRequest");
   if (!body)
-    return to(to_response(body.error()));
-  auto x = std::make_shared<submission>(
-    submission{deps, std::move(asked), *std::move(body), std::move(to)});
+    return then(*x, {.invalid = body.error(), .unfit = {}});
+  x->readable = true;
+  x->body = *std::move(body);
+  if (x->details || x->asked.method == "POST") {
+    auto stored = engine::views::workflow_definition(deps->rows, x->body.workflow.id, "default");
+    if (stored)
+      x->stored = *std::move(stored);
+    else if (x->details && stored.error().code != ec::not_found)
+      return x->to(to_response(stored.error()));
+  }
   if (!deps->slow)
     return then(*x, judge(*x, *deps->language));
   const params::timed_evaluator brief{*deps->language, deps->slow->short_time()};
@@ -105,26 +130,73 @@ void push(submission& sent, push_verdict verdict) {
     return to(to_response(*verdict.unfit));
   if (auto why = not_for_push(sent.body))
     return to(to_response(*why));
+  const auto pushed = sent.stored.is_null() ? json::value{} : model::to_json(sent.body);
+  if (sent.if_changed && !pushed.is_null() && dsl::repeats_version(sent.stored, pushed))
+    return to(
+      json_response(json::object{{"workflow_definition", sent.stored}, {"unchanged", true}}));
+  const auto warnings = dsl::dropped_triggers(sent.stored, pushed);
   engine::push_definition order{std::move(sent.body), {}};
   order.author.name = sent.asked.user;
   auto entity = engine::workflow_entity(order.request.workflow.id);
   auto then = behind_triggers(deps, order.request.workflow.id, to);
   deps.ask(std::move(entity), engine::make_message(std::move(order)),
-           [then, to](result<engine::answer> got) {
+           [then, to, warnings](result<engine::answer> got) {
              if (!got)
                return to(to_response(got.error()));
              auto* x = std::get_if<engine::pushed>(&*got);
              if (!x)
                return to(to_response({ec::internal, "the push was answered by something else"}));
              if (x->is_active && x->version.workflow.signal_triggers)
-               then(json_response(pushed_json(*x)));
+               then(json_response(pushed_json(*x, warnings)));
              else
-               to(json_response(pushed_json(*x)));
+               to(json_response(pushed_json(*x, warnings)));
            });
+}
+
+std::string_view yaml_of(const submission& x) {
+  return x.yaml ? x.asked.body : std::string_view{};
+}
+
+json::array hints_json(const submission& x) {
+  return placed_sentences(
+    definition_hints(x.readable ? &x.body : nullptr, x.hints, yaml_of(x), *x.deps->language));
+}
+
+/// Why a push would be refused, also where Maestro's validation does not say it.
+std::optional<error> refusal_of_push(const submission& x, const push_verdict& verdict) {
+  const auto most = static_cast<std::size_t>(x.deps->limits.definition_max_bytes);
+  if (x.readable && model::json_text(x.body).size() > most)
+    return bad_request("the definition is larger than " + std::to_string(most)
+                       + " bytes as JSON (definition-max-bytes)");
+  if (verdict.invalid || verdict.unfit)
+    return verdict.invalid ? verdict.invalid : verdict.unfit;
+  if (x.stored.is_null() && !(x.body.properties && x.body.properties->owner))
+    return bad_request("the first version needs an owner");
+  return not_for_push(x.body);
+}
+
+json::value details_json(const submission& x, const push_verdict& verdict) {
+  const auto refusal = refusal_of_push(x, verdict);
+  const auto pushed = x.readable ? model::to_json(x.body) : json::value{};
+  const auto known = !x.stored.is_null();
+  json::object out{{"valid", !refusal}};
+  out["errors"] = refusal ? placed_sentences(
+                    definition_mistakes(x.readable ? &x.body : nullptr, *refusal, yaml_of(x)))
+                          : json::array{};
+  out["hints"] = hints_json(x);
+  out["definition"] = pushed;
+  out["base_version_id"] = known ? x.stored.at("metadata").at("workflow_version_id")
+                                 : json::value{};
+  out["unchanged"] = known && dsl::repeats_version(x.stored, pushed);
+  out["changes"] = known ? dsl::changes_of_push(x.stored, pushed) : json::array{};
+  out["warnings"] = json::value_from(dsl::dropped_triggers(x.stored, pushed));
+  return out;
 }
 
 void validate(submission& x, push_verdict verdict) {
   const auto& to = x.to;
+  if (x.details)
+    return to(json_response(details_json(x, verdict)));
   if (verdict.invalid)
     return to(to_response(*verdict.invalid));
   if (verdict.unfit)
@@ -136,24 +208,27 @@ void validate(submission& x, push_verdict verdict) {
   event.action = "VALIDATE";
   event.author = x.asked.user;
   event.message = "the workflow definition is valid.";
-  to(json_response(model::to_json(event)));
+  auto answer = model::to_json(event);
+  if (auto hints = x.yaml ? hints_json(x) : json::array{}; !hints.empty())
+    answer.get_object()["hints"] = std::move(hints);
+  to(json_response(answer));
 }
 
 } // namespace
 
 void add_push_routes(route_table& to, const deps_ptr& deps) {
-  auto add = [&](const char* method, std::string path, body_kind kind, verdict_use then,
-                 body_reader read) {
+  auto add = [&](const char* method, std::string path, body_kind kind, verdict_use then) {
     to.add({method, std::move(path),
-            [deps, then, read](request asked, responder answer) {
-              submit(deps, read, std::move(asked), std::move(answer), then);
+            [deps, then, kind](request asked, responder answer) {
+              submit(deps, kind, std::move(asked), std::move(answer), then);
             },
             kind, true});
   };
-  add("POST", workflows_path, body_kind::json, push, from_json);
-  add("POST", workflows_path + "/yaml", body_kind::yaml, push, from_yaml);
-  add("PUT", workflows_path + "/actions/validate", body_kind::json, validate, from_json);
-  add("PUT", workflows_path + "/actions/validate/yaml", body_kind::yaml, validate, from_yaml);
+  add("POST", workflows_path, body_kind::json, push);
+  add("POST", workflows_path + "/yaml", body_kind::yaml, push);
+  add("PUT", workflows_path + "/actions/validate", body_kind::json, validate);
+  add("PUT", workflows_path + "/actions/validate/yaml", body_kind::yaml, validate);
+  add_editor_routes(to, deps);
 }
 
 } // namespace tutti::http

@@ -169,6 +169,28 @@ std::optional<std::int64_t> next_run(const expression& x, const zone& where,
   return out ? optional_time{*out * 1000} : std::nullopt;
 }
 
+std::optional<std::int64_t> next_gap_run(const expression& x, const zone& where,
+                                         std::int64_t after_ms,
+                                         std::optional<std::int64_t> before_ms) {
+  constexpr std::int64_t calendar_cycle_s = day_s * 366 * 28;
+  const auto after_s = std::clamp(after_ms / 1000, first_second, end_of_time_s - 1);
+  const auto end_s = std::min(before_ms ? *before_ms / 1000 : end_of_time_s,
+                              after_s + calendar_cycle_s);
+  for (auto span = where.span_at(after_s); span.end_s < end_s;) {
+    const auto next = where.span_at(span.end_s);
+    const auto gap_s = next.offset_s - span.offset_s;
+    const zone old_clock{span.offset_s};
+    const auto fires = [&](const fields& one) {
+      const auto run = search{one, old_clock}.after(span.end_s - 1);
+      return std::popcount(one.hours) < 12 && run && *run < span.end_s + gap_s;
+    };
+    if (gap_s > 0 && std::any_of(x.alternatives.begin(), x.alternatives.end(), fires))
+      return span.end_s * 1000;
+    span = next;
+  }
+  return std::nullopt;
+}
+
 std::vector<std::int64_t> next_runs(const expression& x, const zone& where, std::int64_t after_ms,
                                     std::size_t count) {
   std::vector<std::int64_t> out;

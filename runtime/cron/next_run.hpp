@@ -18,6 +18,12 @@ namespace tutti::cron {
 /// Which pass a search from an earlier day finds depends on its time of day, as in the original.
 std::optional<std::int64_t> next_run(const expression& x, const zone& where, std::int64_t after_ms);
 
+/// The first instant between the two at which the clock jumps over a run; 28 years are searched at
+/// most. Expressions that fire in twelve hours of a day or more have none: they name a rhythm.
+std::optional<std::int64_t> next_gap_run(const expression& x, const zone& where,
+                                         std::int64_t after_ms,
+                                         std::optional<std::int64_t> before_ms);
+
 /// The next runs, at most `count`; fewer if there are no more.
 std::vector<std::int64_t> next_runs(const expression& x, const zone& where, std::int64_t after_ms,
                                     std::size_t count);

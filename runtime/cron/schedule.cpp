@@ -88,6 +88,7 @@ trigger trigger_of(const model::time_trigger& x) {
       break;
   }
   out.timezone = x.timezone;
+  out.run_in_gap = x.run_in_gap.value_or(false);
   out.fuzzy_max_delay = x.fuzzy_max_delay;
   return out;
 }
@@ -125,7 +126,7 @@ std::string trigger_text(const trigger& x) {
   }
   if (x.fuzzy_max_delay)
     out += ", fuzzyMaxDelay=" + model::written(*x.fuzzy_max_delay);
-  return out + ")";
+  return out + (x.run_in_gap ? ", runInGap=true)" : ")");
 }
 
 std::string request_id(std::string_view workflow_id, const trigger& x, std::int64_t run_ms) {
@@ -158,6 +159,7 @@ result<schedule> make_schedule(const trigger& x, std::string_view workflow_id,
       return where.error();
     out.expression_ = *std::move(parsed);
     out.zone_ = *where;
+    out.run_in_gap_ = x.run_in_gap;
   }
   if (x.fuzzy_max_delay) {
     auto bound = delay_bound_s(*x.fuzzy_max_delay);
@@ -169,8 +171,12 @@ result<schedule> make_schedule(const trigger& x, std::string_view workflow_id,
 }
 
 std::optional<std::int64_t> schedule::next_undelayed(std::int64_t after_ms) const {
-  if (interval_ms_ == 0)
-    return next_run(expression_, zone_, after_ms);
+  if (interval_ms_ == 0) {
+    const auto regular = next_run(expression_, zone_, after_ms);
+    const auto moved = run_in_gap_ ? next_gap_run(expression_, zone_, after_ms, regular)
+                                   : std::nullopt;
+    return moved ? moved : regular;
+  }
   if (after_ms < start_ms_)
     return start_ms_;
   std::int64_t out = start_ms_;
@@ -186,6 +192,14 @@ std::optional<std::int64_t> schedule::next(std::int64_t after_ms, delay_rule rul
   auto delay_ms = delay_s_ * 1000;
   auto out = next_undelayed(rule == delay_rule::keep_all_runs ? after_ms - delay_ms : after_ms);
   return out ? std::optional{*out + delay_ms} : std::nullopt;
+}
+
+bool meets_gap(const trigger& x) {
+  // A fixed start, so that a document means the same whenever it is read.
+  constexpr std::int64_t year_2026_ms = 1'767'225'600'000;
+  const auto parsed = expression_of(x);
+  const auto where = find_zone(x.timezone.value_or(""));
+  return parsed && where && next_gap_run(*parsed, *where, year_2026_ms, std::nullopt);
 }
 
 std::vector<flaw> check_trigger(const trigger& x, std::string_view workflow_id,
@@ -214,6 +228,19 @@ std::vector<flaw> check_trigger(const trigger& x, std::string_view workflow_id,
     if (auto good = check_delay(*x.fuzzy_max_delay); !good)
       out.push_back({flaw_kind::delay, message_of(good.error())});
   return out;
+}
+
+std::string plain_words(const trigger& x, const flaw& found) {
+  if (found.kind == flaw_kind::timezone)
+    return "the time zone [" + or_null(x.timezone)
+           + "] is not known; write it as in Europe/Berlin, UTC or +05:30";
+  if (found.kind != flaw_kind::expression || x.kind != trigger_kind::cron)
+    return found.text;
+  const auto of_length = found.text.find("expect one of") != std::string::npos;
+  return "[" + or_null(x.cron) + "] is no cron expression"
+         + (of_length ? "" : " (" + found.text + ")")
+         + "; expected 5 fields, minute hour day month weekday, such as \"30 6 * * MON-FRI\", or "
+           "the 6 or 7 of Quartz";
 }
 
 } // namespace tutti::cron

@@ -27,6 +27,7 @@ struct trigger {
   std::optional<model::parsable_long> fuzzy_max_delay;
   std::optional<std::string> interval;
   std::optional<std::int64_t> start_ms;
+  bool run_in_gap = false;
 };
 
 /// The trigger of a definition.
@@ -76,12 +77,16 @@ private:
   std::int64_t start_ms_ = 0;
   std::int64_t interval_ms_ = 0; ///< 0 = by the expression
   std::int64_t delay_s_ = 0;
+  bool run_in_gap_ = false;
 };
 
 /// @param subscribed_ms the start of an interval trigger that names none
 /// `ec::bad_request`: the expression, zone, interval or delay is bad.
 result<schedule> make_schedule(const trigger& x, std::string_view workflow_id,
                                std::int64_t subscribed_ms);
+
+/// Whether the clock of its zone skips a time at which the trigger fires, in some year.
+bool meets_gap(const trigger& x);
 
 /// Next runs must not be closer than this; checked for the next two runs only.
 inline constexpr std::int64_t run_distance_min_ms = 120'000;
@@ -103,5 +108,8 @@ struct flaw {
 
 std::vector<flaw> check_trigger(const trigger& x, std::string_view workflow_id,
                                 std::int64_t now_ms);
+
+/// A flaw as people are told it; `flaw::text` has the words that Maestro's clients know.
+std::string plain_words(const trigger& x, const flaw& found);
 
 } // namespace tutti::cron

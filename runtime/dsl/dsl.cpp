@@ -1,9 +1,12 @@
 #include "runtime/dsl/dsl.hpp"
 
 #include "runtime/dsl/jobs.hpp"
+#include "runtime/dsl/json_members.hpp"
 #include "runtime/dsl/keys.hpp"
+#include "runtime/dsl/mentions.hpp"
 #include "runtime/dsl/yaml_tree.hpp"
 
+#include <algorithm>
 #include <exception>
 
 namespace tutti::dsl {
@@ -24,25 +27,62 @@ public:
       in_(in),
       params_(in.out) {}
 
-  model::workflow_create_request read() {
+  model::workflow_create_request read(const node& document) {
+    read_beside(document);
+    json_members members{root_.value, std::nullopt, where_, in_};
     for (const auto& item : root_.value.entries)
-      if (item.named() && !read_member(item) && !read_property(item) && !read_structure(item)) {
-        hint_at_key(item, where_, {}, in_.out);
+      if (item.named() && !members.take(item, params_) && !read_member(item) && !read_property(item)
+          && !read_structure(item)) {
+        hint_at_key(item, where_, {}, in_);
         params_.add(item, where_);
       }
     if (out_.workflow.id.empty() && !seen_id_)
       missing("id", "a text");
     if (!jobs_ || jobs_->value.kind == node_kind::null)
       missing("jobs", "a list of jobs");
-    properties_.run_strategy = run_strategy();
-    properties_.step_concurrency = step_concurrency_.value_or(step_concurrency_default);
+    if (rule_ || !in_.exact)
+      properties_.run_strategy = run_strategy();
+    if (step_concurrency_ || !in_.exact)
+      properties_.step_concurrency = step_concurrency_.value_or(step_concurrency_default);
+    const auto had_properties = out_.properties.has_value();
     out_.properties = std::move(properties_);
-    out_.workflow.params = std::move(params_).take();
+    const auto params = std::move(params_).take();
+    in_.workflow_params = &params;
+    out_.workflow.params = params;
     out_.workflow.steps = read_level(jobs_, dag_, where_, in_);
+    members.apply(out_);
+    in_.workflow_params = nullptr;
+    if (!had_properties && out_.properties == model::properties{})
+      out_.properties.reset();
+    if (in_.exact && params.empty() && !root_.value.find("workflow_params"))
+      out_.workflow.params.reset();
     return std::move(out_);
   }
 
 private:
+  /// Reads the members of the JSON form that stand beside `workflow`.
+  void read_beside(const node& document) {
+    node request;
+    request.kind = node_kind::map;
+    for (const auto name : request_words)
+      if (const auto* item = document.find(name))
+        request.entries.push_back(*item);
+    if (request.entries.empty())
+      return;
+    if (const auto* extras = request.find("extra_info");
+        extras && member_reader{*extras, path{"extra_info"}, in_.out}.is(node_kind::map, "a map")) {
+      const auto more = extras->value.entries;
+      request.entries.pop_back();
+      request.entries.insert(request.entries.end(), more.begin(), more.end());
+    }
+    auto& workflow = request.entries.emplace_back(entry{.key = root_.key, .value = {}});
+    workflow.key.text = root_words[0];
+    workflow.value.kind = node_kind::map;
+    out_ = read_json_request(request, in_.out).value_or(out_);
+    properties_ = out_.properties.value_or(properties_);
+    in_.exact = document.find("properties") != nullptr;
+  }
+
   void missing(word key, word expected) {
     in_.out.add(root_.key.at, path{where_, key}, missing_text(root_.value, key, expected));
   }
@@ -62,7 +102,7 @@ private:
     else if (key == "tags")
       x.tags = read_tags(item, here, in_.out);
     else if (key == "timeout")
-      x.timeout = read_timeout(item, here, in_.out);
+      x.timeout = read_time(item, here, in_.out, in_.exact);
     else if (key == "criticality")
       x.criticality = member.word(model::parse_criticality, criticality_words);
     else
@@ -147,7 +187,10 @@ const entry* root_entry(const node& document, report& out) {
       root = &item;
     }
   for (const auto& item : document.entries) {
-    if (&item == root || !item.named())
+    const auto beside = item.key.text.starts_with("x-")
+                        || std::count(request_words.begin(), request_words.end(), item.key.text)
+                             > 0;
+    if (&item == root || !item.named() || (root && beside))
       continue;
     auto why = "found the root key " + quoted(item.key.text) + ", " + std::string{expected};
     if (root)
@@ -169,8 +212,11 @@ result<model::workflow_create_request> read_checked(std::string_view yaml,
   model::workflow_create_request request;
   if (auto document = load_tree(yaml, out)) {
     reading in{out, find_template};
-    if (const auto* root = root_entry(*document, out))
-      request = workflow_reader{*root, in}.read();
+    in.mentioned = mentioned_names(*document);
+    if (const auto* whole = document->find(root_words[0]); whole && has_json_steps(whole->value))
+      request = read_json_request(*document, out).value_or(request);
+    else if (const auto* root = root_entry(*document, out))
+      request = workflow_reader{*root, in}.read(*document);
   }
   if (hints)
     *hints = out.hints();

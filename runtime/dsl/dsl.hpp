@@ -21,6 +21,9 @@
 ///   `params.getFromStep('a-b', 'c')`. References elsewhere are kept as they are written.
 /// - `type: shell` is a step type.
 /// - `step_concurrency` is a key of the workflow; 20 if absent.
+/// - All members of the JSON form are keys, some with a short form too (`shaped_keys.hpp`). A
+///   document whose workflow has `steps` in place of `jobs` is the JSON form as a whole.
+/// - Aliases and merge keys are followed, and times are read whole.
 ///
 /// Stricter than Maestro where it would only fail later or in silence: a null inside a list of
 /// texts, a map as an expression, a missing job id or job type, a second document, `.inf` and
@@ -33,6 +36,7 @@ inline constexpr std::size_t size_limit = 1024 * 1024; ///< bytes of a document
 inline constexpr std::size_t depth_limit = 100;        ///< maps and lists inside one another
 inline constexpr std::size_t node_limit = 100'000;     ///< keys, values, maps and lists
 inline constexpr std::size_t mistake_limit = 20; ///< of the mistakes found, the first are told
+inline constexpr std::size_t hint_limit = 100;
 
 /// Lines and columns are one-based; columns count characters.
 struct mistake {
@@ -55,7 +59,7 @@ using template_lookup = std::function<std::optional<model::step_type>(std::strin
 /// details are all of them, up to the limit. Without a look-up there are no job templates.
 /// `hints` takes what is legal here but hardly meant: keys that become params but look like other
 /// keys, and transitions to jobs that do not exist (validation refuses these without a line). In
-/// the order of the document and up to the same limit, whether or not there are mistakes.
+/// the order of the document and up to `hint_limit`, whether or not there are mistakes.
 result<model::workflow_create_request> read_workflow(std::string_view yaml,
                                                      const template_lookup& find_template = {},
                                                      std::vector<mistake>* hints = nullptr);

@@ -1,6 +1,8 @@
 #include "runtime/dsl/job_keys.hpp"
 
+#include "runtime/dsl/json_members.hpp"
 #include "runtime/dsl/keys.hpp"
+#include "runtime/dsl/near_keys.hpp"
 
 #include <span>
 
@@ -50,21 +52,46 @@ public:
   }
 
   job read() {
+    json_members members{item_.value, x_.step.kind, where_, in_};
     for (const auto& item : item_.value.entries)
-      if (item.named() && !read_common(item) && !read_special(item)) {
-        hint_at_key(item, where_, x_.step.kind, in_.out);
-        params_.add(item, where_);
-      }
+      if (item.named() && !members.take(item, params_) && !read_common(item) && !read_special(item))
+        read_param(item);
     if (!seen_id_)
       missing("id", "a text");
     finish();
     for (auto name : maps_of(x_.step.type))
       params_.mean_params(name);
     x_.step.params = std::move(params_).take();
+    members.apply(x_.step);
+    x_.own_transition = x_.own_transition || !x_.step.transition.successors.empty();
+    if (in_.exact && x_.step.params->empty() && !item_.value.find("job_params"))
+      x_.step.params.reset();
     return std::move(x_);
   }
 
 private:
+  void read_param(const entry& item) {
+    const auto& key = item.key.text;
+    const auto* type = item_.value.find("type");
+    const auto built_in = type ? model::parse_step_type(type->value.text) : std::nullopt;
+    // Job templates, notebooks and subworkflows read params that the document does not show.
+    const auto hands_on = x_.step.kind == step_kind::subworkflow
+                          || (type && (!built_in || built_in == step_type::notebook));
+    if (!hands_on || !is_process_word(key))
+      hint_at_key(item, where_, x_.step.kind, in_);
+    if (built_in == step_type::shell && key == "script" && item.value.find("file"))
+      in_.out.add(item.at(), path{where_, key},
+                  "a server reads no files: push this with tutti push, which puts the file in, or "
+                  "write the script itself here");
+    if (built_in != step_type::shell || key != "env")
+      return params_.add(item, where_);
+    auto texts = item;
+    for (auto& variable : texts.value.entries)
+      variable.value.literal_text = variable.value.literal_text
+                                    || variable.key.text.find('<') == std::string::npos;
+    params_.add(texts, where_);
+  }
+
   static text_means loop_texts(step_kind kind) {
     return kind == step_kind::foreach ? text_means::array_reference : text_means::literal;
   }
@@ -90,7 +117,7 @@ private:
     else if (key == "tags")
       step.tags = read_tags(item, here, in_.out);
     else if (key == "timeout")
-      step.timeout = read_timeout(item, here, in_.out);
+      step.timeout = read_time(item, here, in_.out, in_.exact);
     else if (key == "transition") {
       if (member.is(node_kind::list, "a list of transitions")) {
         x_.own_transition = !item.value.items.empty();
@@ -212,7 +239,8 @@ private:
       return;
     }
     auto version = version_.value_or("default");
-    if (in_.find_template && (!found || *found == step_type::shell))
+    if (in_.find_template
+        && (!found || (*found == step_type::shell && !item_.value.find("sub_type"))))
       if (auto of_template = in_.find_template(*type, version)) {
         found = of_template;
         x_.step.sub_type = std::move(*type);
@@ -232,7 +260,8 @@ private:
     auto set = [&](const char* name, std::string text) {
       params_.set(name, literal_param(model::param_type::text, model::value{std::move(text)}));
     };
-    set("subworkflow_id", target_.value_or(x_.step.id));
+    if (target_ || !params_.has("subworkflow_id"))
+      set("subworkflow_id", target_.value_or(x_.step.id));
     if (version_)
       set("subworkflow_version", std::move(*version_));
   }
@@ -242,12 +271,14 @@ private:
     x_.step.type = foreach ? step_type::foreach : step_type::while_;
     if (ranges_)
       read_ranges();
-    if (!foreach && !has_loop_params_)
+    const auto as_param = !has_loop_params_ && !ranges_ && params_.has("loop_params");
+    if (!foreach && !has_loop_params_ && !as_param)
       missing("loop_params", "a map of loop params; {} if there are none");
     if (!foreach && !x_.step.condition)
       missing_condition();
-    params_.set("loop_params", literal_param(model::param_type::map,
-                                             model::value{std::move(loop_params_).take()}));
+    if (!as_param)
+      params_.set("loop_params", literal_param(model::param_type::map,
+                                               model::value{std::move(loop_params_).take()}));
     if (!jobs_ || jobs_->value.kind == node_kind::null)
       missing("jobs", "a list of jobs");
     x_.step.steps = read_level(jobs_, dag_, where_, in_);

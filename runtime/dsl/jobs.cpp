@@ -1,6 +1,7 @@
 #include "runtime/dsl/jobs.hpp"
 
 #include "runtime/dsl/job_keys.hpp"
+#include "runtime/dsl/json_members.hpp"
 #include "runtime/dsl/keys.hpp"
 #include "runtime/dsl/near_keys.hpp"
 #include "runtime/model/durations.hpp"
@@ -26,36 +27,11 @@ std::string list_of_kinds() {
   return "a map with one key, one of " + listed(job_kind_words);
 }
 
-/// An item is a map with one key, its kind.
-std::optional<job> read_item(const node& item, const path& where, reading& in) {
-  auto fail = [&](place at, const std::string& why) {
-    in.out.add(at, where, why);
-    return std::nullopt;
-  };
-  if (item.kind != node_kind::map)
-    return fail(item.at, "found " + describe(item) + ", expected " + list_of_kinds());
-  if (item.entries.empty())
-    return fail(item.at, "found an empty map, expected " + list_of_kinds());
-  const auto& first = item.entries.front();
-  if (!first.named())
-    return std::nullopt;
-  auto kind = kind_of(first.key.text);
-  if (!kind)
-    return fail(first.key.at, "found the key " + quoted(first.key.text) + ", expected "
-                                + list_of_kinds() + hint_for(first.key.text, job_kind_words));
-  if (item.entries.size() > 1) {
-    auto flat = first.value.kind == node_kind::null;
-    return fail(item.entries[1].key.at,
-                "found the key " + quoted(item.entries[1].key.text) + " beside "
-                  + quoted(first.key.text) + ", expected one key"
-                  + (flat ? "; indent the keys of the job deeper than its kind" : ""));
-  }
-  path here{where, first.key.text};
-  if (first.value.kind != node_kind::map) {
-    in.out.add(first.at(), here, "found " + describe(first.value) + ", expected a map");
-    return std::nullopt;
-  }
-  return read_job(*kind, first, here, in);
+/// `- step:` and `- template:` are written as in the JSON form, and so is a loop with `steps`.
+bool is_json_step(const entry& x) {
+  const auto kind = model::parse_step_kind(x.key.text);
+  return kind == model::step_kind::step || kind == model::step_kind::template_
+         || (kind && has_json_steps(x.value));
 }
 
 /// The id that an item of a list of jobs gives, before the job is read; empty if it has none.
@@ -83,6 +59,44 @@ std::optional<level_ids> ids_in(const node& jobs) {
 
 } // namespace
 
+std::optional<job> read_item(const node& item, const path& where, reading& in) {
+  auto fail = [&](place at, const std::string& why) {
+    in.out.add(at, where, why);
+    return std::nullopt;
+  };
+  if (item.kind != node_kind::map)
+    return fail(item.at, "found " + describe(item) + ", expected " + list_of_kinds());
+  if (item.entries.empty())
+    return fail(item.at, "found an empty map, expected " + list_of_kinds());
+  const auto& first = item.entries.front();
+  if (!first.named())
+    return std::nullopt;
+  if (item.entries.size() == 1 && is_json_step(first)) {
+    auto step = read_json_step(item, where, in.out);
+    if (!step)
+      return std::nullopt;
+    const auto linked = !step->transition.successors.empty();
+    return job{.step = *std::move(step), .own_transition = linked};
+  }
+  auto kind = kind_of(first.key.text);
+  if (!kind)
+    return fail(first.key.at, "found the key " + quoted(first.key.text) + ", expected "
+                                + list_of_kinds() + hint_for(first.key.text, job_kind_words));
+  if (item.entries.size() > 1) {
+    auto flat = first.value.kind == node_kind::null;
+    return fail(item.entries[1].key.at,
+                "found the key " + quoted(item.entries[1].key.text) + " beside "
+                  + quoted(first.key.text) + ", expected one key"
+                  + (flat ? "; indent the keys of the job deeper than its kind" : ""));
+  }
+  path here{where, first.key.text};
+  if (first.value.kind != node_kind::map) {
+    in.out.add(first.at(), here, "found " + describe(first.value) + ", expected a map");
+    return std::nullopt;
+  }
+  return read_job(*kind, first, here, in);
+}
+
 std::optional<std::vector<model::tag>> read_tags(const entry& item, const path& where,
                                                  report& out) {
   if (!member_reader{item, where, out}.is(node_kind::list, "a list of texts"))
@@ -105,27 +119,40 @@ std::optional<std::vector<model::tag>> read_tags(const entry& item, const path& 
   return tags;
 }
 
-std::optional<model::parsable_long> read_timeout(const entry& item, const path& where,
-                                                 report& out) {
-  auto text = member_reader{item, where, out}.number_text();
+std::optional<model::parsable_long> read_time(const entry& item, const path& where, report& out,
+                                              bool keep_number) {
+  const member_reader member{item, where, out};
+  auto text = member.number_text();
   if (!text)
     return std::nullopt;
-  model::parsable_long time{std::move(*text)};
-  if (!model::has_reference(time))
-    if (const auto ms = model::duration_ms(time); ms && *ms == 0)
-      out.hint(item.at(), where,
-               "found " + model::written(time)
-                 + ", which is no time; write seconds, or a text such as 90s, 5min, 1d2h: minutes "
-                   "are min, not m");
+  model::parsable_long time{*text};
+  if (const auto value = resolve(item.value); value.kind == scalar_kind::integer) {
+    hint_at_spelling(item.value, where, out);
+    return keep_number ? model::parsable_long{value.integer} : time;
+  }
+  const auto in_part = model::duration_ms(time);
+  if (model::has_reference(time) || !in_part)
+    return time;
+  if (const auto whole = model::whole_duration_ms(*text))
+    return *whole == *in_part ? time : model::parsable_long{model::duration_words(*whole)};
+  const std::string advice = "seconds, or a text such as 90s, 5min, 1.5h, 1d2h";
+  if (*in_part == 0)
+    out.hint(item.at(), where, "found " + quoted(*text) + ", which is no time; write " + advice);
+  else if (text->find_first_of("-,.:/") != std::string::npos)
+    member.wrong("a time: " + advice);
+  else
+    out.hint(item.at(), where,
+             quoted(*text) + " is read as " + model::duration_words(*in_part) + "; write "
+               + advice);
   return time;
 }
 
 void hint_at_key(const entry& item, const path& where, std::optional<model::step_kind> kind,
-                 report& out) {
-  if (out.hints_full())
+                 reading& in) {
+  if (in.out.hints_full() || in.mentioned.contains(item.key.text))
     return;
   if (auto text = near_key_text(item.key.text, kind); !text.empty())
-    out.hint(item.key.at, path{where, item.key.text}, std::move(text));
+    in.out.hint(item.key.at, path{where, item.key.text}, std::move(text));
 }
 
 std::string missing_text(const node& map, std::string_view key, std::string_view expected) {

@@ -15,15 +15,26 @@ struct reading {
   const template_lookup& find_template;
   std::unordered_map<std::string, place> job_ids{}; ///< of all levels
   const level_ids* level = nullptr; ///< of the level that is read; none if not all are known
+  const model::param_map* workflow_params = nullptr; ///< set before any job is read
+  std::unordered_set<std::string_view> mentioned{};  ///< see `mentioned_names`
+  /// The document has the root key `properties`: it gets none of the defaults of Maestro's DSL.
+  bool exact = false;
 };
 
 /// Members that stand in more than one kind.
 std::optional<std::vector<model::tag>> read_tags(const entry& item, const path& where, report& out);
-std::optional<model::parsable_long> read_timeout(const entry& item, const path& where, report& out);
+
+/// Reads a time whole, and rewrites it if Maestro's rule would read it in part.
+/// @param keep_number seconds stay a number; Maestro's DSL makes a text of them
+std::optional<model::parsable_long> read_time(const entry& item, const path& where, report& out,
+                                              bool keep_number);
+
+/// An item of a list of jobs; nothing if it is none, which is reported.
+std::optional<job> read_item(const node& item, const path& where, reading& in);
 
 /// Hints at a key that becomes a param of a workflow (no kind) or a job, if it looks like another.
 void hint_at_key(const entry& item, const path& where, std::optional<model::step_kind> kind,
-                 report& out);
+                 reading& in);
 
 /// `missing, expected a text`, and the key of the map that was probably meant to be it.
 std::string missing_text(const node& map, std::string_view key, std::string_view expected);

@@ -1,5 +1,7 @@
 #include "runtime/dsl/keys.hpp"
 
+#include <algorithm>
+
 namespace tutti::dsl {
 
 namespace {
@@ -52,7 +54,7 @@ constexpr key_decl of_subworkflow[] = {
 constexpr key_decl of_foreach[] = {
   {"concurrency", form::integer, "Iterations at a time"},
   {"job_concurrency", form::integer, "The same as concurrency", {}, false, "concurrency"},
-  {"loop_params", form::params, "Arrays to go through, all of one length"},
+  {"loop_params", form::params, "Arrays to go through, in all combinations"},
   {"params", form::params, "The same as loop_params", {}, false, "loop_params"},
   {"ranges", form::ranges, "Ranges of integers to go through"},
   {"jobs", form::jobs, "The jobs of an iteration", {}, true},
@@ -97,6 +99,13 @@ std::span<const key_decl> keys_of(step_kind kind) {
       break;
   }
   return {};
+}
+
+bool is_fixed_key(std::string_view name, std::optional<step_kind> kind) {
+  const auto in = [&](std::span<const key_decl> keys) {
+    return std::any_of(keys.begin(), keys.end(), [&](const key_decl& x) { return x.name == name; });
+  };
+  return kind ? in(job_keys()) || in(keys_of(*kind)) : in(workflow_keys());
 }
 
 std::span<const key_decl> range_keys() {

@@ -49,12 +49,19 @@ std::span<const key_decl> job_keys();
 /// Of one kind of job, beside `job_keys`.
 std::span<const key_decl> keys_of(model::step_kind kind);
 
+/// Whether these tables have the key for a kind of job, or without a kind for the workflow.
+bool is_fixed_key(std::string_view name, std::optional<model::step_kind> kind);
+
 /// Of one range.
 std::span<const key_decl> range_keys();
 
 using word_list = std::span<const std::string_view>;
 
 inline constexpr std::array<std::string_view, 2> root_words{"workflow", "Workflow"};
+
+/// Root keys beside the workflow. The last holds the free members of a request in the JSON form.
+inline constexpr std::array<std::string_view, 4> request_words{"properties", "is_active",
+                                                               "git_info", "extra_info"};
 
 /// The kinds of jobs, and their keys in a list of jobs.
 struct job_kind {

@@ -1,5 +1,6 @@
 #include "runtime/dsl/literals.hpp"
 
+#include "runtime/base/text.hpp"
 #include "runtime/model/decimals.hpp"
 
 #include <algorithm>
@@ -53,7 +54,17 @@ private:
 
   void wrong(std::size_t i, std::string_view expected) {
     const auto& x = list_.items[i];
-    out_.add(x.at, path{where_, i}, "found " + describe(x) + ", expected " + std::string{expected});
+    const auto padded = [](const node& one) {
+      return !one.literal_text && one.text.size() > 1 && one.text[0] == '0'
+             && is_digit(one.text[1]);
+    };
+    auto why = "found " + describe(x) + ", expected " + std::string{expected};
+    if (padded(x) || padded(list_.items.front()))
+      why += "; a leading zero makes an octal number, or a text if an 8 or 9 follows: put all "
+             "items in quotes";
+    else if (x.kind == node_kind::scalar && (is_text(x) || is_text(list_.items.front())))
+      why += "; for a list of texts put all items in quotes";
+    out_.add(x.at, path{where_, i}, std::move(why));
     good_ = false;
   }
 
@@ -79,6 +90,10 @@ private:
     for (std::size_t i = 0; i < list_.items.size(); ++i) {
       auto x = item(i);
       auto whole = x.kind == scalar_kind::decimal ? model::whole_part(x.number.text) : std::nullopt;
+      if (whole && static_cast<double>(*whole) != model::to_double(x.number))
+        out_.hint(list_.items[i].at, path{where_, i},
+                  shortened(list_.items[i].text) + " is read as " + std::to_string(*whole)
+                    + ", since the first item is an integer; write that with a point, such as 1.0");
       if (x.kind == scalar_kind::integer)
         items.push_back(x.integer);
       else if (whole)
@@ -179,6 +194,8 @@ std::string mismatch(const entry& item, const param_key& key, param_type implied
     return out + "; write it with a point, such as 1.0";
   if (key.type == param_type::double_array && implied == param_type::long_array)
     return out + "; write the first item with a point, such as 1.0";
+  if (key.type == param_type::text && item.value.kind == node_kind::scalar)
+    return out + "; put it in quotes";
   if (implied == param_type::text && item.value.text.find("${") == std::string::npos)
     return out + "; if it is an expression, begin the key with !";
   return out;
@@ -198,6 +215,11 @@ std::optional<typed_value> read_literal(const entry& item, const param_key& key,
   if (found && key.type && *key.type != found->type) {
     out.add(item.at(), where, mismatch(item, key, found->type));
     return std::nullopt;
+  }
+  if (found && !key.type) {
+    auto said = hint_at_spelling(item.value, where, out);
+    for (std::size_t i = 0; i < item.value.items.size() && !said; ++i)
+      said = hint_at_spelling(item.value.items[i], path{where, i}, out);
   }
   return found;
 }

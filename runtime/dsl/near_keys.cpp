@@ -3,6 +3,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/dsl/keys.hpp"
 #include "runtime/dsl/report.hpp"
+#include "runtime/dsl/shaped_keys.hpp"
 
 #include <algorithm>
 #include <array>
@@ -16,39 +17,65 @@ using word = std::string_view;
 
 constexpr std::size_t key_max = 40;
 
-constexpr word json_only = "the DSL has no such key, definitions in JSON have";
-constexpr word retry_in_json
-  = "the DSL has no key for a retry policy, definitions in JSON have \"retry_policy\"";
-constexpr word order_of_jobs
-  = "the order of jobs is told by \"transition\" of the earlier job, or by \"dag\"";
-
-/// A word of another tool, or of the JSON form, without separators and in lower case.
+/// Words of other tools, each between blanks, without separators and in lower case.
 struct foreign_key {
-  word key;
+  word keys;
   /// The key of the DSL, or else a sentence.
   word meant;
   word sentence{};
 };
 
-constexpr std::array foreign_everywhere{foreign_key{"retrypolicy", "", retry_in_json},
-                                        foreign_key{"retry", "", retry_in_json},
-                                        foreign_key{"retries", "", retry_in_json}};
-constexpr std::array foreign_in_workflow{foreign_key{"params", "workflow_params"},
-                                         foreign_key{"parameters", "workflow_params"},
-                                         foreign_key{"steps", "jobs"},
-                                         foreign_key{"tasks", "jobs"},
-                                         foreign_key{"concurrency", "workflow_concurrency"},
-                                         foreign_key{"instancestepconcurrency", "", json_only},
-                                         foreign_key{"timetriggers", "", json_only},
-                                         foreign_key{"signaltriggers", "", json_only}};
-constexpr std::array foreign_in_job{foreign_key{"dependson", "", order_of_jobs},
-                                    foreign_key{"dependencies", "", order_of_jobs},
-                                    foreign_key{"needs", "", order_of_jobs},
-                                    foreign_key{"params", "job_params"},
-                                    foreign_key{"parameters", "job_params"},
-                                    foreign_key{"steptype", "type"},
-                                    foreign_key{"steps", "jobs"},
-                                    foreign_key{"strictordering", "", json_only}};
+constexpr foreign_key foreign_everywhere[] = {
+  {" retries maxretries retrylimit retrycount maxattempts attempts retrydelay retrydelayseconds "
+   "retrystrategy backoff retrybackoff errorretrylimit ",
+   "retry"},
+  {" cron crontab cronschedule scheduleinterval schedules trigger triggers timetrigger on every ",
+   "schedule"},
+  {" notify notification notifications alert alerts email emailonfailure onerror onexit "
+   "onfailurecallback finally ",
+   "on_failure"},
+  {" onsuccesscallback ", "on_success"},
+  {" signals sensor sensors waitforsignal wait ", "wait_for"},
+  {" emit emits publish outlets ", "announce"},
+  {" timeoutseconds timeoutminutes executiontimeout dagruntimeout activedeadlineseconds ",
+   "timeout"},
+  {" steps tasks ", "jobs"}};
+constexpr foreign_key foreign_in_workflow[] = {
+  {" params parameters inputs ", "workflow_params"},
+  {" concurrency maxactiveruns maxconcurrentruns ", "workflow_concurrency"},
+  {" parallelism maxactivetasks ", "step_concurrency"},
+  {" concurrencypolicy dependsonpast runstrategies ", "run_strategy"},
+  {" isactive gitinfo properties ", "",
+   "as a member of the JSON form it stands beside \"workflow\", without indentation"},
+  {" tz ", "timezone"},
+  {" sla deadline ", "due"},
+  {" catchup backfill ", "",
+   "runs that a downtime has missed are always made up for; for past days there is tutti backfill"},
+  {" defaultargs ", "", "jobs share keys by an anchor and a merge key, <<: *defaults"}};
+constexpr foreign_key foreign_in_job[]
+  = {{" dependson depends dependencies needs after requires upstream downstream runafter "
+      "successors next ",
+      "", "the order of jobs is told by \"transition\" of the earlier job, or by \"dag\""},
+     {" when if unless condition runif onlyif skipif triggerrule ", "",
+      "the job runs whatever it says; a condition belongs to \"transition\" of the earlier job: "
+      "[IF condition THEN id]"},
+     {" continueonerror continueon allowfailure ignoreerrors ignorefailure ", "",
+      "write failure_mode: IGNORE_FAILURE"},
+     {" withitems withparam withsequence foreach loop matrix parallel concurrency ", "",
+      "a loop is a job of the kind \"foreach\", with loop_params and concurrency"},
+     {" params parameters ", "job_params"},
+     {" steptype ", "type"}};
+constexpr foreign_key foreign_in_process[]
+  = {{" image container docker cpu gpu resources ", "",
+      "a container needs type: kubernetes and kubernetes: {image: ..., cpu: ...}"},
+     {" envvars environment envs variables ", "env"},
+     {" cwd workdir workingdirectory ", "working_dir"},
+     {" cmd commandline commands bash bashcommand run args ", "command"},
+     {" memory mem ", "job_memory_mb"},
+     {" nodelabel nodeselector runson ", "node_labels"},
+     {" outputs output ", "",
+      "outputs need no declaration: write a JSON object to the file $$TUTTI_OUTPUT"},
+     {" inputs ", "", "each input is a param of its own, such as rows: ${rows@extract}"}};
 
 std::string squeezed(word text) {
   std::string out;
@@ -64,24 +91,46 @@ word find_near(word key, std::span<const key_decl> known) {
   return found == known.end() ? word{} : found->name;
 }
 
+/// `a job takes retry: {errors: 2}`, or nothing for a key without a shape.
+std::string usage_of(word name) {
+  for (const auto& x : shaped_keys())
+    if (x.name == name && !x.example.empty())
+      return std::string{to_string(x.scope)} + " takes " + std::string{name} + ": "
+             + std::string{x.example};
+  return {};
+}
+
+std::string suggestion(word name) {
+  const auto usage = usage_of(name);
+  return "did you mean " + quoted(name) + "?" + (usage.empty() ? "" : " (" + usage + ")");
+}
+
 std::string find_foreign(word key, std::span<const foreign_key> table) {
-  auto same = [text = squeezed(key)](const foreign_key& x) { return x.key == text; };
-  auto found = std::find_if(table.begin(), table.end(), same);
-  if (found == table.end())
-    return {};
-  return found->meant.empty() ? std::string{found->sentence}
-                              : "did you mean " + quoted(found->meant) + "?";
+  const auto text = " " + squeezed(key) + " ";
+  for (const auto& x : table)
+    if (x.keys.find(text) != word::npos)
+      return x.meant.empty() ? std::string{x.sentence} : suggestion(x.meant);
+  return {};
 }
 
 std::string meaning_of(word key, std::optional<step_kind> kind) {
+  if (key == "timezone")
+    return "it sets a zone only beside \"schedule\" or \"due\" of the workflow";
+  if (auto usage = usage_of(key); !usage.empty())
+    return usage;
   auto near = kind ? find_near(key, keys_of(*kind)) : find_near(key, workflow_keys());
   if (near.empty() && kind)
     near = find_near(key, job_keys());
   if (!near.empty())
-    return "did you mean " + quoted(near) + "?";
-  if (auto text = find_foreign(key, foreign_everywhere); !text.empty())
-    return text;
-  return kind ? find_foreign(key, foreign_in_job) : find_foreign(key, foreign_in_workflow);
+    return suggestion(near);
+  auto text = find_foreign(key, foreign_everywhere);
+  if (text.empty())
+    text = kind ? find_foreign(key, foreign_in_job) + find_foreign(key, foreign_in_process)
+                : find_foreign(key, foreign_in_workflow);
+  for (const auto& x : shaped_keys())
+    if (text.empty() && !x.example.empty() && !key.starts_with('!') && is_near(key, x.name))
+      text = suggestion(x.name);
+  return text;
 }
 
 /// `tpye` for `type`: likely a slip even in a short word.
@@ -106,6 +155,10 @@ bool is_near(word text, word known) {
   if (known.size() < typo_length_min)
     return false;
   return letters_apart(text, known) <= (known.size() < two_typos_length_min ? 1U : 2U);
+}
+
+bool is_process_word(word key) {
+  return key.size() <= key_max && !find_foreign(key, foreign_in_process).empty();
 }
 
 std::string near_key_text(word key, std::optional<step_kind> kind) {

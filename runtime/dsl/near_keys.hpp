@@ -18,4 +18,7 @@ bool is_near(std::string_view word, std::string_view known);
 /// that looks like nothing else. @pre the key is none of the known ones
 std::string near_key_text(std::string_view key, std::optional<model::step_kind> kind);
 
+/// Whether other tools describe a process by this key (`image`, `memory`, `inputs`).
+bool is_process_word(std::string_view key);
+
 } // namespace tutti::dsl

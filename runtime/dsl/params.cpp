@@ -103,7 +103,7 @@ void read_expression(const entry& item, const path& where, model::param& x, repo
 
 /// Whether the entry was such a reference.
 bool read_array_reference(const node& value, const param_key& key, model::param& x) {
-  if (value.kind != node_kind::scalar || resolve(value).kind != scalar_kind::text || value.alias)
+  if (value.kind != node_kind::scalar || resolve(value).kind != scalar_kind::text)
     return false;
   if (key.type && !is_array(*key.type))
     return false;
@@ -209,6 +209,15 @@ void param_collector::add(const entry& item, const path& where) {
     x.literal = std::move(literal->value);
   }
   params_.set(key->name, std::move(x));
+}
+
+void param_collector::add_ready(model::param_map all, const entry& item, const path& where) {
+  for (auto& [name, x] : all) {
+    if (!names_.emplace(name, name + "<" + std::string{to_string(x.type)} + ">").second)
+      out_.add(item.key.at, path{where, item.key.text},
+               "the param " + quoted(name) + " is given twice");
+    params_.set(name, std::move(x));
+  }
 }
 
 void param_collector::mean_params(std::string_view name) {

@@ -50,6 +50,11 @@ public:
   /// A map of texts that was read under this name is a MAP of params, unless its key has a type.
   void mean_params(std::string_view name);
 
+  /// Adds params that `item` has in the JSON form.
+  void add_ready(model::param_map all, const entry& item, const path& where);
+
+  bool has(std::string_view name) const { return params_.contains(name); }
+
   /// Sets a param that the reader makes itself.
   void set(const std::string& name, model::param x) { params_.set(name, std::move(x)); }
 

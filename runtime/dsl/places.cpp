@@ -1,5 +1,6 @@
 #include "runtime/dsl/places.hpp"
 
+#include "runtime/dsl/shaped_keys.hpp"
 #include "runtime/dsl/yaml_tree.hpp"
 
 #include <algorithm>
@@ -17,13 +18,16 @@ using word = std::string_view;
 
 const entry* find(const node& in, word key) {
   for (const auto& x : in.entries) {
-    const auto& name = x.key.text;
+    const auto name = word{x.key.text}.substr(x.key.text.starts_with('!') ? 1 : 0);
     // The key of a param may have its type behind it: `days<array<long>>`.
     if (name == key
         || (name.size() > key.size() && name.starts_with(key) && name[key.size()] == '<'))
       return &x;
   }
-  return nullptr;
+  for (const auto& x : shaped_keys())
+    if (!key.empty() && x.short_for == key)
+      return in.find(x.name);
+  return key == "jobs" ? in.find("steps") : nullptr;
 }
 
 /// `retryPolicy` is `retry_policy` in the document.
@@ -59,6 +63,9 @@ public:
     if (sentence.starts_with("workflow."))
       if (auto found = member(sentence.substr(0, sentence.find(' '))))
         return found;
+    if (constexpr word head = "properties."; sentence.starts_with(head))
+      return member("workflow."
+                    + std::string{sentence.substr(head.size(), sentence.find(' ') - head.size())});
     if (auto id = between(sentence, "step [", "]"))
       if (const auto* job = job_of(root_, *id))
         return inside(*job, sentence, *id);
@@ -93,6 +100,10 @@ private:
       if (const auto* inner = job_of(*job, id))
         return inner;
     }
+    for (const word key : {"on_failure", "on_success"})
+      if (const auto* hook = level.find(key);
+          hook && (id.starts_with(key) || text_in(hook->value, id)))
+        return &hook->value;
     return nullptr;
   }
 
@@ -124,6 +135,8 @@ private:
     const auto* found = find(*at, key);
     if (!found)
       return known;
+    if (!named && !found->value.items.empty() && path.find('[') != word::npos)
+      return place_in(found->value, path.substr(path.find('[')));
     return named ? found->key.at : found->at();
   }
 
@@ -164,13 +177,35 @@ private:
 
 } // namespace
 
+place place_in(const node& x, word json_path) {
+  const auto* at = &x;
+  auto out = x.at;
+  while (!json_path.empty()) {
+    const auto part = json_path.substr(0, json_path.find_first_of(".[]"));
+    json_path.remove_prefix(std::min(part.size() + 1, json_path.size()));
+    auto index = at->items.size();
+    std::from_chars(part.data(), part.data() + part.size(), index);
+    if (index < at->items.size()) {
+      at = &at->items[index];
+      out = at->at;
+    } else if (const auto* found = at->find(part)) {
+      at = &found->value;
+      out = found->key.at;
+    } else if (!part.empty()) {
+      break;
+    }
+  }
+  return out;
+}
+
 std::vector<std::string> with_places(std::string_view yaml, std::vector<std::string> sentences) {
   try {
     report unused;
     const auto document = load_tree(yaml, unused);
     if (!document || document->entries.empty())
       return sentences;
-    const finder all{document->entries.front().value};
+    const auto* root = document->find("workflow");
+    const finder all{(root ? *root : document->entries.front()).value};
     // Each place is a search through the document, and nobody reads more than these.
     constexpr std::size_t placed_max = 200;
     for (auto& x : std::span{sentences}.first(std::min(sentences.size(), placed_max)))

@@ -1,5 +1,7 @@
 #pragma once
 
+#include "runtime/dsl/yaml_tree.hpp"
+
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,5 +13,8 @@ namespace tutti::dsl {
 /// cycle `a -> b -> a`) that the document has. Others stay as they are, and so does everything if
 /// the document cannot be read.
 std::vector<std::string> with_places(std::string_view yaml, std::vector<std::string> sentences);
+
+/// Where a path such as `backoff.type` or `[1].cron` leads from `x`, as far as it exists.
+place place_in(const node& x, std::string_view json_path);
 
 } // namespace tutti::dsl

@@ -47,13 +47,15 @@ public:
 
   bool empty() const { return count_ == 0; }
 
+  std::size_t count() const { return count_; }
+
   /// Whether there are more than will be told, so that hints are no longer worth their time.
   bool full() const { return count_ > mistake_limit; }
 
-  /// Says something about a place that is no mistake. The first `mistake_limit` are kept.
+  /// Says something about a place that is no mistake. The first `hint_limit` are kept.
   void hint(place at, const path& where, std::string message);
 
-  bool hints_full() const { return hints_.size() >= mistake_limit; }
+  bool hints_full() const { return hints_.size() >= hint_limit; }
 
   /// In the order of their places.
   std::vector<mistake> hints() const;

@@ -120,6 +120,16 @@ scalar read_decimal(word text) {
   return out;
 }
 
+/// Whether a decimal may be a version, a hash or an id: `3.10`, `12e5`, `01.5`, or 18 digits.
+bool loses_spelling(word text) {
+  const auto x = unsigned_part(text);
+  const auto point = x.find('.');
+  if (const auto e = x.find_first_of("eE"); e != word::npos)
+    return point == word::npos && x.find_first_of("+-") == word::npos && x.size() > 3;
+  return (x.ends_with('0') && x.size() > point + 2) || (x.starts_with('0') && point > 1)
+         || x.size() > 18;
+}
+
 } // namespace
 
 scalar resolve(std::string_view plain) {
@@ -162,7 +172,7 @@ std::string describe(const node& x) {
     case scalar_kind::none:
       return "nothing";
     case scalar_kind::text:
-      return "text " + quoted(x.text) + (x.alias ? " (an alias is read as its name)" : "");
+      return "text " + quoted(x.text);
     case scalar_kind::integer:
       return "integer " + shortened(x.text);
     case scalar_kind::decimal:
@@ -175,6 +185,23 @@ std::string describe(const node& x) {
       return "a number that is not finite, " + quoted(x.text);
   }
   return "something";
+}
+
+bool hint_at_spelling(const node& x, const path& where, report& out) {
+  if (x.kind != node_kind::scalar)
+    return false;
+  const auto value = resolve(x);
+  auto read = plain_text(x);
+  if (value.kind == scalar_kind::decimal && loses_spelling(x.text))
+    read = model::plain_double_text(model::to_double(value.number));
+  if (model::equal_any_case(read, x.text))
+    return false;
+  const auto octal = integer_base(x.text) == 8;
+  out.hint(x.at, where,
+           shortened(x.text) + " is read as " + read
+             + (octal ? ", since a leading zero makes an octal number" : "")
+             + "; put a text in quotes: " + quoted(x.text));
+  return true;
 }
 
 void member_reader::wrong(std::string_view expected) const {
@@ -215,8 +242,11 @@ std::optional<std::int64_t> member_reader::integer() const {
   if (!is(node_kind::scalar, "an integer"))
     return std::nullopt;
   auto value = item_.value.literal_text ? resolve(item_.value.text) : resolve(item_.value);
-  if (value.kind == scalar_kind::integer)
+  if (value.kind == scalar_kind::integer) {
+    if (integer_base(item_.value.text) == 8)
+      hint_at_spelling(item_.value, where_, out_);
     return value.integer;
+  }
   wrong("an integer");
   return std::nullopt;
 }

@@ -42,6 +42,10 @@ std::string plain_text(const node& x);
 /// What stands there, for a message: `text "ten"`, `a list`.
 std::string describe(const node& x);
 
+/// Hints at a scalar that comes out other than it is written: `010`, `NO`, `3.10`.
+/// @returns whether it is one
+bool hint_at_spelling(const node& x, const path& where, report& out);
+
 /// Reads a member. Nothing for null, and for what does not fit, which is reported.
 class member_reader {
 public:

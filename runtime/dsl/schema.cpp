@@ -1,6 +1,9 @@
 #include "runtime/dsl/schema.hpp"
 
+#include "runtime/base/invariant.hpp"
 #include "runtime/dsl/keys.hpp"
+#include "runtime/dsl/shaped_keys.hpp"
+#include "runtime/dsl/yaml_json.hpp"
 
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -145,9 +148,132 @@ json::object param_rules() {
           {"additionalProperties", ref("literal")}};
 }
 
+/// The values of shaped keys.
+constexpr word shaped_definitions = R"yaml(
+time: &time {type: [string, number], description: "Seconds, or a text such as 90s, 5min, 1.5h"}
+count: &count {type: [integer, string]}
+longTags: {type: array, contains: {type: object, required: [name]}}
+longParams: &params
+  type: object
+  additionalProperties: &param
+    type: object
+    required: [type]
+    properties: {type: {type: string}, value: {}, expression: {}, validator: {}, mode: {}, tags: {}}
+schedule:
+  type: [string, object]
+  additionalProperties: false
+  properties:
+    cron: {type: string, description: "Minute, hour, day, month, weekday; or @daily and the like"}
+    every: *time
+    <<: &trigger
+      timezone: {type: string}
+      start: {type: [string, integer], description: First run of an interval}
+      fuzzy_max_delay: *time
+      run_in_gap: {type: boolean, description: Also run on the day whose clock skips the time}
+timeTrigger:
+  type: object
+  required: [type]
+  additionalProperties: false
+  properties: {type: {type: string}, cron: {}, expression: {}, interval: *time, <<: *trigger}
+signalTrigger:
+  type: object
+  properties:
+    definitions: {additionalProperties: {properties: {match_params: {}, join_keys: {}}}}
+    params: *params
+    condition: {}
+    dedup_expr: {}
+signals: {type: object, additionalProperties: {type: [object, "null"]}}
+signalDependency:
+  type: object
+  properties:
+    name: {}
+    match_params:
+      additionalProperties: {properties: {param: *param, operator: {enum: ["=", ">", ">=", "<", "<="]}}}
+signalOutput: {type: object, properties: {name: {}, params: *params, payload: *params}}
+retention:
+  type: object
+  properties: {max_age: *time, keep_failed: *time, max_runs: *count, min_runs: *count}
+retry: &retry
+  type: object
+  properties:
+    errors: {<<: *count, description: Retries after failures of the job itself}
+    platform: {<<: *count, description: Retries after its process was lost}
+    timeouts: {<<: *count, description: Retries after its timeout}
+    backoff:
+      description: "The pause, or {first, factor, most} for pauses that grow"
+      properties: {first: *time, factor: *count, most: *time}
+retryPolicy:
+  type: object
+  properties:
+    error_retry_limit: *count
+    platform_retry_limit: *count
+    timeout_retry_limit: *count
+    backoff: {properties: {type: {examples: [FIXED_BACKOFF, EXPONENTIAL_BACKOFF]}}}
+hook:
+  type: object
+  properties:
+    webhook: {description: URL that gets the result as JSON}
+    chat: {description: "Incoming webhook of Slack, Mattermost or the like"}
+    mail: {description: "An address, or a list of them"}
+    job: {type: object, description: A job that runs last and does not change the result}
+    message: {description: "The text; ${run_message} if absent"}
+    headers: {type: object}
+    subject: {}
+    from: {}
+    smtp: {description: "smtp://HOST:PORT; the sendmail of the node if absent"}
+    retry: *retry
+    timeout: *time
+)yaml";
+
+/// Params that step types read, so that editors offer them.
+constexpr word step_type_params = R"yaml(
+script:
+  description: "Text of a shell job, or {file: NAME} beside this document"
+  properties: {file: {}, references: {description: "true: replace ${name} in the file too"}}
+command: {description: "A text for /bin/sh -c, or a list: program and arguments"}
+interpreter: {description: Program that runs the script}
+env: {description: Variables of the process}
+working_dir: {description: Absolute folder of the process}
+node_labels: {description: Only nodes with these labels run it}
+job_memory_mb: {description: Memory that is kept for it}
+sleep_seconds: {description: How long a sleep job waits}
+http: {description: The call of an http job, properties: {url: {}, method: {}, headers: {}, body: {}}}
+kubernetes:
+  description: The container of a pod
+  properties: {image: {}, command: {}, args: {}, env: {}, cpu: {}, memory: {}, gpu: {}}
+notebook: {description: The notebook to run, properties: {input_path: {}, output_path: {}}}
+)yaml";
+
+json::value schema_of(word yaml) {
+  auto x = yaml_to_json(yaml);
+  invariant(x.has_value(), "the parts of the schema are valid YAML");
+  return *std::move(x);
+}
+
+/// A value of another shape is a param, or what the fixed key of that name takes.
+void add_shaped_properties(json::object& to, std::optional<model::step_kind> kind) {
+  for (const auto& x : shaped_keys()) {
+    if (!x.belongs_to(kind))
+      continue;
+    const auto* fixed = to.if_contains(x.name);
+    json::object form{{"anyOf", json::array{schema_of(x.schema), fixed ? *fixed : ref("literal")}}};
+    form["description"] = fixed ? fixed->at("description") : text(x.help);
+    if (!x.example.empty())
+      form["examples"].emplace_array().push_back(schema_of(x.example));
+    to[x.name] = std::move(form);
+  }
+  if (kind != model::step_kind::step)
+    return;
+  auto params = schema_of(step_type_params);
+  for (auto& x : params.get_object()) {
+    x.value().get_object()["allOf"].emplace_array().push_back(ref("literal"));
+    to[x.key()] = x.value();
+  }
+}
+
 /// A map with keys of the tables; all others are params.
-json::object object_with(word help, std::span<const key_decl> some,
-                         std::span<const key_decl> more = {}) {
+json::object object_with(word help, std::optional<model::step_kind> kind,
+                         std::span<const key_decl> some, std::span<const key_decl> more = {}) {
   auto out = param_rules();
   out["description"] = text(help);
   json::object properties;
@@ -156,6 +282,7 @@ json::object object_with(word help, std::span<const key_decl> some,
     add_properties(properties, keys);
     add_required(required, keys);
   }
+  add_shaped_properties(properties, kind);
   out["properties"] = std::move(properties);
   out["allOf"] = std::move(required);
   return out;
@@ -182,6 +309,7 @@ json::object job_item() {
     properties[json::string_view{x.name.data(), x.name.size()}] = ref(x.name);
     patterns["^" + any_case(std::array{x.name}) + "$"] = ref(x.name);
   }
+  patterns["^(step|template)$"] = type({"object"});
   return {{"type", "object"},
           {"description", "A job: one key, its kind"},
           {"minProperties", 1},
@@ -191,7 +319,7 @@ json::object job_item() {
           {"additionalProperties", false}};
 }
 
-json::object literal() {
+json::object literal_schema() {
   const auto list = [](json::object item) {
     return json::object{{"type", "array"}, {"items", std::move(item)}};
   };
@@ -209,10 +337,10 @@ json::object expression() {
 }
 
 json::object definitions() {
-  json::object out;
-  out["workflow"] = object_with("A workflow", workflow_keys());
+  auto out = schema_of(shaped_definitions).get_object();
+  out["workflow"] = object_with("A workflow", std::nullopt, workflow_keys());
   for (const auto& x : job_kinds)
-    out[json::string_view{x.name.data(), x.name.size()}] = object_with(x.help, job_keys(),
+    out[json::string_view{x.name.data(), x.name.size()}] = object_with(x.help, x.kind, job_keys(),
                                                                        keys_of(x.kind));
   out["jobItem"] = job_item();
   auto transitions = list_of(type({"string", "number", "boolean", "null"}));
@@ -222,7 +350,7 @@ json::object definitions() {
   out["range"] = range_of_dates();
   out["params"] = param_rules();
   out["paramKey"] = {{"type", "string"}, {"pattern", text(key_pattern())}};
-  out["literal"] = literal();
+  out["literal"] = literal_schema();
   out["expression"] = expression();
   return out;
 }
@@ -236,11 +364,14 @@ json::value json_schema() {
     properties[json::string_view{x.data(), x.size()}] = ref("workflow");
     one.push_back(json::object{{"required", json::array{text(x)}}});
   }
+  for (auto x : request_words)
+    properties[x] = json::object{{"description", "As in the JSON form"}};
   return json::object{{"$schema", "http://json-schema.org/draft-07/schema#"},
                       {"title", "Tutti workflow"},
                       {"type", "object"},
                       {"properties", std::move(properties)},
                       {"oneOf", std::move(one)},
+                      {"patternProperties", json::object{{"^x-", true}}},
                       {"additionalProperties", false},
                       {"definitions", definitions()}};
 }

@@ -144,9 +144,14 @@ private:
 };
 
 void link_in_sequence(std::vector<job>& jobs) {
-  for (std::size_t i = 0; i + 1 < jobs.size(); ++i)
-    if (!jobs[i].own_transition)
-      jobs[i].step.transition.successors.set(jobs[i + 1].step.id, "true");
+  job* before = nullptr;
+  for (auto& x : jobs) {
+    if (x.step.runs_on)
+      continue;
+    if (before && !before->own_transition)
+      before->step.transition.successors.set(x.step.id, "true");
+    before = &x;
+  }
 }
 
 void apply_dag_text(const entry& dag, std::vector<job>& jobs, const path& where, report& out) {

@@ -1,7 +1,7 @@
 #include "runtime/dsl/write.hpp"
 
-#include "runtime/dsl/differences.hpp"
 #include "runtime/dsl/dsl.hpp"
+#include "runtime/dsl/shaped_keys.hpp"
 #include "runtime/dsl/write_params.hpp"
 #include "runtime/model/json.hpp"
 
@@ -10,32 +10,25 @@
 #include <algorithm>
 #include <charconv>
 #include <exception>
-#include <map>
 
 namespace tutti::dsl {
 
 namespace {
 
+namespace json = boost::json;
 using model::step;
 using model::step_kind;
 
 /// Whether a key of the workflow or a job has a meaning of its own.
-key_test taken_by(std::span<const key_decl> some, std::span<const key_decl> more = {}) {
-  return [some, more](std::string_view key) {
-    const auto same = [key](const key_decl& x) { return x.name == key; };
-    return std::any_of(some.begin(), some.end(), same)
-           || std::any_of(more.begin(), more.end(), same);
-  };
+key_test taken_in(std::optional<step_kind> kind) {
+  return
+    [kind](std::string_view key) { return is_fixed_key(key, kind) || find_shaped_key(key, kind); };
 }
 
-std::string number_scalar(const model::parsable_long& x) {
-  if (const auto* number = std::get_if<std::int64_t>(&x.v))
-    return std::to_string(*number);
-  return text_scalar(std::get<std::string>(x.v));
-}
-
+/// The value of a param that is a text and nothing more.
 const std::string* text_of(const model::param* x) {
-  return x && x->literal ? x->literal->as<std::string>() : nullptr;
+  return x && x->literal && *x == model::make_param(*x->literal) ? x->literal->as<std::string>()
+                                                                 : nullptr;
 }
 
 /// The bounds of `Util.intsBetween(1, 10, 3);`, if it is that.
@@ -66,59 +59,69 @@ std::optional<range> range_of(const model::param& x) {
 
 class workflow_writer {
 public:
-  std::string write(const model::workflow_create_request& x) {
+  /// @param exact with the root key `properties`, so that the reader adds no defaults
+  explicit workflow_writer(bool exact) : exact_(exact) {}
+
+  std::string write(const model::workflow_create_request& x, const json::object& whole) {
+    const auto& workflow = whole.at("workflow").get_object();
     out_.open(root_words[0]);
-    head(x);
-    const auto& workflow = x.workflow;
-    if (workflow.params)
-      write_params(out_, *workflow.params, taken_by(workflow_keys()));
-    jobs(workflow.steps);
+    out_.text("id", x.workflow.id);
+    for (const auto* name : {"name", "description"})
+      if (const auto* text = workflow.if_contains(name))
+        out_.value(name, *text);
+    if (!exact_ && x.properties)
+      properties(*x.properties, whole.at("properties").get_object());
+    members(workflow, " id name description params steps ");
+    if (x.workflow.params && x.workflow.params->empty() && exact_)
+      out_.scalar("workflow_params", "{}");
+    write_all_params(out_, x.workflow.params.value_or(model::param_map{}), taken_in(std::nullopt));
+    jobs(x.workflow.steps);
     out_.close();
+    beside(x, whole);
     return std::move(out_).take();
   }
 
 private:
-  void head(const model::workflow_create_request& x) {
-    const auto& workflow = x.workflow;
-    out_.text("id", workflow.id);
-    optional_text("name", workflow.name);
-    optional_text("description", workflow.description);
-    if (x.properties)
-      properties(*x.properties);
-    if (workflow.timeout)
-      out_.scalar("timeout", number_scalar(*workflow.timeout));
-    if (workflow.criticality)
-      out_.scalar("criticality", to_string(*workflow.criticality));
-    tags(workflow.tags);
+  void beside(const model::workflow_create_request& x, const json::object& whole) {
+    if (exact_)
+      out_.value("properties", x.properties ? whole.at("properties") : json::value{});
+    if (!x.is_active)
+      out_.scalar("is_active", "false");
+    if (x.git_info)
+      out_.value("git_info", whole.at("git_info"));
+    json::object extras;
+    for (const auto& member : whole)
+      if (x.extras.contains(std::string_view{member.key()}))
+        extras[member.key()] = member.value();
+    if (!extras.empty())
+      out_.value("extra_info", extras);
   }
 
-  void properties(const model::properties& x) {
+  /// Writes members of the JSON form under their own names. @param skipped each between blanks
+  void members(const json::object& all, std::string_view skipped) {
+    for (const auto& x : all) {
+      if (skipped.find(" " + std::string{x.key()} + " ") != std::string_view::npos)
+        continue;
+      auto value = x.value();
+      if (x.key() == "tags")
+        for (auto& tag : value.as_array())
+          if (tag.as_object().size() == 1)
+            tag = json::value(tag.get_object().begin()->value());
+      out_.value(x.key(), value);
+    }
+  }
+
+  void properties(const model::properties& x, const json::object& all) {
     if (x.owner)
-      out_.text("owner", x.owner->name);
+      out_.value("owner", all.at("owner"));
     if (x.run_strategy) {
       out_.scalar("run_strategy", to_string(x.run_strategy->rule));
       if (x.run_strategy->rule == model::run_rule::parallel)
         out_.scalar("workflow_concurrency", std::to_string(x.run_strategy->workflow_concurrency));
     }
-    if (x.step_concurrency)
-      out_.scalar("step_concurrency", std::to_string(*x.step_concurrency));
+    members(all, " owner run_strategy ");
   }
 
-  void optional_text(std::string_view key, const std::optional<std::string>& x) {
-    if (x)
-      out_.text(key, *x);
-  }
-
-  void tags(const std::optional<std::vector<model::tag>>& x) {
-    if (!x)
-      return;
-    std::vector<std::string> names;
-    for (const auto& tag : *x)
-      names.push_back(text_scalar(tag.name, true));
-    out_.list("tags", names);
-  }
-
-  // NOLINTNEXTLINE(misc-no-recursion)
   void jobs(const std::vector<step>& steps) {
     if (steps.empty())
       return out_.scalar("jobs", "[]");
@@ -128,73 +131,52 @@ private:
     out_.close();
   }
 
-  // NOLINTNEXTLINE(misc-no-recursion)
   void job(const step& x) {
     const auto kind = std::find_if(job_kinds.begin(), job_kinds.end(),
                                    [&](const job_kind& known) { return known.kind == x.kind; });
+    const auto whole = model::to_json(x);
     if (kind == job_kinds.end())
-      return; // A template, which the DSL does not have.
+      return out_.item(whole);
     out_.open_item(kind->name);
-    out_.text("id", x.id);
-    if (x.kind == step_kind::step && (x.sub_type || x.type != model::no_step_type))
-      out_.text("type", x.sub_type.value_or(std::string{to_string(x.type)}));
-    optional_text("name", x.name);
-    optional_text("description", x.description);
-    tags(x.tags);
-    if (x.timeout)
-      out_.scalar("timeout", number_scalar(*x.timeout));
-    if (x.failure_mode)
-      out_.scalar("failure_mode", to_string(*x.failure_mode));
-    special_keys(x);
-    write_params(out_, x.params.value_or(model::param_map{}), taken_by(job_keys(), keys_of(x.kind)),
-                 params_told_by(x));
-    if (!x.transition.successors.empty())
+    members(whole.get_object().begin()->value().get_object(), " params steps transition ");
+    auto params = x.params.value_or(model::param_map{});
+    if (x.params && params.empty() && exact_)
+      out_.scalar("job_params", "{}");
+    const auto loops = x.kind == step_kind::foreach || x.kind == step_kind::while_;
+    if (x.kind == step_kind::subworkflow)
+      take_target(x, params);
+    if (const auto* found = params.find("loop_params"); loops && found && fits_loop_keys(*found)) {
+      loop_params(x, *found->literal->as<model::param_map>());
+      params.erase("loop_params");
+    }
+    write_all_params(out_, params, taken_in(x.kind));
+    if (!x.transition.predecessors.empty())
+      out_.value("transition", model::to_json(x.transition));
+    else if (!x.transition.successors.empty())
       transition(x.transition.successors);
-    if (x.kind == step_kind::foreach || x.kind == step_kind::while_)
+    if (loops)
       jobs(x.steps.value_or(std::vector<step>{}));
     out_.close();
   }
 
-  /// Params that keys make.
-  static word_list params_told_by(const step& x) {
-    static constexpr std::string_view of_subworkflow[] = {"subworkflow_id", "subworkflow_version"};
-    static constexpr std::string_view of_loop[] = {"loop_params"};
-    switch (x.kind) {
-      case step_kind::subworkflow:
-        return of_subworkflow;
-      case step_kind::foreach:
-      case step_kind::while_:
-        return of_loop;
-      default:
-        return {};
-    }
-  }
-
-  void special_keys(const step& x) {
-    const auto find = [&](std::string_view name) {
-      return x.params ? x.params->find(name) : nullptr;
-    };
-    if (x.kind == step_kind::subworkflow) {
-      if (const auto* target = text_of(find("subworkflow_id")); target && *target != x.id)
+  /// Writes and removes the params that keys of a subworkflow stand for.
+  void take_target(const step& x, model::param_map& params) {
+    if (const auto* target = text_of(params.find("subworkflow_id"))) {
+      if (*target != x.id)
         out_.text("workflow_id", *target);
-      if (const auto* version = text_of(find("subworkflow_version")))
-        out_.text("version", *version);
-      if (x.sync)
-        out_.scalar("sync", *x.sync ? "true" : "false");
-      if (x.explicit_params)
-        out_.scalar("explicit_params", *x.explicit_params ? "true" : "false");
+      params.erase("subworkflow_id");
     }
-    if (x.concurrency)
-      out_.scalar("concurrency", std::to_string(*x.concurrency));
-    if (x.condition)
-      out_.text("condition", *x.condition);
-    if (x.kind == step_kind::foreach || x.kind == step_kind::while_)
-      loop_params(x, find("loop_params"));
+    if (const auto* version = text_of(params.find("subworkflow_version"))) {
+      out_.text("version", *version);
+      params.erase("subworkflow_version");
+    }
   }
 
-  void loop_params(const step& x, const model::param* found) {
-    const auto* all = found && found->literal ? found->literal->as<model::param_map>() : nullptr;
-    auto plain = all ? *all : model::param_map{};
+  static bool fits_loop_keys(const model::param& x) {
+    return x.literal && x.literal->as<model::param_map>() && !x.mode && has_short_form("x", x);
+  }
+
+  void loop_params(const step& x, model::param_map plain) {
     // The reader puts ranges behind the other loop params.
     std::vector<std::pair<std::string, range>> ranges;
     while (x.kind == step_kind::foreach && !plain.empty()) {
@@ -250,42 +232,36 @@ private:
   }
 
   yaml_writer out_;
+  bool exact_;
 };
 
-// NOLINTNEXTLINE(misc-no-recursion)
-void find_templates(const std::vector<step>& steps,
-                    std::map<std::string, model::step_type, std::less<>>& out) {
-  for (const auto& x : steps) {
-    if (x.sub_type)
-      out.emplace(*x.sub_type, x.type);
-    if (x.steps)
-      find_templates(*x.steps, out);
-  }
+std::string json_form_text(const json::object& whole) {
+  yaml_writer out;
+  for (const auto& x : whole)
+    out.value(x.key(), x.value());
+  return std::move(out).take();
 }
 
-result<written_workflow> write_checked(const model::workflow_create_request& x) {
-  written_workflow out;
-  out.yaml = workflow_writer{}.write(x);
-  // Job templates are those that the definition names.
-  std::map<std::string, model::step_type, std::less<>> templates;
-  find_templates(x.workflow.steps, templates);
-  const auto back = read_workflow(out.yaml, [&](std::string_view name, std::string_view) {
-    const auto found = templates.find(name);
-    return found == templates.end() ? std::nullopt : std::optional{found->second};
-  });
-  if (!back) {
-    auto why = back.error();
-    why.message = "the definition cannot be written as a document: " + why.message;
-    why.details.push_back(std::move(out.yaml));
-    return why;
-  }
-  find_differences(model::to_json(x), model::to_json(*back), out.lost, out.added);
-  return out;
+result<std::string> write_checked(const model::workflow_create_request& x) {
+  const auto whole = model::to_json(x);
+  error why{ec::bad_request, "the definition cannot be written as a document"};
+  const auto reads_back = [&](const std::string& yaml) {
+    const auto back = read_workflow(yaml);
+    if (!back && why.details.empty())
+      why.details = back.error().details;
+    return back && model::to_json(*back) == whole;
+  };
+  for (const auto exact : {false, true})
+    if (auto yaml = workflow_writer{exact}.write(x, whole.get_object()); reads_back(yaml))
+      return yaml;
+  if (auto yaml = json_form_text(whole.get_object()); reads_back(yaml))
+    return yaml;
+  return why;
 }
 
 } // namespace
 
-result<written_workflow> write_workflow(const model::workflow_create_request& x) {
+result<std::string> write_workflow(const model::workflow_create_request& x) {
   try {
     return write_checked(x);
   } catch (const std::exception& why) {

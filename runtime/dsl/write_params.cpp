@@ -4,8 +4,12 @@
 #include "runtime/base/text.hpp"
 #include "runtime/dsl/params.hpp"
 #include "runtime/dsl/scalar.hpp"
+#include "runtime/model/json.hpp"
+
+#include <boost/json/value.hpp>
 
 #include <algorithm>
+#include <utility>
 
 namespace tutti::dsl {
 
@@ -101,6 +105,7 @@ std::string key_of(const std::string& name, const param& x, const key_test& take
   // Some jobs take a map of texts under these names for a MAP.
   auto misleads = x.type == param_type::string_map
                   && (name == "http" || name == "kubernetes" || name == "notebook");
+  misleads = misleads || (x.type == param_type::map && name == "env");
   if (needs_type(x) || taken(out) || misleads)
     out += "<" + std::string{type_word(x.type)} + ">";
   if (x.mode)
@@ -138,17 +143,43 @@ void write_literal(yaml_writer& out, const std::string& key, const model::value&
 } // namespace
 
 // NOLINTNEXTLINE(misc-no-recursion)
-void write_params(yaml_writer& out, const model::param_map& params, const key_test& taken,
-                  std::span<const std::string_view> skipped) {
+void write_params(yaml_writer& out, const model::param_map& params, const key_test& taken) {
   for (const auto& [name, x] : params) {
-    if (std::find(skipped.begin(), skipped.end(), name) != skipped.end())
-      continue;
     const auto key = key_of(name, x, taken);
     if (x.expression)
       out.text(key, *x.expression);
     else if (x.literal)
       write_literal(out, key, *x.literal);
   }
+}
+
+bool has_short_form(const std::string& name, const param& x) {
+  const model::param_map one{{name, x}};
+  yaml_writer out;
+  write_params(out, one, [](std::string_view) { return false; });
+  report mistakes;
+  const auto document = load_tree(std::move(out).take(), mistakes);
+  param_collector back{mistakes};
+  if (document)
+    back.add_all(*document, path{""});
+  return mistakes.empty() && model::json_text(std::move(back).take()) == model::json_text(one);
+}
+
+void write_all_params(yaml_writer& out, const model::param_map& params, const key_test& taken) {
+  model::param_map before;
+  model::param_map long_ones;
+  model::param_map after;
+  for (const auto& [name, x] : params) {
+    const auto is_short = has_short_form(name, x);
+    (is_short && long_ones.empty() ? before : after).append(name, x);
+    if (!is_short)
+      for (auto& [key, item] : std::exchange(after, {}))
+        long_ones.append(key, std::move(item));
+  }
+  write_params(out, before, taken);
+  if (!long_ones.empty())
+    out.value("params", model::to_json(long_ones));
+  write_params(out, after, taken);
 }
 
 } // namespace tutti::dsl

@@ -1,5 +1,6 @@
 #include "runtime/dsl/yaml_json.hpp"
 
+#include "runtime/base/text.hpp"
 #include "runtime/dsl/scalar.hpp"
 #include "runtime/model/decimals.hpp"
 #include "runtime/model/json.hpp"
@@ -45,24 +46,34 @@ json::value scalar_value(const node& x, const path& where, report& out) {
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): the depth of a document is limited
-json::value value_of(const node& x, const path& where, report& out) {
+json::value value_of(const node& x, const path& where, report& out, bool texts = false) {
   if (x.kind == node_kind::list) {
     json::array items;
     for (std::size_t i = 0; i < x.items.size(); ++i)
-      items.push_back(value_of(x.items[i], path{where, i}, out));
+      items.push_back(value_of(x.items[i], path{where, i}, out, texts));
     return items;
   }
   if (x.kind == node_kind::map) {
     json::object members;
+    const auto* type = x.find("type");
+    const auto of_texts = type && upper(type->value.text).starts_with("STRING");
     for (const auto& item : x.entries)
       if (item.named())
-        members[item.key.text] = value_of(item.value, path{where, item.key.text}, out);
+        members[item.key.text] = value_of(item.value, path{where, item.key.text}, out,
+                                          texts || (of_texts && item.key.text == "value"));
     return members;
   }
+  if (texts && x.kind == node_kind::scalar)
+    return text_value(x.text);
+  hint_at_spelling(x, where, out);
   return scalar_value(x, where, out);
 }
 
 } // namespace
+
+json::value json_of(const node& x, const path& where, report& out) {
+  return value_of(x, where, out);
+}
 
 result<json::value> yaml_to_json(std::string_view yaml) {
   report out;

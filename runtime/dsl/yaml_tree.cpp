@@ -7,6 +7,8 @@
 #include <yaml-cpp/mark.h>
 #include <yaml-cpp/parser.h>
 
+#include <algorithm>
+#include <functional>
 #include <sstream>
 #include <unordered_map>
 #include <unordered_set>
@@ -22,6 +24,37 @@ struct over_limit {
   std::string message;
 };
 
+/// Replaces each `<<` by the entries of its maps. Own keys win, then those of the earlier map.
+void apply_merges(node& map) {
+  if (std::none_of(map.entries.begin(), map.entries.end(), std::mem_fn(&entry::merges)))
+    return;
+  std::unordered_set<std::string> keys;
+  for (const auto& x : map.entries)
+    keys.insert(x.key.text);
+  const auto is_map = [](const node& x) { return x.kind == node_kind::map; };
+  for (auto& x : std::exchange(map.entries, {})) {
+    const auto sources = x.value.kind == node_kind::list ? std::span{x.value.items}
+                                                         : std::span{&x.value, 1};
+    if (!x.merges() || !std::all_of(sources.begin(), sources.end(), is_map)) {
+      map.entries.push_back(std::move(x));
+      continue;
+    }
+    for (auto& source : sources)
+      for (auto& item : source.entries)
+        if (keys.insert(item.key.text).second || item.merges())
+          map.entries.push_back(std::move(item));
+  }
+}
+
+/// YAML ends lines at a lone CR too; the parser does not.
+std::string with_line_feeds(std::string_view text) {
+  std::string out{text};
+  for (std::size_t i = 0; i < out.size(); ++i)
+    if (out[i] == '\r' && out[i + 1] != '\n')
+      out[i] = '\n';
+  return out;
+}
+
 /// Builds the tree from the parser's events. Parts grow on a stack and are moved into their
 /// parent when they end.
 class tree_builder : public YAML::EventHandler {
@@ -36,49 +69,60 @@ public:
   void OnDocumentEnd() override {}
 
   void OnNull(const YAML::Mark& mark, YAML::anchor_t anchor) override {
-    finish(begin(node_kind::null, mark, {}, anchor));
+    finish(begin(node_kind::null, mark, {}), anchor, mark);
   }
 
   void OnAlias(const YAML::Mark& mark, YAML::anchor_t anchor) override {
-    auto x = begin(node_kind::scalar, mark, {}, 0);
-    x.text = anchors_[anchor];
-    x.alias = true;
-    x.literal_text = true;
-    finish(std::move(x));
+    const auto found = anchors_.find(anchor);
+    if (found == anchors_.end())
+      throw over_limit{mark, "this alias stands inside of its own anchor"};
+    count_copy(found->second, open_.size(), mark);
+    auto x = found->second;
+    x.at = source_.place_of(mark.line, mark.column);
+    finish(std::move(x), 0, mark);
   }
 
   void OnScalar(const YAML::Mark& mark, const std::string& tag, YAML::anchor_t anchor,
                 const std::string& text) override {
-    auto x = begin(node_kind::scalar, mark, tag, anchor);
+    auto x = begin(node_kind::scalar, mark, tag);
     x.text = text;
     last_quoted = x.literal_text ? std::optional{x.at} : std::nullopt;
-    finish(std::move(x));
+    finish(std::move(x), anchor, mark);
   }
 
   void OnSequenceStart(const YAML::Mark& mark, const std::string& tag, YAML::anchor_t anchor,
                        YAML::EmitterStyle::value) override {
-    open(begin(node_kind::list, mark, tag, anchor), mark);
+    open(begin(node_kind::list, mark, tag), anchor, mark);
   }
 
   void OnSequenceEnd() override { close(); }
 
   void OnMapStart(const YAML::Mark& mark, const std::string& tag, YAML::anchor_t anchor,
                   YAML::EmitterStyle::value) override {
-    open(begin(node_kind::map, mark, tag, anchor), mark);
+    open(begin(node_kind::map, mark, tag), anchor, mark);
   }
 
   void OnMapEnd() override { close(); }
 
-  void OnAnchor(const YAML::Mark&, const std::string& name) override { anchor_name_ = name; }
-
 private:
-  node begin(node_kind kind, const YAML::Mark& mark, const std::string& tag,
-             YAML::anchor_t anchor) {
+  /// A few lines of aliases can stand for gigabytes.
+  void count_copy(const node& x, std::size_t depth, const YAML::Mark& mark) {
+    copied_bytes_ += x.text.size() + x.tag.size();
+    if (++count_ > node_limit || copied_bytes_ > 2 * size_limit || depth > depth_limit)
+      throw over_limit{mark,
+                       "with its aliases written out, the document is too large or nests too deep"};
+    for (const auto& item : x.items)
+      count_copy(item, depth + 1, mark);
+    for (const auto& item : x.entries) {
+      count_copy(item.key, depth + 1, mark);
+      count_copy(item.value, depth + 1, mark);
+    }
+  }
+
+  node begin(node_kind kind, const YAML::Mark& mark, const std::string& tag) {
     if (++count_ > node_limit)
       throw over_limit{mark, "the document has more than " + std::to_string(node_limit)
                                + " keys and values"};
-    if (anchor != 0)
-      anchors_[anchor] = std::exchange(anchor_name_, {});
     node x;
     x.kind = kind;
     x.at = source_.place_of(mark.line, mark.column);
@@ -93,25 +137,31 @@ private:
     return x;
   }
 
-  void open(node x, const YAML::Mark& mark) {
+  void open(node x, YAML::anchor_t anchor, const YAML::Mark& mark) {
     if (open_.size() >= depth_limit)
       throw over_limit{mark,
                        "the document nests deeper than " + std::to_string(depth_limit) + " levels"};
-    open_.push_back({std::move(x), std::nullopt});
+    open_.push_back({std::move(x), std::nullopt, anchor, mark});
   }
 
   void close() {
-    auto x = std::move(open_.back().part);
+    auto x = std::move(open_.back());
     open_.pop_back();
-    finish(std::move(x));
+    apply_merges(x.part);
+    finish(std::move(x.part), x.anchor, x.mark);
   }
 
-  void finish(node x) {
+  void finish(node x, YAML::anchor_t anchor, const YAML::Mark& mark) {
+    if (anchor != 0) {
+      count_copy(x, 0, mark);
+      anchors_[anchor] = x;
+    }
     if (open_.empty()) {
       root = std::move(x);
       return;
     }
-    auto& [part, key] = open_.back();
+    auto& part = open_.back().part;
+    auto& key = open_.back().key;
     if (part.kind == node_kind::list)
       part.items.push_back(std::move(x));
     else if (!key)
@@ -125,12 +175,14 @@ private:
   struct open_part {
     node part;
     std::optional<node> key;
+    YAML::anchor_t anchor;
+    YAML::Mark mark;
   };
 
   const yaml_text& source_;
   std::vector<open_part> open_;
-  std::unordered_map<YAML::anchor_t, std::string> anchors_;
-  std::string anchor_name_;
+  std::unordered_map<YAML::anchor_t, node> anchors_;
+  std::size_t copied_bytes_ = 0;
   std::size_t count_ = 0;
 };
 
@@ -151,7 +203,7 @@ void check_key(const entry& item, const path& where, report& out) {
   else if (key.kind != node_kind::scalar)
     out.add(key.at, where, "found a list or map in place of a key, expected a text");
   else if (item.merges())
-    out.add(key.at, where, "merge keys (<<) are not supported; write the keys out");
+    out.add(key.at, where, "a merge key (<<) takes a map, such as *defaults, or a list of maps");
 }
 
 void check_tree(const node& x, const path& where, report& out) {
@@ -196,13 +248,21 @@ bool parse(const yaml_text& source, tree_builder& builder, report& out) {
 
 } // namespace
 
+const entry* node::find(std::string_view key) const {
+  for (const auto& x : entries)
+    if (x.key.text == key && x.named())
+      return &x;
+  return nullptr;
+}
+
 std::optional<node> load_tree(std::string_view text, report& out) {
   if (text.size() > size_limit) {
     out.add({}, "the document has " + std::to_string(text.size())
                   + " bytes, more than the limit of " + std::to_string(size_limit));
     return std::nullopt;
   }
-  yaml_text source{text};
+  const auto lines = with_line_feeds(text);
+  yaml_text source{lines};
   if (auto bad = source.first_bad_byte()) {
     out.add(bad->at, bad->message);
     return std::nullopt;

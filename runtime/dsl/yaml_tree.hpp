@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-/// A YAML document as a tree, with places. Aliases are leaves, so a tree is never larger than its
-/// text.
+/// A YAML document as a tree, with places. Aliases and merge keys are replaced by copies, which
+/// count against the limits of a document.
 namespace tutti::dsl {
 
 enum class node_kind : std::uint8_t {
@@ -23,12 +23,14 @@ struct entry;
 struct node {
   node_kind kind = node_kind::null;
   place at;
-  std::string text;          ///< of a scalar; of an alias, the name of its anchor
-  bool literal_text = false; ///< a text whatever it looks like: quoted, block, alias, `!!str`
-  bool alias = false;
+  std::string text;           ///< of a scalar
+  bool literal_text = false;  ///< a text whatever it looks like: quoted, block, `!!str`
   std::string tag;            ///< a tag that has no meaning here, such as `!!python/tuple`
   std::vector<node> items;    ///< of a list
   std::vector<entry> entries; ///< of a map, in document order
+
+  /// The entry of a map, or null.
+  const entry* find(std::string_view key) const;
 };
 
 struct entry {
@@ -46,7 +48,7 @@ struct entry {
 };
 
 /// Reads the only document of a text. Reports everything that is wrong with it as YAML: syntax,
-/// limits, keys used twice, keys that are no names, tags and merge keys. Nothing when it could not
+/// limits, keys used twice, keys that are no names, and tags. Nothing when it could not
 /// be read, or is refused.
 std::optional<node> load_tree(std::string_view text, report& out);
 

@@ -1,6 +1,9 @@
 #include "runtime/dsl/yaml_writer.hpp"
 
 #include "runtime/dsl/scalar.hpp"
+#include "runtime/model/json.hpp"
+
+#include <boost/json/value.hpp>
 
 #include <algorithm>
 
@@ -33,7 +36,7 @@ bool is_plain(std::string_view x, bool flow) {
     return false;
   if (x.find(": ") != std::string_view::npos || x.find(" #") != std::string_view::npos)
     return false;
-  if (flow && x.find_first_of(",[]{}:") != std::string_view::npos)
+  if (flow && x.find_first_of(",[]{}:?") != std::string_view::npos)
     return false;
   return resolve(x).kind == scalar_kind::text;
 }
@@ -83,8 +86,30 @@ bool fits_block(std::string_view x) {
   if (x.find('\n') == std::string_view::npos || x.front() == ' ' || x.front() == '\n'
       || x.ends_with("\n\n") || x.find(" \n") != std::string_view::npos)
     return false;
-  return std::none_of(x.begin(), x.end(),
-                      [](char c) { return (is_control(c) && c != '\n') || is_wide(c); });
+  for (std::size_t i = 0; i < x.size(); ++i)
+    if ((is_control(x[i]) && x[i] != '\n') || wide_escape_at(x.substr(i)) != 0)
+      return false;
+  return true;
+}
+
+bool is_json_text(const boost::json::value& x) {
+  return x.is_string() && model::exact_digits(x).empty();
+}
+
+std::string flow_text(const boost::json::value& x) {
+  std::string parts;
+  if (const auto* members = x.if_object()) {
+    for (const auto& member : *members)
+      parts += (parts.empty() ? "" : ", ") + text_scalar(member.key(), true) + ": "
+               + flow_text(member.value());
+    return "{" + parts + "}";
+  }
+  if (const auto* items = x.if_array()) {
+    for (const auto& item : *items)
+      parts += (parts.empty() ? "" : ", ") + flow_text(item);
+    return "[" + parts + "]";
+  }
+  return is_json_text(x) ? text_scalar(x.get_string(), true) : model::to_text(x);
 }
 
 } // namespace
@@ -131,6 +156,35 @@ void yaml_writer::list(std::string_view key, const std::vector<std::string>& ite
   for (const auto& x : items)
     all += (all.empty() ? "" : ", ") + x;
   line(text_scalar(key) + ": [" + all + "]");
+}
+
+void yaml_writer::value(std::string_view key, const boost::json::value& x) {
+  if (is_json_text(x))
+    return text(key, x.get_string());
+  const auto flow = flow_text(x);
+  if (x.is_primitive() || flow.size() == 2
+      || (indent() > 0 && indent() + key.size() + flow.size() + 2 <= line_width))
+    return scalar(key, flow);
+  open(key);
+  if (x.is_object())
+    for (const auto& member : x.get_object())
+      value(member.key(), member.value());
+  else
+    for (const auto& one : x.get_array())
+      item(one);
+  close();
+}
+
+void yaml_writer::item(const boost::json::value& x) {
+  const auto flow = flow_text(x);
+  if (!x.is_object() || flow.size() == 2 || indent() + flow.size() + 2 <= line_width)
+    return line("- " + flow);
+  const auto dash = out_.size() + indent();
+  depth_.push_back(indent() + 2);
+  for (const auto& member : x.get_object())
+    value(member.key(), member.value());
+  close();
+  out_[dash] = '-';
 }
 
 void yaml_writer::block_list(std::string_view key, const std::vector<std::string>& items) {

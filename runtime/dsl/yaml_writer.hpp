@@ -1,5 +1,7 @@
 #pragma once
 
+#include <boost/json/fwd.hpp>
+
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -23,6 +25,12 @@ public:
 
   /// `key: [a, b]`, or one a line where that is too long. The items are ready scalars.
   void list(std::string_view key, const std::vector<std::string>& items);
+
+  /// `key: value` for any JSON value: on one line where it fits, else as a block.
+  void value(std::string_view key, const boost::json::value& x);
+
+  /// The same as an item of a list.
+  void item(const boost::json::value& x);
 
   /// One item a line.
   void block_list(std::string_view key, const std::vector<std::string>& items);

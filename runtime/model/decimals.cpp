@@ -2,6 +2,7 @@
 
 #include "runtime/base/text.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <cmath>
 #include <cstdint>
@@ -160,6 +161,25 @@ std::string double_text(double x) {
   char nearest[32];
   const auto size = std::snprintf(nearest, sizeof nearest, "%.1E", x);
   return static_cast<std::size_t>(size) >= out.size() ? std::string{nearest} : out;
+}
+
+std::string plain_double_text(double x) {
+  constexpr int zeros_max = 40;
+  auto text = double_text(x);
+  const auto mark = text.find('E');
+  int exponent = 0;
+  if (mark != std::string::npos)
+    std::from_chars(text.data() + mark + 1, text.data() + text.size(), exponent);
+  if (exponent == 0 || std::abs(exponent) > zeros_max)
+    return text;
+  auto digits = text.substr(0, mark);
+  std::erase_if(digits, [](char c) { return c == '.' || c == '-'; });
+  digits.erase(digits.find_last_not_of('0') + 1);
+  if (exponent < 0)
+    digits.insert(0, static_cast<std::size_t>(-exponent), '0');
+  const auto point = static_cast<std::size_t>(std::max(exponent, 0)) + 1;
+  digits.resize(std::max(digits.size(), point + 1), '0');
+  return (x < 0 ? "-" : "") + digits.insert(point, ".");
 }
 
 decimal decimal_of(double x) {

@@ -23,6 +23,9 @@ double to_double(const decimal& x);
 /// The text of a double: `5.0`, `1.0E10`, `NaN`, `-Infinity`.
 std::string double_text(double x);
 
+/// The same without an exponent, unless that takes more than 40 zeros: `10000000000.0`, `0.0005`.
+std::string plain_double_text(double x);
+
 /// The whole part of a number text, towards zero; nothing when it does not fit 64 bits.
 std::optional<std::int64_t> whole_part(std::string_view number);
 

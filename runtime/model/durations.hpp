@@ -15,7 +15,15 @@ namespace tutti::model {
 /// the sum does not fit.
 result<std::int64_t> parse_duration_ms(std::string_view text);
 
-/// The same for the form in definitions; a number is seconds. The text has no `${..}` any more.
+/// Milliseconds of a time as people mean it: `1.5h`, `1h30m`, `1h30`, `2 weeks and 1 day`, `PT5M`.
+/// Nothing unless the whole text is understood.
+std::optional<std::int64_t> whole_duration_ms(std::string_view text);
+
+/// A text that both readers take for this time: `90min`.
+std::string duration_words(std::int64_t ms);
+
+/// `parse_duration_ms` for the form in definitions; a number is seconds. The text has no `${..}`
+/// any more.
 result<std::int64_t> duration_ms(const parsable_long& x);
 
 /// A whole count, such as a retry limit; the text has digits only.

@@ -45,6 +45,8 @@ struct time_trigger {
   std::optional<std::int64_t> start;
   std::optional<std::string> timezone;
   time_trigger_type type = time_trigger_type::cron;
+  /// A run whose time of day the clock skips begins when the clock has jumped. Maestro omits it.
+  std::optional<bool> run_in_gap{};
 
   using own_json = void;
 
@@ -56,7 +58,8 @@ struct time_trigger {
                       field(3, "fuzzy_max_delay", &self::fuzzy_max_delay),
                       field(4, "interval", &self::interval), field(5, "start", &self::start),
                       field(6, "timezone", &self::timezone),
-                      field(7, "type", &self::type, emit::always));
+                      field(7, "type", &self::type, emit::always),
+                      field(8, "run_in_gap", &self::run_in_gap));
   }
 };
 

@@ -218,6 +218,25 @@ result<value> as_map(std::string_view name, value raw) {
   return value{std::move(out)};
 }
 
+/// Rewrites the numbers of a JSON text: `[1.0E-4]` becomes `[0.0001]`.
+std::string without_exponents(std::string json) {
+  if (json.find('E') == std::string::npos)
+    return json;
+  std::string out;
+  auto in_text = false;
+  for (std::string_view rest = json; !rest.empty();) {
+    const auto number = rest.substr(0, in_text ? 0 : rest.find_first_not_of("0123456789.E+-"));
+    const auto token = number.empty() ? rest.substr(0, rest.front() == '\\' ? 2 : 1) : number;
+    in_text = in_text != (token == "\"");
+    if (number.find('E') == std::string_view::npos)
+      out += token;
+    else
+      out += model::plain_double_text(model::to_double({std::string{number}}));
+    rest.remove_prefix(token.size());
+  }
+  return out;
+}
+
 } // namespace
 
 result<value> coerce(std::string_view name, param_type type, value raw, conversion_note* note) {
@@ -255,12 +274,12 @@ std::string to_text(const value& x) {
                       [](std::monostate) { return std::string{"null"}; },
                       [](const std::string& item) { return item; },
                       [](std::int64_t item) { return std::to_string(item); },
-                      [](double item) { return model::double_text(item); },
+                      [](double item) { return model::plain_double_text(item); },
                       [](const model::decimal& item) {
-                        return model::double_text(model::to_double(item));
+                        return model::plain_double_text(model::to_double(item));
                       },
                       [](bool item) { return std::string{item ? "true" : "false"}; },
-                      [&](const auto&) { return model::json_text(x); },
+                      [&](const auto&) { return without_exponents(model::json_text(x)); },
                     },
                     x.v);
 }

@@ -25,7 +25,7 @@ struct conversion_note {
 result<model::value> coerce(std::string_view name, model::param_type type, model::value raw,
                             conversion_note* note = nullptr);
 
-/// Lists and maps as compact JSON, doubles as the JVM writes them, null as `null`.
+/// Lists and maps as compact JSON, doubles without an exponent, null as `null`.
 std::string to_text(const model::value& x);
 
 /// The name of a value's type as the API writes it; null is `NULL`.

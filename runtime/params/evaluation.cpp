@@ -393,9 +393,14 @@ result<value> evaluation::resolve_in_step(std::string_view name) {
   // Only a step that is satisfied has anything evaluated.
   if (name == satisfied_param)
     return value{true};
+  const auto type = around_.step->type;
+  const auto advice = type == model::step_type::shell || type == model::step_type::kubernetes
+                          || type == model::step_type::notebook
+                        ? "; for the shell's own variable write $$" + std::string{name}
+                        : "";
   return kind::refuse(kind::internal, "Cannot find the referenced param " + quoted(name)
                                         + " in step " + quoted(around_.step->step_id)
-                                        + " or upstream steps or the workflow");
+                                        + " or upstream steps or the workflow" + advice);
 }
 
 // -- other steps ----------------------------------------------------------------------------------

@@ -60,6 +60,19 @@ result<parsable_long> settled(const parsable_long& x, const inputs& in) {
   return parsable_long{*std::move(out)};
 }
 
+/// Nobody has checked a time that comes from a param, so it must not be read in part.
+result<std::int64_t> settled_ms(const parsable_long& written, const parsable_long& plain) {
+  auto in_part = model::duration_ms(plain);
+  if (!model::has_reference(written))
+    return in_part;
+  const auto& text = std::get<std::string>(plain.v);
+  if (const auto whole = model::whole_duration_ms(text))
+    return *whole;
+  if (in_part && *in_part != 0 && text.find_first_of("-,.:/") != std::string::npos)
+    return bad_request("[" + text + "] is no time; write a text such as 90s, 5min, 1.5h");
+  return in_part;
+}
+
 error out_of_range(std::string_view name, const parsable_long& x, std::int64_t found,
                    std::int64_t min, std::int64_t max) {
   return {ec::bad_request, "RetryPolicy: " + std::string{name} + " is [" + model::written(x)
@@ -124,7 +137,7 @@ result<std::int64_t> read_wait(const retry_field& field, const parsable_long& x,
       return out_of_range(field.name, x, *count, 0, std::numeric_limits<std::int32_t>::max());
     return count;
   }
-  auto ms = model::duration_ms(*plain);
+  auto ms = settled_ms(x, *plain);
   if (!ms)
     return ms;
   auto seconds = *ms / 1000;
@@ -189,7 +202,7 @@ result<std::string> field_text(const std::string& text, const model::param_map& 
 result<std::int64_t> timeout_ms(const parsable_long& x, const model::param_map& workflow_params,
                                 const instance_facts* instance) {
   auto plain = settled(x, {workflow_params, instance});
-  auto ms = plain ? model::duration_ms(*plain) : result<std::int64_t>{plain.error()};
+  auto ms = plain ? settled_ms(x, *plain) : result<std::int64_t>{plain.error()};
   if (!ms)
     return error{ec::unprocessable,
                  "timeout [" + model::written(x) + "] cannot be read: " + ms.error().message};

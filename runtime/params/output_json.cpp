@@ -95,10 +95,34 @@ result<value> read_object(std::string_view name, const json::value& x, maybe_typ
   return value{std::move(texts)};
 }
 
-result<param> read_plain(std::string_view name, const json::value& x, maybe_type declared,
+bool is_huge_integer(const json::value& x) {
+  const auto digits = model::exact_digits(x);
+  return x.is_uint64()
+         || (digits.size() > 18 && digits.find_first_of(".eE") == std::string_view::npos);
+}
+
+/// Turns numbers into their texts where a double would change them: all of them if `always`, else
+/// integers beyond 64 bits and the lists that hold one.
+void keep_digits(json::value& x, bool always) {
+  if (auto* items = x.if_array()) {
+    const auto all = always || std::any_of(items->begin(), items->end(), is_huge_integer);
+    for (auto& item : *items)
+      keep_digits(item, all);
+  } else if (auto* members = x.if_object()) {
+    for (auto& member : *members)
+      keep_digits(member.value(), always);
+  } else if (is_huge_integer(x) || (always && (x.is_number() || !model::exact_digits(x).empty()))) {
+    x = model::to_text(x);
+  }
+}
+
+result<param> read_plain(std::string_view name, json::value x, maybe_type declared,
                          std::int64_t now) {
   if (x.is_null())
     return unfit_output(name, "found null, expected a text, number, boolean, array or object");
+  if (declared != param_type::decimal && declared != param_type::double_array)
+    keep_digits(x, declared == param_type::string_map || declared == param_type::string_array
+                     || (declared == param_type::text && !x.is_int64()));
   auto read = x.is_array()    ? read_array(name, x, declared)
               : x.is_object() ? read_object(name, x, declared)
                               : read_value(name, x);

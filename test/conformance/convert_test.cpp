@@ -3,6 +3,7 @@
 #include "runtime/model/json.hpp"
 #include "test/support/places.hpp"
 
+#include <boost/json/value.hpp>
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -60,18 +61,15 @@ TEST_CASE("documents come back from JSON as they were read") {
     REQUIRE(back);
     const auto written = dsl::write_workflow(*back);
     REQUIRE(written);
-    CHECK(written->lost == std::vector<std::string>{});
-    CHECK(written->added == std::vector<std::string>{});
-    const auto again = dsl::read_workflow(written->yaml, any_template);
+    const auto again = dsl::read_workflow(*written);
     REQUIRE(again);
     CHECK(model::json_text(*again) == json);
   }
   CHECK(count > 0);
 }
 
-TEST_CASE("definitions in JSON become documents that lose only what is told") {
+TEST_CASE("definitions in JSON become documents that lose nothing") {
   std::size_t count = 0;
-  std::size_t whole = 0;
   for (const auto& path : files(".json")) {
     const auto read = model::parse_json<request>(content_of(path));
     if (!read || read->workflow.steps.empty())
@@ -80,19 +78,11 @@ TEST_CASE("definitions in JSON become documents that lose only what is told") {
     const auto written = dsl::write_workflow(*read);
     REQUIRE_MESSAGE(written, (written ? std::string{} : written.error().message));
     ++count;
-    whole += written->lost.empty() ? 1 : 0;
-    const auto once = dsl::read_workflow(written->yaml, any_template);
-    REQUIRE(once);
-    // What reading fills in stays from then on.
-    const auto again = dsl::write_workflow(*once);
-    REQUIRE(again);
-    CHECK(again->lost == std::vector<std::string>{});
-    CHECK(again->added == std::vector<std::string>{});
-    const auto twice = dsl::read_workflow(again->yaml, any_template);
-    REQUIRE(twice);
-    CHECK(model::json_text(*twice) == model::json_text(*once));
+    const auto back = dsl::read_workflow(*written);
+    REQUIRE(back);
+    CHECK((model::to_json(*back) == model::to_json(*read)));
   }
-  MESSAGE(count << " definitions, " << whole << " of them whole");
+  CHECK(count > 0);
 }
 
 } // namespace tutti::test

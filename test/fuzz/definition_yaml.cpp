@@ -14,7 +14,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view text{reinterpret_cast<const char*>(data), size};
   std::vector<dsl::mistake> hints;
   const auto first = dsl::read_workflow(text, {}, &hints);
-  fuzz::require(hints.size() <= dsl::mistake_limit, "too many hints");
+  fuzz::require(hints.size() <= dsl::hint_limit, "too many hints");
   for (const auto& x : hints)
     fuzz::require(x.line > 0 && x.column > 0 && !x.message.empty(), "a hint without a place");
   if (!first) {
@@ -29,14 +29,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (!second)
     return 0; // The DSL does not check names, the reader of JSON does.
   fuzz::require_same(written, model::json_text(*second), "a document and its JSON");
-  const auto document = dsl::write_workflow(*first);
-  if (!document)
-    return 0; // Names and texts that no document of this style can hold.
-  // Ids with blanks and the like, which no push takes, may get lost.
-  if (!document->lost.empty() && model::violations(*first, {}).empty())
-    fuzz::fail("a document loses " + document->lost.front() + "\n" + document->yaml);
-  const auto third = dsl::read_workflow(document->yaml);
-  if (!third)
-    fuzz::fail("a written document is refused: " + third.error().message + "\n" + document->yaml);
+  // Ids with blanks and the like, which no push takes, may have no document.
+  if (!model::violations(*first, {}).empty())
+    return 0;
+  if (const auto document = dsl::write_workflow(*first))
+    fuzz::require(dsl::read_workflow(*document).has_value(), "a written document is refused");
+  else if (document.error().details.empty())
+    fuzz::fail("no document reads back as " + written);
   return 0;
 }

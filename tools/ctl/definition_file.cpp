@@ -1,14 +1,12 @@
 #include "tools/ctl/definition_file.hpp"
 
 #include "actors/http/api_parts.hpp"
+#include "actors/routes/definition_advice.hpp"
 #include "actors/run/process_language.hpp"
-#include "config/options/nearest.hpp"
 #include "config/options/node_options.hpp"
 #include "runtime/dsl/dsl.hpp"
-#include "runtime/dsl/places.hpp"
+#include "runtime/dsl/script_files.hpp"
 #include "runtime/model/json.hpp"
-#include "runtime/params/shadowing.hpp"
-#include "tools/ctl/unknown_names.hpp"
 #include "tools/ctl/verb.hpp"
 
 #include <algorithm>
@@ -31,16 +29,36 @@ bool begins_with_brace(std::string_view text) {
   return first != std::string_view::npos && text[first] == '{';
 }
 
-std::vector<std::string> findings_of(const error& why) {
-  if (!why.details.empty())
-    return why.details;
-  return {why.message};
+std::string_view yaml_in(const definition_file& file) {
+  return file.json ? std::string_view{} : file.text;
+}
+
+/// Only a server knows its job templates.
+std::optional<model::step_type> any_template(std::string_view name, std::string_view) {
+  return model::parse_step_type(name) ? std::nullopt : std::optional{model::step_type::template_};
 }
 
 result<model::workflow_create_request> read(const definition_file& file,
-                                            std::vector<dsl::mistake>* hints) {
+                                            std::vector<dsl::mistake>* hints,
+                                            const dsl::template_lookup& templates = {}) {
+  if (file.incomplete)
+    return *file.incomplete;
   return file.json ? model::parse_json<model::workflow_create_request>(file.text)
-                   : dsl::read_workflow(file.text, {}, hints);
+                   : dsl::read_workflow(file.text, templates, hints);
+}
+
+/// Reads one byte more than a document may have, at most.
+result<std::string> read_script(const std::filesystem::path& name) {
+  std::error_code why;
+  if (!std::filesystem::is_regular_file(name, why))
+    return bad_request("there is no file '" + name.string() + "'");
+  std::ifstream in{name, std::ios::binary};
+  std::string text(dsl::size_limit + 1, '\0');
+  in.read(text.data(), static_cast<std::streamsize>(text.size()));
+  if (!in.is_open() || in.bad())
+    return bad_request("file '" + name.string() + "' cannot be read");
+  text.resize(static_cast<std::size_t>(in.gcount()));
+  return text;
 }
 
 bool is_definition_name(std::string_view name) {
@@ -50,18 +68,13 @@ bool is_definition_name(std::string_view name) {
   return false;
 }
 
-std::vector<std::string> hint_texts(const result<model::workflow_create_request>& request,
+std::vector<std::string> hint_texts(const definition_file& file,
+                                    const result<model::workflow_create_request>& request,
                                     const std::vector<dsl::mistake>& hints) {
-  std::vector<std::string> texts;
-  for (const auto& x : hints)
-    texts.push_back(to_string(x));
+  auto texts = http::definition_hints(request ? &*request : nullptr, hints, yaml_in(file),
+                                      *actors::process_language());
   if (!request)
     return texts;
-  for (auto& x : unknown_names(request->workflow, *actors::process_language(), dsl::mistake_limit))
-    texts.push_back(std::move(x));
-  for (auto& x :
-       params::shadowing_hints(request->workflow, *actors::process_language(), dsl::mistake_limit))
-    texts.push_back(std::move(x));
   // The answer of a server does not name the reason: Maestro's does not (spec 05 §1.6).
   const auto size = model::json_text(*request).size();
   const auto most = static_cast<std::size_t>(workflow_limits{}.definition_max_bytes);
@@ -75,14 +88,12 @@ std::vector<std::string> hint_texts(const result<model::workflow_create_request>
 }
 
 /// What is wrong with what was read, or why it was not.
-std::vector<std::string> judged(const result<model::workflow_create_request>& request) {
+std::optional<error> judged(const result<model::workflow_create_request>& request) {
   if (!request)
-    return findings_of(request.error());
+    return request.error();
   auto verdict = http::judge_push(*request, model::limits{}, *actors::process_language(),
                                   wall_clock_ms());
-  if (verdict.invalid)
-    return findings_of(*verdict.invalid);
-  return verdict.unfit ? findings_of(*verdict.unfit) : std::vector<std::string>{};
+  return verdict.invalid ? verdict.invalid : verdict.unfit;
 }
 
 } // namespace
@@ -106,7 +117,18 @@ result<definition_file> read_definition(const std::string& name) {
     text << in.rdbuf();
   }
   file.text = text.str();
+  if (file.text.starts_with("\xEF\xBB\xBF"))
+    file.text.erase(0, 3);
   file.json = has_ending(name, ".json") || begins_with_brace(file.text);
+  if (file.json)
+    return file;
+  auto whole = dsl::inline_script_files(file.text, [&](const std::string& script) {
+    return read_script(std::filesystem::path{name}.parent_path() / script);
+  });
+  if (whole)
+    file.text = *std::move(whole);
+  else
+    file.incomplete = whole.error();
   return file;
 }
 
@@ -149,32 +171,25 @@ result<model::workflow_create_request> read_request(const definition_file& file)
 findings examine(const definition_file& file) {
   std::vector<dsl::mistake> hints;
   const auto request = read(file, &hints);
-  auto mistakes = judged(request);
-  if (!file.json)
-    mistakes = dsl::with_places(file.text, std::move(mistakes));
-  return {std::move(mistakes), hint_texts(request, hints)};
+  const auto refusal = judged(request);
+  return {refusal ? mistakes_of(file, *refusal) : std::vector<std::string>{},
+          hint_texts(file, request, hints)};
 }
 
 std::vector<std::string> hints_of(const definition_file& file) {
   std::vector<dsl::mistake> hints;
-  const auto request = read(file, &hints);
-  return hint_texts(request, hints);
+  const auto request = read(file, &hints, any_template);
+  return hint_texts(file, request, hints);
 }
 
-std::vector<std::string> param_hints(const definition_file& file,
-                                     const std::vector<std::string>& names) {
-  auto request = read_request(file);
-  std::vector<std::string> texts;
-  if (!request || !request->workflow.params)
-    return texts;
-  std::vector<std::string> known;
-  for (const auto& [name, param] : *request->workflow.params)
-    known.push_back(name);
-  for (const auto& x : names)
-    if (auto guess = config::did_you_mean(x, known);
-        !guess.empty() && std::find(known.begin(), known.end(), x) == known.end())
-      texts.push_back("the workflow has no param '" + x + "', so it is a new one" + guess);
-  return texts;
+std::vector<std::string> mistakes_of(const definition_file& file, const error& refusal) {
+  const auto request = read(file, nullptr, any_template);
+  return http::definition_mistakes(request ? &*request : nullptr, refusal, yaml_in(file));
+}
+
+boost::json::value workflow_of(const definition_file& file) {
+  const auto request = read(file, nullptr, any_template);
+  return request ? model::to_json(request->workflow) : boost::json::value{};
 }
 
 } // namespace tutti::ctl

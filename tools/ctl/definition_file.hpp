@@ -3,6 +3,9 @@
 #include "runtime/base/error.hpp"
 #include "runtime/model/definition.hpp"
 
+#include <boost/json/fwd.hpp>
+
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,11 +18,14 @@ struct definition_file {
   std::string text;
   /// Else it is YAML.
   bool json = false;
+  /// Why a file that it names could not be put in.
+  std::optional<error> incomplete{};
 
   std::string_view content_type() const;
 };
 
 /// Reads a file, or standard input for `-`. JSON is what is named so, or begins with a brace.
+/// Scripts that YAML names are read from beside it, and become a part of the text.
 result<definition_file> read_definition(const std::string& name);
 
 /// Whether the word names a file rather than a workflow on the server.
@@ -47,8 +53,10 @@ findings examine(const definition_file& file);
 /// What is legal in a YAML definition but hardly meant, with line and column each.
 std::vector<std::string> hints_of(const definition_file& file);
 
-/// Which of the params given to a run look like misspelt ones of the definition.
-std::vector<std::string> param_hints(const definition_file& file,
-                                     const std::vector<std::string>& names);
+/// The findings of a refusal, with their lines.
+std::vector<std::string> mistakes_of(const definition_file& file, const error& refusal);
+
+/// The workflow in the JSON form, whatever job templates it names; null if it cannot be read.
+boost::json::value workflow_of(const definition_file& file);
 
 } // namespace tutti::ctl

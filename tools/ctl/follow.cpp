@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <optional>
 #include <thread>
+#include <utility>
 
 namespace tutti::ctl {
 
@@ -20,11 +21,32 @@ bool may_come_back(const error& why) {
   return exit_code_of_error(why.code) != exit_code::refused;
 }
 
+bool is_held(const run_progress& run) {
+  return run.status == "CREATED"
+         || std::any_of(run.steps.begin(), run.steps.end(), [](const step_progress& x) {
+              return x.status == "PAUSED" || x.status.starts_with("WAITING_FOR");
+            });
+}
+
+/// The first reason of `why` that is more than ordinary work; empty if there is none.
+std::string first_reason(const server_link& link, const run_name& run) {
+  constexpr std::string_view ordinary
+    = " process timer predecessors iterations pod http subworkflow ";
+  // A connection of its own, since that of `link` may be reading the stream.
+  const auto answer = server_link{link.url(), "tutti"}.get(run.path() + "/why", pause_max);
+  if (answer)
+    for (const auto& x : elements_of(*answer, "reasons"))
+      if (ordinary.find(" " + text_of(x, "waits_for") + " ") == std::string_view::npos)
+        return one_line(text_of(x, "subject") + ": " + text_of(x, "message"));
+  return {};
+}
+
 /// Takes the answers about a run, from wherever they come.
 class follower {
 public:
   follower(const server_link& link, const run_name& run, const audience& tell)
     : link_(link),
+      run_(run),
       path_(run.path() + "/progress"),
       tell_(tell) {}
 
@@ -62,16 +84,23 @@ private:
   void take(const json_value& answer) {
     last_ = read_progress(answer);
     last_at_ = steady::now();
+    explained_ = false;
+    if (last_->status == "TIMED_OUT")
+      last_->reason = first_reason(link_, run_);
     tell_.see(*last_, answer);
   }
 
   void tick() {
+    if (last_ && tell_.explain && is_held(*last_) && !std::exchange(explained_, true))
+      tell_.explain(first_reason(link_, run_));
     if (last_ && tell_.tick)
       tell_.tick(std::chrono::duration_cast<std::chrono::milliseconds>(steady::now() - last_at_));
   }
 
   const server_link& link_;
+  const run_name& run_;
   std::string path_;
+  bool explained_ = false;
   const audience& tell_;
   std::optional<run_progress> last_;
   steady::time_point last_at_;
@@ -104,6 +133,7 @@ result<run_progress> follow(const server_link& link, const run_name& run, const 
 void live_view::show(const run_progress& now) {
   missed_.clear();
   if (how_.terminal) {
+    reason_.clear();
     measure(meters_, now);
     draw(now);
   } else {
@@ -130,10 +160,18 @@ void live_view::miss(const error& why) {
     out_ << missed_ << "\n" << std::flush;
 }
 
+void live_view::explain(const std::string& why) {
+  if (!how_.terminal && !why.empty() && why != reason_)
+    out_ << "  " << why << "\n" << std::flush;
+  reason_ = why;
+}
+
 void live_view::draw(const run_progress& now) {
   auto lines = progress_lines(now, meters_, how_);
   if (!missed_.empty())
     lines.push_back(cut("  " + missed_, how_.width));
+  else if (!reason_.empty())
+    lines.push_back(cut("  " + reason_, how_.width));
   out_ << redraw(lines_drawn_, lines) << std::flush;
   lines_drawn_ = lines.size();
 }

@@ -17,6 +17,8 @@ struct audience {
   std::function<void(std::chrono::milliseconds)> tick{};
   /// Called when the server is found not to answer, again and again until it does.
   std::function<void(const error&)> miss{};
+  /// Told why a run stands still in a queue, at a breakpoint, a signal or a limit.
+  std::function<void(const std::string&)> explain{};
 };
 
 /// Tells every answer about a run until it has ended, and gives the last one. A server that goes
@@ -37,6 +39,9 @@ public:
   /// Says that the server does not answer; until it does again.
   void miss(const error& why);
 
+  /// Says why the run waits; until the next answer.
+  void explain(const std::string& why);
+
   /// Leaves the steps of the picture, and takes its head line away: the closing words follow.
   void close();
 
@@ -50,6 +55,7 @@ private:
   std::size_t lines_drawn_ = 0;
   /// What the server is missed for; empty while it answers.
   std::string missed_;
+  std::string reason_;
 };
 
 } // namespace tutti::ctl

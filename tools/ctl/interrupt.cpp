@@ -15,14 +15,13 @@ void interrupt_plan::set(std::function<void()> farewell) {
   farewell_ = std::move(farewell);
 }
 
-void interrupt_plan::run() {
-  std::function<void()> farewell;
-  {
-    std::lock_guard lock{guard_};
-    farewell = std::exchange(farewell_, {});
-  }
-  if (farewell)
-    farewell();
+void interrupt_plan::run_and_exit() {
+  // The lock is never released: a verb that fails because of the farewell stops at its next `set`
+  // or `clear`, before it reports that as an error.
+  const std::lock_guard lock{guard_};
+  if (farewell_)
+    farewell_();
+  ::_exit(static_cast<int>(exit_code::interrupted));
 }
 
 void watch_interrupts(interrupt_plan& plan) {
@@ -35,8 +34,7 @@ void watch_interrupts(interrupt_plan& plan) {
     int which = 0;
     while (::sigwait(&signals, &which) != 0) {
     }
-    plan.run();
-    ::_exit(static_cast<int>(exit_code::interrupted));
+    plan.run_and_exit();
   }}.detach();
 }
 

@@ -13,8 +13,8 @@ public:
 
   void clear() { set({}); }
 
-  /// Runs the farewell, if there is one. The program ends after it.
-  void run();
+  /// Runs the farewell, if there is one, and ends the program.
+  [[noreturn]] void run_and_exit();
 
 private:
   std::mutex guard_;

@@ -3,6 +3,8 @@
 #include "tools/ctl/statuses.hpp"
 
 #include <algorithm>
+#include <functional>
+#include <tuple>
 
 namespace tutti::ctl {
 
@@ -111,7 +113,16 @@ void say_times(fact_sheet& sheet, const json_value& times, std::int64_t now_ms) 
 
 std::string steps_table(const json::object& views, std::int64_t now_ms, const look& how) {
   table steps{{"STATUS", "STEP", "TIME", "RUN"}, {}, 0};
-  for (const auto& x : views)
+  // In the order in which they began; those that have not come last.
+  const auto order = [](const json::key_value_pair& x) {
+    const auto start = number_of(x.value(), "start_time");
+    return std::tuple{start == 0, start, number_of(x.value(), "end_time"),
+                      std::string_view{x.key()}};
+  };
+  std::vector<std::reference_wrapper<const json::key_value_pair>> sorted{views.begin(),
+                                                                         views.end()};
+  std::sort(sorted.begin(), sorted.end(), [&](auto a, auto b) { return order(a) < order(b); });
+  for (const json::key_value_pair& x : sorted)
     steps.rows.push_back(
       {text_of(x.value(), "status"), one_line(std::string{x.key()}),
        span_text(number_of(x.value(), "start_time"), number_of(x.value(), "end_time"), now_ms),

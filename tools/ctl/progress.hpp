@@ -44,6 +44,8 @@ struct run_progress {
   std::int64_t end_ms = 0;
   std::int64_t now_ms = 0;
   std::vector<step_progress> steps;
+  /// What `why` says of a run that has timed out.
+  std::string reason{};
 };
 
 run_progress read_progress(const json_value& answer);

@@ -30,25 +30,33 @@ std::size_t bar_width(const look& how) {
   return how.width == 0 ? bar_width_max : std::clamp(how.width / 6, bar_width_min, bar_width_max);
 }
 
-/// "[####....] 123/366  2 FAILED, 121 SUCCEEDED  11.2/s  ETA 21.0s"; the most telling first,
-/// since the end of a line may be cut off.
+/// "[####....] 123/366  11.2/s  ETA 21.0s  2 FAILED, 121 SUCCEEDED". Where `room` is short, the
+/// other counts go first, then rate, bar and ETA; progress and failures stay.
 std::string loop_text(const step_progress& step, const rate_meters& meters, std::int64_t now_ms,
-                      const look& how) {
+                      const look& how, std::size_t room) {
   const auto& loop = *step.loop;
   const auto done = ended_count(loop);
-  auto text = bar(done, loop.total, bar_width(how)) + " " + std::to_string(done) + "/"
-              + std::to_string(loop.total);
   auto meter = meters.find(step.id);
   auto rate = meter != meters.end() ? meter->second.per_second() : std::nullopt;
   const bool going = step.end_ms == 0 && done < loop.total;
   if (const auto ms = step_time_ms(step, now_ms); !going && ms > 0)
     rate = static_cast<double>(done) * 1000 / static_cast<double>(ms);
-  if (rate)
-    text += "  " + rate_text(*rate) + "/s";
-  if (const auto eta = eta_ms(done, loop.total, rate); going && eta)
-    text += "  ETA " + (*eta < 1000 ? std::string{"<1s"} : duration_text(*eta));
-  const auto counts = counts_text(loop.counts, true);
-  return counts.empty() ? text : text + "  " + counts;
+  const auto eta = going ? eta_ms(done, loop.total, rate) : std::nullopt;
+  const auto apart = [](const std::string& x) { return x.empty() ? x : "  " + x; };
+  auto drawn = bar(done, loop.total, bar_width(how)) + " ";
+  auto speed = rate ? "  " + rate_text(*rate) + "/s" : "";
+  auto left = eta ? "  ETA " + (*eta < 1000 ? std::string{"<1s"} : duration_text(*eta)) : "";
+  auto counts = loop.counts;
+  const auto text = [&] {
+    return drawn + std::to_string(done) + "/" + std::to_string(loop.total) + speed + left
+           + apart(counts_text(counts, true));
+  };
+  if (width_of(text()) > room)
+    std::erase_if(counts, [](const auto& x) { return mood_of(x.first) != mood::bad; });
+  for (auto* part : {&speed, &drawn, &left})
+    if (width_of(text()) > room)
+      part->clear();
+  return text();
 }
 
 /// Plain text of a step's line, behind its status.
@@ -59,9 +67,16 @@ std::string step_text(const step_progress& step, const columns& widths, const ra
               + pad_left(started ? duration_text(step_time_ms(step, now_ms)) : "", 7);
   if (step.attempt > 1)
     text += "  attempt " + std::to_string(step.attempt);
-  if (step.loop)
-    text += "  " + loop_text(step, meters, now_ms, how);
-  return text;
+  if (!step.loop)
+    return text;
+  const auto room_beside = [&](const std::string& x) {
+    return how.width == 0 ? std::string::npos
+                          : how.width - std::min(how.width, widths.status + width_of(x) + 4);
+  };
+  const auto loop = loop_text(step, meters, now_ms, how, room_beside(text));
+  if (width_of(loop) > room_beside(text))
+    text = cut("  " + one_line(step.id), std::max<std::size_t>(room_beside(loop), 4));
+  return text + "  " + loop;
 }
 
 bool has_failure(const step_progress& step) {
@@ -228,6 +243,8 @@ text_lines summary_lines(const run_progress& run, const look& how) {
   };
   lines.push_back(coloured(run.status, run.status, how) + "  " + name_of(run) + " after "
                   + duration_text(run_time_ms(run)));
+  if (!run.reason.empty())
+    lines.push_back("  " + pad("why", 11) + run.reason);
   if (!run.steps.empty())
     say("steps", std::to_string(run.steps.size()) + ": " + counts_text(step_counts(run), true));
   if (const auto total = iteration_total(run); total > 0)
@@ -264,6 +281,8 @@ boost::json::object summary_json(const run_progress& run) {
                            {"workflow_run_id", run.run_id},
                            {"status", run.status},
                            {"duration_ms", run_time_ms(run)}};
+  if (!run.reason.empty())
+    made["reason"] = run.reason;
   made["steps"] = counts_json(step_counts(run));
   if (iteration_total(run) > 0)
     made["iterations"] = counts_json(iteration_counts(run));

@@ -1,10 +1,17 @@
 #include "tools/ctl/run_param.hpp"
 
+#include "config/options/nearest.hpp"
+#include "runtime/base/text.hpp"
+#include "runtime/model/decimals.hpp"
+#include "runtime/model/json.hpp"
+#include "runtime/params/defaults.hpp"
+#include "tools/ctl/address.hpp"
 #include "tools/ctl/json_view.hpp"
 
 #include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <set>
 
 namespace tutti::ctl {
 
@@ -19,121 +26,210 @@ json::object definition(std::string_view type, json::value value) {
   return made;
 }
 
-bool is_whole(const json::value& x) {
-  return x.is_int64();
+std::string without_mark(const json::value& x) {
+  return x.is_string() && model::exact_digits(x).empty() ? std::string{x.get_string()}
+                                                         : model::to_text(x);
 }
 
-bool is_decimal(const json::value& x) {
-  return x.is_number();
+template <class T>
+std::optional<json::value> number_from(std::string_view text) {
+  T x{};
+  const auto [end, why] = std::from_chars(text.data(), text.data() + text.size(), x);
+  if (why != std::errc{} || end != text.data() + text.size()
+      || !std::isfinite(static_cast<double>(x)))
+    return std::nullopt;
+  return json::value(x);
 }
 
-bool is_boolean(const json::value& x) {
-  return x.is_bool();
+/// @param type also that of a list or map, for its items
+std::optional<json::value> scalar_as(std::string_view type, const json::value& x) {
+  if (x.is_structured() || x.is_null())
+    return std::nullopt;
+  const auto text = without_mark(x);
+  if (type.starts_with("STRING"))
+    return json::value(text);
+  if (type.starts_with("LONG"))
+    return number_from<std::int64_t>(text);
+  if (type.starts_with("DOUBLE"))
+    return number_from<double>(text);
+  if (type.starts_with("BOOLEAN") && (lower(text) == "true" || lower(text) == "false"))
+    return json::value(lower(text) == "true");
+  return std::nullopt;
 }
 
-bool is_text(const json::value& x) {
-  return x.is_string();
+/// Nothing if the value does not fit the type.
+std::optional<json::value> value_as(std::string_view type, json::value x) {
+  if (x.is_array() != type.ends_with("_ARRAY") || x.is_object() != (type == "STRING_MAP"))
+    return std::nullopt;
+  auto fits = true;
+  const auto convert = [&](json::value& item) {
+    item = scalar_as(type, item).value_or(nullptr);
+    fits = fits && !item.is_null();
+  };
+  if (x.is_array())
+    std::for_each(x.get_array().begin(), x.get_array().end(), convert);
+  else if (x.is_object())
+    for (auto& entry : x.get_object())
+      convert(entry.value());
+  else
+    convert(x);
+  return fits ? std::optional{std::move(x)} : std::nullopt;
 }
 
-result<json::object> definition_of(const json::value& value);
-
-result<json::object> array_definition(const json::array& array) {
-  auto all = [&](auto is) { return std::all_of(array.begin(), array.end(), is); };
-  // An empty list is a list of texts: the most common kind, and any loop accepts it.
-  if (all(is_text))
-    return definition("STRING_ARRAY", array);
-  if (all(is_whole))
-    return definition("LONG_ARRAY", array);
-  if (all(is_decimal))
-    return definition("DOUBLE_ARRAY", array);
-  if (all(is_boolean))
-    return definition("BOOLEAN_ARRAY", array);
-  return error{ec::bad_request,
-               "a list must hold only texts, only numbers or only booleans, not a mix"};
-}
-
-result<json::object> map_definition(const json::object& object) {
-  if (std::all_of(object.begin(), object.end(), [](auto& x) { return x.value().is_string(); }))
-    return definition("STRING_MAP", object);
-  json::object inner;
-  for (const auto& x : object) {
-    auto made = definition_of(x.value());
-    if (!made)
-      return error{ec::bad_request,
-                   "entry '" + std::string{x.key()} + "': " + made.error().message};
-    inner[x.key()] = std::move(*made);
+/// Empty if no type holds the value.
+std::string type_by_looks(const json::value& x) {
+  if (const auto* entries = x.if_object()) {
+    const auto is_text = [](const auto& entry) { return type_by_looks(entry.value()) == "STRING"; };
+    return std::all_of(entries->begin(), entries->end(), is_text) ? "STRING_MAP" : "MAP";
   }
-  return definition("MAP", std::move(inner));
-}
-
-result<json::object> definition_of(const json::value& value) {
-  switch (value.kind()) {
-    case json::kind::int64:
-      return definition("LONG", value);
-    case json::kind::uint64:
-      return error{ec::bad_request, "a whole number must fit 64 bits with sign"};
-    case json::kind::double_:
-      return definition("DOUBLE", value);
-    case json::kind::bool_:
-      return definition("BOOLEAN", value);
-    case json::kind::string:
-      return definition("STRING", value);
-    case json::kind::array:
-      return array_definition(value.get_array());
-    case json::kind::object:
-      return map_definition(value.get_object());
-    case json::kind::null:
-      return error{ec::bad_request, "null is no value of a param"};
+  if (const auto* items = x.if_array()) {
+    std::set<std::string> types;
+    for (const auto& item : *items)
+      types.insert(type_by_looks(item));
+    if (types.contains("DOUBLE"))
+      types.erase("LONG");
+    return types.size() > 1 ? "" : (types.empty() ? "STRING" : *types.begin()) + "_ARRAY";
   }
-  return error{ec::internal, "unknown kind of JSON value"};
+  if (x.is_bool() || x.is_int64())
+    return x.is_bool() ? "BOOLEAN" : "LONG";
+  // Integers beyond 64 bits are texts: a double would round them.
+  return x.is_double() || model::exact_digits(x).find_first_of(".eE") != std::string_view::npos
+           ? "DOUBLE"
+           : "STRING";
 }
 
-/// Digits with a sign, and at most one point and an exponent. Keeps texts such as `nan`, `1e`
-/// and `0x10` from becoming numbers; `007` and the like stay texts too, as keys often are.
+result<json::object> definition_of(const json::value& x, const json_value& declared) {
+  for (const auto& type : {text_of(declared, "type"), type_by_looks(x)}) {
+    if (auto value = value_as(type, x))
+      return definition(type, *std::move(value));
+    if (!x.is_object() || !type.ends_with("MAP"))
+      continue;
+    json::object inner;
+    for (const auto& entry : x.get_object()) {
+      auto made = definition_of(entry.value(), member(member(declared, "value"), entry.key()));
+      if (!made)
+        return bad_request("entry '" + std::string{entry.key()} + "': " + made.error().message);
+      inner[entry.key()] = *std::move(made);
+    }
+    return definition("MAP", std::move(inner));
+  }
+  return bad_request(x.is_array()
+                       ? "a list must hold only texts, only numbers or only booleans, not a mix"
+                       : model::to_text(x) + " is no value of a param");
+}
+
+/// Not `007`, `3.10` and `7915e3`, which are keys, versions and commits; but `1e-3`.
 bool looks_like_number(std::string_view text) {
-  if (!text.empty() && text.front() == '-')
-    text.remove_prefix(1);
-  if (text.empty() || text.find_first_not_of("0123456789.eE+-") != std::string_view::npos)
+  const auto number = number_from<double>(text);
+  if (!model::is_json_number(text) || !number)
     return false;
-  const bool leading_zero = text.size() > 1 && text[0] == '0' && text[1] >= '0' && text[1] <= '9';
-  return text.front() >= '0' && text.front() <= '9' && text.back() >= '0' && text.back() <= '9'
-         && !leading_zero;
+  if (text.find_first_of("eE") != std::string_view::npos)
+    return text.find_first_of(".+-") != std::string_view::npos;
+  return text.find('.') == std::string_view::npos
+         || model::plain_double_text(number->get_double()) == text;
+}
+
+/// A word for a shell that passes this text.
+std::string quoted_for_param(std::string_view text) {
+  std::string out = "'";
+  for (const auto c : compact(json::value(text)))
+    out += c == '\'' ? std::string{"'\\''"} : std::string(1, c);
+  return out + "'";
+}
+
+void add_params_of_step(const json_value& level, const std::string& step_id, json::object& out) {
+  for (const auto& wrapped : elements_of(level, "steps"))
+    for (const auto* kind : {"step", "foreach", "while", "subworkflow", "template"}) {
+      const auto& step = member(wrapped, kind);
+      if (text_of(step, "id") == step_id)
+        for (const auto& x : object_of(step, "params"))
+          out[x.key()] = x.value();
+      add_params_of_step(step, step_id, out);
+    }
 }
 
 } // namespace
 
-result<json::object> read_param(std::string_view text) {
-  if (text == "true" || text == "false")
-    return definition("BOOLEAN", text == "true");
-  const auto first = text.empty() ? '\0' : text.front();
-  const bool structured = first == '[' || first == '{';
-  if (structured || first == '"' || looks_like_number(text)) {
-    auto value = read_json(text);
-    if (value)
-      return definition_of(*value);
-    if (structured)
-      return error{ec::bad_request, value.error().message + "; to pass it as a text, quote it: '\""
-                                      + std::string{text} + "\"'"};
-  }
-  return definition("STRING", json::string_view{text.data(), text.size()});
+result<json::object> read_param(std::string_view text, const json_value& declared) {
+  const auto type = text_of(declared, "type");
+  const auto readable = read_json(text);
+  const auto in_quotes = text.starts_with('"') && readable;
+  if (auto value = value_as(type, json::value(text)); value && !in_quotes)
+    return definition(type, *std::move(value));
+  const auto structured = text.starts_with('[') || text.starts_with('{');
+  if (!structured && !in_quotes && text != "true" && text != "false" && !looks_like_number(text))
+    return definition("STRING", json::value(text));
+  // This reader keeps the digits of numbers, but ignores what follows the value.
+  const auto value = readable ? model::parse_text(text) : readable;
+  if (value)
+    return definition_of(*value, declared);
+  return bad_request(
+    value.error().message
+    + (type.empty() ? "; to pass it as a text, quote it: " + quoted_for_param(text)
+                    : "; the param is a " + type + ", and JSON has its texts in double quotes"));
 }
 
-result<json::object> read_params(const std::vector<std::string>& texts) {
-  json::object params;
+status check_param_texts(const std::vector<std::string>& texts) {
+  std::set<std::string> names;
   for (const auto& text : texts) {
     const auto equals = text.find('=');
     if (equals == std::string::npos || equals == 0)
-      return error{ec::bad_request, "-p " + text + ": must be NAME=VALUE"};
-    const auto name = text.substr(0, equals);
-    if (params.contains(name))
-      return error{ec::bad_request, "-p " + text + ": '" + name + "' is given twice"};
-    auto made = read_param(std::string_view{text}.substr(equals + 1));
+      return bad_request("-p " + text + ": must be NAME=VALUE");
+    if (!names.insert(text.substr(0, equals)).second)
+      return bad_request("-p " + text + ": '" + text.substr(0, equals) + "' is given twice");
+  }
+  return unit{};
+}
+
+result<json::object> read_params(const std::vector<std::string>& texts,
+                                 const json::object& declared) {
+  if (auto ok = check_param_texts(texts); !ok)
+    return ok.error();
+  json::object params;
+  for (const auto& text : texts) {
+    const auto name = text.substr(0, text.find('='));
+    const auto* known = declared.if_contains(name);
+    auto made = read_param(std::string_view{text}.substr(name.size() + 1),
+                           known ? *known : json_value{});
     if (!made)
-      return error{ec::bad_request,
-                   std::string{"-p "}.append(text).append(": ").append(made.error().message)};
-    params[name] = std::move(*made);
+      return bad_request("-p " + text + ": " + made.error().message);
+    params[name] = *std::move(made);
   }
   return params;
+}
+
+json_value stored_workflow(const server_link& link, const std::string& workflow_id,
+                           const std::string& version) {
+  const auto answer = link.send_again(
+    "GET", workflow_path(workflow_id) + "/versions/" + client::percent_encode(version), {}, {});
+  return answer ? member(*answer, "workflow") : json_value{};
+}
+
+json::object declared_params(const server_link& link, const std::string& workflow_id,
+                             const std::string& version, const std::string& step_id) {
+  const auto workflow = stored_workflow(link, workflow_id, version);
+  auto out = object_of(workflow, "params");
+  add_params_of_step(workflow, step_id, out);
+  return out;
+}
+
+std::vector<std::string> param_hints(const json_value& workflow, const json::object& given) {
+  std::vector<std::string> known;
+  for (const auto& x : object_of(workflow, "params"))
+    known.emplace_back(x.key());
+  for (const auto& x : params::system_defaults())
+    known.emplace_back(x.name);
+  const auto whole = model::to_text(workflow);
+  std::vector<std::string> out;
+  for (const auto& x : given) {
+    const std::string name{x.key()};
+    if (workflow.is_null() || std::find(known.begin(), known.end(), name) != known.end())
+      continue;
+    if (auto guess = config::did_you_mean(name, known);
+        !guess.empty() || whole.find(name) == std::string::npos)
+      out.push_back(("the workflow has no param '" + name + "', so it is a new one").append(guess));
+  }
+  return out;
 }
 
 } // namespace tutti::ctl

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/base/error.hpp"
+#include "tools/ctl/server_link.hpp"
 
 #include <boost/json.hpp>
 
@@ -10,13 +11,31 @@
 
 namespace tutti::ctl {
 
-/// The param definition that a text on the command line means: a whole number is LONG, a
-/// decimal DOUBLE, true and false BOOLEAN; a JSON array is an array of one kind, a JSON object
-/// of texts STRING_MAP, another MAP; a JSON text in quotes is STRING, and so is the rest.
+/// The param definition that a text on the command line means, in the type of the `declared` one.
+///
+/// Without one, or if the text does not fit it: a number that would keep its spelling is LONG or
+/// DOUBLE, true and false BOOLEAN; a JSON array is an array of one kind, a JSON object of texts
+/// STRING_MAP, another MAP; a JSON text in quotes is STRING, and so is the rest.
 /// Refuses only a JSON array or object that no param type can hold, or that is not readable.
-result<boost::json::object> read_param(std::string_view text);
+result<boost::json::object> read_param(std::string_view text, const json_value& declared = {});
 
-/// `NAME=VALUE` texts to the member `run_params`. A name given twice is refused.
-result<boost::json::object> read_params(const std::vector<std::string>& texts);
+/// Refuses what is not `NAME=VALUE`, and a name given twice.
+status check_param_texts(const std::vector<std::string>& texts);
+
+/// `NAME=VALUE` texts to the member `run_params`.
+result<boost::json::object> read_params(const std::vector<std::string>& texts,
+                                        const boost::json::object& declared = {});
+
+/// A version of a workflow in the JSON form. Null if it cannot be read; the action that follows
+/// then says why.
+json_value stored_workflow(const server_link& link, const std::string& workflow_id,
+                           const std::string& version);
+
+/// The params of such a version, and over them those of one of its steps.
+boost::json::object declared_params(const server_link& link, const std::string& workflow_id,
+                                    const std::string& version, const std::string& step_id = {});
+
+/// A sentence for each given param that the workflow does not know.
+std::vector<std::string> param_hints(const json_value& workflow, const boost::json::object& given);
 
 } // namespace tutti::ctl

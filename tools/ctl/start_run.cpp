@@ -1,6 +1,6 @@
 #include "tools/ctl/start_run.hpp"
 
-#include "runtime/dsl/places.hpp"
+#include "actors/routes/definition_advice.hpp"
 
 #include <cstdio>
 #include <random>
@@ -52,14 +52,18 @@ result<json_value> find_started(const server_link& link, const std::string& work
 
 } // namespace
 
-result<json_value> push_definition(const server_link& link, const definition_file& file) {
-  auto answer = link.send("POST", file.json ? "/api/v3/workflows" : "/api/v3/workflows/yaml",
-                          file.text, file.content_type());
+result<json_value> push_definition(const server_link& link, const definition_file& file,
+                                   bool if_changed) {
+  if (file.incomplete)
+    return *file.incomplete;
+  const std::string target = file.json ? "/api/v3/workflows" : "/api/v3/workflows/yaml";
+  auto answer = link.send("POST", target + (if_changed ? "?if_changed=true" : ""), file.text,
+                          file.content_type());
   if (answer)
     return answer;
   auto why = answer.error();
-  if (!file.json)
-    why.details = dsl::with_places(file.text, std::move(why.details));
+  if (!why.details.empty())
+    why.details = mistakes_of(file, why);
   // The first thing that a newcomer's definition lacks.
   if (why.message.find("owner must be set") != std::string::npos)
     why.details.emplace_back(file.json ? R"(add "properties": {"owner": "NAME"} beside "workflow")"
@@ -81,7 +85,14 @@ result<json_value> start_run(const server_link& link, const version_name& what,
                                 workflow_path(what.workflow_id) + "/versions/"
                                   + client::percent_encode(what.version) + "/actions/start",
                                 json::serialize(body), "application/json");
-  if (answer && number_of(*answer, "workflow_instance_id") == 0)
+  if (!answer) {
+    auto why = answer.error();
+    why.message += http::dollar_advice(why.message);
+    for (auto& x : why.details)
+      x += why.message.find(x) == std::string::npos ? http::dollar_advice(x) : "";
+    return why;
+  }
+  if (number_of(*answer, "workflow_instance_id") == 0)
     return find_started(link, what.workflow_id, request_id);
   return answer;
 }

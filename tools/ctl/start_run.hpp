@@ -10,8 +10,10 @@
 
 namespace tutti::ctl {
 
-/// Stores a definition. @returns the server's answer
-result<json_value> push_definition(const server_link& link, const definition_file& file);
+/// Stores a definition; with `if_changed`, unless it repeats the active version.
+/// @returns the server's answer
+result<json_value> push_definition(const server_link& link, const definition_file& file,
+                                   bool if_changed = false);
 
 /// A version of a workflow; `version` is a number or a word such as `active`.
 struct version_name {

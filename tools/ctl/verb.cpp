@@ -28,6 +28,21 @@ void say_hints(const invocation& call, const definition_file& file) {
     call.err() << printable(file.name + ": hint: " + x) << "\n";
 }
 
+void say_push_warnings(const invocation& call, const definition_file& file,
+                       const json_value& answer) {
+  for (const auto& x : elements_of(answer, "warnings"))
+    if (x.is_string())
+      call.err() << printable(file.name + ": warning: " + std::string{x.get_string()}) << "\n";
+}
+
+std::string next_after_push(std::string_view verb_name, const definition_file& file,
+                            const error& why) {
+  const auto at_fault = why.code == ec::bad_request || why.code == ec::unprocessable
+                        || why.code == ec::too_large;
+  return (at_fault ? "correct " + file.name : "tutti node") + ", then: tutti "
+         + std::string{verb_name} + " " + file.name;
+}
+
 void print(const invocation& call, const json_value& answer, const std::string& page) {
   call.out() << (call.json ? pretty(answer) : page);
 }

@@ -81,6 +81,14 @@ exit_code report_usage(std::ostream& err, std::string_view verb_name, const std:
 /// Says which keys of a definition become params, though they look like others.
 void say_hints(const invocation& call, const definition_file& file);
 
+/// Says what the server warns of in its answer to a push.
+void say_push_warnings(const invocation& call, const definition_file& file,
+                       const json_value& answer);
+
+/// What to do after a push has failed: correct the file only if that is at fault.
+std::string next_after_push(std::string_view verb_name, const definition_file& file,
+                            const error& why);
+
 /// Prints the answer as JSON, or the page made of it.
 void print(const invocation& call, const json_value& answer, const std::string& page);
 

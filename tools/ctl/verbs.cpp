@@ -23,8 +23,10 @@ constexpr std::string_view run_help
   = "  Pushes FILE (YAML or JSON; - is standard input), starts the version made from it, and\n"
     "  waits for its end: with a live picture on a terminal, else quietly. A word that names no\n"
     "  file is the id of a workflow that the server has.\n"
-    "  A VALUE that is a whole number is LONG, a decimal DOUBLE, true and false BOOLEAN, a JSON\n"
-    "  array or object a list or map; everything else, and what stands in \"quotes\", is STRING.\n"
+    "  An unchanged FILE makes no new version.\n"
+    "  A VALUE takes the type that the definition gives its param; lists and maps are JSON. For\n"
+    "  other names a whole number is LONG, a decimal DOUBLE, true and false BOOLEAN; 007, 3.10,\n"
+    "  what stands in \"quotes\" and everything else is STRING. $name is a param, $$ a dollar.\n"
     "  When no server was named and none answers at the default address, a node is started for\n"
     "  this run, and stopped after it. Its data goes to the folder of --data, or to a temporary\n"
     "  one that is removed when the run succeeded or never began. Of failed runs the newest ten\n"
@@ -33,7 +35,8 @@ constexpr std::string_view run_help
 
 constexpr std::string_view push_help
   = "  FILE is YAML or JSON; - is standard input. A definition with a mistake is refused as a\n"
-    "  whole, and nothing changes.\n";
+    "  whole, and nothing changes. Files named by script: {file: NAME} are read from beside it.\n"
+    "  A trigger that the new version drops is named on standard error.\n";
 
 constexpr std::string_view validate_help
   = "  A FOLDER stands for all .yaml, .yml and .json files in it and below.\n"
@@ -42,9 +45,8 @@ constexpr std::string_view validate_help
     "  as a key that becomes a param but looks like another.\n";
 
 constexpr std::string_view convert_help
-  = "  Prints the definition in the other form. JSON can say more than YAML: triggers, signals,\n"
-    "  retry policies and versions of job templates have no keys there. A definition with any of\n"
-    "  them is refused, with a list of them, unless --force drops them.\n";
+  = "  Prints the definition in the other form. Nothing of it is lost either way, but comments\n"
+    "  are; short forms, aliases and script files are written out.\n";
 
 constexpr std::string_view schema_help
   = "  Editors check and complete definitions with it. For those with the YAML language server\n"
@@ -172,7 +174,7 @@ std::vector<verb> running_verbs() {
      1,
      1,
      {{"to", 0, "FORM", "yaml or json; by default the other form than that of FILE"},
-      {"force", 'f', "", "write what can be said, and say on standard error what cannot"}},
+      {"force", 'f', "", "has no effect; for older scripts"}},
      "write a definition as YAML or as JSON",
      convert_help,
      "  tutti convert backfill.yaml > backfill.json\n"
@@ -406,8 +408,19 @@ exit_code unknown_verb(const std::string& name, surroundings& around) {
   std::vector<std::string> known{"help", "version"};
   for (const auto& x : verb_table())
     known.emplace_back(x.name);
+  // What other tools call them; by its letters `top` would be `stop`.
+  constexpr std::pair<std::string_view, std::string_view> synonyms[]
+    = {{" top ls list status ", "ps"},         {" show describe info inspect ", "get"},
+       {" start trigger submit exec ", "run"}, {" apply deploy create ", "push"},
+       {" lint check ", "validate"},           {" cancel abort terminate ", "stop"},
+       {" retry rerun ", "restart"},           {" tail ", "logs"},
+       {" unpause continue ", "resume"}};
+  std::string_view meant = name;
+  for (const auto& [words, ours] : synonyms)
+    if (words.find(" " + name + " ") != std::string_view::npos)
+      meant = ours;
   return report_usage(around.err, "",
-                      "unknown verb '" + name + "'" + config::did_you_mean(name, known));
+                      "unknown verb '" + name + "'" + config::did_you_mean(meant, known));
 }
 
 exit_code help(const std::vector<std::string>& texts, surroundings& around) {
@@ -436,10 +449,13 @@ std::string chosen(const arguments& given, std::string_view name, const surround
   return std::string{otherwise};
 }
 
-std::string without_slash(std::string url) {
+/// Takes `HOST:PORT` and the URL of the API, too.
+std::string server_url(std::string url) {
   while (!url.empty() && url.back() == '/')
     url.pop_back();
-  return url;
+  if (constexpr std::string_view api = "/api/v3"; url.ends_with(api))
+    url.resize(url.size() - api.size());
+  return url.find(":/") == std::string::npos ? "http://" + url : url;
 }
 
 invocation invocation_of(arguments given, surroundings& around) {
@@ -447,7 +463,7 @@ invocation invocation_of(arguments given, surroundings& around) {
   const auto form = given.text("output");
   const auto no_colour = around.variables("NO_COLOR");
   invocation call{around, std::move(given), {}, !named.empty(), {}, false, !form.empty(), {}};
-  call.server = without_slash(named.empty() ? std::string{default_server} : named);
+  call.server = server_url(named.empty() ? std::string{default_server} : named);
   call.user = chosen(call.given, "user", around, {"TUTTI_USER", "USER"}, "anonymous");
   call.json = form.empty() ? !around.terminal : form == "json";
   call.how.terminal = around.terminal;

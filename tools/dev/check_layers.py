@@ -18,7 +18,7 @@ MAY_USE = {
     "runtime/cron": ["runtime/base", "runtime/model", "runtime/zones"],
     "runtime/params": ["runtime/base", "runtime/model", "runtime/cron"],
     "runtime/sel": ["runtime/base", "runtime/model", "runtime/params", "runtime/zones"],
-    "runtime/dsl": ["runtime/base", "runtime/model"],
+    "runtime/dsl": ["runtime/base", "runtime/model", "runtime/cron"],
     "runtime/engine": ["runtime/base", "runtime/model", "runtime/params", "runtime/cluster",
                        "runtime/cron"],
     "runtime/jobs": ["runtime/base", "runtime/model", "runtime/engine"],

@@ -40,6 +40,15 @@ bool sets_retention(const message& x) {
   return sets(std::get_if<push_definition>(&x)) || sets(std::get_if<change_properties>(&x));
 }
 
+/// An older leader would omit the run.
+bool runs_in_gaps(const message& x) {
+  const auto* push = std::get_if<push_definition>(&x);
+  if (!push || !push->request.workflow.time_triggers)
+    return false;
+  const auto& all = *push->request.workflow.time_triggers;
+  return std::any_of(all.begin(), all.end(), [](const auto& one) { return one.run_in_gap; });
+}
+
 } // namespace
 
 std::uint64_t protocol_of(const message& x) {
@@ -49,7 +58,7 @@ std::uint64_t protocol_of(const message& x) {
   constexpr std::size_t known_to_second = 69;
   static_assert(
     std::is_same_v<std::variant_alternative_t<known_to_second - 1, message>, pause_workflow>);
-  if (x.index() >= known_to_second || sets_retention(x) || needs_newer_runs(x))
+  if (x.index() >= known_to_second || sets_retention(x) || needs_newer_runs(x) || runs_in_gaps(x))
     return 3;
   if (x.index() >= known_to_first)
     return 2;

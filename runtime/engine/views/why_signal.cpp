@@ -16,8 +16,15 @@ std::string conditions_text(const model::signal_dependency& x) {
 
 /// A value that fulfils a condition.
 std::string fitting_text(const model::signal_match_param& wanted) {
-  if (auto* text = std::get_if<std::string>(&wanted.value->v))
-    return wanted.op == model::signal_operator::greater ? *text + "0" : *text;
+  if (auto* text = std::get_if<std::string>(&wanted.value->v)) {
+    auto value = wanted.op == model::signal_operator::greater ? *text + "0" : *text;
+    if (wanted.op == model::signal_operator::less)
+      value.clear();
+    // Without quotes the command line would take these for something other than a text.
+    const auto misleads = value.find_first_of("0123456789-[{\"") == 0 || value == "true"
+                          || value == "false";
+    return misleads ? model::json_text(model::signal_value{value}) : value;
+  }
   auto number = std::get<std::int64_t>(wanted.value->v);
   auto off = wanted.op == model::signal_operator::greater ? 1
              : wanted.op == model::signal_operator::less  ? -1

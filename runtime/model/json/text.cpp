@@ -1,3 +1,5 @@
+#include "runtime/base/text.hpp"
+
 #include "runtime/model/decimals.hpp"
 #include "runtime/model/json/append.hpp"
 
@@ -205,6 +207,25 @@ void append_array(std::string& out, const json::array& x) {
   out += separator == '[' ? "[]" : "]";
 }
 
+/// Names what people and their tools put into JSON, which has none of it.
+std::string_view syntax_advice(std::string_view text, std::size_t at) {
+  const auto before = trimmed(text.substr(0, at));
+  const auto rest = trimmed(text.substr(std::min(at, text.size())));
+  if (before.ends_with(',') && (rest.starts_with('}') || rest.starts_with(']')))
+    return "; leave out the trailing comma before this bracket";
+  if (rest.starts_with("//") || rest.starts_with("/*") || rest.starts_with('#'))
+    return "; JSON has no comments";
+  if (rest.starts_with("```"))
+    return "; leave out the ``` fence of Markdown";
+  if (rest.starts_with('\'') || rest.starts_with("“") || rest.starts_with("”"))
+    return "; JSON takes straight double quotes only";
+  if (rest.starts_with("\xC2\xA0"))
+    return "; this is a no-break space: type a blank instead";
+  if (rest.starts_with("\xFF\xFE") || rest.starts_with("\xFE\xFF"))
+    return "; the text is UTF-16: save it as UTF-8";
+  return {};
+}
+
 error syntax_error(std::string_view text, std::size_t at, const std::string& why) {
   std::size_t line = 1;
   std::size_t column = 1;
@@ -295,7 +316,7 @@ result<json::value> parse_text(std::string_view text, json::storage_ptr memory) 
     json::error_code why;
     auto used = parser.write_some(false, text.data(), text.size(), why);
     if (why)
-      return syntax_error(text, used, why.message());
+      return syntax_error(text, used, why.message().append(syntax_advice(text, used)));
     return parser.handler().stack.release();
   } catch (const std::bad_alloc&) {
     return error{ec::overloaded, "no memory for " + std::to_string(text.size()) + " bytes of JSON"};

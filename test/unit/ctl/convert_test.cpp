@@ -73,16 +73,14 @@ TEST_CASE("convert can write the form that a file has") {
   CHECK(sh.run({"convert", "--to", "toml", yaml.name()}) == exit_code::usage);
 }
 
-TEST_CASE("convert drops nothing unless it is told to") {
+TEST_CASE("convert drops nothing") {
   shell sh;
   scratch_file json{".json", R"({"workflow":{"id":"wf","steps":[{"step":{"id":"a","type":"NoOp",
     "retry_policy":{"error_retry_limit":3}}}]}})"};
-  CHECK(sh.run({"convert", json.name()}) == exit_code::refused);
-  CHECK(sh.said().empty());
-  CHECK(contains(sh.complained(), "workflow.steps[0].step.retry_policy"));
+  CHECK(sh.run({"convert", json.name()}) == exit_code::ok);
+  CHECK(contains(sh.said(), "retry_policy: {error_retry_limit: 3}"));
   CHECK(sh.run({"convert", "--force", json.name()}) == exit_code::ok);
-  CHECK(contains(sh.said(), "type: NoOp"));
-  CHECK(contains(sh.complained(), "left out: workflow.steps[0].step.retry_policy"));
+  CHECK(sh.complained().empty());
 }
 
 TEST_CASE("convert tells the mistakes of a file") {

@@ -13,29 +13,12 @@ exit_code write_json(const invocation& call, const model::workflow_create_reques
   return exit_code::ok;
 }
 
-void list(const invocation& call, const std::string& file, std::string_view kind,
-          const std::vector<std::string>& lines) {
-  for (const auto& x : lines)
-    call.err() << printable(file) << ": " << kind << printable(x) << "\n";
-}
-
 exit_code write_yaml(const invocation& call, const std::string& file,
                      const model::workflow_create_request& request) {
   auto written = dsl::write_workflow(request);
-  if (!written) {
-    auto why = written.error();
-    if (!why.details.empty())
-      why.details.pop_back(); // The document, which is of no use.
-    return report(call, why, "correct " + file + ", then: tutti convert " + file);
-  }
-  const bool force = call.given.has("force");
-  if (!written->lost.empty() && !force) {
-    error why{ec::bad_request, file + ": YAML cannot say all of this definition", written->lost};
-    return report(call, why, "tutti convert --force " + file + ", which leaves these out");
-  }
-  list(call, file, "left out: ", written->lost);
-  list(call, file, "", written->added);
-  call.out() << written->yaml;
+  if (!written)
+    return report(call, written.error(), "correct " + file + ", then: tutti convert " + file);
+  call.out() << *written;
   return exit_code::ok;
 }
 

@@ -1,4 +1,3 @@
-#include "runtime/dsl/places.hpp"
 #include "tools/ctl/start_run.hpp"
 #include "tools/ctl/verb.hpp"
 
@@ -27,6 +26,8 @@ result<check_result> check_there(const server_link& link, const std::string& nam
   auto file = read_definition(name);
   if (!file)
     return file.error();
+  if (file->incomplete)
+    return check_result{name, file->incomplete->details, {}};
   auto answer = link.send("PUT",
                           file->json ? "/api/v3/workflows/actions/validate"
                                      : "/api/v3/workflows/actions/validate/yaml",
@@ -35,12 +36,7 @@ result<check_result> check_there(const server_link& link, const std::string& nam
     return check_result{name, {}, hints_of(*file)};
   if (exit_code_of_error(answer.error().code) != exit_code::refused)
     return answer.error();
-  auto mistakes = answer.error().details;
-  if (mistakes.empty())
-    mistakes.push_back(answer.error().message);
-  if (!file->json)
-    mistakes = dsl::with_places(file->text, std::move(mistakes));
-  return check_result{name, std::move(mistakes), hints_of(*file)};
+  return check_result{name, mistakes_of(*file, answer.error()), hints_of(*file)};
 }
 
 boost::json::array as_json(const std::vector<std::string>& texts) {
@@ -103,8 +99,9 @@ exit_code push_verb(const invocation& call) {
   if (!answer) {
     auto why = answer.error();
     why.message = file->name + ": " + why.message;
-    return report(call, why, "correct " + file->name + ", then: tutti push " + file->name);
+    return report(call, why, next_after_push("push", *file, why));
   }
+  say_push_warnings(call, *file, *answer);
   const auto made = pushed_version(*answer);
   const bool active = member(member(*answer, "workflow_definition"), "is_active")
                       == json_value(true);

@@ -39,10 +39,9 @@ result<run_order> read_order(const invocation& call) {
   }
   order.version = call.given.text("version");
   order.data_folder = call.given.text("data");
-  auto params = read_params(call.given.all("param"));
-  if (!params)
-    return params.error();
-  order.params = std::move(*params);
+  const auto given = call.given.all("param");
+  if (auto ok = check_param_texts(given); !ok)
+    return ok.error();
   auto wrong = [](const char* why) { return error{ec::bad_request, why}; };
   if (call.given.has("data") && call.given.has("server"))
     return wrong("--data starts a node, --server names one: only one of them");
@@ -53,6 +52,17 @@ result<run_order> read_order(const invocation& call) {
   if (call.given.has("watch") + call.given.has("wait") + call.given.has("detach") > 1)
     return wrong("--watch, --wait and --detach: only one of them");
   return order;
+}
+
+/// Reads `-p` with the types of the workflow, and hints at names that it does not know.
+status take_params(const invocation& call, run_order& order, const json_value& workflow) {
+  auto params = read_params(call.given.all("param"), object_of(workflow, "params"));
+  if (!params)
+    return params.error();
+  order.params = *std::move(params);
+  for (const auto& x : param_hints(workflow, order.params))
+    call.err() << printable(call.given.words.front() + ": hint: " + x) << "\n";
+  return unit{};
 }
 
 /// Whether this run gets a node of its own.
@@ -73,7 +83,10 @@ result<bool> needs_node(const invocation& call, const run_order& order) {
 }
 
 status start_node(const invocation& call, const run_order& order, embedded_node& node) {
-  call.around.interrupts.set([&node] { node.stop(); });
+  call.around.interrupts.set([&node] {
+    node.stop();
+    node.remove_temporary_folder();
+  });
   auto ok = node.start(call.around.program_folder + "/tuttid", order.data_folder,
                        node_start_timeout_ms);
   if (!ok)
@@ -85,15 +98,17 @@ status start_node(const invocation& call, const run_order& order, embedded_node&
 }
 
 /// Pushes if there is a file, and says which version to start.
-result<version_name> version_to_start(const server_link& link, const run_order& order) {
+result<version_name> version_to_start(const invocation& call, const server_link& link,
+                                      const run_order& order) {
   if (!order.file)
     return version_name{order.workflow_id, order.version.empty() ? "default" : order.version};
-  auto answer = push_definition(link, *order.file);
+  auto answer = push_definition(link, *order.file, true);
   if (!answer) {
     auto why = answer.error();
     why.message = order.file->name + ": " + why.message;
     return why;
   }
+  say_push_warnings(call, *order.file, *answer);
   auto made = pushed_version(*answer);
   if (!order.version.empty())
     made.version = order.version;
@@ -134,6 +149,7 @@ exit_code wait_for_end(const invocation& call, const server_link& link, const ru
   };
   if (!quiet && !json) {
     tell.tick = [&](std::chrono::milliseconds since) { view.tick(since); };
+    tell.explain = [&](const std::string& why) { view.explain(why); };
     tell.miss = [&](const error& why) { view.miss(why); };
   }
   auto last = follow(link, run, tell);
@@ -157,14 +173,19 @@ exit_code wait_for_end(const invocation& call, const server_link& link, const ru
 }
 
 /// Sets `may_have_run` unless it is certain that no run was made.
-exit_code start_and_wait(const invocation& call, const run_order& order, const server_link& link,
+exit_code start_and_wait(const invocation& call, run_order& order, const server_link& link,
                          embedded_node* node, bool& may_have_run) {
-  auto what = version_to_start(link, order);
-  if (!what)
-    return report(call, what.error(),
-                  order.file
-                    ? "correct " + order.file->name + ", then: tutti run " + order.file->name
-                    : "tutti ps --all");
+  auto what = version_to_start(call, link, order);
+  if (!what) {
+    call.around.interrupts.clear();
+    return report(call, what.error(), next_after_push("run", *order.file, what.error()));
+  }
+  if (call.given.has("param") && (!order.file || !order.version.empty()))
+    if (auto ok = take_params(call, order, stored_workflow(link, what->workflow_id, what->version));
+        !ok)
+      return report_usage(call.err(), "run", ok.error().message);
+  if (node)
+    call.around.interrupts.set([node] { node->stop(); });
   auto answer = start_run(link, *what, order.params, new_uuid());
   may_have_run = answer.has_value() || answer.error().code == ec::timeout
                  || exit_code_of_error(answer.error().code) != exit_code::refused;
@@ -203,11 +224,9 @@ exit_code run_verb(const invocation& call) {
     return report_usage(call.err(), "run", order.error().message);
   if (order->file) {
     say_hints(call, *order->file);
-    std::vector<std::string> names;
-    for (const auto& x : order->params)
-      names.emplace_back(x.key());
-    for (const auto& x : param_hints(*order->file, names))
-      call.err() << printable(order->file->name + ": hint: " + x) << "\n";
+    if (call.given.has("param") && order->version.empty())
+      if (auto ok = take_params(call, *order, workflow_of(*order->file)); !ok)
+        return report_usage(call.err(), "run", ok.error().message);
   }
   auto own_node = needs_node(call, *order);
   if (!own_node)
@@ -221,9 +240,10 @@ exit_code run_verb(const invocation& call) {
   embedded_node node;
   auto code = exit_code::server_error;
   const auto started = start_node(call, *order, node);
-  if (!started)
+  if (!started) {
+    call.around.interrupts.clear();
     report(call, started.error(), "tuttid --data DIR");
-  else
+  } else
     code = start_and_wait(call, *order, server_link{node.url(), call.user}, &node, may_have_run);
   call.around.interrupts.clear();
   node.stop();

@@ -30,13 +30,11 @@ result<json::object> signal_params(const std::vector<std::string>& texts) {
   return out;
 }
 
-/// `#3  day=20260101 table=t1`.
+/// `#3  day=20260101 table="t1"`.
 std::string line_of(const json_value& x) {
   auto out = "#" + text_of(x, "seq_id");
   for (auto& param : object_of(x, "params"))
-    out += "  " + one_line(param.key()) + "="
-           + (param.value().is_string() ? one_line(param.value().get_string())
-                                        : compact(param.value()));
+    out += "  " + one_line(param.key()) + "=" + printable(compact(param.value()));
   return out;
 }
 

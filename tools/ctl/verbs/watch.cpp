@@ -28,6 +28,7 @@ exit_code watch_verb(const invocation& call) {
   };
   if (!json) {
     tell.tick = [&](std::chrono::milliseconds since) { view.tick(since); };
+    tell.explain = [&](const std::string& why) { view.explain(why); };
     tell.miss = [&](const error& why) { view.miss(why); };
   }
   auto last = follow(link, *run, tell);

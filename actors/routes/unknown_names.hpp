@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-namespace tutti::ctl {
+namespace tutti::http {
 
 /// Names in texts and expressions of a definition that nothing in it gives a value to, a sentence
 /// each, at most `limit`. Only hints: a start may bring params that the definition does not have.
@@ -15,4 +15,4 @@ std::vector<std::string> unknown_names(const model::workflow& definition,
                                        const params::expression_evaluator& language,
                                        std::size_t limit);
 
-} // namespace tutti::ctl
+} // namespace tutti::http

@@ -1,4 +1,4 @@
-#include "tools/ctl/unknown_names.hpp"
+#include "actors/routes/unknown_names.hpp"
 
 #include "config/options/nearest.hpp"
 #include "runtime/params/defaults.hpp"
@@ -6,7 +6,7 @@
 
 #include <set>
 
-namespace tutti::ctl {
+namespace tutti::http {
 
 namespace {
 
@@ -22,6 +22,11 @@ public:
     if (x.params)
       add_all(*x.params);
     add_steps(x.steps);
+    if (x.signal_triggers)
+      for (const auto& trigger : *x.signal_triggers) {
+        waits_for_signals_ = true;
+        add_all(trigger.params.value_or(model::param_map{}));
+      }
   }
 
   void add_all(const model::param_map& params) {
@@ -47,12 +52,12 @@ public:
 
   std::string guess(const std::string& name) const { return config::did_you_mean(name, names_); }
 
-private:
   void add(const std::string& name) {
     if (known_.insert(name).second)
       names_.push_back(name);
   }
 
+private:
   void add_steps(const std::vector<model::step>& steps) {
     for (auto& x : steps) {
       steps_.insert(x.id);
@@ -68,9 +73,10 @@ private:
   bool waits_for_signals_ = false;
 };
 
-class search {
+class name_search {
 public:
-  search(const model::workflow& x, const params::expression_evaluator& language, std::size_t limit)
+  name_search(const model::workflow& x, const params::expression_evaluator& language,
+              std::size_t limit)
     : sight_(x),
       language_(language),
       limit_(limit) {
@@ -88,6 +94,10 @@ private:
         continue;
       const auto before = sight_.size();
       sight_.add_all(params::type_defaults(x.type));
+      if (x.runs_on)
+        for (const auto* name : {"run_status", "run_message", "failed_step", "failure_message"})
+          sight_.add(name);
+      look_at_signals(x);
       if (x.params) {
         sight_.add_all(*x.params);
         if (auto* loop = x.params->find("loop_params"); loop && loop->literal)
@@ -101,26 +111,46 @@ private:
     }
   }
 
+  void look_at_signals(const model::step& x) {
+    if (x.signal_dependencies)
+      for (const auto& signal : *x.signal_dependencies)
+        if (signal.match_params)
+          for (const auto& [name, wanted] : *signal.match_params)
+            look("step [" + x.id + "], signal [" + signal.name + "]", {{name, wanted.param}});
+  }
+
   void look(const std::string& owner, const model::param_map& params) {
     for (auto& [name, x] : params) {
       if (x.expression)
         if (auto names = language_.references(*x.expression))
-          look(owner, name, *names);
+          look(owner, name, *names, false);
       if (!x.literal)
         continue;
       if (auto* text = x.literal->as<std::string>())
-        look(owner, name, params::references_in(*text));
+        look(owner, name, params::references_in(*text), true);
+      if (const auto* texts = x.literal->as<std::vector<std::string>>())
+        for (const auto& text : *texts)
+          look(owner, name, params::references_in(text), true);
+      if (const auto* texts = x.literal->as<model::string_map>())
+        for (const auto& entry : *texts)
+          look(owner, name, params::references_in(entry.second), true);
       if (auto* entries = x.literal->as<model::param_map>())
         look(owner, *entries);
     }
   }
 
   void look(const std::string& owner, const std::string& param,
-            const std::vector<std::string>& names) {
-    for (auto& name : names)
-      if (name != "params" && !sight_.has(name) && found_.size() < limit_)
-        found_.push_back(owner + ", param [" + param + "]: nothing here gives a value to [" + name
-                         + "], so a start must bring it, or it fails there" + sight_.guess(name));
+            const std::vector<std::string>& names, bool in_text) {
+    const auto head = owner + ", param [" + param + "]: nothing here gives a value to [";
+    for (const auto& name : names) {
+      if (name == "params" || sight_.has(name) || found_.size() >= limit_)
+        continue;
+      auto& text = found_.emplace_back(head);
+      text.append(name).append("], so a start must bring it, or it fails there");
+      if (in_text && name.find("__") == std::string::npos)
+        text.append("; for the shell's own variable, or a dollar, write $$").append(name);
+      text += sight_.guess(name);
+    }
   }
 
   names_in_sight sight_;
@@ -134,7 +164,7 @@ private:
 std::vector<std::string> unknown_names(const model::workflow& definition,
                                        const params::expression_evaluator& language,
                                        std::size_t limit) {
-  return search{definition, language, limit}.take();
+  return name_search{definition, language, limit}.take();
 }
 
-} // namespace tutti::ctl
+} // namespace tutti::http

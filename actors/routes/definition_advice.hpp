@@ -1,0 +1,27 @@
+#pragma once
+
+#include "runtime/dsl/dsl.hpp"
+#include "runtime/params/evaluator.hpp"
+
+#include <string>
+#include <vector>
+
+namespace tutti::http {
+
+// What authors are told about a definition, by the command line and by the editor alike. With the
+// YAML that it was read from, sentences begin with `line N, column M: ` where a place is found.
+
+/// What is legal but hardly meant. @param request null if it could not be read
+std::vector<std::string> definition_hints(const model::workflow_create_request* request,
+                                          const std::vector<dsl::mistake>& of_reader,
+                                          std::string_view yaml,
+                                          const params::expression_evaluator& language);
+
+/// The findings of a refusal, each once, and in plain words where the API has Maestro's.
+std::vector<std::string> definition_mistakes(const model::workflow_create_request* request,
+                                             const error& refusal, std::string_view yaml);
+
+/// `; for a dollar write $$word` if the message is about a `$word` that names no param.
+std::string dollar_advice(std::string_view message);
+
+} // namespace tutti::http

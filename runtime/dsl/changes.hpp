@@ -1,0 +1,25 @@
+#pragma once
+
+#include <boost/json/fwd.hpp>
+
+#include <string>
+#include <vector>
+
+namespace tutti::dsl {
+
+// What a push does to a workflow. `stored` is a version as the API answers it, `pushed` a request
+// in the JSON form.
+
+/// `{kind, path, before, after}` for each difference, at most 200. The kind is `added`, `removed`
+/// or `changed`; paths name steps by their ids; long values are cut.
+boost::json::array changes_of_push(const boost::json::value& stored,
+                                   const boost::json::value& pushed);
+
+/// A sentence for each trigger of an active version that the push ends.
+std::vector<std::string> dropped_triggers(const boost::json::value& stored,
+                                          const boost::json::value& pushed);
+
+/// Whether the push would only repeat the latest version, which is active.
+bool repeats_version(const boost::json::value& stored, const boost::json::value& pushed);
+
+} // namespace tutti::dsl

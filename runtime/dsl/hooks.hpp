@@ -1,0 +1,13 @@
+#pragma once
+
+#include "runtime/dsl/jobs.hpp"
+
+namespace tutti::dsl {
+
+/// Whether a value has the shape of `on_failure` and `on_success`: a message, a job, or a list.
+bool is_hook(const node& x);
+
+/// Appends the steps that such a key stands for. Messages become HTTP and shell steps.
+void read_hooks(const entry& item, const path& where, reading& in, std::vector<model::step>& steps);
+
+} // namespace tutti::dsl

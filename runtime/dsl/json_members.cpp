@@ -1,0 +1,153 @@
+#include "runtime/dsl/json_members.hpp"
+
+#include "runtime/dsl/hooks.hpp"
+#include "runtime/dsl/places.hpp"
+#include "runtime/dsl/yaml_json.hpp"
+#include "runtime/model/json.hpp"
+
+#include <boost/json/value.hpp>
+
+#include <algorithm>
+#include <set>
+
+namespace tutti::dsl {
+
+namespace json = boost::json;
+
+namespace {
+
+/// Reports a mistake that the reader of JSON has found, at the place that its path leads to.
+/// @param prefix the path of `x` itself in the message
+void report_json_mistake(const error& why, std::string_view prefix, const node& x,
+                         const path& where, report& out) {
+  std::string_view text = why.details.empty() ? why.message : why.details.front();
+  text.remove_prefix(text.starts_with(prefix) ? prefix.size() : 0);
+  const auto at = place_in(x, text.substr(0, text.find(": ")));
+  text.remove_prefix(std::min(text.find_first_not_of(".: "), text.size()));
+  out.add(at, where, std::string{text});
+}
+
+template <class T>
+std::optional<T> read_as_json(const node& x, const path& where, report& out) {
+  auto made = model::from_json<T>(json_of(x, where, out));
+  if (made)
+    return *std::move(made);
+  report_json_mistake(made.error(), {}, x, where, out);
+  return std::nullopt;
+}
+
+} // namespace
+
+bool json_members::take(const entry& item, param_collector& params) {
+  const auto* key = find_shaped_key(item.key.text, kind_);
+  if (!key || !key->fits(item.value) || names_no_template(item)
+      || (key->home == member_home::none && !uses_timezone(map_)))
+    return false;
+  if (key->home == member_home::params) {
+    if (auto all = read_json_params(item.value, path{where_, key->name}, in_.out))
+      params.add_ready(*std::move(all), item, where_);
+    return true;
+  }
+  taken_.emplace_back(key, &item);
+  if (is_param_too(item))
+    params.add(item, where_);
+  return true;
+}
+
+/// `sub_type` is a common name of a param, and a template of that name would fail the job.
+bool json_members::names_no_template(const entry& item) const {
+  if (item.key.text != "sub_type" || in_.exact)
+    return false;
+  const auto* type = map_.find("type");
+  return in_.mentioned.contains("sub_type") || (type && !model::parse_step_type(type->value.text));
+}
+
+bool json_members::is_param_too(const entry& item) const {
+  const auto& name = item.key.text;
+  if (in_.exact || !in_.mentioned.contains(name) || is_fixed_key(name, kind_))
+    return false;
+  report trial;
+  const auto same_name = [&](const entry& other) {
+    const auto key = parse_param_key(other.key, where_, trial);
+    return &other != &item && key && key->name == name;
+  };
+  param_collector{trial}.add(item, where_);
+  return trial.empty() && std::none_of(map_.entries.begin(), map_.entries.end(), same_name);
+}
+
+template <class T>
+void json_members::patch(T& x, member_home home, const model::param_map& params) const {
+  std::set<std::string_view> given;
+  for (const auto& [key, item] : taken_) {
+    if (key->home != home)
+      continue;
+    const path here{where_, key->name};
+    const auto mistakes = in_.out.count();
+    auto value = key->read
+                   ? key->read(item->value, here, {.in = in_, .map = map_, .params = params})
+                   : json_of(item->value, here, in_.out);
+    const auto name = key->short_for.empty() ? key->name : key->short_for;
+    auto whole = model::to_json(x);
+    auto& member = (kind_ ? whole.get_object().begin()->value() : whole).get_object()[name];
+    if (given.insert(name).second || member.is_null())
+      member = std::move(value);
+    else if (member.is_array() && value.is_array())
+      member.get_array().insert(member.get_array().end(), value.get_array().begin(),
+                                value.get_array().end());
+    else
+      in_.out.add(item->key.at, here,
+                  std::string{name} + " is given twice, in its long and in its short form");
+    if (in_.out.count() > mistakes)
+      continue;
+    if (auto made = model::from_json<T>(whole))
+      x = *std::move(made);
+    else
+      report_json_mistake(made.error(),
+                          (kind_ ? std::string{to_string(*kind_)} + "." : "").append(name),
+                          item->value, here, in_.out);
+  }
+}
+
+// Params and steps are put aside, so that the work does not grow with them.
+
+void json_members::apply(model::step& x) const {
+  auto params = std::exchange(x.params, std::nullopt);
+  auto steps = std::exchange(x.steps, std::nullopt);
+  patch(x, member_home::self, *params);
+  x.params = std::move(params);
+  x.steps = std::move(steps);
+}
+
+void json_members::apply(model::workflow_create_request& x) const {
+  auto params = std::exchange(x.workflow.params, std::nullopt);
+  auto steps = std::exchange(x.workflow.steps, {});
+  patch(*x.properties, member_home::properties, *params);
+  patch(x.workflow, member_home::self, *params);
+  x.workflow.params = std::move(params);
+  x.workflow.steps = std::move(steps);
+  for (const auto& [key, item] : taken_)
+    if (key->home == member_home::hooks)
+      read_hooks(*item, path{where_, key->name}, in_, x.workflow.steps);
+}
+
+bool has_json_steps(const node& x) {
+  const auto* steps = x.find("steps");
+  if (!steps || x.find("jobs") || steps->value.items.empty())
+    return false;
+  const auto& first = steps->value.items.front().entries;
+  return first.size() == 1 && model::parse_step_kind(first.front().key.text);
+}
+
+std::optional<model::step> read_json_step(const node& x, const path& where, report& out) {
+  return read_as_json<model::step>(x, where, out);
+}
+
+std::optional<model::param_map> read_json_params(const node& x, const path& where, report& out) {
+  return read_as_json<model::param_map>(x, where, out);
+}
+
+std::optional<model::workflow_create_request> read_json_request(const node& x, report& out) {
+  return read_as_json<model::workflow_create_request>(x, path{""}, out);
+}
+
+} // namespace tutti::dsl

@@ -1,0 +1,46 @@
+#include "runtime/dsl/mentions.hpp"
+
+#include <algorithm>
+
+namespace tutti::dsl {
+
+namespace {
+
+using name_set = std::unordered_set<std::string_view>;
+
+void add_mentions(std::string_view text, bool expression, name_set& out) {
+  constexpr std::string_view letters
+    = "abcdefghijklmnopqrstuvwxyz_ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
+  constexpr std::string_view openers[] = {"$",     "${",     "['",       "[\"",
+                                          "get('", "get(\"", "getenv('", "getenv(\""};
+  for (auto at = text.find_first_of(letters); at != std::string_view::npos;) {
+    const auto end = std::min(text.find_first_not_of(letters, at), text.size());
+    const auto opens = [before = text.substr(0, at)](std::string_view x) {
+      return before.ends_with(x);
+    };
+    if (expression || std::any_of(std::begin(openers), std::end(openers), opens)) {
+      const auto name = text.substr(at, end - at);
+      const auto split = name.find("__");
+      out.insert(split == std::string_view::npos ? name : name.substr(split + 2));
+    }
+    at = text.find_first_of(letters, end);
+  }
+}
+
+void add_mentions(const node& x, bool expression, name_set& out) {
+  add_mentions(x.text, expression || x.text.starts_with("IF ") || x.text.starts_with("if "), out);
+  for (const auto& item : x.items)
+    add_mentions(item, expression, out);
+  for (const auto& item : x.entries)
+    add_mentions(item.value, item.key.text.starts_with('!') || item.key.text == "condition", out);
+}
+
+} // namespace
+
+name_set mentioned_names(const node& document) {
+  name_set out;
+  add_mentions(document, false, out);
+  return out;
+}
+
+} // namespace tutti::dsl

@@ -1,0 +1,174 @@
+#include "runtime/dsl/script_files.hpp"
+
+#include "runtime/base/text.hpp"
+#include "runtime/dsl/short_forms.hpp"
+#include "runtime/dsl/yaml_text.hpp"
+#include "runtime/dsl/yaml_writer.hpp"
+
+#include <algorithm>
+
+namespace tutti::dsl {
+
+namespace {
+
+/// A file is a program of its own, so its dollars are no references unless the document says so.
+std::string script_of(std::string_view file, bool references) {
+  std::string out;
+  for (std::size_t i = 0; i < file.size(); ++i)
+    if (file.substr(i, 2) != "\r\n")
+      out.append(file[i] == '$' && !references ? 2 : 1, file[i]);
+  return out;
+}
+
+node text_node(std::string text, place at) {
+  node x;
+  x.kind = node_kind::scalar;
+  x.at = at;
+  x.text = std::move(text);
+  x.literal_text = true;
+  return x;
+}
+
+class script_inliner {
+public:
+  script_inliner(const file_reader& read, report& out) : read_(read), out_(out) {}
+
+  bool changed() const { return bytes_ > 0; }
+
+  /// Only follows the keys that lead to jobs: a map among the params is data.
+  void visit(node& x, const path& where) {
+    constexpr std::string_view ways = " workflow jobs job foreach while on_failure on_success ";
+    for (std::size_t i = 0; i < x.items.size(); ++i)
+      visit(x.items[i], path{where, i});
+    for (auto& item : x.entries)
+      if (ways.find(" " + lower(item.key.text) + " ") != std::string_view::npos)
+        visit(item.value, path{where, item.key.text});
+    if (const auto* type = x.find("type"))
+      visit_job(x, model::parse_step_type(type->value.text), where);
+  }
+
+private:
+  /// @param type nothing for a job template
+  void visit_job(node& job, std::optional<model::step_type> type, const path& where) {
+    if (type && type != model::step_type::shell)
+      return;
+    auto python = false;
+    for (auto& item : job.entries) {
+      if (item.key.text == "job_params")
+        visit_job(item.value, type, path{where, item.key.text});
+      if (const auto* file = item.value.find("file"); file && item.key.text == "script") {
+        python = type && file->value.text.ends_with(".py");
+        item.value = text_node(load(item.value, *file, path{where, "script"}), item.value.at);
+        python = python && !item.value.text.starts_with("#!");
+      }
+    }
+    const auto names_one = [](const entry& x) { return x.key.text.find("interpreter") <= 1; };
+    if (python && std::none_of(job.entries.begin(), job.entries.end(), names_one))
+      job.entries.push_back(
+        {.key = text_node("interpreter", {}), .value = text_node("python3", {})});
+  }
+
+  std::string load(const node& form, const entry& file, const path& where) {
+    constexpr std::string_view keys[] = {"file", "references"};
+    refuse_other_keys(form, keys, where, out_);
+    const auto fail = [&](const std::string& why) {
+      out_.add(file.at(), where, why);
+      return std::string{};
+    };
+    if (file.value.text.empty())
+      return fail("found " + describe(file.value) + ", expected the name of a file");
+    const auto name = "the file " + quoted(file.value.text);
+    const auto content = bytes_ > size_limit ? result<std::string>{std::string{}}
+                                             : read_(file.value.text);
+    if (!content)
+      return fail(content.error().message);
+    bytes_ += content->size();
+    if (bytes_ > size_limit)
+      return fail("with " + name + " the document is over its size limit of "
+                  + std::to_string(size_limit) + " bytes");
+    const yaml_text text{*content};
+    if (const auto bad = text.first_bad_byte())
+      return fail(name + " is no plain text in UTF-8: see its line "
+                  + std::to_string(bad->at.line));
+    if (text.text().empty())
+      return fail(name + " is empty");
+    const auto* references = form.find("references");
+    return script_of(text.text(),
+                     references && member_reader{*references, where, out_}.boolean() == true);
+  }
+
+  const file_reader& read_;
+  report& out_;
+  std::size_t bytes_ = 0;
+};
+
+/// Writes a tree in flow style, each value at its old place where there is room.
+class placed_writer {
+public:
+  std::string take() && { return std::move(text_) + "\n"; }
+
+  void write(const node& x) {
+    if (x.kind == node_kind::null) {
+      put("~");
+    } else if (x.kind == node_kind::scalar) {
+      move_to(x.at);
+      put(resolve(x).kind == scalar_kind::text ? text_scalar(x.text, true) : x.text);
+    } else {
+      write_parts(x);
+    }
+  }
+
+private:
+  void write_parts(const node& x) {
+    put(x.kind == node_kind::list ? "[" : "{");
+    for (const auto& item : x.items) {
+      write(item);
+      put(",");
+    }
+    for (const auto& item : x.entries) {
+      write(item.key);
+      put(": ");
+      write(item.value);
+      put(",");
+    }
+    put(x.kind == node_kind::list ? "]" : "}");
+  }
+
+  void move_to(place at) {
+    if (at.line > at_.line) {
+      text_.append(at.line - at_.line, '\n');
+      at_ = {.line = at.line, .column = 1};
+    }
+    if (at > at_)
+      put(std::string(at.column - at_.column, ' '));
+  }
+
+  void put(std::string_view text) {
+    text_ += text;
+    at_.column += text.size();
+  }
+
+  std::string text_;
+  place at_;
+};
+
+} // namespace
+
+result<std::string> inline_script_files(std::string_view yaml, const file_reader& read) {
+  report out;
+  auto document = load_tree(yaml, out);
+  if (!document)
+    return std::string{yaml};
+  const auto mistakes = out.count();
+  script_inliner inliner{read, out};
+  inliner.visit(*document, path{""});
+  if (!inliner.changed() && out.count() == mistakes)
+    return std::string{yaml};
+  if (!out.empty())
+    return out.to_error();
+  placed_writer writer;
+  writer.write(*document);
+  return std::move(writer).take();
+}
+
+} // namespace tutti::dsl

@@ -1,0 +1,325 @@
+#include "runtime/dsl/shaped_keys.hpp"
+
+#include "runtime/base/text.hpp"
+#include "runtime/dsl/hooks.hpp"
+#include "runtime/dsl/yaml_json.hpp"
+
+#include <boost/json/value.hpp>
+
+#include <algorithm>
+
+namespace tutti::dsl {
+
+namespace {
+
+bool is_value_of(const node& x, scalar_kind kind) {
+  return x.kind == node_kind::scalar && resolve(x).kind == kind;
+}
+
+bool is_text_value(const node& x) {
+  return is_value_of(x, scalar_kind::text);
+}
+
+bool is_whole_value(const node& x) {
+  return is_value_of(x, scalar_kind::integer);
+}
+
+bool is_flag_value(const node& x) {
+  return is_value_of(x, scalar_kind::boolean);
+}
+
+bool is_run_result(const node& x) {
+  return model::parse_run_result(x.text).has_value();
+}
+
+bool is_failure_limit(const node& x) {
+  return digits_at(x.text, 0) > 0 || x.text.starts_with('$') || x.text.starts_with('-')
+         || lower(x.text) == "all";
+}
+
+bool is_time_of_day(const node& x) {
+  const auto hours = digits_at(x.text, 0);
+  return hours > 0 && hours <= 2 && x.text[hours] == ':';
+}
+
+bool is_list_of_maps(const node& x) {
+  return x.kind == node_kind::list && (x.items.empty() || x.items.front().kind == node_kind::map);
+}
+
+template <class T>
+bool has_members_of(const node& x) {
+  std::vector<std::string_view> names;
+  model::for_each_field<T>([&](const auto& field) { names.push_back(field.name); });
+  return x.kind == node_kind::map && (x.entries.empty() || has_only_keys(x, names));
+}
+
+bool has_edges(const node& x) {
+  return x.find("successors") || x.find("predecessors");
+}
+
+bool has_name(const node& x) {
+  return x.find("name") != nullptr;
+}
+
+bool has_named_item(const node& x) {
+  return std::any_of(x.items.begin(), x.items.end(), has_name);
+}
+
+bool is_long_params(const node& x) {
+  return !x.entries.empty()
+         && std::all_of(x.entries.begin(), x.entries.end(), [](const entry& item) {
+              const auto* type = item.value.find("type");
+              return type && model::parse_param_type(type->value.text)
+                     && (type->value.text == upper(type->value.text) || item.value.find("value")
+                         || item.value.find("expression"));
+            });
+}
+
+boost::json::value read_due(const node& x, const path&, const form_context& ctx) {
+  const auto* zone = ctx.map.find("timezone");
+  const auto add = zone && is_text_value(zone->value) && x.text.find(' ') == std::string::npos;
+  return boost::json::value(add ? x.text + " " + zone->value.text : x.text);
+}
+
+boost::json::value read_retention(const node& x, const path& where, const form_context& ctx) {
+  auto all = json_of(x, where, ctx.in.out);
+  for (const auto& item : x.entries) {
+    const path here{where, item.key.text};
+    if (item.key.text.ends_with("_runs") || digits_at(item.value.text, 0) == 0)
+      continue;
+    // Who writes 6m here means months, and would lose the runs after minutes.
+    if (lower(item.value.text).ends_with('m'))
+      member_reader{item, here, ctx.in.out}.wrong("days such as 180d, or minutes such as 30min");
+    all.get_object()[item.key.text] = time_member(item, here, ctx.in.out);
+  }
+  return all;
+}
+
+/// Rows without help give a key of `keys.hpp` its shape of the JSON form.
+constexpr shaped_key all_shaped_keys[] = {
+  {.name = "schedule",
+   .fits = is_schedule,
+   .short_for = "time_triggers",
+   .read = read_schedule,
+   .help = "When runs begin: a cron expression, or a list of {cron, timezone} and {every}",
+   .example = R"("30 6 * * MON-FRI")",
+   .schema = "{anyOf: [{$ref: '#/definitions/schedule'}, {type: array, items: {$ref: "
+             "'#/definitions/schedule'}}]}"},
+  {.name = "timezone",
+   .fits = is_text_value,
+   .home = member_home::none,
+   .help = "Time zone of the schedule and of due; UTC if absent",
+   .example = "Europe/Berlin",
+   .schema = "{type: string}"},
+  {.name = "on_failure",
+   .fits = is_hook,
+   .home = member_home::hooks,
+   .help = "A message or job after a run that has failed",
+   .example = R"({webhook: "https://example.com/hook"})",
+   .schema
+   = "{anyOf: [{$ref: '#/definitions/hook'}, {type: array, items: {$ref: '#/definitions/hook'}}]}"},
+  {.name = "on_success",
+   .fits = is_hook,
+   .home = member_home::hooks,
+   .help = "A message or job after a run that has succeeded",
+   .example = "{mail: team@example.com}",
+   .schema
+   = "{anyOf: [{$ref: '#/definitions/hook'}, {type: array, items: {$ref: '#/definitions/hook'}}]}"},
+  {.name = "due",
+   .fits = is_time_of_day,
+   .home = member_home::properties,
+   .read = read_due,
+   .help = "Time of day by which a run should have ended",
+   .example = R"("11:00")",
+   .schema = "{type: string}"},
+  {.name = "retention",
+   .fits = has_members_of<model::retention>,
+   .home = member_home::properties,
+   .read = read_retention,
+   .help = "How long ended runs are kept",
+   .example = "{max_age: 30d}",
+   .schema = "{$ref: '#/definitions/retention'}"},
+  {.name = "time_triggers",
+   .fits = is_list_of_maps,
+   .read = read_time_triggers,
+   .help = "Time triggers in the JSON form",
+   .example = R"([{type: CRON, cron: "30 6 * * *"}])",
+   .schema = "{type: array, items: {$ref: '#/definitions/timeTrigger'}}"},
+  {.name = "signal_triggers",
+   .fits = is_list_of_maps,
+   .help = "Signals that begin a run",
+   .example = "[{definitions: {db/orders: {}}}]",
+   .schema = "{type: array, items: {$ref: '#/definitions/signalTrigger'}}"},
+  {.name = "instance_step_concurrency",
+   .fits = is_whole_value,
+   .help = "Steps of one run at a time, at most",
+   .example = "10",
+   .schema = "{type: integer}"},
+  {.name = "alerting",
+   .fits = has_members_of<model::alerting>,
+   .home = member_home::properties,
+   .help = "Kept for other systems; Tutti tells people by on_failure",
+   .example = "{emails: [team@example.com]}",
+   .schema = "{type: object}"},
+  {.name = "alerting_disabled",
+   .fits = is_flag_value,
+   .home = member_home::properties,
+   .help = "Kept for other systems",
+   .example = "true",
+   .schema = "{type: boolean}"},
+  {.name = "time_trigger_disabled",
+   .fits = is_flag_value,
+   .home = member_home::properties,
+   .help = "The schedule begins no runs",
+   .example = "true",
+   .schema = "{type: boolean}"},
+  {.name = "signal_trigger_disabled",
+   .fits = is_flag_value,
+   .home = member_home::properties,
+   .help = "Signals begin no runs",
+   .example = "true",
+   .schema = "{type: boolean}"},
+  {.name = "owner",
+   .fits = has_name,
+   .home = member_home::properties,
+   .schema = "{type: object, required: [name]}"},
+  {.name = "run_strategy",
+   .fits = has_members_of<model::run_strategy>,
+   .home = member_home::properties,
+   .schema = "{type: object, required: [rule]}"},
+  {.name = "tags", .fits = has_named_item, .schema = "{$ref: '#/definitions/longTags'}"},
+  {.name = "params",
+   .fits = is_long_params,
+   .home = member_home::params,
+   .help = "Params in the JSON form, such as those with a validator",
+   .schema = "{$ref: '#/definitions/longParams'}"},
+  {.name = "retry",
+   .scope = key_scope::plain_job,
+   .fits = is_retry,
+   .short_for = "retry_policy",
+   .read = read_retry,
+   .help = "How often the job is tried again, and after which pauses",
+   .example = "{errors: 2, backoff: 30s}",
+   .schema = "{$ref: '#/definitions/retry'}"},
+  {.name = "wait_for",
+   .scope = key_scope::any_job,
+   .fits = is_signal_map,
+   .short_for = "signal_dependencies",
+   .read = read_wait_for,
+   .help = "Signals that the job waits for",
+   .example = "{db/orders: {day: $RUN_DATE}}",
+   .schema = "{anyOf: [{$ref: '#/definitions/signals'}, {type: array, items: {$ref: "
+             "'#/definitions/signals'}}]}"},
+  {.name = "announce",
+   .scope = key_scope::any_job,
+   .fits = is_signal_map,
+   .short_for = "signal_outputs",
+   .read = read_announce,
+   .help = "Signals that the job announces when it has succeeded",
+   .example = "{db/clean: {day: $RUN_DATE}}",
+   .schema = "{anyOf: [{$ref: '#/definitions/signals'}, {type: array, items: {$ref: "
+             "'#/definitions/signals'}}]}"},
+  {.name = "retry_policy",
+   .scope = key_scope::plain_job,
+   .fits = has_members_of<model::retry_policy>,
+   .read = read_retry_policy,
+   .help = "Retries in the JSON form",
+   .example = "{error_retry_limit: 2}",
+   .schema = "{$ref: '#/definitions/retryPolicy'}"},
+  {.name = "signal_dependencies",
+   .scope = key_scope::any_job,
+   .fits = is_list_of_maps,
+   .help = "What wait_for says, in the JSON form",
+   .example = "[{name: db/orders}]",
+   .schema = "{type: array, items: {$ref: '#/definitions/signalDependency'}}"},
+  {.name = "signal_outputs",
+   .scope = key_scope::any_job,
+   .fits = is_list_of_maps,
+   .help = "What announce says, in the JSON form",
+   .example = "[{name: db/clean}]",
+   .schema = "{type: array, items: {$ref: '#/definitions/signalOutput'}}"},
+  {.name = "sub_type",
+   .scope = key_scope::plain_job,
+   .fits = is_text_value,
+   .help = "The job template, where type is its step type",
+   .schema = "{type: string}"},
+  {.name = "sub_type_version",
+   .scope = key_scope::plain_job,
+   .fits = is_text_value,
+   .help = "Version of that template",
+   .schema = "{type: string}"},
+  {.name = "runs_on",
+   .scope = key_scope::plain_job,
+   .fits = is_run_result,
+   .help = "Makes the job one of on_failure or on_success",
+   .schema = "{enum: [FAILURE, SUCCESS]}"},
+  {.name = "max_failures",
+   .scope = key_scope::foreach,
+   .fits = is_failure_limit,
+   .help = "Failed iterations after which no more begin: a number, a share such as 10%, or all",
+   .example = "all",
+   .schema = "{type: [integer, string]}"},
+  {.name = "strict_ordering",
+   .scope = key_scope::foreach,
+   .fits = is_flag_value,
+   .help = "Iterations begin in their order, also in a restart",
+   .example = "true",
+   .schema = "{type: boolean}"},
+  {.name = "transition",
+   .scope = key_scope::any_job,
+   .fits = has_edges,
+   .schema = "{type: object, minProperties: 1, additionalProperties: false, properties: "
+             "{successors: {}, predecessors: {}}}"},
+  {.name = "tags",
+   .scope = key_scope::any_job,
+   .fits = has_named_item,
+   .schema = "{$ref: '#/definitions/longTags'}"},
+  {.name = "params",
+   .scope = key_scope::any_job,
+   .fits = is_long_params,
+   .home = member_home::params,
+   .help = "Params in the JSON form, such as those with a validator",
+   .schema = "{$ref: '#/definitions/longParams'}"},
+};
+
+} // namespace
+
+std::string_view to_string(key_scope x) {
+  constexpr std::string_view names[] = {"the workflow", "a job", "a job with a type", "a foreach"};
+  return names[static_cast<std::size_t>(x)];
+}
+
+bool shaped_key::belongs_to(std::optional<model::step_kind> kind) const {
+  switch (scope) {
+    case key_scope::workflow:
+      return !kind;
+    case key_scope::any_job:
+      return kind.has_value();
+    case key_scope::plain_job:
+      return kind == model::step_kind::step;
+    case key_scope::foreach:
+      return kind == model::step_kind::foreach;
+  }
+  return false;
+}
+
+std::span<const shaped_key> shaped_keys() {
+  return all_shaped_keys;
+}
+
+const shaped_key* find_shaped_key(std::string_view name, std::optional<model::step_kind> kind) {
+  for (const auto& x : all_shaped_keys)
+    if (x.name == name && x.belongs_to(kind))
+      return &x;
+  return nullptr;
+}
+
+bool uses_timezone(const node& workflow) {
+  const auto has = [&](std::string_view name) {
+    const auto* item = workflow.find(name);
+    return item && find_shaped_key(name, std::nullopt)->fits(item->value);
+  };
+  return has("schedule") || has("time_triggers") || has("due");
+}
+
+} // namespace tutti::dsl

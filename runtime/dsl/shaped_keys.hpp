@@ -1,0 +1,57 @@
+#pragma once
+
+#include "runtime/dsl/short_forms.hpp"
+
+#include <cstdint>
+#include <span>
+
+namespace tutti::dsl {
+
+enum class key_scope : std::uint8_t {
+  workflow,
+  any_job,
+  plain_job,
+  foreach
+};
+
+/// `the workflow`, `a job`.
+std::string_view to_string(key_scope x);
+
+/// Where in the JSON form the value of a key goes.
+enum class member_home : std::uint8_t {
+  self, ///< a member of the workflow or step
+  properties,
+  params,
+  hooks, ///< further steps of the workflow
+  none,  ///< other keys read it
+};
+
+/// A key that Maestro's DSL takes for a param. It is a key only if its value has the right shape,
+/// so documents that use the name for something else keep their meaning.
+struct shaped_key {
+  std::string_view name{};
+  key_scope scope = key_scope::workflow;
+  bool (*fits)(const node&) = nullptr;
+  member_home home = member_home::self;
+  /// The member of the JSON form, if it has another name.
+  std::string_view short_for{};
+  /// Null: the value is written as in the JSON form.
+  boost::json::value (*read)(const node&, const path&, const form_context&) = nullptr;
+  /// One sentence for authors, without a dot.
+  std::string_view help{};
+  /// A value, for hints and completion.
+  std::string_view example{};
+  /// A JSON Schema of the value, in YAML; it may refer to the definitions in `schema.cpp`.
+  std::string_view schema{};
+
+  /// @param kind nothing for the workflow
+  bool belongs_to(std::optional<model::step_kind> kind) const;
+};
+
+std::span<const shaped_key> shaped_keys();
+const shaped_key* find_shaped_key(std::string_view name, std::optional<model::step_kind> kind);
+
+/// Whether a workflow has a key that reads `timezone`; without one that is a param.
+bool uses_timezone(const node& workflow);
+
+} // namespace tutti::dsl

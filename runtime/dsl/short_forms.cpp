@@ -1,0 +1,326 @@
+#include "runtime/dsl/short_forms.hpp"
+
+#include "runtime/base/text.hpp"
+#include "runtime/cron/schedule.hpp"
+#include "runtime/dsl/near_keys.hpp"
+#include "runtime/dsl/yaml_json.hpp"
+#include "runtime/model/durations.hpp"
+#include "runtime/model/json.hpp"
+
+#include <boost/json/value.hpp>
+
+#include <algorithm>
+
+namespace tutti::dsl {
+
+namespace json = boost::json;
+
+namespace {
+
+using word = std::string_view;
+
+// -- schedule -------------------------------------------------------------------------------------
+
+constexpr word schedule_words[] = {"cron",  "every",           "timezone",
+                                   "start", "fuzzy_max_delay", "run_in_gap"};
+
+/// Also true of a cron expression with a mistake, which must not become a param in silence.
+bool looks_like_cron(word text) {
+  text = trimmed(text);
+  if (text.starts_with('@'))
+    return true;
+  const auto first = text.substr(0, text.find_first_of(" \t"));
+  if (first.size() == text.size() || first.find_first_not_of("0123456789*/,-") != word::npos)
+    return false;
+  return text.find_first_of("*?") != word::npos
+         || (std::count(text.begin(), text.end(), ' ') >= 4
+             && is_digit(trimmed(text.substr(first.size())).front()));
+}
+
+/// Rewrites the times of a trigger, and gives it the zone of the workflow if it has none.
+void finish_trigger(json::object& trigger, const node& x, const path& where,
+                    const form_context& ctx) {
+  for (const auto& item : x.entries) {
+    const auto& key = item.key.text;
+    if (key == "fuzzy_max_delay" || key == "interval" || key == "every")
+      trigger[key == "every" ? "interval" : key] = time_member(item, path{where, key}, ctx.in.out);
+  }
+  const auto* zone = ctx.map.find("timezone");
+  if (zone && zone->value.kind == node_kind::scalar && !trigger.contains("timezone"))
+    trigger["timezone"] = zone->value.text;
+}
+
+void check_cron(json::object& trigger, const node& text, const node& x, const path& where,
+                const form_context& ctx) {
+  const auto* zone = x.find("timezone") ? x.find("timezone") : ctx.map.find("timezone");
+  cron::trigger asked;
+  asked.cron = std::string{trimmed(text.text)};
+  if (zone)
+    asked.timezone = zone->value.text;
+  const auto predefined = asked.cron->starts_with('@');
+  asked.kind = predefined ? cron::trigger_kind::predefined : cron::trigger_kind::cron;
+  trigger.erase("cron");
+  trigger["type"] = predefined ? "PREDEFINED" : "CRON";
+  trigger[predefined ? "expression" : "cron"] = *asked.cron;
+  for (const auto& flaw : cron::check_trigger(asked, {}, 0))
+    if (flaw.kind != cron::flaw_kind::distance)
+      ctx.in.out.add(zone && flaw.kind == cron::flaw_kind::timezone ? zone->at() : text.at, where,
+                     cron::plain_words(asked, flaw));
+  if (!trigger.contains("run_in_gap") && cron::meets_gap(asked))
+    trigger["run_in_gap"] = true;
+}
+
+json::value schedule_item(const node& x, const path& where, const form_context& ctx) {
+  auto& out = ctx.in.out;
+  refuse_other_keys(x, schedule_words, where, out);
+  json::object trigger;
+  if (x.kind == node_kind::map)
+    trigger = json_of(x, where, out).get_object();
+  trigger.erase("every");
+  finish_trigger(trigger, x, where, ctx);
+  const auto* expression = x.find("cron");
+  if (x.kind != node_kind::scalar && (expression != nullptr) == (x.find("every") != nullptr))
+    out.add(x.at, where,
+            R"(expected either cron or every, such as {cron: "30 6 * * *"} or {every: 15min})");
+  else if (x.find("every"))
+    trigger["type"] = "INTERVAL";
+  else
+    check_cron(trigger, expression ? expression->value : x, x, where, ctx);
+  return trigger;
+}
+
+// -- retry ----------------------------------------------------------------------------------------
+
+constexpr word retry_words[] = {"errors", "platform", "timeouts", "backoff",
+                                "first",  "factor",   "most"};
+constexpr word backoff_words[] = {"first", "factor", "most"};
+/// In the order of the first three `retry_words`.
+constexpr word failure_kinds[] = {"error", "platform", "timeout"};
+
+json::value count_member(const entry& item, const path& where, report& out) {
+  if (item.value.text.find('$') != std::string::npos)
+    return json::value(item.value.text);
+  const auto count = member_reader{item, where, out}.integer();
+  return count ? json::value(*count) : json::value{};
+}
+
+json::value seconds_member(const entry& item, const path& where, report& out) {
+  const auto ms = model::whole_duration_ms(item.value.text);
+  if (!ms)
+    return time_member(item, where, out);
+  if (*ms % 1000 != 0)
+    member_reader{item, where, out}.wrong("whole seconds");
+  return *ms / 1000;
+}
+
+void set_for_all_failures(json::object& backoff, word ending, const json::value& x) {
+  for (const auto kind : failure_kinds)
+    backoff[std::string{kind}.append(ending)] = x;
+}
+
+json::object growing_backoff(const node& x, const path& where, report& out) {
+  json::object made{{"type", "EXPONENTIAL_BACKOFF"}};
+  if (const auto* first = x.find("first")) {
+    set_for_all_failures(made, "_retry_backoff_in_secs",
+                         seconds_member(*first, path{where, "first"}, out));
+    // The default limits are meant for the default pauses, and could cut even the first one.
+    constexpr std::int64_t day_s = 86'400;
+    set_for_all_failures(made, "_retry_limit_in_secs", day_s);
+  }
+  if (const auto* factor = x.find("factor"))
+    set_for_all_failures(made, "_retry_exponent",
+                         count_member(*factor, path{where, "factor"}, out));
+  if (const auto* most = x.find("most"))
+    set_for_all_failures(made, "_retry_limit_in_secs",
+                         seconds_member(*most, path{where, "most"}, out));
+  return made;
+}
+
+json::object backoff_member(const entry& item, const path& where, report& out) {
+  refuse_other_keys(item.value, backoff_words, where, out);
+  if (item.value.kind == node_kind::map)
+    return growing_backoff(item.value, where, out);
+  json::object made{{"type", "FIXED_BACKOFF"}};
+  set_for_all_failures(made, "_retry_backoff_in_secs", seconds_member(item, where, out));
+  return made;
+}
+
+// -- signals --------------------------------------------------------------------------------------
+
+constexpr word operator_words[] = {"=", ">", ">=", "<", "<="};
+
+/// A text that is one whole reference keeps the type of its value: signals tell 5 from "5".
+std::optional<std::string> whole_reference(const std::string& text) {
+  if (text.starts_with('$') && text.find_first_of("{.-@") == std::string::npos)
+    return reference_expression("${" + text.substr(1) + "}");
+  return reference_expression(text);
+}
+
+/// @param early the value is needed before the params of the job are evaluated
+json::value signal_param(const param_key& key, const entry& item, const path& where,
+                         const form_context& ctx, bool early) {
+  using model::param_type;
+  const auto& text = item.value.text;
+  if (item.value.kind != node_kind::scalar)
+    member_reader{item, where, ctx.in.out}.wrong("a text or a whole number");
+  if (key.name == "name")
+    ctx.in.out.add(item.key.at, where, "a param of a signal cannot be called name");
+  model::param x;
+  if (key.is_expression)
+    x.expression = text;
+  else if (key.type != param_type::text)
+    x.expression = whole_reference(text);
+  if (!x.expression) {
+    const auto value = resolve(item.value);
+    const auto number = value.kind == scalar_kind::integer && value.number.text == text
+                        && key.type != param_type::text;
+    x = model::make_param(number ? model::value{value.integer} : model::value{text});
+  } else if (const auto* own = ctx.params.find(*x.expression)) {
+    x.type = own->type;
+    if (early)
+      x = *own;
+  } else if (const auto* shared = ctx.in.workflow_params->find(*x.expression)) {
+    x.type = shared->type;
+  }
+  x.type = key.type.value_or(x.type);
+  return model::to_json(x);
+}
+
+json::value signal_condition(const param_key& key, const entry& item, const path& where,
+                             const form_context& ctx) {
+  const auto compares = item.value.entries.size() == 1;
+  refuse_other_keys(item.value, operator_words, where, ctx.in.out);
+  const auto& value = compares ? item.value.entries.front() : item;
+  return json::object{{"param", signal_param(key, value, where, ctx, true)},
+                      {"operator", compares ? value.key.text : "="}};
+}
+
+json::value signal_list(const node& x, const path& where, const form_context& ctx, bool waits) {
+  json::array all;
+  for (const auto& map : one_or_many(x))
+    for (const auto& signal : map.entries) {
+      const path named{where, signal.key.text};
+      json::object params;
+      for (const auto& item : signal.value.entries) {
+        const path here{named, item.key.text};
+        if (const auto key = parse_param_key(item.key, here, ctx.in.out))
+          params[key->name] = waits ? signal_condition(*key, item, here, ctx)
+                                    : signal_param(*key, item, here, ctx, false);
+      }
+      json::object made{{"name", signal.key.text}};
+      if (!params.empty())
+        made[waits ? "match_params" : "params"] = std::move(params);
+      all.push_back(std::move(made));
+    }
+  return all;
+}
+
+} // namespace
+
+bool is_schedule(const node& x) {
+  const auto items = one_or_many(x);
+  return std::any_of(items.begin(), items.end(), [&](const node& item) {
+    // No param is a list of maps.
+    return looks_like_cron(item.text) || (x.kind == node_kind::list && item.kind == node_kind::map)
+           || ((item.find("cron") || item.find("every")) && has_only_keys(item, schedule_words));
+  });
+}
+
+json::value read_schedule(const node& x, const path& where, const form_context& ctx) {
+  constexpr std::size_t count_max = 1000; // Each one costs a search through the calendar.
+  json::array all;
+  if (x.items.size() > count_max)
+    ctx.in.out.add(x.at, where, "found more than " + std::to_string(count_max) + " schedules");
+  else
+    for (const auto& item : one_or_many(x))
+      all.push_back(schedule_item(item, x.items.empty() ? where : path{where, all.size()}, ctx));
+  return all;
+}
+
+json::value read_time_triggers(const node& x, const path& where, const form_context& ctx) {
+  auto all = json_of(x, where, ctx.in.out);
+  for (std::size_t i = 0; i < x.items.size(); ++i)
+    if (auto* trigger = all.get_array()[i].if_object())
+      finish_trigger(*trigger, x.items[i], path{where, i}, ctx);
+  return all;
+}
+
+bool is_retry(const node& x) {
+  return has_only_keys(x, retry_words);
+}
+
+json::value read_retry(const node& x, const path& where, const form_context& ctx) {
+  auto& out = ctx.in.out;
+  refuse_other_keys(x, retry_words, where, out);
+  json::object policy;
+  for (std::size_t i = 0; i < std::size(failure_kinds); ++i)
+    if (const auto* item = x.find(retry_words[i]))
+      policy[std::string{failure_kinds[i]} + "_retry_limit"]
+        = count_member(*item, path{where, retry_words[i]}, out);
+  const auto* backoff = x.find("backoff");
+  const auto grows = x.find("first") || x.find("factor") || x.find("most");
+  if (backoff && grows)
+    out.add(backoff->key.at, where,
+            "found backoff beside first, factor or most; write backoff: {first: 30s, factor: 2, "
+            "most: 10min}");
+  else if (backoff)
+    policy["backoff"] = backoff_member(*backoff, path{where, "backoff"}, out);
+  else if (grows)
+    policy["backoff"] = growing_backoff(x, where, out);
+  return policy;
+}
+
+json::value read_retry_policy(const node& x, const path& where, const form_context& ctx) {
+  auto policy = json_of(x, where, ctx.in.out);
+  const path here{where, "backoff"};
+  if (const auto* backoff = x.find("backoff"))
+    for (const auto& item : backoff->value.entries)
+      if (auto* members = policy.at("backoff").if_object();
+          members && item.key.text.ends_with("_in_secs"))
+        (*members)[item.key.text] = time_member(item, path{here, item.key.text}, ctx.in.out);
+  return policy;
+}
+
+bool is_signal_map(const node& x) {
+  const auto is_signal = [](const entry& item) {
+    return item.value.kind == node_kind::map || item.value.kind == node_kind::null;
+  };
+  const auto maps = one_or_many(x);
+  return !maps.empty() && std::all_of(maps.begin(), maps.end(), [&](const node& map) {
+    return !map.entries.empty() && std::all_of(map.entries.begin(), map.entries.end(), is_signal);
+  });
+}
+
+json::value read_wait_for(const node& x, const path& where, const form_context& ctx) {
+  return signal_list(x, where, ctx, true);
+}
+
+json::value read_announce(const node& x, const path& where, const form_context& ctx) {
+  return signal_list(x, where, ctx, false);
+}
+
+std::span<const node> one_or_many(const node& x) {
+  return x.kind == node_kind::list ? std::span{x.items} : std::span{&x, 1};
+}
+
+bool has_only_keys(const node& x, std::span<const word> known) {
+  return !x.entries.empty()
+         && std::all_of(x.entries.begin(), x.entries.end(), [&](const entry& item) {
+              return std::any_of(known.begin(), known.end(),
+                                 [&](word name) { return is_near(item.key.text, name); });
+            });
+}
+
+void refuse_other_keys(const node& x, std::span<const word> known, const path& where, report& out) {
+  for (const auto& item : x.entries)
+    if (std::find(known.begin(), known.end(), item.key.text) == known.end())
+      out.add(item.key.at, path{where, item.key.text},
+              "unknown key, expected one of " + listed(known) + hint_for(item.key.text, known));
+}
+
+json::value time_member(const entry& item, const path& where, report& out) {
+  const auto time = read_time(item, where, out, true);
+  return time ? model::to_json(*time) : json::value{};
+}
+
+} // namespace tutti::dsl
