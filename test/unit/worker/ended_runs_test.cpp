@@ -185,3 +185,22 @@ TEST_CASE("files of another user are set aside and hold up nothing"
   CHECK_FALSE(fs::exists(at.path / "ended/8"));
   CHECK(runner->unremovable() == 1);
 }
+
+TEST_CASE("a short disk loses its oldest logs first, and keeps the newest") {
+  folder at;
+  const worker::ended_runs ended{(at.path / "ended").string()};
+  at.make("ended/8/old");
+  fs::create_directories(at.path / "ended/9");
+  for (auto age = 0; age < 3; ++age) {
+    const auto path = at.path / "ended/9" / std::to_string(age);
+    std::ofstream{path} << "0123456789";
+    fs::last_write_time(path, fs::file_time_type::clock::now() - age * 1h);
+  }
+  CHECK(ended.remove_oldest(10, 15) == 1);
+  CHECK_FALSE(ended.find("old"));
+  CHECK(ended.remove_oldest(1, 15) == 1);
+  CHECK_FALSE(ended.find("2"));
+  CHECK(ended.remove_oldest(10, 15) == 1);
+  CHECK(ended.remove_oldest(10, 15) == 0);
+  CHECK(ended.find("0"));
+}

@@ -88,3 +88,32 @@ TEST_CASE_FIXTURE(log_fixture, "a disk that refuses costs bytes, not the job") {
 TEST_CASE_FIXTURE(log_fixture, "a negative offset is refused") {
   CHECK(read_segments(*attempt_files::open(temp.path()), "stdout", -1, 10).error().code == ec::bad_request);
 }
+
+TEST_CASE_FIXTURE(log_fixture, "a piece of a log comes with the times of its bytes") {
+  segment_writer writer{folder.fd(), "stdout", 4, 100};
+  for (const auto time : {1000, 1003, 2000, 3000}) {
+    writer.mark_time(time);
+    writer.append("ab\n");
+  }
+  CHECK(read(0).time_marks == std::vector<std::int64_t>{0, 1000, 6, 2000, 9, 3000});
+  CHECK(read(7, 2).time_marks == std::vector<std::int64_t>{6, 2000});
+  CHECK(read(7, 2).size == 12);
+}
+
+TEST_CASE_FIXTURE(log_fixture, "a pack reads like its folder, and as far as it goes if cut off") {
+  segment_writer writer{folder.fd(), "stdout", 4, 12};
+  writer.mark_time(1000);
+  writer.append("0123456789abcdefghijkl");
+  const auto path = temp.path() + "/pack";
+  REQUIRE(attempt_files::open(temp.path())->pack(path, "{}", run_folder::durable::no));
+  for (auto offset = 0; offset < 24; ++offset) {
+    const auto packed = read_segments(*attempt_files::open(path), "stdout", offset, 5);
+    CHECK(packed->data == read(offset, 5).data);
+    CHECK(packed->skipped == read(offset, 5).skipped);
+    CHECK(packed->time_marks == read(offset, 5).time_marks);
+  }
+  for (auto size = std::filesystem::file_size(path); size-- > 0;) {
+    std::filesystem::resize_file(path, size);
+    CHECK(std::string{"0123"}.starts_with(*attempt_files::open(path)->read("stdout.0", 0, 9)));
+  }
+}

@@ -252,6 +252,16 @@ TEST_CASE_FIXTURE(runner_fixture, "a script runs under the interpreter it names"
   CHECK(log("u", "stdout") == spec.script);
 }
 
+TEST_CASE_FIXTURE(runner_fixture, "the first line of a script names its interpreter") {
+  auto spec = script("u", "\xEF\xBB\xBF#! /usr/bin/env tail -n1\r\necho last");
+  run(spec);
+  CHECK(log("u", "stdout") == "echo last");
+  spec.step_uuid = "overruled";
+  spec.interpreter = "/bin/sh";
+  run(spec);
+  CHECK(log("overruled", "stdout") == "last\n");
+}
+
 TEST_CASE_FIXTURE(runner_fixture, "arguments, environment and parameters arrive as given") {
   auto spec = script("u", "echo \"$1|$A|$LANG\"; cat $TUTTI_PARAMS");
   spec.argv = {"x y"};
@@ -632,6 +642,97 @@ TEST_CASE_FIXTURE(runner_fixture, "a job that ended days before its daemon retur
 TEST_CASE_FIXTURE(runner_fixture, "a job nobody knows is lost") {
   REQUIRE(runner->attach("u").has_value());
   CHECK(ended("u").how == outcome::lost);
+}
+
+// -- reused folders and supervisors ---------------------------------------------------------------
+
+TEST_CASE_FIXTURE(runner_fixture,
+                  "quick jobs share supervisor and folder, and leave one file each") {
+  auto count = 0;
+  const auto place = [&] {
+    const auto uuid = "u" + std::to_string(++count);
+    run(script(uuid, "echo $PPID; stat -c '%i %w' .."));
+    REQUIRE(runner->put_away(uuid, 1));
+    CHECK(std::filesystem::is_regular_file(file("ended/1/" + uuid)));
+    return log(uuid, "stdout");
+  };
+  CHECK(eventually([&] { return place() == place(); }));
+  CHECK(eventually([pid = std::stoi(place())] { return !alive(pid); }));
+  runner->drop_spares();
+  CHECK(std::filesystem::is_empty(runs()));
+}
+
+TEST_CASE_FIXTURE(runner_fixture, "nothing of a job reaches the next one in its folder") {
+  auto count = 0;
+  for (const std::string mess :
+       {"touch a", "mkdir -p a/b; touch c", "chmod 500 .", "touch ../a", "rmdir $PWD; ln -s / $PWD",
+        "chmod 777 ..", "chmod 400 $TUTTI_PARAMS"}) {
+    CAPTURE(mess);
+    auto first = script("u" + std::to_string(++count),
+                        "echo '{}' > $TUTTI_OUTPUT; echo old; echo old >&2; " + mess);
+    first.params_json = R"({"secret":1})";
+    run(first);
+    REQUIRE(runner->put_away(first.step_uuid, 1));
+    const auto next = first.step_uuid + "-next";
+    CHECK(run(script(next, "ls -A; ls ../a 2>&-; stat -c %a . .. $TUTTI_PARAMS; cat $TUTTI_PARAMS"))
+            .outputs_json.empty());
+    CHECK(log(next, "stdout") == "700\n700\n600\n{}");
+    CHECK(log(next, "stderr").empty());
+    CHECK(log(first.step_uuid, "stderr") == "old\n");
+  }
+}
+
+TEST_CASE_FIXTURE(runner_fixture, "a file that a job has linked elsewhere is not reused") {
+  auto spec = script("u", "ln $TUTTI_PARAMS " + file("kept"));
+  spec.params_json = R"({"p":1})";
+  run(spec);
+  REQUIRE(runner->put_away("u", 1));
+  run(script("v", "true"));
+  CHECK(content(file("kept")) == spec.params_json);
+}
+
+TEST_CASE_FIXTURE(runner_fixture, "a job is not charged for the one before it") {
+  CHECK(run(script("u", "dd if=/dev/zero of=/dev/null bs=200M count=1")).max_rss_bytes > 150 << 20);
+  CHECK(run(script("v", "true")).max_rss_bytes < 150 << 20);
+}
+
+TEST_CASE_FIXTURE(runner_fixture, "a packed job is not started again") {
+  auto spec = script("u", "echo x >> " + file("count") + "; exit 5");
+  run(spec);
+  REQUIRE(runner->put_away("u", 1));
+  CHECK(*runner->has_record("u"));
+  spec.repeated = true;
+  launch(spec);
+  CHECK(ended("u", 2).exit_code == 5);
+  CHECK(content(file("count")) == "x\n");
+}
+
+TEST_CASE_FIXTURE(runner_fixture, "after a power cut the name of a folder alone prevents a start") {
+  auto spec = script("u", "touch " + file("ran"));
+  runner_options earlier;
+  earlier.runs_dir = runs();
+  earlier.boot_id = "earlier";
+  const auto folder = run_folder::create(runs() + "/u");
+  SUBCASE("with nothing in it") {}
+  SUBCASE("with an order that was not marked as started") {
+    REQUIRE(write_job(spec, earlier, *folder));
+  }
+  SUBCASE("with an empty order") {
+    std::ofstream{in_run("u", "spec.json")} << "";
+  }
+  SUBCASE("with the result of the attempt that had the folder before") {
+    run(script("before", "true"));
+    std::filesystem::copy(in_run("before", "result.json"), in_run("u", "result.json"));
+  }
+  spec.repeated = true;
+  CHECK(run(spec).how == outcome::lost);
+  CHECK_FALSE(std::filesystem::exists(file("ran")));
+}
+
+TEST_CASE_FIXTURE(runner_fixture, "spare folders of an earlier daemon are removed") {
+  std::filesystem::create_directories(runs() + "/.spare-1-1/work");
+  runner->put_away_left(1);
+  CHECK(std::filesystem::is_empty(runs()));
 }
 
 // -- faults ---------------------------------------------------------------------------------------

@@ -68,7 +68,7 @@ TEST_CASE("a broken report is told from a good one") {
 }
 
 TEST_CASE("only one at a time has the lock of a run folder") {
-  const test::temp_folder temp;
+  const worker::test::temp_folder temp;
   const auto folder = run_folder::open(temp.path());
   REQUIRE(folder.has_value());
   {
@@ -80,7 +80,7 @@ TEST_CASE("only one at a time has the lock of a run folder") {
 }
 
 TEST_CASE("links and pipes in a run folder are not read") {
-  const test::temp_folder temp;
+  const worker::test::temp_folder temp;
   const auto folder = run_folder::open(temp.path());
   REQUIRE(folder.has_value());
   std::filesystem::create_symlink("/etc/passwd", temp.path() + "/link");
