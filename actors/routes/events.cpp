@@ -172,7 +172,8 @@ private:
     ticks_ = (ticks_ + 1) % ping_ticks;
     for (auto& client : clients_)
       serve(client);
-    std::erase_if(clients_, [&](const auto& x) { return deps_->ending() || x.to.client_gone(); });
+    std::erase_if(clients_,
+                  [&](const auto& x) { return deps_->node->ending() || x.to.client_gone(); });
     lonely_ticks_ = clients_.empty() ? lonely_ticks_ + 1 : 0;
     if (lonely_ticks_ < linger_ticks)
       return plan_tick();

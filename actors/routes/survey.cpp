@@ -56,12 +56,12 @@ json_result survey_late(survey_call& call) {
   asked.late_by_ms = std::max(call.filters.duration("by", 0), engine::late_start_ms);
   const auto ok = call.filters.check();
   auto page = ok ? survey::find_runs(call.deps.rows, asked) : ok.error();
-  if (!page || !call.deps.describe_slots)
+  if (!page)
     return page;
   // Rows do not know who has the process slots.
   for (auto& run : page->at("elements").as_array())
     if (run.at("late") == "wait" && run.at("waits_for") == "process")
-      run.at("message").as_string().append("; ").append(call.deps.describe_slots());
+      run.at("message").as_string().append("; ").append(call.deps.node->describe_slots());
   return page;
 }
 

@@ -164,8 +164,10 @@ json_result survey::find_instances(const shard_reader& from, const std::string& 
   auto ids = instance_ids(from, workflow_id);
   if (!ids)
     return ids.error();
+  auto range = range_of(page, ids->highest, ids->lowest);
+  range.gaps = std::move(ids->gaps);
   auto out = read_page(
-    page, range_of(page, ids->highest, ids->lowest), page_order::oldest_first,
+    page, std::move(range), page_order::oldest_first,
     [&](std::int64_t id, page_budget& budget) -> json_result {
       const auto wanted = instance_matches(from, workflow_id, id, asked);
       if (!wanted)
