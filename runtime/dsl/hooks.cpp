@@ -24,7 +24,7 @@ hook_body<pmap>:
   status: ${run_status}
   workflow_id: ${workflow_id}
   "!workflow_instance_id<long>": workflow_instance_id
-  "!workflow_run_id<long>": workflow_run_id
+  "!workflow_run_id<long>": params.getFromInstance('workflow_run_id')
   failed_step: ${failed_step}
   failure_message: ${failure_message}
 http: {url: *url, method: POST, headers: *headers, body: "${hook_body}"}

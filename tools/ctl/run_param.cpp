@@ -118,13 +118,13 @@ result<json::object> definition_of(const json::value& x, const json_value& decla
                        : model::to_text(x) + " is no value of a param");
 }
 
-/// Not `007`, `3.10` and `7915e3`, which are keys, versions and commits; but `1e-3`.
+/// Not `007`, `3.10` and `7915e3`, which are keys, versions and commits; but `1e-3` and `1e6`.
 bool looks_like_number(std::string_view text) {
   const auto number = number_from<double>(text);
   if (!model::is_json_number(text) || !number)
     return false;
   if (text.find_first_of("eE") != std::string_view::npos)
-    return text.find_first_of(".+-") != std::string_view::npos;
+    return text.size() == 3 || text.find_first_of(".+-") != std::string_view::npos;
   return text.find('.') == std::string_view::npos
          || model::plain_double_text(number->get_double()) == text;
 }
