@@ -66,6 +66,9 @@ struct restart_config {
   std::optional<param_map> restart_params;
   std::optional<ordered_map<param_map>> step_restart_params;
   std::optional<text_set> skip_steps;
+  /// The path names a foreach, of which only these iterations run again: a stored `interval_set`.
+  std::string iterations;
+  bool iterations_from_beginning = false;
 
   bool operator==(const restart_config&) const = default;
 
@@ -76,7 +79,7 @@ struct restart_config {
                       field(3, "downstream_policy", &self::downstream_policy),
                       field(4, "restart_params", &self::restart_params),
                       field(5, "step_restart_params", &self::step_restart_params),
-                      field(6, "skip_steps", &self::skip_steps));
+                      field(6, "skip_steps", &self::skip_steps), field(60, "iterations", &self::iterations, emit::stored_only), field(61, "iterations_from_beginning", &self::iterations_from_beginning, emit::stored_only));
   }
 };
 

@@ -12,19 +12,6 @@ namespace {
 
 using model::value;
 
-/// The length of an array, or nothing for other values.
-std::optional<std::uint64_t> length(const value& x) {
-  if (const auto* items = x.as<model::int_seq>())
-    return items->size();
-  if (const auto* items = x.as<std::vector<std::string>>())
-    return items->size();
-  if (const auto* items = x.as<std::vector<double>>())
-    return items->size();
-  if (const auto* items = x.as<std::vector<bool>>())
-    return items->size();
-  return std::nullopt;
-}
-
 bool is_scalar(const value& x) {
   return x.as<std::string>() || x.as<std::int64_t>() || x.as<double>() || x.as<bool>();
 }
@@ -41,7 +28,7 @@ model::param loop_param(value x, std::int64_t now,
 }
 
 bool is_array(const value& x) {
-  return length(x).has_value();
+  return array_length(x).has_value();
 }
 
 /// The evaluated entries of `loop_params`, each of the kind that the loop at `place` wants.
@@ -69,7 +56,7 @@ result<model::value_map> loop_values(const model::param_map& step_params, std::s
 result<std::int64_t> iteration_count(const model::value_map& loop) {
   std::int64_t count = loop.empty() ? 0 : 1;
   for (const auto& [name, x] : loop) {
-    auto size = length(x);
+    auto size = array_length(x);
     if (!size)
       return kind::refuse(kind::internal, "Invalid loop param with name [" + name + "] and type ["
                                             + std::string{type_name(x)} + "], expected an array");
@@ -84,8 +71,20 @@ result<std::int64_t> iteration_count(const model::value_map& loop) {
   return count;
 }
 
+std::optional<std::uint64_t> array_length(const value& x) {
+  if (const auto* items = x.as<model::int_seq>())
+    return items->size();
+  if (const auto* items = x.as<std::vector<std::string>>())
+    return items->size();
+  if (const auto* items = x.as<std::vector<double>>())
+    return items->size();
+  if (const auto* items = x.as<std::vector<bool>>())
+    return items->size();
+  return std::nullopt;
+}
+
 value element(const value& x, std::uint64_t i) {
-  assert(length(x) && i < *length(x));
+  assert(array_length(x) && i < *array_length(x));
   if (const auto* items = x.as<model::int_seq>())
     return value{(*items)[i]};
   if (const auto* items = x.as<std::vector<std::string>>())
@@ -104,7 +103,7 @@ model::param_map iteration_params(const model::value_map& loop, std::int64_t ind
   out.append("loop_index", loop_param(value{index}, now));
   auto rest = static_cast<std::uint64_t>(index);
   for (const auto& [name, x] : loop) {
-    auto size = length(x).value_or(0);
+    auto size = array_length(x).value_or(0);
     assert(size > 0);
     if (size == 0)
       continue;

@@ -17,6 +17,9 @@ result<model::value_map> loop_values(const model::param_map& step_params, std::s
 /// The product of the lengths: 0 if one is empty or there are none. Refuses more than 2^63 - 1.
 result<std::int64_t> iteration_count(const model::value_map& loop);
 
+/// The length of an array, or nothing for other values.
+std::optional<std::uint64_t> array_length(const model::value& x);
+
 /// Element `i` of an array. @pre `x` is an array and `i` is less than its length
 model::value element(const model::value& x, std::uint64_t i);
 

@@ -9,6 +9,8 @@
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/model/failure_limit.hpp"
 #include "runtime/model/ids.hpp"
+#include "runtime/engine/loop/retry_queue.hpp"
+#include "runtime/engine/messages/interval_algebra.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -39,18 +41,6 @@ std::uint64_t bits_between(std::int64_t first, std::int64_t last) {
   auto n = last - first + 1;
   auto ones = n == 64 ? ~0ULL : (1ULL << n) - 1;
   return ones << first;
-}
-
-void add_bits(interval_set& set, std::int64_t chunk, std::uint64_t bits) {
-  auto base = chunk * chunk_size + 1;
-  while (bits != 0) {
-    auto first = std::countr_zero(bits);
-    auto run = std::countr_one(bits >> first);
-    set.add(base + first, base + first + run - 1);
-    if (first + run == 64)
-      return;
-    bits &= ~0ULL << (first + run);
-  }
 }
 
 using member = interval_set foreach_state::*;
@@ -88,9 +78,9 @@ std::int64_t next_kept(const foreach_state& loop, std::int64_t x) {
   return out;
 }
 
-/// What succeeded stays, or, when one iteration is asked for, all others that have ended. They are
-/// matched by position.
-status keep_ended(foreach_state& loop, foreach_state before, std::int64_t target) {
+/// What succeeded stays, or, when one iteration or a `chosen` set is asked for, all others that have
+/// ended. They are matched by position.
+status keep_ended(foreach_state& loop, foreach_state before, std::int64_t target, const model::restart_config* chosen) {
   if (before.inline_id != loop.inline_id)
     return unit{};
   if (target > loop.total)
@@ -102,7 +92,7 @@ status keep_ended(foreach_state& loop, foreach_state before, std::int64_t target
                  "the restart asks for iteration " + std::to_string(target)
                    + ", which has not run since its loop began from the beginning"};
   for (auto set : ended_sets) {
-    if (target == 0 && set != &foreach_state::succeeded)
+    if (target == 0 && chosen == nullptr && set != &foreach_state::succeeded)
       continue;
     loop.*set = std::move(before.*set);
     (loop.*set).cut_above(loop.total);
@@ -114,6 +104,8 @@ status keep_ended(foreach_state& loop, foreach_state before, std::int64_t target
   loop.next = std::min(next_free(loop, 1) - 1, loop.total);
   loop.leaves = std::move(before.leaves);
   loop.ancestor_iterations = launched;
+  if (chosen != nullptr)
+    queue_retries(loop, *chosen, loop.inline_run);
   return unit{};
 }
 
@@ -156,6 +148,8 @@ void forget_end(foreach_state& loop, std::int64_t iteration) {
   for (auto set : ended_sets)
     (loop.*set).remove(iteration);
   loop.with_errors.remove(iteration);
+  if (loop.retries)
+    loop.retries->waiting.remove(iteration);
 }
 
 result<foreach_state> begin_loop(const step_memory& mem, const surroundings& ctx) {
@@ -210,7 +204,8 @@ result<foreach_state> begin_loop(const step_memory& mem, const surroundings& ctx
     if (auto ok = forget_changed_iterations(mem, *values, **before, *ctx.rows); !ok)
       return ok.error();
   auto complete = target != 0 && (*before)->loop->succeeded.contains(target);
-  if (auto ok = keep_ended(loop, std::move(*(*before)->loop), target); !ok)
+  const auto* chosen = chosen_iterations(run, mem.state.again, mem.id.step_id);
+  if (auto ok = keep_ended(loop, std::move(*(*before)->loop), target, chosen); !ok)
     return ok.error();
   // It succeeded, and only what is incomplete was asked for.
   if (complete && policy_at_end(*below->restart) == model::run_policy::restart_from_incomplete) {
@@ -231,7 +226,7 @@ void launch_target(step_memory& mem, const surroundings& ctx, outcome& out) {
 
 void launch_iterations(step_memory& mem, const surroundings& ctx, outcome& out) {
   auto& loop = *mem.state.loop;
-  if (mem.state.ending || failure_limit_reached(loop))
+  if (mem.state.ending || (loop.retries && !launch_retries(mem, ctx, out)) || failure_limit_reached(loop))
     return;
   if (loop.ancestor_iterations > 0)
     tell_part(mem, 0, ctx, out);
@@ -263,11 +258,11 @@ void count_iterations(foreach_state& loop, const iterations_ended& report) {
                             [](const auto& x, std::int64_t y) { return x.chunk < y; });
   if (i == loop.running.end() || i->chunk != report.chunk)
     return;
-  add_bits(loop.succeeded, report.chunk, report.succeeded & i->bits);
-  add_bits(loop.with_errors, report.chunk, report.with_errors & i->bits);
-  add_bits(loop.failed, report.chunk, report.failed & i->bits);
-  add_bits(loop.stopped, report.chunk, report.stopped & i->bits);
-  add_bits(loop.timed_out, report.chunk, report.timed_out & i->bits);
+  add_chunk_bits(loop.succeeded, report.chunk, report.succeeded & i->bits);
+  add_chunk_bits(loop.with_errors, report.chunk, report.with_errors & i->bits);
+  add_chunk_bits(loop.failed, report.chunk, report.failed & i->bits);
+  add_chunk_bits(loop.stopped, report.chunk, report.stopped & i->bits);
+  add_chunk_bits(loop.timed_out, report.chunk, report.timed_out & i->bits);
   auto ended = i->bits & (report.succeeded | report.failed | report.stopped | report.timed_out);
   i->bits &= ~ended;
   for (auto bits = loop.again.empty() ? 0 : ended; bits != 0; bits &= bits - 1)

@@ -136,11 +136,22 @@ result<leaf_counts> leaves_behind(const loop_ptr& loop, std::int64_t iteration, 
   return out;
 }
 
+/// A retry repeats ignored failures too. Where those lie below the steps of an iteration that has
+/// succeeded, all of it runs again.
+void widen_for_retry(iteration_restart& x, iteration_retry retry) {
+  x.complete = false;
+  for (const auto& step : x.carried)
+    if (step.status == model::step_status::completed_with_error)
+      x.start_steps.push_back(step.step_id);
+  if (retry == iteration_retry::all_steps || x.start_steps.empty())
+    x.policy = model::run_policy::restart_from_beginning;
+}
+
 } // namespace
 
 result<std::optional<iteration_restart>> restart_of_iteration(const loop_ptr& loop,
                                                               std::int64_t iteration,
-                                                              std::int64_t run,
+                                                              std::int64_t run, iteration_retry retry,
                                                               const row_reader& reader) {
   auto* restart = restart_for(loop->spec, iteration);
   // Those of its chunk were taken back with the iteration that was asked for.
@@ -169,6 +180,8 @@ result<std::optional<iteration_restart>> restart_of_iteration(const loop_ptr& lo
                                     loop->body->workflow);
   if (out.policy != model::run_policy::restart_from_beginning)
     out.start_steps = first_steps(out.carried, restart);
+  if (retry != iteration_retry::none)
+    widen_for_retry(out, retry);
   if (out.complete)
     return std::optional{std::move(out)};
   auto again = leaves_taken_back(loop, before, out, reader);

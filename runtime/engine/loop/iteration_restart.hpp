@@ -2,6 +2,7 @@
 
 #include "runtime/engine/rows/row_reader.hpp"
 #include "runtime/engine/run/spec.hpp"
+#include "runtime/engine/messages/message.hpp"
 
 #include <optional>
 #include <string>
@@ -30,7 +31,7 @@ const model::restart_config* restart_for(const loop_spec& loop, std::int64_t ite
 /// Errors: unavailable (an earlier run is not seen to be over yet: try again), corrupt.
 result<std::optional<iteration_restart>> restart_of_iteration(const loop_ptr& loop,
                                                               std::int64_t iteration,
-                                                              std::int64_t run,
+                                                              std::int64_t run, iteration_retry retry,
                                                               const row_reader& reader);
 
 } // namespace tutti::engine

@@ -3,10 +3,13 @@
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/build.hpp"
 #include "runtime/engine/run/restart_path.hpp"
+#include "runtime/engine/step/state.hpp"
 
 namespace tutti::engine {
 
 status loop_processor::on(const run_iterations& x) {
+  if (x.retry != iteration_retry::none)
+    return launch_retried(x);
   if (!mem_.loop && x.spec) {
     auto body = compile(x.spec->body);
     if (!body)
@@ -18,7 +21,7 @@ status loop_processor::on(const run_iterations& x) {
   if (x.spec)
     write_row(rows::loop(mem_.id.workflow_id, mem_.id.run_id), *x.spec);
   for (auto i = x.first; i <= x.last; ++i)
-    if (auto ok = launch(mem_.loop, i, x.values); !ok)
+    if (auto ok = launch(mem_.loop, i, x.values, x.retry); !ok)
       return ok;
   out_.at_rest = mem_.state.launched == mem_.state.ended && !mem_.state.reporting;
   return unit{};
@@ -31,13 +34,42 @@ status loop_processor::on(const run_iteration_again& x) {
     return body.error();
   auto loop = std::make_shared<const compiled_loop>(compiled_loop{x.spec, std::move(*body)});
   write_row(rows::loop(mem_.id.workflow_id, x.spec.inline_run), x.spec);
+  return relaunch(loop, x.iteration, x.iteration, iteration_retry::none);
+}
+
+status loop_processor::launch_retried(const run_iterations& x) {
+  if (x.spec) {
+    auto body = compile(x.spec->body);
+    if (!body)
+      return body.error();
+    mem_.retried = std::make_shared<const compiled_loop>(compiled_loop{*x.spec, std::move(*body)});
+    write_row(rows::loop(mem_.id.workflow_id, x.retry_run), *x.spec);
+  } else if (mem_.loop && x.retry_run == mem_.id.run_id) {
+    mem_.retried = mem_.loop;
+  } else if (!mem_.retried || mem_.retried->spec.inline_run != x.retry_run) {
+    auto loop = load_loop(mem_.id.workflow_id, x.retry_run, *ctx_.rows);
+    if (!loop)
+      return loop.error().code == ec::unavailable ? postpone() : loop.error();
+    mem_.retried = std::move(*loop);
+  }
+  return relaunch(mem_.retried, x.first, x.last, x.retry);
+}
+
+/// Launches iterations in the run of `loop`, whether this part has counted them before or not.
+status loop_processor::relaunch(const loop_ptr& loop, std::int64_t first, std::int64_t last,
+                                iteration_retry retry) {
   auto before = mem_.state;
-  auto bit = 1ULL << ((x.iteration - 1) % chunk_size);
-  mem_.state.launched &= ~bit;
-  mem_.state.ended &= ~bit;
-  std::erase_if(mem_.state.again, [&](auto& y) { return y.iteration == x.iteration; });
-  mem_.state.again.push_back({x.iteration, x.spec.inline_run});
-  auto ok = launch(loop, x.iteration, {});
+  status ok = unit{};
+  for (auto i = first; i <= last && ok; ++i) {
+    if (run_of_iteration(i) != loop->spec.inline_run) {
+      const auto bit = 1ULL << ((i - 1) % chunk_size);
+      mem_.state.launched &= ~bit;
+      mem_.state.ended &= ~bit;
+      std::erase_if(mem_.state.again, [&](auto& y) { return y.iteration == i; });
+      mem_.state.again.push_back({i, loop->spec.inline_run});
+    }
+    ok = launch(loop, i, {}, retry);
+  }
   if (ok || ok.error().code != ec::unavailable)
     return ok;
   // The end of its last run is still on its way to the rows.
@@ -48,7 +80,7 @@ status loop_processor::on(const run_iteration_again& x) {
 }
 
 status loop_processor::launch(const loop_ptr& loop, std::int64_t iteration,
-                              const model::value_map& values) {
+                              const model::value_map& values, iteration_retry retry) {
   auto bit = 1ULL << ((iteration - 1) % chunk_size);
   auto run = loop->spec.inline_run;
   if ((mem_.state.launched & bit) != 0)
@@ -57,7 +89,7 @@ status loop_processor::launch(const loop_ptr& loop, std::int64_t iteration,
   order.spec.loop_values = values;
   auto complete = false;
   if (iteration <= loop->spec.ancestor_iterations) {
-    auto before = restart_of_iteration(loop, iteration, run, *ctx_.rows);
+    auto before = restart_of_iteration(loop, iteration, run, retry, *ctx_.rows);
     if (!before)
       return before.error();
     if (*before) {

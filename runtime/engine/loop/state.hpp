@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/outcome.hpp"
+#include "runtime/engine/loop/digest.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -32,6 +33,7 @@ struct loop_part_state {
   std::optional<terminate_run> ending;
   /// Those that began again while the loop went on.
   std::vector<iteration_run> again;
+  chunk_digest digest;
 
   template <class self = loop_part_state>
   static constexpr auto fields() {
@@ -39,7 +41,7 @@ struct loop_part_state {
     return field_list(field(1, "launched", &self::launched), field(2, "ended", &self::ended),
                       field(3, "unreported", &self::unreported),
                       field(4, "reporting", &self::reporting), field(5, "ending", &self::ending),
-                      field(10, "again", &self::again));
+                      field(10, "again", &self::again), field(60, "digest", &self::digest));
   }
 };
 
@@ -47,6 +49,7 @@ struct loop_part_memory {
   entity_id id;
   loop_part_state state;
   loop_ptr loop; ///< null until the first order
+  loop_ptr retried; ///< the loop as the latest retries know it
 };
 
 result<loop_part_memory> load_loop_part(const entity_id& id, const row_reader& rows);

@@ -297,6 +297,9 @@ struct run_ended {
   model::value_map values;
   /// An iteration succeeded although a step in it or below it failed (IGNORE_FAILURE).
   bool with_errors = false;
+  /// Of an iteration: the job that failed first, and why.
+  std::string failed_job{};
+  std::string job_failure{};
 
   template <class self = run_ended>
   static constexpr auto fields() {
@@ -306,7 +309,7 @@ struct run_ended {
                       field(4, "start_time", &self::start_time),
                       field(5, "end_time", &self::end_time), field(6, "leaves", &self::leaves),
                       field(7, "values", &self::values),
-                      field(70, "with_errors", &self::with_errors));
+                      field(70, "with_errors", &self::with_errors), field(60, "failed_job", &self::failed_job), field(61, "job_failure", &self::job_failure));
   }
 };
 
@@ -446,6 +449,13 @@ struct step_ended {
 
 // -- loops ----------------------------------------------------------------------------------------
 
+/// What runs again of iterations that a restart has chosen as a set. Stored: append only.
+enum class iteration_retry : std::uint8_t {
+  none = 0,
+  failed_steps = 1, ///< ignored failures too, and the steps behind them
+  all_steps = 2,
+};
+
 /// A loop step orders iterations `first..last` (one-based, of one chunk) to run.
 struct run_iterations {
   std::int64_t first = 0;
@@ -454,12 +464,14 @@ struct run_iterations {
   std::optional<loop_spec> spec;
   /// Of a while, which orders one iteration at a time: its loop values.
   model::value_map values;
+  iteration_retry retry = iteration_retry::none;
+  std::int64_t retry_run = 0; ///< with `retry`: the run that they get, and that `spec` is of
 
   template <class self = run_iterations>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "first", &self::first), field(2, "last", &self::last),
-                      field(3, "spec", &self::spec), field(4, "values", &self::values));
+                      field(3, "spec", &self::spec), field(4, "values", &self::values), field(60, "retry", &self::retry), field(61, "retry_run", &self::retry_run));
   }
 };
 

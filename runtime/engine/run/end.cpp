@@ -6,11 +6,33 @@
 #include "runtime/engine/step/child_run.hpp"
 
 #include <algorithm>
+#include <tuple>
 
 namespace tutti::engine {
 
 using model::run_status;
 using model::step_status;
+
+namespace {
+
+/// The first failure counts, an ignored one only if there is no other. The cause of a loop or
+/// subworkflow lies in runs below, where readers look for it.
+void name_failed_job(const instance_memory& mem, run_ended& news) {
+  const auto rank = [](const step_progress& x) {
+    const auto failed = x.in_dag && !x.failure.empty() && x.brief.status != step_status::stopped;
+    return std::tuple{!failed, is_complete(x.brief.status), x.brief.end_time};
+  };
+  const auto first = std::min_element(mem.steps.begin(), mem.steps.end(), [&](auto& a, auto& b) { return rank(a) < rank(b); });
+  if (first == mem.steps.end() || std::get<0>(rank(*first)))
+    return;
+  const auto& definition = *(mem.run->workflow->workflow.steps.begin() + (first - mem.steps.begin()));
+  if (has_runs_below(definition.type))
+    return;
+  news.failed_job = definition.id;
+  news.job_failure = first->failure;
+}
+
+} // namespace
 
 void run_processor::end_if_done() {
   if (!mem_.state.launched || over())
@@ -112,6 +134,8 @@ void run_processor::tell_parent() {
   auto to = workflow_entity(spec.workflow_id);
   if (spec.iteration) {
     news.with_errors = news.status == run_status::succeeded && has_ignored_failure();
+    if (news.with_errors || news.status != run_status::succeeded)
+      name_failed_job(mem_, news);
     auto counted_in = mem_.run->loop->spec.counted_in;
     to = loop_part_entity(spec.workflow_id, (spec.instance_id - 1) / chunk_size,
                           counted_in == 0 ? spec.run_id : counted_in);

@@ -151,7 +151,7 @@ status run_processor::restart_step(const restart_instance& x) {
     begin_again(at, {}, x);
     return unit{};
   }
-  if (!progress.ended && x.restart->restart_path.size() > 1
+  if (!progress.ended && (x.restart->restart_path.size() > 1 || !x.restart->iterations.empty())
       && mem_.run->workflow->workflow.steps[at].type == model::step_type::foreach) {
     if (!all_speak(actions_protocol, ctx_))
       return refuse(not_all_know());

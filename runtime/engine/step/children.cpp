@@ -6,6 +6,7 @@
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/subworkflow.hpp"
 #include "runtime/model/ids.hpp"
+#include "runtime/engine/loop/retry_queue.hpp"
 
 namespace tutti::engine {
 
@@ -120,14 +121,20 @@ void step_processor::on_foreach_iterations(const iterations_ended& x) {
 void step_processor::on(const restart_iteration& x) {
   step_again order{mem_.id.step_id, mem_.state.attempt, x.restart, x.run_params, x.caller};
   auto below = restart_below_step(*mem_.run, order, mem_.id.step_id);
-  if (auto why = refuse_again(mem_, below, ctx_))
+  const auto is_set = is_target(x.restart);
+  if (auto why = is_set ? refuse_retries(mem_, x.restart) : refuse_again(mem_, below, ctx_))
     return refuse_client(x.client, std::move(*why));
-  auto iteration = target_of(below);
-  launch_again(mem_, std::move(below), ctx_, out_);
+  const auto what = is_set ? " for some of its iterations" : " for its iteration [" + std::to_string(target_of(below)) + "]";
+  if (auto& loop = *mem_.state.loop; is_set) {
+    loop.last_run = std::max(loop.inline_run, loop.last_run) + 1;
+    queue_retries(loop, x.restart, loop.last_run);
+  } else {
+    launch_again(mem_, std::move(below), ctx_, out_);
+  }
   // Its failure may have been all that kept others from beginning.
   launch_iterations(mem_, ctx_, out_);
   auto event = model::log_event(ctx_.now, model::log_level::info, restart_note(x.caller));
-  note(event.level, event.message + " for its iteration [" + std::to_string(iteration) + "]");
+  note(event.level, event.message + what);
   auto& run = mem_.run->spec;
   out_.late_answers.emplace_back(x.client,
                                  started{run.workflow_id, mem_.run->version_id(), run.instance_id,

@@ -28,6 +28,23 @@ struct chunk_running {
   }
 };
 
+/// Iterations that a restart has chosen and that have not begun again yet.
+struct retry_queue {
+  interval_set waiting{};
+  std::int64_t run = 0;
+  iteration_retry kind = iteration_retry::none;
+  std::vector<std::uint64_t> seeded{}; ///< shards that hold the loop spec of `run` (bit = shard)
+
+  bool operator==(const retry_queue&) const = default;
+
+  template <class self = retry_queue>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "waiting", &self::waiting), field(2, "run", &self::run),
+                      field(3, "kind", &self::kind), field(4, "seeded", &self::seeded));
+  }
+};
+
 /// Progress of a loop: counters and intervals, never a record per iteration.
 struct foreach_state {
   std::string inline_id;
@@ -55,6 +72,7 @@ struct foreach_state {
   interval_set with_errors;
   /// What `max_failures` stands for; 0 = the definition has none.
   std::int64_t failures_max = 0;
+  std::optional<retry_queue> retries; ///< stays when it is empty
 
   bool operator==(const foreach_state&) const = default;
 
@@ -73,7 +91,7 @@ struct foreach_state {
                       field(15, "target", &self::target), field(30, "again", &self::again),
                       field(31, "last_run", &self::last_run),
                       field(70, "with_errors", &self::with_errors),
-                      field(71, "failures_max", &self::failures_max));
+                      field(71, "failures_max", &self::failures_max), field(60, "retries", &self::retries));
   }
 };
 

@@ -3,6 +3,7 @@
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/views/run_pages.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/engine/loop/foreach.hpp"
 
 #include <algorithm>
 
@@ -185,8 +186,10 @@ step_brief brief_of(const step_state& attempt) {
 }
 
 run_name run_of_iteration(const foreach_state& loop, std::int64_t number) {
-  // Those that began again have runs of their own numbers.
-  return {loop.inline_id, number, loop.last_run == 0 ? loop.inline_run : 0};
+  // Those that began again have runs of their own numbers, and a restart of some iterations keeps
+  // the earlier runs of the others.
+  const auto may_be_kept = (loop.target != 0 || loop.retries) && number != loop.target && has_ended(loop, number);
+  return {loop.inline_id, number, loop.last_run == 0 && !may_be_kept ? loop.inline_run : 0};
 }
 
 std::optional<run_name> run_below(const step_state& attempt) {
