@@ -1,0 +1,211 @@
+#include "actors/routes/iterations.hpp"
+
+#include "actors/http/errors.hpp"
+#include "actors/routes/gzip.hpp"
+#include "actors/routes/named_values.hpp"
+#include "runtime/engine/views/iterations/answers.hpp"
+#include "runtime/engine/views/iterations/feed.hpp"
+#include "runtime/engine/views/iterations/traceback.hpp"
+#include "runtime/engine/views/restart_point.hpp"
+
+namespace tutti::http {
+
+namespace iterations = engine::iterations;
+namespace views = engine::views;
+
+namespace {
+
+/// A request to a loop step, with the loop read.
+struct loop_call {
+  views::run_name run;
+  named_values given;
+  iterations::loop_snapshot loop;
+
+  iterations::selection selection() const {
+    return {.where = given.text("where"), .statuses = given.text("status"), .cause = given.text("cause")};
+  }
+};
+
+result<loop_call> read_loop_call(const api_deps& deps, const request& asked, param_reader& read,
+                                 std::initializer_list<std::string_view> known) {
+  auto run = instance_name(read);
+  const auto run_id = number_or_latest(read.required_text("workflowRun"));
+  if (!run_id)
+    return run_id.error();
+  run.run_id = *run_id;
+  auto given = named_values::read(asked, known);
+  if (!given)
+    return given.error();
+  auto loop = iterations::read_loop(deps.rows, run, read.required_text("stepId"));
+  if (!loop)
+    return loop.error();
+  return loop_call{.run = std::move(run), .given = std::move(*given), .loop = std::move(*loop)};
+}
+
+// -- reads ----------------------------------------------------------------------------------------
+
+views::json_result loop_statuses(const api_deps& deps, const request& asked, param_reader& read) {
+  auto call = read_loop_call(deps, asked, read, {});
+  if (!call)
+    return call.error();
+  return iterations::status_json(deps.rows, std::move(call->loop));
+}
+
+views::json_result loop_durations(const api_deps& deps, const request& asked, param_reader& read) {
+  const auto call = read_loop_call(deps, asked, read, {"from", "to"});
+  if (!call)
+    return call.error();
+  return iterations::durations_json(deps.rows, call->loop, read.int64("from").value_or(1), read.int64("to").value_or(INT64_MAX));
+}
+
+views::json_result loop_list(const api_deps& deps, const request& asked, param_reader& read) {
+  auto call = read_loop_call(deps, asked, read, {"where", "status", "cause", "sort", "first", "cursor", "offset"});
+  const auto size = list_size(read, 50);
+  if (!call || !size)
+    return call ? size.error() : call.error();
+  const iterations::list_request page{.wanted = call->selection(),
+                                      .sort = call->given.text("sort"),
+                                      .first = *size,
+                                      .cursor = read.int64("cursor"),
+                                      .offset = read.int64("offset").value_or(0)};
+  return iterations::list_json(deps.rows, std::move(call->loop), page);
+}
+
+views::json_result loop_failures(const api_deps& deps, const request& asked, param_reader& read) {
+  const auto call = read_loop_call(deps, asked, read, {"first"});
+  const auto size = list_size(read, 20);
+  if (!call || !size)
+    return call ? size.error() : call.error();
+  return iterations::failures_json(deps.rows, call->loop, *size, [&](const std::string& uuid) {
+    // A log that fills the limit may end in another traceback than the one that was read.
+    constexpr std::int64_t bytes_max = 262'144;
+    const auto log = deps.read_log(uuid, true, 0, bytes_max);
+    return log && log->next_offset < bytes_max ? iterations::place_in_traceback(log->text) : "";
+  });
+}
+
+// -- the stream -----------------------------------------------------------------------------------
+
+constexpr std::chrono::milliseconds loop_stream_pause{1'000};
+constexpr int loop_looks_per_ping = 15;
+
+struct loop_stream {
+  deps_ptr deps;
+  iterations::feed changes;
+  stream to;
+  int quiet_looks = 0;
+};
+
+void send_loop_events(const std::shared_ptr<loop_stream>& x) {
+  const auto& deps = *x->deps;
+  if (x->to.client_gone() || deps.ending())
+    return x->to.close();
+  const auto session = deps.read_session ? deps.read_session(nullptr) : nullptr;
+  const auto events = x->changes.look(deps.rows, deps.now());
+  if (!events) {
+    // Without an `end` the client connects again.
+    if (events.error().code != ec::unavailable)
+      x->to.send_event("end", to_response(events.error()).body);
+    return x->to.close();
+  }
+  for (const auto& event : *events)
+    if (!x->to.send_event(event.name, event.data) || event.name == "end")
+      return x->to.close();
+  if (events->empty() && ++x->quiet_looks % loop_looks_per_ping == 0)
+    x->to.send_event("ping", {});
+  deps.later(loop_stream_pause, [x] { send_loop_events(x); });
+}
+
+void open_loop_stream(const deps_ptr& deps, const request& asked, const responder& to) {
+  param_reader read{asked};
+  const auto call = read_loop_call(*deps, asked, read, {});
+  if (read.refusal() || !call)
+    return to(read.refusal() ? *read.refusal() : to_response(call.error()));
+  send_loop_events(std::make_shared<loop_stream>(
+    loop_stream{.deps = deps, .changes = iterations::feed{call->loop}, .to = to.open_stream()}));
+}
+
+// -- restart --------------------------------------------------------------------------------------
+
+result<iterations::restart_plan> plan_loop_restart(const api_deps& deps, loop_call& call) {
+  const auto latest = latest_of(deps, call.run);
+  if (!latest)
+    return latest.error();
+  if (call.run.run_id != 0 && call.run.run_id != latest->run_id)
+    return error{ec::conflict, "Cannot restart iterations of run [" + std::to_string(call.run.run_id)
+                                 + "]: the latest run is [" + std::to_string(latest->run_id) + "]"};
+  call.run = *latest;
+  const auto how = call.given.text("restart_policy");
+  if (!how.empty() && how != "RESTART_FROM_INCOMPLETE" && how != "RESTART_FROM_BEGINNING")
+    return error{ec::bad_request, "restart_policy must be RESTART_FROM_INCOMPLETE or RESTART_FROM_BEGINNING"};
+  auto wanted = call.selection();
+  // `{"store": 318}` means `store=318`.
+  if (const auto values = model::parse_text(wanted.where); values && values->is_object() && !values->as_object().empty()) {
+    wanted.where.clear();
+    for (const auto& x : values->as_object())
+      wanted.where.append(x.key()).append("=\"").append(plain_text(x.value())).append("\",");
+  }
+  return iterations::plan_restart(deps.rows, call.loop, std::move(wanted), how == "RESTART_FROM_BEGINNING");
+}
+
+response iterations_restarted(std::int64_t count, const views::run_name& run) {
+  return json_response(boost::json::object{{"restarted", count},
+                                           {"workflow_id", run.workflow_id},
+                                           {"workflow_instance_id", run.instance_id},
+                                           {"workflow_run_id", run.run_id}});
+}
+
+void restart_iterations(const api_deps& deps, const request& asked, const responder& to) {
+  param_reader read{asked};
+  auto call = read_loop_call(deps, asked, read, {"cause", "where", "status", "restart_policy", "version"});
+  if (read.refusal() || !call)
+    return to(read.refusal() ? *read.refusal() : to_response(call.error()));
+  auto plan = plan_loop_restart(deps, *call);
+  if (!plan || plan->count == 0)
+    return to(plan ? iterations_restarted(0, call->run) : to_response(plan.error()));
+  auto point = views::find_restart_point(deps.rows, std::move(plan->config));
+  if (!point)
+    return to(to_response(point.error()));
+  if (const auto version = call->given.text("version"); !version.empty())
+    if (auto chosen = views::choose_version(*point, version); !chosen)
+      return to(to_response(chosen.error()));
+  point->order.caller = asked.user;
+  point->order.uuid = deps.make_uuid();
+  point->order.request_time = deps.now();
+  const auto& top = point->run;
+  deps.ask(engine::instance_entity(top.workflow_id, top.instance_id, top.run_id),
+           engine::make_message(std::move(point->order)),
+           [to, count = plan->count](const result<engine::answer>& got) {
+             if (const auto* run = got ? std::get_if<engine::started>(&*got) : nullptr)
+               to(iterations_restarted(run->status == engine::start_status::stopped ? 0 : count, {run->workflow_id, run->instance_id, run->run_id}));
+             else
+               to(got ? answer_of(*got) : to_response(got.error()));
+           });
+}
+
+} // namespace
+
+void add_iteration_routes(route_table& to, const deps_ptr& deps) {
+  const auto loop = instance_path + "/runs/{workflowRun}/steps/{stepId}";
+  const auto add_view = [&](const char* path, decltype(&loop_list) view) {
+    to.add({"GET", loop + path, [deps, view](const request& asked, const responder& answer) {
+              param_reader read{asked};
+              const auto out = view(*deps, asked, read);
+              if (read.refusal() || !out)
+                return answer(read.refusal() ? *read.refusal() : to_response(out.error()));
+              answer(tagged_and_compressed(asked, json_response(*out)));
+            }});
+  };
+  add_view("/iterations", loop_list);
+  add_view("/iterations/status", loop_statuses);
+  add_view("/iterations/durations", loop_durations);
+  add_view("/failures", loop_failures);
+  to.add({"GET", loop + "/iterations/stream",
+          [deps](const request& asked, const responder& answer) { open_loop_stream(deps, asked, answer); },
+          body_kind::any, false, "text/event-stream"});
+  to.add({"POST", loop + "/actions/restart",
+          [deps](const request& asked, const responder& answer) { restart_iterations(*deps, asked, answer); },
+          body_kind::any, true});
+}
+
+} // namespace tutti::http
