@@ -4,7 +4,7 @@ tutti_embed(openapi_files ${CMAKE_CURRENT_SOURCE_DIR}/routes/openapi)
 tutti_library(tutti_actors
   SOURCES ${actors_sources}
   USES tutti_engine tutti_storage tutti_config CAF::core CAF::io Boost::url spdlog::spdlog
-    OpenSSL::SSL OpenSSL::Crypto CURL::libcurl tutti_web_files tutti_openapi_files
+    OpenSSL::SSL OpenSSL::Crypto CURL::libcurl ZLIB::ZLIB tutti_web_files tutti_openapi_files
   # A third of the time of a file that knows actors.
   PRECOMPILE <actors/wire/shard_messages.hpp> <caf/actor_system.hpp> <caf/send.hpp>
     <caf/typed_event_based_actor.hpp>)

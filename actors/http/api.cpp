@@ -2,6 +2,8 @@
 
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
+#include "actors/routes/backfill.hpp"
+#include "actors/routes/iterations.hpp"
 #include "actors/routes/openapi.hpp"
 #include "actors/routes/survey.hpp"
 #include "actors/routes/web_files.hpp"
@@ -33,6 +35,9 @@ api::api(api_deps deps) {
   add_instance_routes(*table, shared);
   add_step_routes(*table, shared);
   add_insight_routes(*table, shared);
+  add_iteration_routes(*table, shared);
+  add_flatten_routes(*table, shared);
+  add_backfill_routes(*table, shared);
   add_log_routes(*table, shared);
   add_output_routes(*table, shared);
   add_openapi_routes(*table);

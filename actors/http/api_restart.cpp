@@ -35,20 +35,9 @@ void sign(engine::restart_instance& order, const Request& body, const request& a
   order.request_time = body.request_time.value_or(deps.now());
 }
 
-/// A version is one of the workflow where the restart begins, so a subworkflow cannot name one.
-status choose_version(views::restart_point& point,
-                      const std::optional<model::parsable_long>& version) {
-  if (!version)
-    return unit{};
-  point.order.version = engine::restart_version{.name = model::written(*version)};
-  const auto& restart = point.order.restart;
-  const auto in_loop = [](const auto& x) { return engine::is_inline(x.workflow_id.value_or("")); };
-  if (!restart
-      || std::all_of(restart->restart_path.begin(), restart->restart_path.end() - 1, in_loop))
-    return unit{};
-  return error{ec::bad_request, "A subworkflow changes its version with its parent: restart ["
-                                  + point.run.workflow_id + "]["
-                                  + std::to_string(point.run.instance_id) + "] with a version"};
+status take_version(views::restart_point& point,
+                    const std::optional<model::parsable_long>& version) {
+  return version ? views::choose_version(point, model::written(*version)) : unit{};
 }
 
 engine::entity_id entity_of(const views::restart_point& x) {
@@ -75,7 +64,7 @@ void restart_instance(const api_deps& deps, const request& asked, const responde
   auto point = views::find_restart_point(deps.rows, std::move(wanted));
   if (!point)
     return to(to_response(point.error()));
-  if (auto ok = choose_version(*point, body->version); !ok)
+  if (auto ok = take_version(*point, body->version); !ok)
     return to(to_response(ok.error()));
   sign(point->order, *body, asked, deps);
   ask(deps, entity_of(*point), engine::make_message(std::move(point->order)), to);
@@ -119,7 +108,7 @@ void restart_step(const api_deps& deps, const request& asked, const responder& t
                          : views::find_restart_point(deps.rows, std::move(wanted));
   if (!point)
     return to(to_response(point.error()));
-  if (auto ok = choose_version(*point, body->version); !ok)
+  if (auto ok = take_version(*point, body->version); !ok)
     return to(to_response(ok.error()));
   sign(point->order, *body, asked, deps);
   deps.ask(entity_of(*point), engine::make_message(std::move(point->order)),

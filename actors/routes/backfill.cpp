@@ -47,7 +47,8 @@ private:
     const std::lock_guard guard{lock_};
     if (const auto* run = got ? std::get_if<engine::started>(&*got) : nullptr) {
       slot.instance_id = std::max(run->instance_id, run->known_instance_id);
-      slot.state = run->status == engine::start_status::stopped ? views::backfill_state::failed : views::backfill_state::queued;
+      slot.state = run->status == engine::start_status::stopped ? views::backfill_state::failed
+                                                                : views::backfill_state::queued;
       plan_.started += run->status == engine::start_status::created ? 1 : 0;
     } else if (!got && !refusal_) {
       refusal_ = got.error();
@@ -60,7 +61,8 @@ private:
     if (!refusal_)
       return to_(json_response(views::backfill_json(plan_)));
     if (plan_.started > 0)
-      refusal_->message += "; " + std::to_string(plan_.started) + " others did, and the same request goes on with the rest";
+      refusal_->message += "; " + std::to_string(plan_.started)
+                           + " others did, and the same request goes on with the rest";
     to_(to_response(*refusal_));
   }
 
@@ -74,7 +76,8 @@ private:
   std::optional<error> refusal_;
 };
 
-result<views::backfill_plan> read_backfill(const api_deps& deps, const request& asked, const named_values& given) {
+result<views::backfill_plan> read_backfill(const api_deps& deps, const request& asked,
+                                           const named_values& given) {
   const auto daily = given.flag("daily");
   if (!daily)
     return daily.error();
@@ -98,7 +101,8 @@ result<views::backfill_plan> read_backfill(const api_deps& deps, const request& 
 }
 
 void serve_backfill(const deps_ptr& deps, const request& asked, const responder& to) {
-  const auto given = named_values::read(asked, {"from", "to", "timezone", "daily", "name", "run_params", "dry_run"});
+  const auto given = named_values::read(asked, {"from", "to", "timezone", "daily", "name",
+                                                "run_params", "dry_run"});
   if (!given)
     return to(to_response(given.error()));
   const auto dry_run = given->flag("dry_run");
@@ -115,7 +119,9 @@ void serve_backfill(const deps_ptr& deps, const request& asked, const responder&
 } // namespace
 
 void add_backfill_routes(route_table& to, const deps_ptr& deps) {
-  const auto serve = [deps](const request& asked, const responder& answer) { serve_backfill(deps, asked, answer); };
+  const auto serve = [deps](const request& asked, const responder& answer) {
+    serve_backfill(deps, asked, answer);
+  };
   to.add({"GET", workflow_path + "/backfill", serve});
   to.add({"POST", workflow_path + "/actions/backfill", serve, body_kind::json, true});
 }

@@ -12,7 +12,9 @@ namespace {
 bool gzip_in_place(std::string& bytes) {
   constexpr int window_with_gzip_header = MAX_WBITS + 16;
   z_stream zip{};
-  if (deflateInit2(&zip, Z_BEST_SPEED, Z_DEFLATED, window_with_gzip_header, MAX_MEM_LEVEL, Z_DEFAULT_STRATEGY) != Z_OK)
+  if (deflateInit2(&zip, Z_BEST_SPEED, Z_DEFLATED, window_with_gzip_header, MAX_MEM_LEVEL,
+                   Z_DEFAULT_STRATEGY)
+      != Z_OK)
     return false;
   std::string out(deflateBound(&zip, bytes.size()), '\0');
   zip.next_in = reinterpret_cast<Bytef*>(bytes.data());

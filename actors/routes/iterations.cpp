@@ -22,7 +22,9 @@ struct loop_call {
   iterations::loop_snapshot loop;
 
   iterations::selection selection() const {
-    return {.where = given.text("where"), .statuses = given.text("status"), .cause = given.text("cause")};
+    return {.where = given.text("where"),
+            .statuses = given.text("status"),
+            .cause = given.text("cause")};
   }
 };
 
@@ -55,11 +57,13 @@ views::json_result loop_durations(const api_deps& deps, const request& asked, pa
   const auto call = read_loop_call(deps, asked, read, {"from", "to"});
   if (!call)
     return call.error();
-  return iterations::durations_json(deps.rows, call->loop, read.int64("from").value_or(1), read.int64("to").value_or(INT64_MAX));
+  return iterations::durations_json(deps.rows, call->loop, read.int64("from").value_or(1),
+                                    read.int64("to").value_or(INT64_MAX));
 }
 
 views::json_result loop_list(const api_deps& deps, const request& asked, param_reader& read) {
-  auto call = read_loop_call(deps, asked, read, {"where", "status", "cause", "sort", "first", "cursor", "offset"});
+  auto call = read_loop_call(deps, asked, read,
+                             {"where", "status", "cause", "sort", "first", "cursor", "offset"});
   const auto size = list_size(read, 50);
   if (!call || !size)
     return call ? size.error() : call.error();
@@ -132,20 +136,24 @@ result<iterations::restart_plan> plan_loop_restart(const api_deps& deps, loop_ca
   if (!latest)
     return latest.error();
   if (call.run.run_id != 0 && call.run.run_id != latest->run_id)
-    return error{ec::conflict, "Cannot restart iterations of run [" + std::to_string(call.run.run_id)
-                                 + "]: the latest run is [" + std::to_string(latest->run_id) + "]"};
+    return error{ec::conflict, "Cannot restart iterations of run ["
+                                 + std::to_string(call.run.run_id) + "]: the latest run is ["
+                                 + std::to_string(latest->run_id) + "]"};
   call.run = *latest;
   const auto how = call.given.text("restart_policy");
   if (!how.empty() && how != "RESTART_FROM_INCOMPLETE" && how != "RESTART_FROM_BEGINNING")
-    return error{ec::bad_request, "restart_policy must be RESTART_FROM_INCOMPLETE or RESTART_FROM_BEGINNING"};
+    return error{ec::bad_request,
+                 "restart_policy must be RESTART_FROM_INCOMPLETE or RESTART_FROM_BEGINNING"};
   auto wanted = call.selection();
   // `{"store": 318}` means `store=318`.
-  if (const auto values = model::parse_text(wanted.where); values && values->is_object() && !values->as_object().empty()) {
+  if (const auto values = model::parse_text(wanted.where);
+      values && values->is_object() && !values->as_object().empty()) {
     wanted.where.clear();
     for (const auto& x : values->as_object())
       wanted.where.append(x.key()).append("=\"").append(plain_text(x.value())).append("\",");
   }
-  return iterations::plan_restart(deps.rows, call.loop, std::move(wanted), how == "RESTART_FROM_BEGINNING");
+  return iterations::plan_restart(deps.rows, call.loop, std::move(wanted),
+                                  how == "RESTART_FROM_BEGINNING");
 }
 
 response iterations_restarted(std::int64_t count, const views::run_name& run) {
@@ -157,7 +165,8 @@ response iterations_restarted(std::int64_t count, const views::run_name& run) {
 
 void restart_iterations(const api_deps& deps, const request& asked, const responder& to) {
   param_reader read{asked};
-  auto call = read_loop_call(deps, asked, read, {"cause", "where", "status", "restart_policy", "version"});
+  auto call = read_loop_call(deps, asked, read,
+                             {"cause", "where", "status", "restart_policy", "version"});
   if (read.refusal() || !call)
     return to(read.refusal() ? *read.refusal() : to_response(call.error()));
   auto plan = plan_loop_restart(deps, *call);
@@ -177,7 +186,8 @@ void restart_iterations(const api_deps& deps, const request& asked, const respon
            engine::make_message(std::move(point->order)),
            [to, count = plan->count](const result<engine::answer>& got) {
              if (const auto* run = got ? std::get_if<engine::started>(&*got) : nullptr)
-               to(iterations_restarted(run->status == engine::start_status::stopped ? 0 : count, {run->workflow_id, run->instance_id, run->run_id}));
+               to(iterations_restarted(run->status == engine::start_status::stopped ? 0 : count,
+                                       {run->workflow_id, run->instance_id, run->run_id}));
              else
                to(got ? answer_of(*got) : to_response(got.error()));
            });
@@ -201,10 +211,14 @@ void add_iteration_routes(route_table& to, const deps_ptr& deps) {
   add_view("/iterations/durations", loop_durations);
   add_view("/failures", loop_failures);
   to.add({"GET", loop + "/iterations/stream",
-          [deps](const request& asked, const responder& answer) { open_loop_stream(deps, asked, answer); },
+          [deps](const request& asked, const responder& answer) {
+            open_loop_stream(deps, asked, answer);
+          },
           body_kind::any, false, "text/event-stream"});
   to.add({"POST", loop + "/actions/restart",
-          [deps](const request& asked, const responder& answer) { restart_iterations(*deps, asked, answer); },
+          [deps](const request& asked, const responder& answer) {
+            restart_iterations(*deps, asked, answer);
+          },
           body_kind::any, true});
 }
 

@@ -11,11 +11,13 @@ engine::views::run_name flattened_run(param_reader& read) {
   return run;
 }
 
-engine::views::json_result flattened_page(const api_deps& deps, const request& asked, param_reader& read) {
+engine::views::json_result flattened_page(const api_deps& deps, const request& asked,
+                                          param_reader& read) {
   const auto first = read.int64("first");
   const auto last = read.int64("last");
   if (first.has_value() == last.has_value())
-    return error{ec::bad_request, std::string{"Either first or last need to be provided, "} + (first ? "but not both" : "both cannot be null")};
+    return error{ec::bad_request, std::string{"Either first or last need to be provided, "}
+                                    + (first ? "but not both" : "both cannot be null")};
   engine::iterations::flat_page_request page{.size = first ? *first : *last, .backwards = !first};
   if (page.size < 1 || page.size > 200)
     return error{ec::bad_request, validation_failure};
@@ -26,7 +28,8 @@ engine::views::json_result flattened_page(const api_deps& deps, const request& a
       page.cursor = value;
     else if (name == "loopParams")
       page.loop_params = value;
-  return engine::iterations::flat_page(deps.rows, flattened_run(read), read.required_text("stepId"), page);
+  return engine::iterations::flat_page(deps.rows, flattened_run(read), read.required_text("stepId"),
+                                       page);
 }
 
 } // namespace
@@ -42,11 +45,16 @@ void add_flatten_routes(route_table& to, const deps_ptr& deps) {
             reply(answer, page);
           }});
   add_read(to, step + "/iterations/{iterationId}", [deps](param_reader& read) {
-    return engine::iterations::flat_iteration(deps->rows, flattened_run(read), read.required_text("stepId"), read.required_text("iterationId"));
+    return engine::iterations::flat_iteration(deps->rows, flattened_run(read),
+                                              read.required_text("stepId"),
+                                              read.required_text("iterationId"));
   });
   add_read(to, step + "/summary", [deps](param_reader& read) {
-    return engine::iterations::flat_summary(deps->rows, flattened_run(read), read.required_text("stepId"),
-      {.status_count = read.flag("statusCount", false), .representative = read.flag("representative", true), .value_count = read.int32("valueCount").value_or(5)});
+    return engine::iterations::flat_summary(deps->rows, flattened_run(read),
+                                            read.required_text("stepId"),
+                                            {.status_count = read.flag("statusCount", false),
+                                             .representative = read.flag("representative", true),
+                                             .value_count = read.int32("valueCount").value_or(5)});
   });
 }
 

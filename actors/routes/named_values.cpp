@@ -60,7 +60,8 @@ result<bool> named_values::flag(std::string_view name) const {
 }
 
 std::string plain_text(const boost::json::value& x) {
-  return x.is_string() && model::exact_digits(x).empty() ? std::string{x.as_string()} : model::to_text(x);
+  return x.is_string() && model::exact_digits(x).empty() ? std::string{x.as_string()}
+                                                         : model::to_text(x);
 }
 
 } // namespace tutti::http

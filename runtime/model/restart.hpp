@@ -79,7 +79,10 @@ struct restart_config {
                       field(3, "downstream_policy", &self::downstream_policy),
                       field(4, "restart_params", &self::restart_params),
                       field(5, "step_restart_params", &self::step_restart_params),
-                      field(6, "skip_steps", &self::skip_steps), field(60, "iterations", &self::iterations, emit::stored_only), field(61, "iterations_from_beginning", &self::iterations_from_beginning, emit::stored_only));
+                      field(6, "skip_steps", &self::skip_steps),
+                      field(60, "iterations", &self::iterations, emit::stored_only),
+                      field(61, "iterations_from_beginning", &self::iterations_from_beginning,
+                            emit::stored_only));
   }
 };
 

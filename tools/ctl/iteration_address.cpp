@@ -37,26 +37,32 @@ result<nested_address> read_nested_address(const std::vector<std::string>& words
       break;
     }
     if (open == 0 || open == std::string::npos || !part->ends_with(']') || open + 2 == part->size())
-      return error{ec::bad_request, "'" + one_line(*part) + "' must name an iteration, such as 'fit[store=318,sku=1042]' or 'fit[7]'"};
-    out.parts.push_back({.step_id = part->substr(0, open), .where = part->substr(open + 1, part->size() - open - 2)});
+      return error{ec::bad_request,
+                   "'" + one_line(*part)
+                     + "' must name an iteration, such as 'fit[store=318,sku=1042]' or 'fit[7]'"};
+    out.parts.push_back(
+      {.step_id = part->substr(0, open), .where = part->substr(open + 1, part->size() - open - 2)});
   }
   return out;
 }
 
 std::string step_place::path() const {
-  return instance_path(step.workflow_id, step.instance_id) + "/runs/latest/steps/" + client::percent_encode(step.step_id);
+  return instance_path(step.workflow_id, step.instance_id) + "/runs/latest/steps/"
+         + client::percent_encode(step.step_id);
 }
 
 step_place step_place::below(const json_value& iteration, const std::string& step_id) const {
   return {.step = {text_of(iteration, "workflow_id"), number_of(iteration, "iteration"), step_id},
-          .shown = shown + "[" + printable(text_of(iteration, "name")) + "]" + (step_id.empty() ? "" : "/" + step_id)};
+          .shown = shown + "[" + printable(text_of(iteration, "name")) + "]"
+                   + (step_id.empty() ? "" : "/" + step_id)};
 }
 
 result<step_place> find_step_place(const server_link& link, const nested_address& asked) {
   const auto root = with_instance(link, asked.root);
   if (!root)
     return root.error();
-  step_place out{.step = *root, .shown = root->workflow_id + "/" + std::to_string(root->instance_id)};
+  step_place out{.step = *root,
+                 .shown = root->workflow_id + "/" + std::to_string(root->instance_id)};
   if (asked.parts.empty())
     return out;
   out.step.step_id = asked.parts.front().step_id;
@@ -71,7 +77,8 @@ result<step_place> find_step_place(const server_link& link, const nested_address
   return out;
 }
 
-result<json_value> find_iterations(const server_link& link, const step_place& loop, const std::string& where) {
+result<json_value> find_iterations(const server_link& link, const step_place& loop,
+                                   const std::string& where) {
   auto page = link.get(loop.path() + "/iterations?first=3&where=" + client::percent_encode(where));
   if (page && elements_of(*page, "elements").empty())
     return error{ec::not_found, loop.shown + " has no iteration [" + one_line(where) + "]"};
@@ -84,7 +91,10 @@ result<json_value> only_iteration(const step_place& loop, const json_value& page
     std::vector<std::string> names;
     for (const auto& x : found)
       names.push_back(loop.below(x, "").shown);
-    return error{ec::bad_request, text_of(page, "total_count") + " iterations of " + loop.shown + " fit; name one, such as", std::move(names)};
+    return error{ec::bad_request,
+                 text_of(page, "total_count") + " iterations of " + loop.shown
+                   + " fit; name one, such as",
+                 std::move(names)};
   }
   if (text_of(found.front(), "status") == "NOT_CREATED")
     return error{ec::not_found, loop.below(found.front(), "").shown + " has not begun"};

@@ -16,7 +16,7 @@ struct path_part {
 };
 
 struct nested_address {
-  address root; ///< without a step
+  address root;                   ///< without a step
   std::vector<path_part> parts{}; ///< all but the last have a `where`
 };
 
@@ -39,7 +39,8 @@ struct step_place {
 result<step_place> find_step_place(const server_link& link, const nested_address& asked);
 
 /// The first iterations that fit, as a page of the API. `not_found` if none does.
-result<json_value> find_iterations(const server_link& link, const step_place& loop, const std::string& where);
+result<json_value> find_iterations(const server_link& link, const step_place& loop,
+                                   const std::string& where);
 
 /// The only element of such a page. An error if there are more, or if it has not begun.
 result<json_value> only_iteration(const step_place& loop, const json_value& page);

@@ -2,6 +2,7 @@
 
 #include "config/options/nearest.hpp"
 #include "tools/ctl/verbs/on_call.hpp"
+#include "tools/ctl/verbs/iterations.hpp"
 
 #include <algorithm>
 
@@ -477,7 +478,7 @@ status check(const verb& x, const arguments& given) {
   auto wrong = [](std::string why) { return error{ec::bad_request, std::move(why)}; };
   if (given.words.size() < x.words_min)
     return wrong("expected " + std::string{x.words});
-  if (given.words.size() > x.words_max)
+  if (given.words.size() > x.words_max && !names_iterations(x, given))
     return wrong("'" + given.words[x.words_max] + "' is one word too many; expected "
                  + (x.words.empty() ? "none" : std::string{x.words}));
   if (auto form = given.text("output"); given.has("output") && form != "text" && form != "json")
@@ -500,7 +501,7 @@ exit_code act(const verb& x, const std::vector<std::string>& texts, surroundings
   auto call = invocation_of(std::move(*given), around);
   if (auto ok = client::http_client::to(call.server); !ok)
     return report_usage(around.err, x.name, ok.error().message);
-  return x.act(call);
+  return names_iterations(x, call.given) ? act_on_iterations(x, call) : x.act(call);
 }
 
 } // namespace
@@ -510,6 +511,9 @@ const std::vector<verb>& verb_table() {
     auto all = running_verbs();
     for (const auto& part : {looking_verbs(), on_call_verbs(), acting_verbs()})
       all.insert(all.end(), part.begin(), part.end());
+    all.insert(all.end(), {errors_entry(), backfill_entry()});
+    for (auto& x : all)
+      add_iteration_flags(x);
     return all;
   }();
   return table;

@@ -3,14 +3,14 @@
 #include "runtime/engine/loop/changed_values.hpp"
 #include "runtime/engine/loop/concurrency.hpp"
 #include "runtime/engine/loop/failures.hpp"
+#include "runtime/engine/loop/retry_queue.hpp"
 #include "runtime/engine/loop/seed.hpp"
 #include "runtime/engine/machine/processor.hpp"
+#include "runtime/engine/messages/interval_algebra.hpp"
 #include "runtime/engine/run/carried_leaves.hpp"
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/model/failure_limit.hpp"
 #include "runtime/model/ids.hpp"
-#include "runtime/engine/loop/retry_queue.hpp"
-#include "runtime/engine/messages/interval_algebra.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -78,9 +78,10 @@ std::int64_t next_kept(const foreach_state& loop, std::int64_t x) {
   return out;
 }
 
-/// What succeeded stays, or, when one iteration or a `chosen` set is asked for, all others that have
-/// ended. They are matched by position.
-status keep_ended(foreach_state& loop, foreach_state before, std::int64_t target, const model::restart_config* chosen) {
+/// What succeeded stays, or, when one iteration or a `chosen` set is asked for, all others that
+/// have ended. They are matched by position.
+status keep_ended(foreach_state& loop, foreach_state before, std::int64_t target,
+                  const model::restart_config* chosen) {
   if (before.inline_id != loop.inline_id)
     return unit{};
   if (target > loop.total)
@@ -226,7 +227,8 @@ void launch_target(step_memory& mem, const surroundings& ctx, outcome& out) {
 
 void launch_iterations(step_memory& mem, const surroundings& ctx, outcome& out) {
   auto& loop = *mem.state.loop;
-  if (mem.state.ending || (loop.retries && !launch_retries(mem, ctx, out)) || failure_limit_reached(loop))
+  if (mem.state.ending || (loop.retries && !launch_retries(mem, ctx, out))
+      || failure_limit_reached(loop))
     return;
   if (loop.ancestor_iterations > 0)
     tell_part(mem, 0, ctx, out);

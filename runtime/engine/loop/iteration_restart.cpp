@@ -149,10 +149,9 @@ void widen_for_retry(iteration_restart& x, iteration_retry retry) {
 
 } // namespace
 
-result<std::optional<iteration_restart>> restart_of_iteration(const loop_ptr& loop,
-                                                              std::int64_t iteration,
-                                                              std::int64_t run, iteration_retry retry,
-                                                              const row_reader& reader) {
+result<std::optional<iteration_restart>>
+restart_of_iteration(const loop_ptr& loop, std::int64_t iteration, std::int64_t run,
+                     iteration_retry retry, const row_reader& reader) {
   auto* restart = restart_for(loop->spec, iteration);
   // Those of its chunk were taken back with the iteration that was asked for.
   if (is_behind_target(loop->spec, iteration)

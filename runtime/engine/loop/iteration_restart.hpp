@@ -1,8 +1,8 @@
 #pragma once
 
+#include "runtime/engine/messages/message.hpp"
 #include "runtime/engine/rows/row_reader.hpp"
 #include "runtime/engine/run/spec.hpp"
-#include "runtime/engine/messages/message.hpp"
 
 #include <optional>
 #include <string>
@@ -29,9 +29,8 @@ const model::restart_config* restart_for(const loop_spec& loop, std::int64_t ite
 /// What is left of iteration `iteration` before run `run`, or what the restart asks for; nothing if
 /// it never ran.
 /// Errors: unavailable (an earlier run is not seen to be over yet: try again), corrupt.
-result<std::optional<iteration_restart>> restart_of_iteration(const loop_ptr& loop,
-                                                              std::int64_t iteration,
-                                                              std::int64_t run, iteration_retry retry,
-                                                              const row_reader& reader);
+result<std::optional<iteration_restart>>
+restart_of_iteration(const loop_ptr& loop, std::int64_t iteration, std::int64_t run,
+                     iteration_retry retry, const row_reader& reader);
 
 } // namespace tutti::engine

@@ -45,7 +45,12 @@ status loop_processor::on(const run_ended& x) {
     return unit{};
   if (!count(x.instance_id, x.status, x.leaves))
     return unit{};
-  record_end(mem_.state.digest, {.iteration = x.instance_id, .run = x.run_id, .start_time = x.start_time, .end_time = x.end_time, .failed_step = x.failed_job, .message = x.job_failure});
+  record_end(mem_.state.digest, {.iteration = x.instance_id,
+                                 .run = x.run_id,
+                                 .start_time = x.start_time,
+                                 .end_time = x.end_time,
+                                 .failed_step = x.failed_job,
+                                 .message = x.job_failure});
   mem_.state.unreported.values = x.values;
   if (x.with_errors)
     mem_.state.unreported.with_errors |= 1ULL << ((x.instance_id - 1) % chunk_size);

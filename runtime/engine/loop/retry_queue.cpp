@@ -51,8 +51,8 @@ void order_retries(step_memory& mem, std::int64_t first, std::int64_t last, cons
 std::optional<error> refuse_retries(const step_memory& mem, const model::restart_config& restart) {
   const auto& loop = mem.state.loop;
   const auto refusal = [&](const std::string& why) {
-    return error{ec::conflict, "Cannot restart iterations of step " + to_string(mem.id) + " now: "
-                                 + why + "; please try again"};
+    return error{ec::conflict, "Cannot restart iterations of step " + to_string(mem.id)
+                                 + " now: " + why + "; please try again"};
   };
   if (!loop || mem.state.state.status != model::step_status::running)
     return refusal("it is " + std::string{to_string(mem.state.state.status)});

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "runtime/engine/messages/outcome.hpp"
 #include "runtime/engine/loop/digest.hpp"
+#include "runtime/engine/messages/outcome.hpp"
 
 #include <cstdint>
 #include <optional>

@@ -304,12 +304,12 @@ struct run_ended {
   template <class self = run_ended>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "instance_id", &self::instance_id),
-                      field(2, "run_id", &self::run_id), field(3, "status", &self::status),
-                      field(4, "start_time", &self::start_time),
-                      field(5, "end_time", &self::end_time), field(6, "leaves", &self::leaves),
-                      field(7, "values", &self::values),
-                      field(70, "with_errors", &self::with_errors), field(60, "failed_job", &self::failed_job), field(61, "job_failure", &self::job_failure));
+    return field_list(
+      field(1, "instance_id", &self::instance_id), field(2, "run_id", &self::run_id),
+      field(3, "status", &self::status), field(4, "start_time", &self::start_time),
+      field(5, "end_time", &self::end_time), field(6, "leaves", &self::leaves),
+      field(7, "values", &self::values), field(70, "with_errors", &self::with_errors),
+      field(60, "failed_job", &self::failed_job), field(61, "job_failure", &self::job_failure));
   }
 };
 
@@ -471,7 +471,8 @@ struct run_iterations {
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "first", &self::first), field(2, "last", &self::last),
-                      field(3, "spec", &self::spec), field(4, "values", &self::values), field(60, "retry", &self::retry), field(61, "retry_run", &self::retry_run));
+                      field(3, "spec", &self::spec), field(4, "values", &self::values),
+                      field(60, "retry", &self::retry), field(61, "retry_run", &self::retry_run));
   }
 };
 

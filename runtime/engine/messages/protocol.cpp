@@ -64,6 +64,10 @@ std::uint64_t protocol_of(const message& x) {
     return 2;
   if (auto* order = std::get_if<cluster_order>(&x))
     return std::holds_alternative<cluster::set_cluster>(order->what) ? 2 : 1;
+  // Older nodes would restart all failed iterations.
+  if (auto* again = std::get_if<restart_instance>(&x);
+      again && again->restart && !again->restart->iterations.empty())
+    return 3;
   // Older nodes would run what is to be skipped.
   if (auto* again = std::get_if<restart_instance>(&x))
     return again->restart && again->restart->skip_steps ? 2 : 1;

@@ -22,10 +22,12 @@ void name_failed_job(const instance_memory& mem, run_ended& news) {
     const auto failed = x.in_dag && !x.failure.empty() && x.brief.status != step_status::stopped;
     return std::tuple{!failed, is_complete(x.brief.status), x.brief.end_time};
   };
-  const auto first = std::min_element(mem.steps.begin(), mem.steps.end(), [&](auto& a, auto& b) { return rank(a) < rank(b); });
+  const auto first = std::min_element(mem.steps.begin(), mem.steps.end(),
+                                      [&](auto& a, auto& b) { return rank(a) < rank(b); });
   if (first == mem.steps.end() || std::get<0>(rank(*first)))
     return;
-  const auto& definition = *(mem.run->workflow->workflow.steps.begin() + (first - mem.steps.begin()));
+  const auto& definition
+    = *(mem.run->workflow->workflow.steps.begin() + (first - mem.steps.begin()));
   if (has_runs_below(definition.type))
     return;
   news.failed_job = definition.id;

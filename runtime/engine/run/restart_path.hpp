@@ -42,7 +42,9 @@ const model::param_map* step_restart_params(const run_context& run,
 const model::text_set* skipped_steps(const run_context& run, const std::optional<step_again>& own);
 
 /// The restart that names a set of iterations of this foreach, or null.
-const model::restart_config* chosen_iterations(const run_context& run, const std::optional<step_again>& own, std::string_view step_id);
+const model::restart_config* chosen_iterations(const run_context& run,
+                                               const std::optional<step_again>& own,
+                                               std::string_view step_id);
 
 /// Roots that wait for a restart of their own, by position (spec 04a §8).
 std::vector<bool> dormant_roots(const run_context& run, const std::vector<bool>& in_dag);

@@ -1,12 +1,12 @@
 #include "runtime/engine/loop/failures.hpp"
 #include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/loop/foreach_again.hpp"
+#include "runtime/engine/loop/retry_queue.hpp"
 #include "runtime/engine/loop/seed.hpp"
 #include "runtime/engine/loop/while.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/subworkflow.hpp"
 #include "runtime/model/ids.hpp"
-#include "runtime/engine/loop/retry_queue.hpp"
 
 namespace tutti::engine {
 
@@ -124,7 +124,8 @@ void step_processor::on(const restart_iteration& x) {
   const auto is_set = is_target(x.restart);
   if (auto why = is_set ? refuse_retries(mem_, x.restart) : refuse_again(mem_, below, ctx_))
     return refuse_client(x.client, std::move(*why));
-  const auto what = is_set ? " for some of its iterations" : " for its iteration [" + std::to_string(target_of(below)) + "]";
+  const auto what = is_set ? " for some of its iterations"
+                           : " for its iteration [" + std::to_string(target_of(below)) + "]";
   if (auto& loop = *mem_.state.loop; is_set) {
     loop.last_run = std::max(loop.inline_run, loop.last_run) + 1;
     queue_retries(loop, x.restart, loop.last_run);

@@ -79,19 +79,18 @@ struct foreach_state {
   template <class self = foreach_state>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "inline_id", &self::inline_id),
-                      field(2, "inline_run", &self::inline_run), field(3, "total", &self::total),
-                      field(4, "next", &self::next), field(5, "limit", &self::limit),
-                      field(6, "strict", &self::strict), field(7, "succeeded", &self::succeeded),
-                      field(8, "failed", &self::failed), field(9, "stopped", &self::stopped),
-                      field(10, "timed_out", &self::timed_out),
-                      field(11, "running", &self::running), field(12, "seeded", &self::seeded),
-                      field(13, "leaves", &self::leaves),
-                      field(14, "ancestor_iterations", &self::ancestor_iterations),
-                      field(15, "target", &self::target), field(30, "again", &self::again),
-                      field(31, "last_run", &self::last_run),
-                      field(70, "with_errors", &self::with_errors),
-                      field(71, "failures_max", &self::failures_max), field(60, "retries", &self::retries));
+    return field_list(
+      field(1, "inline_id", &self::inline_id), field(2, "inline_run", &self::inline_run),
+      field(3, "total", &self::total), field(4, "next", &self::next),
+      field(5, "limit", &self::limit), field(6, "strict", &self::strict),
+      field(7, "succeeded", &self::succeeded), field(8, "failed", &self::failed),
+      field(9, "stopped", &self::stopped), field(10, "timed_out", &self::timed_out),
+      field(11, "running", &self::running), field(12, "seeded", &self::seeded),
+      field(13, "leaves", &self::leaves),
+      field(14, "ancestor_iterations", &self::ancestor_iterations),
+      field(15, "target", &self::target), field(30, "again", &self::again),
+      field(31, "last_run", &self::last_run), field(70, "with_errors", &self::with_errors),
+      field(71, "failures_max", &self::failures_max), field(60, "retries", &self::retries));
   }
 };
 

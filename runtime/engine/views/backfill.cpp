@@ -40,13 +40,16 @@ result<local_span> read_local_span(const std::string& name, const std::string& w
                       : shape == "0000-00-00t00:00:00"             ? 1
                                                                    : 0;
   digits.resize(14, '0');
-  const auto part = [&](std::size_t at, std::size_t size) { return std::stol(digits.substr(at, size)); };
+  const auto part = [&](std::size_t at, std::size_t size) {
+    return std::stol(digits.substr(at, size));
+  };
   std::int64_t day = 0;
   if (length == 0 || !model::day_number(part(0, 8), day) || day < 1 || part(8, 2) > 23
       || part(10, 2) > 59 || part(12, 2) > 59)
-    return error{ec::bad_request, name + " [" + written
-                                    + "] must be a day such as 2026-01-31, or a time without a zone "
-                                      "such as 2026-01-31T06:30, after 1970-01-01"};
+    return error{ec::bad_request,
+                 name + " [" + written
+                   + "] must be a day such as 2026-01-31, or a time without a zone "
+                     "such as 2026-01-31T06:30, after 1970-01-01"};
   const auto begin = day * backfill_day_s + part(8, 2) * 3600 + part(10, 2) * 60 + part(12, 2);
   return local_span{.begin = begin, .end = begin + length};
 }
@@ -162,13 +165,15 @@ std::string backfill_variant(const backfill_request& asked) {
 status find_backfill_run(const shard_reader& from, const std::string& workflow_id,
                          backfill_slot& slot) {
   const auto& reader = from.of(workflow_entity(workflow_id));
-  const auto known = read_row<rows::run_reference>(reader, rows::request(workflow_id, slot.request_id));
+  const auto known = read_row<rows::run_reference>(reader,
+                                                   rows::request(workflow_id, slot.request_id));
   if (!known)
     return known.error();
   if (!*known)
     return unit{};
   slot.instance_id = (*known)->instance_id;
-  const auto [begin, end] = rows::range_of_prefix(rows::runs_prefix('S', workflow_id, slot.instance_id));
+  const auto [begin, end]
+    = rows::range_of_prefix(rows::runs_prefix('S', workflow_id, slot.instance_id));
   const auto latest = read_last_row<run_summary>(reader, begin, end);
   if (!latest)
     return latest.error();
@@ -186,13 +191,15 @@ status find_backfill_run(const shard_reader& from, const std::string& workflow_i
 result<backfill_plan> plan_backfill(const shard_reader& from, backfill_request asked, time_ms now) {
   if (asked.run_params.contains("RUN_TS"))
     return error{ec::bad_request, "a backfill sets RUN_TS itself; leave that param out"};
-  const error unknown{ec::not_found, "Workflow [" + asked.workflow_id + "] has not been created yet or has been deleted"};
+  const error unknown{ec::not_found, "Workflow [" + asked.workflow_id
+                                       + "] has not been created yet or has been deleted"};
   const auto state = read_workflow(from, asked.workflow_id);
   if (!state || !*state)
     return state ? unknown : state.error();
   const auto& workflow = **state;
   backfill_plan plan{.asked = std::move(asked),
-                     .version = workflow.active_version != 0 ? workflow.active_version : workflow.latest_version};
+                     .version = workflow.active_version != 0 ? workflow.active_version
+                                                             : workflow.latest_version};
   if (const auto& strategy = workflow.snapshot.properties.run_strategy)
     plan.rule = strategy->rule;
   const auto version = read_version(from, workflow.workflow_id, plan.version);
@@ -201,7 +208,9 @@ result<backfill_plan> plan_backfill(const shard_reader& from, backfill_request a
   if (auto added = add_backfill_slots(from, plan, (*version)->workflow); !added)
     return added.error();
   if (plan.slots.size() > backfill_slots_max)
-    return error{ec::bad_request, "from [" + plan.asked.from + "] to [" + plan.asked.to + "] are more than " + std::to_string(backfill_slots_max) + " runs; backfill it in parts"};
+    return error{ec::bad_request, "from [" + plan.asked.from + "] to [" + plan.asked.to
+                                    + "] are more than " + std::to_string(backfill_slots_max)
+                                    + " runs; backfill it in parts"};
   const auto variant = backfill_variant(plan.asked);
   for (auto& slot : plan.slots) {
     if (!variant.empty())
@@ -216,11 +225,16 @@ result<backfill_plan> plan_backfill(const shard_reader& from, backfill_request a
 
 status check_backfill_strategy(const backfill_plan& plan) {
   using enum model::run_rule;
-  const auto missing = std::count_if(plan.slots.begin(), plan.slots.end(), [](const auto& x) { return x.state == backfill_state::missing; });
-  if (missing < 2 || (plan.rule != first_only && plan.rule != last_only && plan.rule != serial_latest_only))
+  const auto missing = std::count_if(plan.slots.begin(), plan.slots.end(), [](const auto& x) {
+    return x.state == backfill_state::missing;
+  });
+  if (missing < 2
+      || (plan.rule != first_only && plan.rule != last_only && plan.rule != serial_latest_only))
     return unit{};
-  return error{ec::conflict, "workflow [" + plan.asked.workflow_id + "] has the run strategy " + std::string{to_string(plan.rule)}
-                               + ", by which the runs of a backfill would stop one another; make it SEQUENTIAL or PARALLEL first"};
+  return error{ec::conflict, "workflow [" + plan.asked.workflow_id + "] has the run strategy "
+                               + std::string{to_string(plan.rule)}
+                               + ", by which the runs of a backfill would stop one another; make "
+                                 "it SEQUENTIAL or PARALLEL first"};
 }
 
 start_run backfill_start(const backfill_plan& plan, const backfill_slot& slot,

@@ -116,6 +116,18 @@ std::string_view other_actions(step_status x) {
 
 } // namespace
 
+status choose_version(restart_point& point, std::string version) {
+  point.order.version = restart_version{.name = std::move(version)};
+  const auto& restart = point.order.restart;
+  const auto in_loop = [](const auto& x) { return is_inline(x.workflow_id.value_or("")); };
+  if (!restart
+      || std::all_of(restart->restart_path.begin(), restart->restart_path.end() - 1, in_loop))
+    return unit{};
+  return error{ec::bad_request, "A subworkflow changes its version with its parent: restart ["
+                                  + point.run.workflow_id + "]["
+                                  + std::to_string(point.run.instance_id) + "] with a version"};
+}
+
 result<skip_point> find_skip_point(const shard_reader& from, model::restart_config wanted) {
   auto& node = wanted.restart_path.back();
   auto view = run_of_node(from, node);

@@ -19,6 +19,9 @@ struct restart_point {
 /// Errors: not_found; bad_request (a step that was not created, an instance that goes on).
 result<restart_point> find_restart_point(const shard_reader& from, model::restart_config wanted);
 
+/// A version is one of the workflow where the restart begins, so a subworkflow cannot name one.
+status choose_version(restart_point& point, std::string version);
+
 /// How a step is skipped (spec 04d §4).
 struct skip_point {
   run_name run;

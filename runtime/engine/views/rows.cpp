@@ -1,9 +1,9 @@
 #include "runtime/engine/views/rows.hpp"
 
+#include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/views/run_pages.hpp"
 #include "runtime/model/json.hpp"
-#include "runtime/engine/loop/foreach.hpp"
 
 #include <algorithm>
 
@@ -188,7 +188,8 @@ step_brief brief_of(const step_state& attempt) {
 run_name run_of_iteration(const foreach_state& loop, std::int64_t number) {
   // Those that began again have runs of their own numbers, and a restart of some iterations keeps
   // the earlier runs of the others.
-  const auto may_be_kept = (loop.target != 0 || loop.retries) && number != loop.target && has_ended(loop, number);
+  const auto may_be_kept = (loop.target != 0 || loop.retries) && number != loop.target
+                           && has_ended(loop, number);
   return {loop.inline_id, number, loop.last_run == 0 && !may_be_kept ? loop.inline_run : 0};
 }
 

@@ -18,6 +18,12 @@ bool names_iterations(const verb& x, const arguments& given);
 /// Runs the verb on the iteration, or in its form for many iterations. @pre `names_iterations`
 exit_code act_on_iterations(const verb& x, invocation call);
 
+/// Of an element of `…/progress`.
+bool is_loop_step(const json_value& progress);
+
+/// `store=318,sku=1042`, safe for a terminal.
+std::string loop_params_text(const json_value& values);
+
 /// A step that has failed, or a loop in which something has.
 struct failed_step {
   step_place place;

@@ -29,7 +29,8 @@ struct list_request {
   std::int64_t offset = 0; ///< elements to skip, behind the cursor if there is one
 };
 
-views::json_result list_json(const shard_reader& from, loop_snapshot loop, const list_request& asked);
+views::json_result list_json(const shard_reader& from, loop_snapshot loop,
+                             const list_request& asked);
 
 /// Says where in the user's code the attempt with this uuid has failed; empty if it cannot tell.
 using place_finder = std::function<std::string(const std::string& step_uuid)>;

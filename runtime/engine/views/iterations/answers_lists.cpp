@@ -1,4 +1,5 @@
 #include "runtime/base/text.hpp"
+#include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/views/iterations/answers.hpp"
 #include "runtime/engine/views/iterations/causes.hpp"
 #include "runtime/engine/views/iterations/durations.hpp"
@@ -6,7 +7,6 @@
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/decimals.hpp"
 #include "runtime/model/json.hpp"
-#include "runtime/engine/step/failure.hpp"
 
 #include <algorithm>
 
@@ -104,7 +104,8 @@ private:
     out["workflow_run_id"] = steps->back().step.run_id;
     out["step_id"] = step->step.step_id;
     out["tries"] = tries;
-    NODE
+    if (leaf->attempt.process)
+      out["node"] = leaf->attempt.process->node;
     if (has_failed(leaf->attempt) && loop_.statuses.of(number) >= code::retrying) {
       out["message"] = cause_line(failure_text(leaf->attempt));
       out["failed_step"] = json::object{{"workflow_id", leaf->step.workflow_id},
@@ -250,7 +251,8 @@ views::json_result failures_json(const shard_reader& from, const loop_snapshot& 
     auto group = cause_json(x, *axes);
     const auto* step = samples->front().as_object().if_contains("failed_step");
     if (step != nullptr && groups.size() < places_max)
-      if (const auto place = find_place(std::string{step->at("step_uuid").as_string()}); !place.empty())
+      if (const auto place = find_place(std::string{step->at("step_uuid").as_string()});
+          !place.empty())
         group["place"] = place;
     group["samples"] = std::move(*samples);
     groups.push_back(std::move(group));

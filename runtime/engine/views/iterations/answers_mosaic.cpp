@@ -1,7 +1,7 @@
 #include "runtime/base/base64.hpp"
+#include "runtime/engine/loop/digest.hpp"
 #include "runtime/engine/views/iterations/answers.hpp"
 #include "runtime/engine/views/iterations/durations.hpp"
-#include "runtime/engine/loop/digest.hpp"
 #include "runtime/engine/views/rows.hpp"
 
 #include <algorithm>

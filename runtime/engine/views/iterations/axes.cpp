@@ -1,10 +1,10 @@
 #include "runtime/engine/views/iterations/axes.hpp"
 
 #include "runtime/base/text.hpp"
-#include "runtime/engine/views/iterations/iteration_rows.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/views/iterations/iteration_rows.hpp"
 #include "runtime/params/iterations.hpp"
 
 #include <algorithm>
@@ -228,7 +228,8 @@ std::string scalar_text(const model::value& x) {
   const auto is_handy = std::abs(*real) >= 1e-9 && std::abs(*real) < 1e18;
   std::array<char, 64> digits{};
   const auto written = std::to_chars(digits.begin(), digits.end(), *real,
-                                     is_handy ? std::chars_format::fixed : std::chars_format::general);
+                                     is_handy ? std::chars_format::fixed
+                                              : std::chars_format::general);
   return {digits.data(), written.ptr};
 }
 

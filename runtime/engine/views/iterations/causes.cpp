@@ -1,7 +1,7 @@
 #include "runtime/engine/views/iterations/causes.hpp"
 
-#include "runtime/engine/views/iterations/iteration_rows.hpp"
 #include "runtime/engine/step/failure.hpp"
+#include "runtime/engine/views/iterations/iteration_rows.hpp"
 
 #include <algorithm>
 #include <map>

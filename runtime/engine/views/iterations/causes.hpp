@@ -1,7 +1,7 @@
 #pragma once
 
-#include "runtime/engine/views/iterations/loop_snapshot.hpp"
 #include "runtime/engine/loop/digest.hpp"
+#include "runtime/engine/views/iterations/loop_snapshot.hpp"
 
 #include <string>
 #include <vector>

@@ -155,14 +155,15 @@ std::string rank_text(const iteration_path& path) {
   std::string out;
   for (const auto number : path) {
     const auto digits = std::to_string(number);
-    out.append(out.empty() ? "" : "-").append(1, "0123456789ABCDEFGHIJK"[digits.size()]).append(digits);
+    out.append(out.empty() ? "" : "-")
+      .append(1, "0123456789ABCDEFGHIJK"[digits.size()])
+      .append(digits);
   }
   return out;
 }
 
-result<std::optional<nested_step>> find_nested_step(const shard_reader& from,
-                                                    const views::run_name& run,
-                                                    const std::string& step_id) {
+result<std::optional<nested_step>>
+find_nested_step(const shard_reader& from, const views::run_name& run, const std::string& step_id) {
   const auto view = views::read_run(from, run);
   if (!view && view.error().code != ec::not_found)
     return view.error();

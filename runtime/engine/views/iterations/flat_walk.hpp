@@ -24,9 +24,8 @@ struct nested_step {
 };
 
 /// Nothing if the run has no such step in a loop, or if that loop has not begun.
-result<std::optional<nested_step>> find_nested_step(const shard_reader& from,
-                                                    const views::run_name& run,
-                                                    const std::string& step_id);
+result<std::optional<nested_step>>
+find_nested_step(const shard_reader& from, const views::run_name& run, const std::string& step_id);
 
 struct walk_request {
   /// Which iterations of the loop at a depth to enter.

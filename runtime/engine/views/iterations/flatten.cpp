@@ -92,8 +92,9 @@ json::value flat_page_json(std::vector<model::step_iteration> found, const flat_
                     {"has_previous_page", asked.backwards ? more : !asked.cursor.empty()},
                     {"has_next_page", asked.backwards ? !asked.cursor.empty() : more},
                     {"start_index", nullptr}};
-  return json::object{
-    {"page_info", std::move(info)}, {"total_count", found.size()}, {"elements", std::move(elements)}};
+  return json::object{{"page_info", std::move(info)},
+                      {"total_count", found.size()},
+                      {"elements", std::move(elements)}};
 }
 
 // -- summary --------------------------------------------------------------------------------------
@@ -101,7 +102,28 @@ json::value flat_page_json(std::vector<model::step_iteration> found, const flat_
 /// Maestro's order of attention, the least first.
 std::ptrdiff_t flat_priority(const model::step_iteration& x) {
   using enum model::step_status;
-  constexpr std::array order{succeeded, unsatisfied, not_created, disabled, skipped, finishing, starting, initialized, created, completed_with_error, stopped, running, waiting_for_permits, evaluating_params, waiting_for_signals, timed_out, internally_failed, fatally_failed, platform_failed, user_failed, timeout_failed, paused};
+  constexpr std::array order{succeeded,
+                             unsatisfied,
+                             not_created,
+                             disabled,
+                             skipped,
+                             finishing,
+                             starting,
+                             initialized,
+                             created,
+                             completed_with_error,
+                             stopped,
+                             running,
+                             waiting_for_permits,
+                             evaluating_params,
+                             waiting_for_signals,
+                             timed_out,
+                             internally_failed,
+                             fatally_failed,
+                             platform_failed,
+                             user_failed,
+                             timeout_failed,
+                             paused};
   return std::find(order.begin(), order.end(), x.step_runtime_state->status) - order.begin();
 }
 
@@ -204,9 +226,10 @@ views::json_result flat_iteration(const shard_reader& from, const views::run_nam
   const auto step = find_nested_step(from, run, step_id);
   if (!step)
     return step.error();
-  views::json_result out = error{
-    ec::not_found, "step " + to_string(step_entity(run.workflow_id, run.instance_id, run.run_id, step_id))
-                     + " has no iteration [" + id + "]"};
+  views::json_result out
+    = error{ec::not_found,
+            "step " + to_string(step_entity(run.workflow_id, run.instance_id, run.run_id, step_id))
+              + " has no iteration [" + id + "]"};
   const auto path = read_iteration_path(id, 0);
   if (!*step || !path || path->size() != (*step)->step_ids.size())
     return out;

@@ -100,10 +100,11 @@ result<std::vector<latest_attempt>> read_steps(const shard_reader& from,
     keep_latest(out, run.workflow_id, numbers_in(key), std::move(row));
     return true;
   };
-  auto scanned = scan_rows<step_state>(
-    from.of(instance_entity(run.workflow_id, run.instance_id, run.run_id)),
-    rows::steps_prefix(run.workflow_id, run.instance_id, 1),
-    rows::steps_prefix(run.workflow_id, run.instance_id, run.run_id + 1), take);
+  auto scanned
+    = scan_rows<step_state>(from.of(instance_entity(run.workflow_id, run.instance_id, run.run_id)),
+                            rows::steps_prefix(run.workflow_id, run.instance_id, 1),
+                            rows::steps_prefix(run.workflow_id, run.instance_id, run.run_id + 1),
+                            take);
   if (!scanned)
     return scanned.error();
   return out;
@@ -112,8 +113,10 @@ result<std::vector<latest_attempt>> read_steps(const shard_reader& from,
 result<bool> scan_run_states(const shard_reader& from, const loop_snapshot& loop,
                              const interval_set& which,
                              const std::function<void(std::int64_t, const run_state&)>& visit) {
-  return scan_iterations<run_state>(
-    from, 'i', loop, which, [&](const key_numbers& key, run_state&& row) { visit(key.number, row); });
+  return scan_iterations<run_state>(from, 'i', loop, which,
+                                    [&](const key_numbers& key, run_state&& row) {
+                                      visit(key.number, row);
+                                    });
 }
 
 result<std::map<std::int64_t, model::value_map>>

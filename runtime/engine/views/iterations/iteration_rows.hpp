@@ -1,8 +1,8 @@
 #pragma once
 
-#include "runtime/engine/views/iterations/loop_snapshot.hpp"
 #include "runtime/engine/loop/digest.hpp"
 #include "runtime/engine/run/state.hpp"
+#include "runtime/engine/views/iterations/loop_snapshot.hpp"
 
 #include <functional>
 #include <map>
@@ -25,7 +25,8 @@ result<steps_by_iteration> read_steps(const shard_reader& from, const loop_snaps
                                       const interval_set& which);
 
 /// The same for one instance of any workflow, up to its run `run.run_id`.
-result<std::vector<latest_attempt>> read_steps(const shard_reader& from, const views::run_name& run);
+result<std::vector<latest_attempt>> read_steps(const shard_reader& from,
+                                               const views::run_name& run);
 
 /// Visits each run of the iterations, the latest last. False if it has ended at the same bound.
 result<bool> scan_run_states(const shard_reader& from, const loop_snapshot& loop,

@@ -1,8 +1,8 @@
 #include "runtime/engine/views/iterations/loop_snapshot.hpp"
 
 #include "runtime/base/text.hpp"
-#include "runtime/engine/views/iterations/iteration_rows.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
+#include "runtime/engine/views/iterations/iteration_rows.hpp"
 #include "runtime/engine/views/rows.hpp"
 
 #include <algorithm>
@@ -145,8 +145,8 @@ result<loop_snapshot> read_loop(const shard_reader& from, const views::run_name&
 
 status find_waiting(const shard_reader& from, loop_snapshot& loop, const interval_set& among) {
   using enum model::step_status;
-  const auto steps
-    = read_steps(from, loop, set_intersection(loop.statuses[code::in_progress], among));
+  const auto steps = read_steps(from, loop,
+                                set_intersection(loop.statuses[code::in_progress], among));
   if (!steps)
     return steps.error();
   interval_set waiting;
