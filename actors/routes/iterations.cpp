@@ -83,7 +83,7 @@ views::json_result loop_failures(const api_deps& deps, const request& asked, par
   return iterations::failures_json(deps.rows, call->loop, *size, [&](const std::string& uuid) {
     // A log that fills the limit may end in another traceback than the one that was read.
     constexpr std::int64_t bytes_max = 262'144;
-    const auto log = deps.read_log(uuid, true, 0, bytes_max);
+    const auto log = deps.node->read_log(uuid, true, 0, bytes_max);
     return log && log->next_offset < bytes_max ? iterations::place_in_traceback(log->text) : "";
   });
 }
@@ -102,7 +102,7 @@ struct loop_stream {
 
 void send_loop_events(const std::shared_ptr<loop_stream>& x) {
   const auto& deps = *x->deps;
-  if (x->to.client_gone() || deps.ending())
+  if (x->to.client_gone() || deps.node->ending())
     return x->to.close();
   const auto session = deps.read_session ? deps.read_session(nullptr) : nullptr;
   const auto events = x->changes.look(deps.rows, deps.now());
@@ -156,11 +156,15 @@ result<iterations::restart_plan> plan_loop_restart(const api_deps& deps, loop_ca
                                   how == "RESTART_FROM_BEGINNING");
 }
 
-response iterations_restarted(std::int64_t count, const views::run_name& run) {
-  return json_response(boost::json::object{{"restarted", count},
-                                           {"workflow_id", run.workflow_id},
-                                           {"workflow_instance_id", run.instance_id},
-                                           {"workflow_run_id", run.run_id}});
+response iterations_restarted(std::int64_t count, const views::run_name& run,
+                              std::int64_t version = 0) {
+  boost::json::object out{{"restarted", count},
+                          {"workflow_id", run.workflow_id},
+                          {"workflow_instance_id", run.instance_id},
+                          {"workflow_run_id", run.run_id}};
+  if (version != 0)
+    out["workflow_version_id"] = version;
+  return json_response(out);
 }
 
 void restart_iterations(const api_deps& deps, const request& asked, const responder& to) {
@@ -187,7 +191,8 @@ void restart_iterations(const api_deps& deps, const request& asked, const respon
            [to, count = plan->count](const result<engine::answer>& got) {
              if (const auto* run = got ? std::get_if<engine::started>(&*got) : nullptr)
                to(iterations_restarted(run->status == engine::start_status::stopped ? 0 : count,
-                                       {run->workflow_id, run->instance_id, run->run_id}));
+                                       {run->workflow_id, run->instance_id, run->run_id},
+                                       run->version_id));
              else
                to(got ? answer_of(*got) : to_response(got.error()));
            });

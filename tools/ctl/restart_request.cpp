@@ -6,8 +6,6 @@
 
 namespace tutti::ctl {
 
-namespace {
-
 void tell_newer_version(const invocation& call, const json_value& restarted) {
   const auto id = text_of(restarted, "workflow_id");
   const auto latest = call.link().get(workflow_path(id) + "/versions/latest");
@@ -20,8 +18,6 @@ void tell_newer_version(const invocation& call, const json_value& restarted) {
              << ". To use it when this run has ended: tutti restart " << one_line(id) << " "
              << number_of(restarted, "workflow_instance_id") << " --version latest\n";
 }
-
-} // namespace
 
 result<json_value> send_restart(const invocation& call, const address& target) {
   const auto instance = instance_path(target.workflow_id, target.instance_id);

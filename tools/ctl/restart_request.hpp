@@ -10,4 +10,7 @@ namespace tutti::ctl {
 /// instance
 result<json_value> send_restart(const invocation& call, const address& target);
 
+/// Says so on standard error if the answer to a restart names a version that is not the newest.
+void tell_newer_version(const invocation& call, const json_value& restarted);
+
 } // namespace tutti::ctl

@@ -1,8 +1,8 @@
 #include "tools/ctl/verbs.hpp"
 
 #include "config/options/nearest.hpp"
-#include "tools/ctl/verbs/on_call.hpp"
 #include "tools/ctl/verbs/iterations.hpp"
+#include "tools/ctl/verbs/on_call.hpp"
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 #include "runtime/base/text.hpp"
-#include "tools/ctl/verbs.hpp"
 #include "tools/ctl/verbs/iterations.hpp"
+#include "tools/ctl/verbs/on_call.hpp"
 
 namespace tutti::ctl {
 
@@ -54,12 +54,8 @@ result<step_place> place_of_errors(const server_link& link, nested_address asked
 }
 
 exit_code errors_verb(const invocation& call) {
-  if (call.given.words.empty()) {
-    for (const auto& x : verb_table())
-      if (x.name == "failed")
-        return x.act(call);
-    return report_usage(call.err(), "errors", "ID is missing");
-  }
+  if (call.given.words.empty())
+    return failed_verb(call);
   const auto asked = read_nested_address(call.given.words);
   if (!asked)
     return report_usage(call.err(), "errors", asked.error().message);
@@ -151,7 +147,7 @@ verb errors_entry() {
     "[ID [INSTANCE [STEP]]]",
     0,
     3,
-    {},
+    {{"since", 0, "TIME", "without ID: failures since then, as for 'failed'"}},
     "tell what has failed in a run, grouped by cause",
     "  Iterations of a loop that failed in the same step with the same message, numbers apart,\n"
     "  are one cause. Without ID it lists the failed runs of all workflows, as 'failed' does.\n",

@@ -2,6 +2,7 @@
 
 #include "config/options/values.hpp"
 #include "tools/ctl/paging.hpp"
+#include "tools/ctl/restart_request.hpp"
 #include "tools/ctl/step_log.hpp"
 
 #include <algorithm>
@@ -133,13 +134,13 @@ exit_code restart_chosen_iterations(const invocation& call, const step_place& lo
     return report(call, answer.error(), "tutti errors '" + loop.shown + "'");
   const auto count = number_of(*answer, "restarted");
   const auto instance = loop.shown.substr(0, loop.shown.find('/', loop.shown.find('/') + 1));
-  const auto note = text_of(*answer, "info");
+  if (!call.given.has("version"))
+    tell_newer_version(call, *answer);
   print(call, *answer,
         count == 0 ? "nothing restarted: no failed or stopped iteration of " + loop.shown
                        + " fits; --from-beginning also takes those that succeeded\n"
-                   : "restarted " + counted(count, "iteration") + " of " + loop.shown + "\n"
-                       + (note.empty() ? "" : one_line(note) + "\n") + "Next: tutti watch "
-                       + instance + "\n");
+                   : "restarted " + counted(count, "iteration") + " of " + loop.shown
+                       + "\nNext: tutti watch " + instance + "\n");
   return exit_code::ok;
 }
 
