@@ -33,9 +33,10 @@ bool needs_newer_runs(const message& x) {
 }
 
 /// An older leader would drop the property from the row.
-bool sets_retention(const message& x) {
+bool sets_newer_properties(const message& x) {
   auto sets = [](const auto* order) {
-    return order && order->request.properties && order->request.properties->retention;
+    return order && order->request.properties
+           && (order->request.properties->retention || order->request.properties->due);
   };
   return sets(std::get_if<push_definition>(&x)) || sets(std::get_if<change_properties>(&x));
 }
@@ -58,7 +59,8 @@ std::uint64_t protocol_of(const message& x) {
   constexpr std::size_t known_to_second = 69;
   static_assert(
     std::is_same_v<std::variant_alternative_t<known_to_second - 1, message>, pause_workflow>);
-  if (x.index() >= known_to_second || sets_retention(x) || needs_newer_runs(x) || runs_in_gaps(x))
+  if (x.index() >= known_to_second || sets_newer_properties(x) || needs_newer_runs(x)
+      || runs_in_gaps(x))
     return 3;
   if (x.index() >= known_to_first)
     return 2;
