@@ -28,7 +28,14 @@ result<json_value> send_restart(const invocation& call, const address& target) {
   if (call.given.has("version"))
     body["version"] = call.given.text("version");
   if (call.given.has("param")) {
-    auto params = read_params(call.given.all("param"));
+    const auto run = call.link().get(instance + "?enriched=false");
+    if (!run)
+      return run.error();
+    const auto version = call.given.has("version") ? call.given.text("version")
+                                                   : text_of(*run, "workflow_version_id");
+    auto params
+      = read_params(call.given.all("param"),
+                    declared_params(call.link(), target.workflow_id, version, target.step_id));
     if (!params)
       return params.error();
     body[of_step ? "step_run_params" : "run_params"] = std::move(*params);
