@@ -1,0 +1,29 @@
+import { askUserName, confirm, failure, toast, type Question } from '../lib/feedback';
+import { userName } from '../lib/settings';
+import { queryClient } from './queries';
+
+export interface Action {
+  /** Makes the change, and returns what the toast says. */
+  run: () => Promise<string>;
+  /** Asked first, where something would be lost. */
+  confirm?: Question;
+  /** Shows a refusal in place; by default it appears at the foot of the window. */
+  onError?: (error: unknown) => void;
+}
+
+/** Makes a change in the user's name and renews the page. Returns whether it was made. */
+export async function perform(action: Action): Promise<boolean> {
+  if (!userName.get() && !(await askUserName())) return false;
+  if (action.confirm && !(await confirm(action.confirm))) return false;
+  failure.set(undefined);
+  try {
+    toast(await action.run());
+    return true;
+  } catch (error) {
+    if (action.onError) action.onError(error);
+    else failure.set({ error, retry: () => void perform({ run: action.run }) });
+    return false;
+  } finally {
+    void queryClient.invalidateQueries();
+  }
+}

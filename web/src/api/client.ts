@@ -1,0 +1,107 @@
+import { parseJson, toJson } from '../lib/json';
+import { queryString, type Query } from '../lib/links';
+import { userName } from '../lib/settings';
+import { createStore } from '../lib/store';
+import type { RunRef } from './types';
+
+const BASE = '/api/v3';
+
+/** A template tag that encodes what is put into a path. */
+export const path = (texts: TemplateStringsArray, ...parts: (string | number)[]) =>
+  String.raw(texts, ...parts.map(encodeURIComponent));
+
+export const instancePath = (run: Omit<RunRef, 'workflow_run_id'>) =>
+  path`/workflows/${run.workflow_id}/instances/${run.workflow_instance_id}`;
+export const runPath = (run: RunRef) => `${instancePath(run)}/runs/${run.workflow_run_id}`;
+export const stepPath = (run: RunRef, step: string) => runPath(run) + path`/steps/${step}`;
+
+export const apiUrl = (route: string, query?: Query) =>
+  (route.startsWith(`${BASE}/`) ? '' : BASE) + route + queryString(query);
+
+interface Problem {
+  detail?: string;
+  message?: string;
+  errors?: string[];
+  retryable?: boolean;
+}
+
+export class ApiError extends Error {
+  readonly errors: string[];
+  readonly retryable: boolean;
+
+  /** The status is 0 if no answer came. */
+  constructor(
+    readonly status: number,
+    readonly body: Problem,
+  ) {
+    super(body.detail ?? body.message ?? `The server answered with status ${status}.`);
+    this.errors = body.errors ?? [];
+    this.retryable = body.retryable ?? (status === 0 || status >= 502);
+  }
+}
+
+/** Since when the event stream is lost. Reads accept old data for that time. */
+export const lostSince = createStore<number | undefined>(undefined);
+/** How far back answers from copies without a leader may date, by their header `Age`. */
+export const staleSince = createStore<number | undefined>(undefined);
+let staleTimer: ReturnType<typeof setTimeout>;
+
+function noteAge(seconds: number) {
+  if (!seconds) return;
+  staleSince.set(Date.now() - seconds * 1000);
+  clearTimeout(staleTimer);
+  staleTimer = setTimeout(() => staleSince.set(undefined), 12_000);
+}
+
+interface Options {
+  query?: Query;
+  /** A text goes as YAML, anything else as JSON. */
+  body?: unknown;
+  signal?: AbortSignal;
+}
+
+/** Returns the JSON of the answer, its text if it is no JSON, or null if it is empty. */
+export async function request<T>(
+  method: string,
+  route: string,
+  { query, body, signal }: Options = {},
+) {
+  const headers = new Headers({ Accept: 'application/json, application/problem+json, */*' });
+  if (method !== 'GET') {
+    // Headers hold bytes, so the name goes as its UTF-8.
+    headers.set(
+      'user',
+      String.fromCharCode(...new TextEncoder().encode(userName.get() || 'anonymous')),
+    );
+    headers.set('Content-Type', typeof body === 'string' ? 'application/yaml' : 'application/json');
+  }
+  const sent = body === undefined || typeof body === 'string' ? body : toJson(body);
+  const response = await fetch(apiUrl(route, query), { method, headers, body: sent, signal }).catch(
+    (error: unknown) => {
+      throw signal?.aborted ? error : new ApiError(0, { detail: 'The server does not answer.' });
+    },
+  );
+  const text = await response.text();
+  const json = text && response.headers.get('Content-Type')?.includes('json');
+  if (!response.ok) throw new ApiError(response.status, json ? (parseJson(text) as Problem) : {});
+  noteAge(Number(response.headers.get('Age')));
+  return (json ? parseJson(text) : text || null) as T;
+}
+
+/** Reads, and falls back to the node's own copies while a shard has no leader. */
+export async function get<T>(route: string, query?: Query, signal?: AbortSignal) {
+  if (!lostSince.get() && !staleSince.get()) {
+    try {
+      return await request<T>('GET', route, { query, signal });
+    } catch (error) {
+      if (!(error instanceof ApiError && error.status === 503)) throw error;
+    }
+  }
+  return request<T>('GET', route, { query: { ...query, stale: true }, signal });
+}
+
+/** A random UUID. `crypto.randomUUID` is missing on pages that come over plain HTTP. */
+export const newRequestId = () =>
+  'xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx'.replace(/x/g, () =>
+    ((crypto.getRandomValues(new Uint8Array(1))[0] ?? 0) % 16).toString(16),
+  );

@@ -1,0 +1,69 @@
+import { failure, openQuestion, toastText } from '../lib/feedback';
+import { useStore } from '../lib/store';
+import { Dialog } from '../ui/Dialog';
+import { ErrorNote } from '../ui/states';
+
+/** The toast, the last refusal, and the question that waits for an answer. */
+export function Feedback() {
+  const text = useStore(toastText);
+  const failed = useStore(failure);
+  return (
+    <>
+      <div id="toast" role="status" className={text && 'on'}>
+        {text}
+      </div>
+      {failed && (
+        <div className="failure">
+          <ErrorNote {...failed}>
+            <button className="btn small" onClick={() => failure.set(undefined)}>
+              Dismiss
+            </button>
+          </ErrorNote>
+        </div>
+      )}
+      <QuestionDialog />
+    </>
+  );
+}
+
+function QuestionDialog() {
+  const question = useStore(openQuestion);
+  if (!question) return null;
+  const { title, text, verb, field } = question;
+  const close = (answer?: string) => {
+    openQuestion.set(undefined);
+    question.answer(answer);
+  };
+  return (
+    <Dialog key={title} label={title} onClose={() => close()}>
+      <form
+        className="form"
+        onSubmit={(event) => {
+          event.preventDefault();
+          close(String(new FormData(event.currentTarget).get('answer') ?? '').trim());
+        }}
+      >
+        <h2>{title}</h2>
+        <p className="soft">{text}</p>
+        {field && (
+          <input
+            className="field"
+            name="answer"
+            aria-label={field.label}
+            placeholder={field.label}
+            defaultValue={field.value}
+            maxLength={100}
+            pattern=".*\S.*"
+            required
+          />
+        )}
+        <div className="row buttons">
+          <button type="button" className="btn" onClick={() => close()}>
+            Cancel
+          </button>
+          <button className="btn primary">{verb}</button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}

@@ -1,0 +1,36 @@
+import { Outlet } from '@tanstack/react-router';
+import { useEffect } from 'react';
+import { useLiveUpdates } from '../api/live';
+import { handleKey } from '../lib/commands';
+import { timeZone } from '../lib/settings';
+import { useStore } from '../lib/store';
+import { followLink } from '../lib/url';
+import { Feedback } from './Feedback';
+import { Palette, paletteOpen } from './Palette';
+import { Sidebar } from './Sidebar';
+
+/** What stays while pages come and go. */
+export function Frame() {
+  const zone = useStore(timeZone);
+  const searching = useStore(paletteOpen);
+  useLiveUpdates();
+  useEffect(() => {
+    const listening = new AbortController();
+    const { signal } = listening;
+    addEventListener('click', followLink, { signal });
+    addEventListener('keydown', (event) => handleKey(event, () => paletteOpen.set(true)), {
+      signal,
+    });
+    return () => listening.abort();
+  }, []);
+  return (
+    <>
+      <Sidebar />
+      <main key={zone}>
+        <Outlet />
+      </main>
+      {searching && <Palette />}
+      <Feedback />
+    </>
+  );
+}

@@ -1,0 +1,25 @@
+const PATHS = {
+  home: 'M2.5 7 8 2.5 13.5 7v6.5h-4V10h-3v3.5h-4z',
+  flow: 'M1.8 2.5h4.5v4H1.8zM9.7 9.5h4.5v4H9.7zM4 6.5v3a2 2 0 0 0 2 2h3.7',
+  signal:
+    'M8 6.4a1.6 1.6 0 1 0 .01 0M4.8 11.2a4.5 4.5 0 0 1 0-6.4M11.2 4.8a4.5 4.5 0 0 1 0 6.4M2.7 13.3a7.5 7.5 0 0 1 0-10.6M13.3 2.7a7.5 7.5 0 0 1 0 10.6',
+  edit: 'm10.8 2.7 2.5 2.5L5.5 13l-3.2.7.7-3.2z',
+  nodes: 'M2 2.5h12V7H2zM2 9h12v4.5H2zM4.7 4.8h.1M4.7 11.3h.1',
+  sun: 'M8 5.2a2.8 2.8 0 1 0 .01 0M8 1.5v1.2M8 13.3v1.2M1.5 8h1.2M13.3 8h1.2M3.4 3.4l.9.9M11.7 11.7l.9.9M12.6 3.4l-.9.9M4.3 11.7l-.9.9',
+};
+
+export function Icon({ name }: { name: keyof typeof PATHS }) {
+  return (
+    <svg
+      viewBox="0 0 16 16"
+      fill="none"
+      stroke="currentColor"
+      strokeWidth="1.5"
+      strokeLinecap="round"
+      strokeLinejoin="round"
+      aria-hidden="true"
+    >
+      <path d={PATHS[name]} />
+    </svg>
+  );
+}

@@ -1,0 +1,121 @@
+import { useLocation } from '@tanstack/react-router';
+import { useApi } from '../api/queries';
+import type { Paged } from '../api/types';
+import { askUserName } from '../lib/feedback';
+import { count } from '../lib/format';
+import { workflowHref } from '../lib/links';
+import { pins, userName } from '../lib/settings';
+import { useStore } from '../lib/store';
+import { Glyph } from '../ui/status';
+import { Icon } from './Icon';
+
+/** The sidebar is on every page, so it does not follow each event of a busy server. */
+const SLOWLY = { live: false, everyMs: 15_000 };
+
+export function Sidebar() {
+  const section = useLocation({ select: ({ pathname }) => pathname.split('/')[1] });
+  const pinned = useStore(pins).split(' ').filter(Boolean);
+  const attention = useApi<{ counts: { attention: number } }>('/attention', {
+    query: { first: 1 },
+    ...SLOWLY,
+  }).data?.counts.attention;
+  const workflows = useApi<Paged<unknown>>('/workflows', {
+    query: { first: 1 },
+    live: false,
+    everyMs: 60_000,
+  }).data?.total_count;
+  const item = (root: string) => ({
+    className: 'i',
+    href: `/${root}`,
+    'aria-current': root === (section === 'new' ? 'edit' : section) ? ('page' as const) : undefined,
+  });
+  return (
+    <nav className="nav" aria-label="Main">
+      <button
+        className="btn to-content"
+        onClick={() => document.getElementById('content')?.focus()}
+      >
+        Skip to content
+      </button>
+      <a className="logo" href="/">
+        <img src="/icon.svg" width="20" height="20" alt="" />
+        Tutti
+      </a>
+      <a {...item('')}>
+        <Icon name="home" />
+        Home{!!attention && <span className="n bad">{count(attention)}</span>}
+      </a>
+      <a {...item('w')}>
+        <Icon name="flow" />
+        Workflows{!!workflows && <span className="n">{count(workflows)}</span>}
+      </a>
+      <a {...item('s')}>
+        <Icon name="signal" />
+        Signals
+      </a>
+      <a {...item('edit')}>
+        <Icon name="edit" />
+        Editor
+      </a>
+      <a {...item('cluster')}>
+        <Icon name="nodes" />
+        Cluster
+      </a>
+      {pinned.length > 0 && (
+        <div className="pins">
+          <h2>Pinned</h2>
+          {pinned.map((id) => (
+            <Pin key={id} id={id} />
+          ))}
+        </div>
+      )}
+      <Foot />
+    </nav>
+  );
+}
+
+function Pin({ id }: { id: string }) {
+  const { data } = useApi<Paged<{ status: string }>>('/runs', {
+    query: { workflow: id, first: 1 },
+    ...SLOWLY,
+  });
+  return (
+    <a className="i" href={workflowHref(id)} title={id}>
+      <Glyph status={data?.elements[0]?.status ?? 'NOT_CREATED'} />
+      <span className="cut">{id}</span>
+    </a>
+  );
+}
+
+function Foot() {
+  const user = useStore(userName);
+  const { data, isError } = useApi<{ version: string; node: number; trouble?: string }>(
+    '/node',
+    SLOWLY,
+  );
+  const troubled = isError || !!data?.trouble;
+  return (
+    <div className="foot">
+      {data && (
+        <a className="row" href="/cluster" title={data.trouble}>
+          <i className={`g ${troubled ? 'fail' : 'ok'}`} />
+          Node {data.node} {troubled ? 'has trouble' : 'is well'}
+        </a>
+      )}
+      <div className="dim">
+        <button title="Change your name" onClick={() => void askUserName()}>
+          {user || 'No name yet'}
+        </button>
+        {data && (
+          <>
+            {' '}
+            ·{' '}
+            <a href="/licenses.txt" target="_blank" title="Licences of the libraries">
+              version {data.version}
+            </a>
+          </>
+        )}
+      </div>
+    </div>
+  );
+}

@@ -1,0 +1,138 @@
+import { useQuery } from '@tanstack/react-query';
+import { get, path, stepPath } from '../api/client';
+import { useApi } from '../api/queries';
+import type { Iteration, Paged, Progress, RunRef } from '../api/types';
+import { currentCommands, type PageCommand } from '../lib/commands';
+import { askUserName } from '../lib/feedback';
+import { useDebounced } from '../lib/hooks';
+import {
+  below,
+  parsePlace,
+  placeHref,
+  placeName,
+  runHref,
+  signalHref,
+  workflowHref,
+  type Place,
+} from '../lib/links';
+import { timeZone, toggleTheme } from '../lib/settings';
+import { navigate } from '../lib/url';
+
+export interface Item extends PageCommand {
+  hint?: string;
+  status?: string;
+}
+
+const FEW = 5;
+
+const link = (label: string, href: string, hint: string, status?: string): Item => ({
+  label,
+  hint,
+  status,
+  run: () => navigate(href),
+});
+
+const everywhere = (): Item[] => [
+  link('Home', '/', 'page'),
+  link('Workflows', '/w', 'page'),
+  link('Signals', '/s', 'page'),
+  link('Editor', '/edit', 'page'),
+  link('Cluster and nodes', '/cluster', 'page'),
+  link('New workflow from a template', '/new', 'page'),
+  timeZone.get()
+    ? { label: 'Show local times, not UTC', run: () => timeZone.set('') }
+    : { label: 'Show times in UTC', run: () => timeZone.set('UTC') },
+  { label: 'Switch between light and dark theme', run: toggleTheme },
+  { label: 'Change your name', run: () => void askUserName() },
+];
+
+async function iterationsIn(place: Place, where: string) {
+  const run = await get<Progress>(
+    path`/workflows/${place.workflow}/instances/${place.instance}/runs/${place.run ?? 'latest'}/progress`,
+  );
+  const loops = run.steps.filter((step) => step.foreach ?? step.while).slice(0, FEW);
+  return gather(
+    loops.map(async ({ step_id }) => {
+      const found = await get<Paged<Iteration>>(`${stepPath(run, step_id)}/iterations`, {
+        where,
+        first: FEW,
+      });
+      return found.elements.map(({ name, status }) => {
+        const target = below(place, step_id, name);
+        return link(placeName(target), placeHref(target), 'iteration', status);
+      });
+    }),
+  );
+}
+
+/** A loop refuses a search by a param that it does not have; the other loops still count. */
+const gather = async (searches: Promise<Item[]>[]) =>
+  (await Promise.allSettled(searches)).flatMap((each) =>
+    each.status === 'fulfilled' ? each.value : [],
+  );
+
+/** Searches the loops of the run on the page, or else those of the newest runs. */
+async function findIterations(where: string) {
+  const [, root, ...segments] = location.pathname.split('/');
+  const here = root === 'w' && parsePlace(segments.slice(0, 2));
+  if (here) return iterationsIn(here, where);
+  const runs = await get<Paged<RunRef>>('/runs', {
+    workflow: root === 'w' ? segments[0] : '',
+    first: 2 * FEW,
+  });
+  return gather(
+    runs.elements.map((run) =>
+      iterationsIn(
+        { workflow: run.workflow_id, instance: run.workflow_instance_id, path: [] },
+        where,
+      ),
+    ),
+  );
+}
+
+/** What the server knows by this text: workflows, their runs, signals and iterations. */
+function useFound(q: string): Item[] {
+  const byParam = /^[\w.-]+=./.test(q);
+  const byName = !!q && !byParam;
+  const options = { query: { q, first: FEW }, live: false };
+  const workflows =
+    useApi<Paged<{ workflow_id: string }>>(byName && '/workflows', options).data?.elements ?? [];
+  const workflow = workflows[0]?.workflow_id;
+  const runs =
+    useApi<Paged<RunRef & { status: string }>>(workflow && '/runs', {
+      query: { workflow, first: 3 },
+      live: false,
+    }).data?.elements ?? [];
+  const signals =
+    useApi<Paged<{ name: string }>>(byName && '/signal-names', options).data?.elements ?? [];
+  const iterations =
+    useQuery({
+      queryKey: ['palette', location.pathname, q],
+      queryFn: () => findIterations(q),
+      enabled: byParam,
+    }).data ?? [];
+  return [
+    ...workflows.map(({ workflow_id: id }) => link(id, workflowHref(id), 'workflow')),
+    ...signals.map(({ name }) => link(name, signalHref(name), 'signal')),
+    ...runs.map((run) =>
+      link(`${run.workflow_id}/${run.workflow_instance_id}`, runHref(run), 'run', run.status),
+    ),
+    ...iterations,
+  ];
+}
+
+export function usePaletteItems(text: string): Item[] {
+  const settled = useDebounced(text, 120);
+  const found = useFound(settled);
+  const place = parsePlace(text);
+  const node = /^n(?:ode)? ?(\d+)$/i.exec(text)?.[1];
+  const words = text.toLowerCase().split(/\s+/);
+  return [
+    ...(place ? [link(text, placeHref(place), 'run')] : []),
+    ...(node ? [link(`Node ${node}`, `/cluster?node=${node}`, 'node')] : []),
+    ...[...everywhere(), ...currentCommands()].filter(({ label }) =>
+      words.every((word) => ` ${label.toLowerCase()}`.includes(` ${word}`)),
+    ),
+    ...(settled === text ? found : []),
+  ];
+}

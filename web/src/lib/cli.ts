@@ -1,0 +1,8 @@
+export const shellQuote = (word: string) =>
+  /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+
+/** A `tutti` command that is safe to paste into a shell. Absent and empty words are left out. */
+export function cli(...words: (string | number | false | null | undefined)[]) {
+  const given = words.filter((word) => word || word === 0);
+  return ['tutti', ...given.map(String).map(shellQuote)].join(' ');
+}

@@ -1,0 +1,64 @@
+import { userName } from './settings';
+import { createStore } from './store';
+
+export interface Question {
+  title: string;
+  text: string;
+  /** The word on the button that agrees. */
+  verb: string;
+  field?: { label: string; value: string };
+}
+
+export const toastText = createStore('');
+/** The last change that was refused. It stays until it is dismissed. */
+export const failure = createStore<{ error: unknown; retry: () => void } | undefined>(undefined);
+export const openQuestion = createStore<
+  (Question & { answer: (text?: string) => void }) | undefined
+>(undefined);
+
+let toastTimer: ReturnType<typeof setTimeout>;
+
+export function toast(text: string) {
+  toastText.set(text);
+  clearTimeout(toastTimer);
+  toastTimer = setTimeout(() => toastText.set(''), 6000);
+}
+
+const ask = (question: Question) =>
+  new Promise<string | undefined>((answer) => openQuestion.set({ ...question, answer }));
+
+export const confirm = async (question: Question) => (await ask(question)) !== undefined;
+
+export async function askUserName() {
+  const name = await ask({
+    title: 'Who are you?',
+    text: 'Your name is noted with what you start and change. This browser remembers it.',
+    verb: 'Continue',
+    field: { label: 'Your name', value: userName.get() },
+  });
+  if (name) userName.set(name);
+  return userName.get();
+}
+
+export async function copy(text: string) {
+  try {
+    await navigator.clipboard.writeText(text);
+  } catch {
+    // Pages that come over plain HTTP have no clipboard API.
+    const put = (event: ClipboardEvent) => {
+      event.clipboardData?.setData('text/plain', text);
+      event.preventDefault();
+    };
+    document.addEventListener('copy', put);
+    const copied = document.execCommand('copy');
+    document.removeEventListener('copy', put);
+    if (!copied) return toast(`The browser refuses to copy: ${text}`);
+  }
+  toast(`Copied: ${text}`);
+}
+
+export function download(name: string, ...parts: BlobPart[]) {
+  const href = URL.createObjectURL(new Blob(parts));
+  Object.assign(document.createElement('a'), { href, download: name }).click();
+  URL.revokeObjectURL(href);
+}

@@ -1,0 +1,83 @@
+import type { RunRef } from '../api/types';
+
+export type Query = Record<string, string | number | boolean | null | undefined>;
+
+/** Encodes a part of a URL, and leaves `store=318,sku=1042` readable. */
+const encode = (part: string | number | boolean) =>
+  encodeURIComponent(part).replace(/%3D|%2C/g, decodeURIComponent);
+
+/** `?a=1&b=2`, without the members that are empty. */
+export function queryString(query: Query = {}) {
+  const pairs = Object.entries(query).flatMap(([name, value]) =>
+    value == null || value === '' ? [] : `${encodeURIComponent(name)}=${encode(value)}`,
+  );
+  return pairs.length ? `?${pairs.join('&')}` : '';
+}
+
+/** A run, or something in it, as a URL names it. */
+export interface Place {
+  workflow: string;
+  instance: number;
+  /** Absent for the latest run. */
+  run?: number;
+  /** Steps and iterations in turn: `['fit', 'store=318', 'model']`. */
+  path: string[];
+}
+
+export interface Crumb {
+  label: string;
+  href?: string;
+}
+
+export const workflowHref = (id: string, query?: Query) => `/w/${encode(id)}${queryString(query)}`;
+export const editorHref = (id: string, query?: Query) => `/edit/${encode(id)}${queryString(query)}`;
+export const signalHref = (name: string, query?: Query) =>
+  `/s/${name.split('/').map(encode).join('/')}${queryString(query)}`;
+
+const runNumber = ({ instance, run }: Place) => (run ? `${instance}.${run}` : `${instance}`);
+
+export const placeHref = (place: Place, query?: Query) =>
+  `/w/${[place.workflow, runNumber(place), ...place.path].map(encode).join('/')}${queryString(query)}`;
+
+export const below = (place: Place, ...path: string[]): Place => ({
+  ...place,
+  path: [...place.path, ...path],
+});
+
+/** The page of the latest run of an instance, or of a step in it. */
+export const runHref = (run: Omit<RunRef, 'workflow_run_id'>, step?: string, query?: Query) =>
+  placeHref(
+    { workflow: run.workflow_id, instance: run.workflow_instance_id, path: step ? [step] : [] },
+    query,
+  );
+
+/** The words that name a place to `tutti`: `W 212 fit[store=318] model`. */
+export function placeWords({ workflow, instance, path }: Place) {
+  const steps = path.flatMap((step, i) =>
+    i % 2 ? [] : i + 1 < path.length ? `${step}[${path[i + 1]}]` : step,
+  );
+  return [workflow, String(instance), ...steps];
+}
+
+export const placeName = (place: Place) => placeWords(place).join('/');
+
+/** Reads `['W', '212.2', 'fit']`, or a name such as `W/212/fit[store=318]/model`. */
+export function parsePlace(name: string | string[]): Place | undefined {
+  const [workflow, number = '', ...path] =
+    typeof name === 'string'
+      ? [...name.matchAll(/\[([^\]]*)\]|[^/[\]]+/g)].map((match) => match[1] ?? match[0])
+      : name;
+  const match = /^(\d+)(?:\.(\d+))?$/.exec(number);
+  if (!workflow || !match) return undefined;
+  return { workflow, instance: Number(match[1]), run: Number(match[2]) || undefined, path };
+}
+
+export function placeCrumbs(place: Place): Crumb[] {
+  return [
+    { label: place.workflow, href: workflowHref(place.workflow) },
+    ...[runNumber(place), ...place.path].map((label, i) => ({
+      label,
+      href: placeHref({ ...place, path: place.path.slice(0, i) }),
+    })),
+  ];
+}

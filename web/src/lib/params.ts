@@ -1,0 +1,105 @@
+import type { Param, Params } from '../api/types';
+import { parseJson, parseNumber, toJson, valueText } from './json';
+
+/** What was typed into a form, by name of param. A field that nobody touched is absent. */
+export type Texts = Record<string, string>;
+
+export const isRequired = (param: Param) =>
+  param.internal_mode === 'REQUIRED' || /^@Not(Empty|Blank)/.test(param.validator ?? '');
+
+export const isFixed = (param: Param) => /^(CONSTANT|IMMUTABLE)$/i.test(param.mode ?? '');
+
+/** The default of a param as its field shows it. */
+export function defaultText({ value }: Param) {
+  if (value == null) return '';
+  if (!Array.isArray(value)) return valueText(value);
+  return value.every((item) => /^[^\s,[]+$/.test(String(item))) ? value.join(', ') : toJson(value);
+}
+
+/** The values that a param allows, if it is a BOOLEAN or its validator lists them. */
+export function choicesOf({ type, validator = '' }: Param) {
+  if (type === 'BOOLEAN') return ['true', 'false'];
+  const choices = validator
+    .replace(/^\s*return |;\s*$/g, '')
+    .split('||')
+    .map((term) =>
+      /^param(?:\s*==\s*|\.equals\()(?:'([^'\\]*)'|"([^"\\]*)"|(-?\d+))\)?$/
+        .exec(term.trim())
+        ?.slice(1)
+        .join(''),
+    );
+  return choices.every((choice) => choice !== undefined) ? choices : undefined;
+}
+
+function parseStructure(text: string, example: string) {
+  try {
+    return parseJson(text);
+  } catch {
+    throw new Error(`Write it as JSON, such as ${example}.`);
+  }
+}
+
+/** Reads a text as a value of a type. Throws an error that says what is expected. */
+export function parseValue(type: string, text: string): unknown {
+  const word = text.trim();
+  if (type.endsWith('_ARRAY')) {
+    const items = word.startsWith('[')
+      ? (parseStructure(word, '["a", "b"]') as unknown[]).map(valueText)
+      : word
+          .split(/[,\n]/)
+          .map((item) => item.trim())
+          .filter(Boolean);
+    return items.map((item) => parseValue(type.replace('_ARRAY', ''), item));
+  }
+  switch (type) {
+    case 'STRING':
+      return text;
+    case 'LONG':
+      if (!/^[+-]?\d+$/.test(word)) throw new Error(`"${word}" is not a whole number.`);
+      if (BigInt.asIntN(64, BigInt(word)) !== BigInt(word))
+        throw new Error(`${word} is too large.`);
+      return parseNumber(word);
+    case 'DOUBLE':
+      if (!word || !Number.isFinite(Number(word)))
+        throw new Error(`"${word}" is not a number such as 0.5.`);
+      return Number(word);
+    case 'BOOLEAN':
+      if (!/^(true|false)$/i.test(word)) throw new Error(`"${word}" is neither true nor false.`);
+      return word.toLowerCase() === 'true';
+    default:
+      return parseStructure(word.startsWith('{') ? word : '', '{"team": "data"}');
+  }
+}
+
+/** The entries of a MAP, each of which gets a field named `map.entry`. */
+export const entriesOf = ({ type, value }: Param) =>
+  type === 'MAP' && value && Object.keys(value).length ? (value as Params) : undefined;
+
+/**
+ * The params that differ from their defaults, and the mistakes by field.
+ * Validators in SEL are left to the server.
+ */
+export function readParams(params: Params, texts: Texts, prefix = '') {
+  const values: Params = {};
+  const errors: Texts = {};
+  for (const [name, param] of Object.entries(params)) {
+    const field = prefix + name;
+    const entries = entriesOf(param);
+    if (entries) {
+      const inner = readParams(entries, texts, `${field}.`);
+      Object.assign(errors, inner.errors);
+      if (Object.keys(inner.values).length) values[name] = { type: 'MAP', value: inner.values };
+      continue;
+    }
+    const text = texts[field] ?? defaultText(param);
+    try {
+      if (!text.trim() && !param.expression && isRequired(param))
+        errors[field] = 'This needs a value.';
+      else if (text !== defaultText(param))
+        values[name] = { type: param.type, value: parseValue(param.type, text) };
+    } catch (error) {
+      errors[field] = (error as Error).message;
+    }
+  }
+  return { values, errors };
+}

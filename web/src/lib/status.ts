@@ -1,0 +1,55 @@
+/** The CSS class of a status, which gives it its colour and glyph. */
+export type Kind = 'ok' | 'run' | 'wait' | 'retry' | 'fail' | 'pause' | 'skip' | 'idle';
+
+const STATUSES: Record<string, [Kind, string]> = {
+  SUCCEEDED: ['ok', 'Succeeded'],
+  STARTING: ['run', 'Running'],
+  RUNNING: ['run', 'Running'],
+  FINISHING: ['run', 'Running'],
+  EVALUATING_PARAMS: ['run', 'Running'],
+  IN_PROGRESS: ['run', 'Running'],
+  WAITING: ['wait', 'Waits'],
+  WAITING_FOR_SIGNALS: ['wait', 'Waits for signal'],
+  WAITING_FOR_PERMITS: ['wait', 'Waits for permit'],
+  RETRYING: ['retry', 'Waits for retry'],
+  USER_FAILED: ['retry', 'Waits for retry'],
+  PLATFORM_FAILED: ['retry', 'Waits for retry'],
+  TIMEOUT_FAILED: ['retry', 'Waits for retry'],
+  FAILED: ['fail', 'Failed'],
+  FATALLY_FAILED: ['fail', 'Failed'],
+  INTERNALLY_FAILED: ['fail', 'Failed'],
+  TIMED_OUT: ['fail', 'Timed out'],
+  COMPLETED_WITH_ERROR: ['fail', 'Failed, ignored'],
+  PAUSED: ['pause', 'Paused'],
+  STOPPED: ['pause', 'Stopped'],
+  SKIPPED: ['skip', 'Skipped'],
+  UNSATISFIED: ['skip', 'Not chosen'],
+  DISABLED: ['skip', 'Off'],
+  NOT_CREATED: ['idle', 'Not begun'],
+  INITIALIZED: ['idle', 'Not begun'],
+  CREATED: ['idle', 'Not begun'],
+};
+
+/** What has the status. `past` is an attempt that no retry will follow any more. */
+export type Subject = 'run' | 'step' | 'past';
+
+export function statusOf(status: string, of: Subject = 'run'): { kind: Kind; word: string } {
+  if (status === 'CREATED' && of === 'run') return { kind: 'wait', word: 'Waits in queue' };
+  const [kind, word] = STATUSES[status] ?? ['idle', status];
+  return kind === 'retry' && of === 'past' ? { kind: 'fail', word: 'Failed' } : { kind, word };
+}
+
+export const hasEnded = (status: string) =>
+  status === 'STOPPED' || ['ok', 'fail', 'skip'].includes(statusOf(status).kind);
+
+export type Shares = Partial<Record<Kind, number>>;
+
+/** Adds up counts by status to counts by kind. */
+export function sharesOf(counts: Record<string, number>) {
+  const shares: Shares = {};
+  for (const [status, n] of Object.entries(counts)) {
+    const { kind } = statusOf(status, 'step');
+    shares[kind] = (shares[kind] ?? 0) + n;
+  }
+  return shares;
+}

@@ -1,0 +1,17 @@
+import type { WrappedStep } from '../api/types';
+
+/** The steps of a definition, each with a type. */
+export const unwrapSteps = (steps: WrappedStep[]) =>
+  steps.flatMap((wrapped) =>
+    Object.entries(wrapped).map(([kind, step]) => ({ ...step, type: step.type ?? kind })),
+  );
+
+export const edgesOf = (steps: WrappedStep[]) =>
+  unwrapSteps(steps).flatMap((step) =>
+    Object.keys(step.transition?.successors ?? {}).map((to) => ({ from: step.id, to })),
+  );
+
+export const isLoop = (type: string) => /^(foreach|while)$/i.test(type);
+
+export const typeWord = (type: string) =>
+  isLoop(type) ? 'Loop' : type.charAt(0).toUpperCase() + type.slice(1);

@@ -1,0 +1,48 @@
+import {
+  createBrowserHistory,
+  useRouteContext,
+  useSearch,
+  type RouterHistory,
+} from '@tanstack/react-router';
+import { queryString, type Query } from './links';
+
+let history: RouterHistory | undefined;
+export const browserHistory = () => (history ??= createBrowserHistory());
+
+export function navigate(href: string, { replace = false } = {}) {
+  if (href !== browserHistory().location.href) browserHistory()[replace ? 'replace' : 'push'](href);
+}
+
+/** The address of this view with some members of its query changed; empty ones are removed. */
+export function hrefWith(changes: Query) {
+  const { pathname, search } = browserHistory().location;
+  return pathname + queryString({ ...Object.fromEntries(new URLSearchParams(search)), ...changes });
+}
+
+export const setQuery = (changes: Query, options?: { replace?: boolean }) =>
+  navigate(hrefWith(changes), options);
+
+export const useUrlQuery = (): Record<string, string | undefined> => useSearch({ strict: false });
+
+/** The decoded segments behind the first one: `['sales', 'daily']` for `/s/sales/daily`. */
+export function useSegments() {
+  const { rawPath }: { rawPath: string } = useRouteContext({ strict: false });
+  return rawPath.replace(/\/$/, '').split('/').slice(2).map(decodeURIComponent);
+}
+
+/** Lets the router follow plain `<a href>` elements, which cost nothing in lists of thousands. */
+export function followLink(event: MouseEvent) {
+  const link = (event.target as Element).closest('a');
+  const href = link?.getAttribute('href');
+  const modified = event.metaKey || event.ctrlKey || event.shiftKey || event.altKey;
+  if (
+    !href ||
+    !/^\/(?!\/|api\/)/.test(href) ||
+    modified ||
+    event.defaultPrevented ||
+    link?.matches('[target],[download]')
+  )
+    return;
+  event.preventDefault();
+  navigate(href);
+}

@@ -1,0 +1,44 @@
+import { get, instancePath, stepPath } from '../../api/client';
+import type { Iteration, Paged, Progress, StepProgress } from '../../api/types';
+import type { Place } from '../../lib/links';
+
+/** What a place stands for. */
+export interface RunView {
+  place: Place;
+  /** The innermost run: the instance's, or that of the last iteration in the path. */
+  run: Progress;
+  /** The loop around `run`, if that is an iteration. */
+  loop?: { run: Progress; step: StepProgress; iteration: Iteration };
+}
+
+export interface StepView extends RunView {
+  step: StepProgress;
+}
+
+/** Follows the path of a place down through its loops. */
+export async function resolve(place: Place, signal: AbortSignal): Promise<RunView | StepView> {
+  const progress = (instance: string, run?: number) =>
+    get<Progress>(`${instance}/runs/${run ?? 'latest'}/progress`, {}, signal);
+  let run = await progress(
+    instancePath({ workflow_id: place.workflow, workflow_instance_id: place.instance }),
+    place.run,
+  );
+  let loop: RunView['loop'];
+  for (let i = 0; i < place.path.length; i += 2) {
+    const [id, where] = place.path.slice(i);
+    const step = run.steps.find(({ step_id }) => step_id === id);
+    if (!step) throw new Error(`This run has no step ${id}.`);
+    if (where === undefined) return { place, run, loop, step };
+    const found = await get<Paged<Iteration>>(
+      `${stepPath(run, step.step_id)}/iterations`,
+      { where, first: 1 },
+      signal,
+    );
+    const [iteration] = found.elements;
+    if (!iteration) throw new Error(`The loop ${id} has no iteration ${where}.`);
+    if (!iteration.workflow_run_id) throw new Error(`The iteration ${where} has not begun.`);
+    loop = { run, step, iteration };
+    run = await progress(instancePath(iteration), iteration.workflow_run_id);
+  }
+  return { place, run, loop };
+}

@@ -1,0 +1,71 @@
+import type { UseQueryResult } from '@tanstack/react-query';
+import type { ReactNode } from 'react';
+import { ApiError } from '../api/client';
+
+/** Says what would be here, and how it gets there. */
+export function Empty({ title, children }: { title: string; children?: ReactNode }) {
+  return (
+    <div className="empty">
+      <b>{title}</b>
+      {children && <p>{children}</p>}
+    </div>
+  );
+}
+
+export const Loading = () => (
+  <div className="empty" aria-busy="true">
+    Loading…
+  </div>
+);
+
+export function ErrorNote({
+  error,
+  retry,
+  children,
+}: {
+  error: unknown;
+  retry?: () => void;
+  children?: ReactNode;
+}) {
+  const message = error instanceof Error ? error.message : String(error);
+  const { errors, retryable } = error instanceof ApiError ? error : { errors: [], retryable: true };
+  return (
+    <div className="why bad" role="alert">
+      <i className="g fail" />
+      <div className="grow">
+        {message}
+        {errors
+          .filter((each) => !message.includes(each))
+          .map((each, i) => (
+            <p key={i} className="soft">
+              {each}
+            </p>
+          ))}
+      </div>
+      {retry && retryable && (
+        <button type="button" className="btn small" onClick={retry}>
+          Try again
+        </button>
+      )}
+      {children}
+    </div>
+  );
+}
+
+/** Shows the data of a query, or that it loads, or why it failed. */
+export function Loaded<T>({
+  query,
+  children,
+}: {
+  query: UseQueryResult<T>;
+  children: (data: T) => ReactNode;
+}) {
+  const gone = query.error instanceof ApiError && query.error.status === 404;
+  if (query.data !== undefined && !gone) return children(query.data);
+  if (!query.error) return <Loading />;
+  return (
+    <div className="pad">
+      <ErrorNote error={query.error} retry={() => void query.refetch()} />
+    </div>
+  );
+}

@@ -1,0 +1,52 @@
+import { AxeBuilder } from '@axe-core/playwright';
+import { test as base, expect, type Page } from '@playwright/test';
+import { Node } from './node';
+
+export { expect, Node };
+
+/** All tests share `node`. A test fails if its page throws or breaks the security policy. */
+export const test = base.extend<{ user: string }, { node: Node }>({
+  user: ['ana', { option: true }],
+  node: [
+    // eslint-disable-next-line no-empty-pattern -- Playwright reads dependencies from the pattern.
+    async ({}, use) => {
+      const node = await Node.launch();
+      await use(node);
+      await node.stop();
+    },
+    { scope: 'worker' },
+  ],
+  baseURL: ({ node }, use) => use(node.url),
+  page: async ({ page, user }, use) => {
+    const errors: string[] = [];
+    page.on('pageerror', (error) => errors.push(error.message));
+    page.on('console', (message) => {
+      if (message.text().includes('Content Security Policy')) errors.push(message.text());
+    });
+    if (user)
+      await page.addInitScript((name) => {
+        if (location.host) localStorage.setItem('tutti-user', name);
+      }, user);
+    await use(page);
+    expect(errors).toEqual([]);
+  },
+});
+
+export async function setTheme(page: Page, theme: 'light' | 'dark') {
+  await page.emulateMedia({ colorScheme: theme });
+  await expect(page.locator('html')).toHaveAttribute('data-theme', theme);
+}
+
+/** Runs axe in both themes. They differ in colours only, so the dark one gets the colour rules. */
+export async function expectAccessible(page: Page) {
+  for (const theme of ['dark', 'light'] as const) {
+    await setTheme(page, theme);
+    const axe = new AxeBuilder({ page }).setLegacyMode().options({ resultTypes: ['violations'] });
+    if (theme === 'dark') axe.withRules(['color-contrast', 'link-in-text-block']);
+    const { violations } = await axe.analyze();
+    const findings = violations.flatMap(({ id, nodes }) =>
+      nodes.map((node) => `${id}: ${node.html} ${node.failureSummary}`),
+    );
+    expect(findings, `${page.url()} in the ${theme} theme`).toEqual([]);
+  }
+}

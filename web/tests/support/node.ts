@@ -1,0 +1,107 @@
+import { expect } from '@playwright/test';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { createInterface } from 'node:readline';
+
+export const BIN = resolve(process.env.TUTTI_BIN ?? '../build/debug/bin');
+
+/** A real `tuttid` with a data folder of its own. */
+export class Node {
+  private constructor(
+    /** Where the browser finds the interface. */
+    readonly url: string,
+    readonly server: string,
+    readonly folder: string,
+    readonly stop: () => Promise<void>,
+  ) {}
+
+  static async launch(...options: string[]) {
+    const folder = await mkdtemp(join(tmpdir(), 'tutti-web-'));
+    const child = spawn(join(BIN, 'tuttid'), [
+      '--data',
+      join(folder, 'data'),
+      '--http',
+      '127.0.0.1:0',
+      ...options,
+    ]);
+    const exited = once(child, 'exit');
+    let log = '';
+    child.stderr.on('data', (piece) => (log = (log + piece).slice(-10_000)));
+    const [line] = await Promise.race([once(createInterface(child.stdout), 'line'), exited]);
+    const address = /^ready http=(\S+)/.exec(String(line))?.[1];
+    if (!address) throw new Error(`tuttid did not start:\n${log}`);
+
+    const server = `http://${address}`;
+    const local = await serveLocalBuild(server);
+    return new Node(local?.url ?? server, server, folder, async () => {
+      await local?.close();
+      child.kill();
+      await exited;
+      await rm(folder, { recursive: true, force: true, maxRetries: 5 });
+    });
+  }
+
+  /** A body that is a text goes as YAML, any other as JSON. */
+  async call<T = Record<string, unknown>>(method: string, path: string, body?: unknown) {
+    const yaml = typeof body === 'string';
+    const response = await fetch(`${this.server}/api/v3${path}`, {
+      method,
+      headers: { user: 'ana', 'Content-Type': yaml ? 'application/yaml' : 'application/json' },
+      body: yaml ? body : JSON.stringify(body),
+    });
+    const text = await response.text();
+    if (!response.ok) throw new Error(`${method} ${path}: ${text}`);
+    return JSON.parse(text || 'null') as T;
+  }
+
+  get<T = Record<string, unknown>>(path: string) {
+    return this.call<T>('GET', path);
+  }
+
+  push(definition: string | object) {
+    return this.call(
+      'POST',
+      typeof definition === 'string' ? '/workflows/yaml' : '/workflows',
+      definition,
+    );
+  }
+
+  /** Returns the number of the new instance. */
+  async start(workflow: string, run_params = {}) {
+    const path = `/workflows/${workflow}/versions/default/actions/start`;
+    const answer = await this.call('POST', path, { initiator: { type: 'manual' }, run_params });
+    return Number(answer.workflow_instance_id);
+  }
+
+  /** Waits for the end of the latest run and returns its status. */
+  async ended(workflow: string, instance: number) {
+    const { status } = await this.get(
+      `/workflows/${workflow}/instances/${instance}/runs/latest/status?wait_ms=60000`,
+    );
+    expect(['CREATED', 'IN_PROGRESS']).not.toContain(status);
+    return String(status);
+  }
+
+  async run(workflow: string, run_params = {}) {
+    return this.ended(workflow, await this.start(workflow, run_params));
+  }
+}
+
+/** With TUTTI_WEB_DIST the pages come from that folder, so a change needs no new `tuttid`. */
+async function serveLocalBuild(target: string) {
+  const outDir = process.env.TUTTI_WEB_DIST;
+  if (!outDir) return undefined;
+  const { preview } = await import('vite');
+  const server = await preview({
+    configFile: false,
+    logLevel: 'silent',
+    build: { outDir },
+    preview: { host: '127.0.0.1', port: 0, proxy: { '/api/': { target } } },
+  });
+  const { port } = server.httpServer.address() as AddressInfo;
+  return { url: `http://127.0.0.1:${port}`, close: () => server.close() };
+}
