@@ -94,6 +94,8 @@ void world::check_laws() const {
     });
     each_row(rows, 'W', [&](const std::string& key) { check_queue(rows::workflow_of(key)); });
   }
+  if (rows_of('Y') + rows_of('A') + rows_of('Q') != rows_of('S'))
+    FAIL_CHECK("each run must be indexed once: as ended, running or queued");
   check_timers();
   check_held();
   check_permits();

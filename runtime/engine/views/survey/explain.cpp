@@ -95,8 +95,10 @@ json::object explained_json(reader& read, const known_run& run) {
                             : std::nullopt;
   if (!why)
     return out;
-  if (!why->step_id.empty())
+  if (const auto at = view->run->workflow->position(why->step_id); at != compiled_workflow::npos) {
     out["step_id"] = text(why->step_id);
+    out["step_type"] = text(to_string(view->steps()[at].type));
+  }
   out["message"] = text(without_status(why->message));
   if (!is_terminal(run.summary.status))
     add_wait(out, read, *view, *attempts, *why);
