@@ -13,3 +13,41 @@ export function describeTrigger({ cron, expression, interval }: TimeTrigger) {
     return text;
   }
 }
+
+export const RHYTHMS = {
+  day: 'Every day',
+  weekday: 'Monday to Friday',
+  week: 'Every Monday',
+  month: 'First of the month',
+  hour: 'Every hour',
+  cron: 'Cron expression',
+};
+
+/** A schedule as a form holds it. */
+export interface Schedule {
+  rhythm: keyof typeof RHYTHMS;
+  time: string;
+  cron: string;
+  timezone: string;
+}
+
+export const everyMorning = (): Schedule => ({
+  rhythm: 'day',
+  time: '07:00',
+  cron: '',
+  timezone: Intl.DateTimeFormat().resolvedOptions().timeZone,
+});
+
+export function triggerOf({ rhythm, time, cron, timezone }: Schedule) {
+  const [hour = 0, minute = 0] = time.split(':').map(Number);
+  const at = `${minute} ${hour}`;
+  const crons = {
+    day: `${at} * * *`,
+    weekday: `${at} * * 1-5`,
+    week: `${at} * * 1`,
+    month: `${at} 1 * *`,
+    hour: '0 * * * *',
+    cron: cron.trim(),
+  };
+  return { type: 'CRON', cron: crons[rhythm], timezone };
+}
