@@ -62,6 +62,7 @@ boost::json::object node_status(const node& of, const std::string& data, const s
     {"version", program_version},
     {"node", of.id()},
     {"http", address},
+    {"in_cluster", of.cluster() != nullptr},
     {"data", data},
     {"shards", of.shards()},
     {"shards_serving", k.serving.load()},

@@ -1,9 +1,65 @@
+import { useApi } from '../../api/queries';
 import { Page } from '../../frame/Page';
+import { plural } from '../../lib/format';
+import { useUrlQuery } from '../../lib/url';
+import { ErrorNote, Loading } from '../../ui/states';
+import { AddNode } from './AddNode';
+import './cluster.css';
+import { Limits } from './Limits';
+import { clusterOfOne, headline, type Cluster, type NodeStatus } from './model';
+import { Nodes } from './Nodes';
+import { Disk, Shards } from './Storage';
+import { Trends } from './Trends';
 
 export default function ClusterPage() {
+  const selected = Number(useUrlQuery().node) || undefined;
+  const node = useApi<NodeStatus>('/node', { live: false, everyMs: 5000 });
+  const alone = node.data?.in_cluster === false;
+  const described = useApi<Cluster>(node.data && !alone && '/cluster', {
+    live: false,
+    everyMs: 2000,
+  });
+  const cluster = node.data && alone ? clusterOfOne(node.data) : described.data;
+  const failed = [node, described].find(({ error }) => error);
   return (
-    <Page crumbs={[{ label: 'Cluster' }]} cli="tutti ps">
-      <h1>Cluster</h1>
+    <Page
+      className="p-cluster tight"
+      crumbs={[{ label: 'Cluster' }]}
+      cli={alone ? 'tutti node' : 'tutti cluster status'}
+    >
+      <div className="title">
+        <h1>{cluster ? headline(cluster) : 'Cluster'}</h1>
+        {cluster && (
+          <span className="soft">
+            {alone
+              ? 'One node. A cluster begins with tuttid --listen IP:PORT.'
+              : `${plural(cluster.nodes.length, 'node')}, ${plural(cluster.replicas_wanted, 'copy', 'copies')} of each shard, seen from n${cluster.node}.`}
+          </span>
+        )}
+        {cluster && !alone && (
+          <div className="acts">
+            <AddNode cluster={cluster} />
+          </div>
+        )}
+      </div>
+      {failed && <ErrorNote error={failed.error} retry={() => void failed.refetch()} />}
+      {[node.data?.trouble, ...(cluster?.warnings ?? [])].filter(Boolean).map((text) => (
+        <ErrorNote key={text} error={text} />
+      ))}
+      {!cluster && !failed && <Loading />}
+      {cluster && (
+        <>
+          <Trends node={selected} />
+          <Nodes nodes={cluster.nodes} selected={selected} alone={alone} />
+          <div className="cols">
+            <div>
+              {!alone && <Shards shards={cluster.shards} selected={selected} />}
+              {node.data && <Disk of={node.data} />}
+            </div>
+            <Limits />
+          </div>
+        </>
+      )}
     </Page>
   );
 }

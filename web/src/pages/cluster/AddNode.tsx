@@ -1,0 +1,43 @@
+import { useState } from 'react';
+import { request } from '../../api/client';
+import { shellQuote } from '../../lib/cli';
+import { ActionButton, CommandLine } from '../../ui/actions';
+import { Dialog } from '../../ui/Dialog';
+import type { Cluster } from './model';
+
+export function AddNode({ cluster }: { cluster: Cluster }) {
+  const [command, setCommand] = useState('');
+  const address = cluster.nodes.find((x) => x.node === cluster.node)?.address ?? 'MEMBER:PORT';
+  const join = `tuttid --data DIR --http IP:8080 --listen IP:PORT --join ${shellQuote(address)}`;
+  const run = async () => {
+    if (!cluster.encrypted) {
+      setCommand(`${join} --insecure`);
+      return 'Links in the clear need no token';
+    }
+    const { token } = await request<{ token: string }>('POST', '/cluster/tokens');
+    setCommand(`TUTTI_TOKEN=${shellQuote(token)} ${join}`);
+    return 'The token is good for one hour and one node';
+  };
+  return (
+    <>
+      <ActionButton label="Add a node…" cli="tutti node join" shortcut run={run} />
+      {command && (
+        <Dialog label="Add a node" onClose={() => setCommand('')}>
+          <div className="form">
+            <h2>Add a node</h2>
+            <p>
+              Run this on the new machine, with an empty folder and an address that the others
+              reach.
+            </p>
+            <CommandLine text={command} />
+            <div className="buttons">
+              <button className="btn" onClick={() => setCommand('')}>
+                Close
+              </button>
+            </div>
+          </div>
+        </Dialog>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,96 @@
+import { request } from '../../api/client';
+import { useApi } from '../../api/queries';
+import type { Paged } from '../../api/types';
+import { cli } from '../../lib/cli';
+import { count } from '../../lib/format';
+import { hrefWith, useUrlQuery } from '../../lib/url';
+import { ActionButton } from '../../ui/actions';
+import { Panel } from '../../ui/Panel';
+import { Empty, Loaded } from '../../ui/states';
+import { Meter } from './Meter';
+
+interface Tag {
+  tag: string;
+  max_allowed?: number;
+  running: number;
+  waiting: number;
+}
+
+const busiestFirst = (a: Tag, b: Tag) => Math.sign(b.waiting) - Math.sign(a.waiting);
+
+export function Limits() {
+  const { cursor } = useUrlQuery();
+  const tags = useApi<Paged<Tag>>('/tag-permits', {
+    query: { first: 200, cursor },
+    live: false,
+    everyMs: 3000,
+  });
+  const page = tags.data?.page_info;
+  return (
+    <Panel
+      title="What steps wait for"
+      aside={
+        <>
+          {cursor && <a href={hrefWith({ cursor: undefined })}>First tags</a>}{' '}
+          {page?.has_next_page && <a href={hrefWith({ cursor: page.end_cursor })}>More tags</a>}
+        </>
+      }
+    >
+      <Loaded query={tags}>
+        {({ elements }) =>
+          elements.length ? (
+            <table>
+              <thead>
+                <tr>
+                  <th>Tag</th>
+                  <th>In use</th>
+                  <th className="num">Waiting</th>
+                </tr>
+              </thead>
+              <tbody>
+                {[...elements].sort(busiestFirst).map((x) => (
+                  <tr key={x.tag}>
+                    <td className="mono cut" title={x.tag}>
+                      {x.tag}
+                    </td>
+                    <td>
+                      <Meter used={x.running} of={x.max_allowed} />
+                    </td>
+                    <td className="num">
+                      {x.waiting > 0 && (
+                        <>
+                          {count(x.waiting)} <Raise {...x} />
+                        </>
+                      )}
+                    </td>
+                  </tr>
+                ))}
+              </tbody>
+            </table>
+          ) : (
+            <Empty title="No step is limited">
+              Tags appear here when they have a limit: tutti permits TAG 5
+            </Empty>
+          )
+        }
+      </Loaded>
+    </Panel>
+  );
+}
+
+function Raise({ tag, max_allowed }: Tag) {
+  // These tags stand for limits in the definitions of workflows, and change with those.
+  if (max_allowed === undefined || tag.startsWith('maestro_')) return null;
+  const raised = max_allowed + 1;
+  return (
+    <ActionButton
+      label="Raise"
+      className="small"
+      cli={cli('permits', tag, String(raised))}
+      run={async () => {
+        await request('POST', '/tag-permits', { body: { tag, max_allowed: raised } });
+        return `The limit of ${tag} is ${count(raised)} now`;
+      }}
+    />
+  );
+}

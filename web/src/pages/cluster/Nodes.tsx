@@ -1,0 +1,152 @@
+import { useState } from 'react';
+import { path, request } from '../../api/client';
+import { cli } from '../../lib/cli';
+import { bytes, plural } from '../../lib/format';
+import { hrefWith } from '../../lib/url';
+import { ActionButton } from '../../ui/actions';
+import { Meter } from './Meter';
+import { stateOf, type Member } from './model';
+
+export function Nodes({
+  nodes,
+  selected,
+  alone,
+}: {
+  nodes: Member[];
+  selected?: number;
+  alone: boolean;
+}) {
+  return (
+    <section className="panel nodes scroll" aria-label="Nodes">
+      <table>
+        <thead>
+          <tr>
+            <th>Node</th>
+            <th>State</th>
+            <th className="num">Leads</th>
+            <th className="num">Copies</th>
+            <th>Processes</th>
+            <th className="num">Processor</th>
+            <th>Memory</th>
+            <th className="num">Free disk</th>
+            {!alone && (
+              <>
+                <th>Labels</th>
+                <th className="num">Change</th>
+              </>
+            )}
+          </tr>
+        </thead>
+        <tbody>
+          {nodes.map((x) => (
+            <Row key={x.node} x={x} selected={x.node === selected} alone={alone} />
+          ))}
+        </tbody>
+      </table>
+    </section>
+  );
+}
+
+function Row({ x, selected, alone }: { x: Member; selected: boolean; alone: boolean }) {
+  const [kind, word] = stateOf(x);
+  return (
+    <tr aria-current={selected}>
+      <td>
+        <a
+          className="strong"
+          data-row
+          href={hrefWith({ node: selected ? undefined : x.node })}
+          title={`Version ${x.version}`}
+        >
+          n{x.node} <span className="soft">{x.http}</span>
+        </a>
+      </td>
+      <td>
+        <span className={`st ${kind}`} title={x.why}>
+          <i className={`g ${kind}`} />
+          {word}
+        </span>
+      </td>
+      <td className="num">{x.leads}</td>
+      <td className="num">{x.replicas}</td>
+      <td>{x.up && <Meter used={x.jobs} of={x.job_slots} />}</td>
+      <td className="num">
+        {!!x.uptime_ms && <Processor uptime={x.uptime_ms} used={x.processor_ms ?? 0} />}
+      </td>
+      <td>
+        {!!x.resident_bytes && (
+          <Meter used={x.resident_bytes} of={x.memory_limit_bytes} format={bytes} />
+        )}
+      </td>
+      <td className="num">{x.free_disk_bytes !== undefined && bytes(x.free_disk_bytes)}</td>
+      {!alone && (
+        <>
+          <td>
+            {x.labels.map((label) => (
+              <span key={label} className="tag">
+                {label}
+              </span>
+            ))}
+          </td>
+          <td className="num">
+            <Changes x={x} />
+          </td>
+        </>
+      )}
+    </tr>
+  );
+}
+
+/** The share of one core between the last two answers; at first, since the start of the node. */
+function Processor({ uptime, used }: { uptime: number; used: number }) {
+  const [last, setLast] = useState({ uptime, used, share: used / uptime });
+  if (uptime !== last.uptime) {
+    const restarted = uptime < last.uptime || used < last.used;
+    setLast({
+      uptime,
+      used,
+      share: restarted ? used / uptime : (used - last.used) / (uptime - last.uptime),
+    });
+  }
+  return (
+    <span title="Of one core, without the processes of steps">
+      {Math.round(100 * last.share)} %
+    </span>
+  );
+}
+
+function Changes({ x }: { x: Member }) {
+  const change = (action: string, result: string) => ({
+    className: 'small',
+    cli: cli('node', action, x.node),
+    run: async () => {
+      const { warning } = await request<{ warning?: string }>(
+        'POST',
+        path`/cluster/nodes/${x.node}/actions/${action}`,
+      );
+      return `n${x.node} ${result}${warning ? `: ${warning}` : ''}`;
+    },
+  });
+  if (x.mode === 'leaving') return null;
+  return (
+    <>
+      {x.mode === 'active' ? (
+        <ActionButton
+          label="Drain"
+          {...change('drain', 'gives its shards away and gets no new steps')}
+        />
+      ) : (
+        <ActionButton label="Undo" {...change('uncordon', 'takes work again')} />
+      )}
+      <ActionButton
+        label="Remove…"
+        {...change('remove', 'leaves the cluster')}
+        confirm={{
+          title: `Remove n${x.node} for ever?`,
+          text: `It has ${plural(x.replicas, 'copy', 'copies')} of shards and runs ${plural(x.jobs, 'process', 'processes')}. It cannot start again on its data folder.`,
+          verb: 'Remove',
+        }}
+      />
+    </>
+  );
+}

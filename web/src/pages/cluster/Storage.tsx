@@ -1,0 +1,72 @@
+import { bytes, plural } from '../../lib/format';
+import { workflowHref } from '../../lib/links';
+import { Panel } from '../../ui/Panel';
+import type { Cluster, NodeStatus } from './model';
+
+export function Shards({ shards, selected }: { shards: Cluster['shards']; selected?: number }) {
+  const incomplete = new Set(shards.incomplete);
+  const safe = shards.serving === shards.total && !incomplete.size && shards.copies_min >= 3;
+  return (
+    <Panel title="Shards" aside="number of the node that leads each">
+      <ol className="shards">
+        {shards.leaders.map((leader, shard) => {
+          const lacks = !leader || incomplete.has(shard);
+          const state = leader
+            ? `led by n${leader}, ${lacks ? 'lacks a copy' : 'whole'}`
+            : 'no leader';
+          return (
+            <li
+              key={shard}
+              className={lacks ? 'lacks' : ''}
+              aria-current={leader === selected}
+              title={`Shard ${shard}: ${state}`}
+            >
+              {leader}
+              {lacks && '!'}
+            </li>
+          );
+        })}
+      </ol>
+      <p className="note">
+        {shards.moving > 0 && `${plural(shards.moving, 'shard moves', 'shards move')}. `}
+        {safe
+          ? 'Any one node may stop now: the others take over.'
+          : 'If a node stops now, shards may stop with it.'}
+      </p>
+    </Panel>
+  );
+}
+
+export function Disk({ of: { node, disk } }: { of: NodeStatus }) {
+  return (
+    <Panel
+      title={`Disk of n${node}`}
+      aside={`store ${bytes(disk.store_bytes)}, logs of steps ${bytes(disk.step_logs_bytes)}`}
+    >
+      {disk.largest_workflows.length ? (
+        <table>
+          <thead>
+            <tr>
+              <th>Largest workflows</th>
+              <th className="num">About</th>
+            </tr>
+          </thead>
+          <tbody>
+            {disk.largest_workflows.map((x) => (
+              <tr key={x.workflow_id}>
+                <td className="cut">
+                  <a data-row href={workflowHref(x.workflow_id)}>
+                    {x.workflow_id}
+                  </a>
+                </td>
+                <td className="num">{bytes(x.bytes)}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      ) : (
+        <p className="note">The largest workflows appear here once there are any.</p>
+      )}
+    </Panel>
+  );
+}
