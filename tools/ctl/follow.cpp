@@ -14,10 +14,10 @@ namespace {
 
 using steady = std::chrono::steady_clock;
 
-constexpr std::chrono::milliseconds pause_min{250};
-constexpr std::chrono::milliseconds pause_max{2000};
+constexpr std::chrono::milliseconds ask_pause_min{250};
+constexpr std::chrono::milliseconds ask_pause_max{2000};
 
-bool may_come_back(const error& why) {
+bool is_passing(const error& why) {
   return exit_code_of_error(why.code) != exit_code::refused;
 }
 
@@ -33,7 +33,7 @@ std::string first_reason(const server_link& link, const run_name& run) {
   constexpr std::string_view ordinary
     = " process timer predecessors iterations pod http subworkflow ";
   // A connection of its own, since that of `link` may be reading the stream.
-  const auto answer = server_link{link.url(), "tutti"}.get(run.path() + "/why", pause_max);
+  const auto answer = server_link{link.url(), "tutti"}.get(run.path() + "/why", ask_pause_max);
   if (answer)
     for (const auto& x : elements_of(*answer, "reasons"))
       if (ordinary.find(" " + text_of(x, "waits_for") + " ") == std::string_view::npos)
@@ -112,21 +112,21 @@ result<run_progress> follow(const server_link& link, const run_name& run, const 
                             std::chrono::milliseconds patience) {
   follower reader{link, run, tell};
   auto deadline = steady::now() + patience;
-  auto pause = pause_min;
+  auto pause = ask_pause_min;
   while (true) {
     auto ok = reader.ask_and_read();
     if (reader.ended())
       return reader.last();
-    if (!ok && (!may_come_back(ok.error()) || steady::now() >= deadline))
+    if (!ok && (!is_passing(ok.error()) || steady::now() >= deadline))
       return ok.error();
     if (!ok && tell.miss)
       tell.miss(ok.error());
     if (ok) {
       deadline = steady::now() + patience;
-      pause = pause_min;
+      pause = ask_pause_min;
     }
     reader.pause(pause);
-    pause = std::min(pause * 2, pause_max);
+    pause = std::min(pause * 2, ask_pause_max);
   }
 }
 

@@ -185,3 +185,17 @@ TEST_CASE("texts of triggers name what they have") {
   CHECK(trigger_text(interval_trigger("6 hours"))
         == "IntervalTimeTrigger(interval=6 hours, start=null)");
 }
+
+TEST_CASE("a run whose time the clock skips begins once, when the clock has jumped") {
+  auto x = cron_trigger("15,30 2 * * *");
+  x.timezone = "America/Chicago";
+  CHECK(meets_gap(x));
+  CHECK(made(x).next(at("2027-03-13T12:00Z")) == at("2027-03-15T07:15Z"));
+  x.run_in_gap = true;
+  CHECK(made(x).next(at("2027-03-13T12:00Z")) == at("2027-03-14T08:00Z"));
+  CHECK(made(x).next(at("2027-03-14T08:00Z")) == at("2027-03-15T07:15Z"));
+  for (const auto* other : {"0 3 * * *", "59 1 * * *", "0 */2 * * *", "30 2 * * MON-FRI"}) {
+    x.cron = other;
+    CHECK_MESSAGE(!meets_gap(x), other);
+  }
+}

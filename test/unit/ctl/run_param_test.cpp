@@ -20,8 +20,8 @@ TEST_CASE("a whole number is LONG") {
   CHECK(made("9223372036854775807") == R"({"type":"LONG","value":9223372036854775807})");
 }
 
-TEST_CASE("a whole number that does not fit is refused rather than rounded") {
-  CHECK(made("9223372036854775808").find("refused") == 0);
+TEST_CASE("a whole number that does not fit is a text rather than rounded") {
+  CHECK(made("9223372036854775808") == R"({"type":"STRING","value":"9223372036854775808"})");
 }
 
 TEST_CASE("a decimal is DOUBLE") {
@@ -36,7 +36,8 @@ TEST_CASE("true and false are BOOLEAN, other words are not") {
 }
 
 TEST_CASE("what only resembles a number stays a text") {
-  for (auto text : {"007", "1.2.3", "0x10", "2021-01-01", "1e", "-", ".5", "5.", "", "nan", "+1"}) {
+  for (auto text : {"007", "3.10", "7915e3", "1.2.3", "0x10", "2021-01-01", "1e", "-", ".5", "5.",
+                    "", "nan", "+1"}) {
     CAPTURE(text);
     CHECK(made(text).find(R"({"type":"STRING")") == 0);
   }

@@ -19,11 +19,11 @@ TEST_CASE("kinds of jobs are matched in any case") {
 TEST_CASE("common keys of jobs are read, and others are params") {
   CHECK(steps_json("- job:\n    id: a\n    name: N\n    description: D\n    type: sleep\n"
                    "    failure_mode: ignore_failure\n    tags: [t]\n    timeout: 5 min\n"
-                   "    failureMode: x\n    retry_policy: {error_retry_limit: 1}\n")
+                   "    failureMode: x\n    retry_policy: {tries: 1}\n")
         == R"([{"step":{"id":"a","name":"N","description":"D","transition":{},"type":"Sleep",)"
            R"("failure_mode":"IGNORE_FAILURE","tags":[{"name":"t"}],"timeout":"5 min","params":)"
            R"({"failureMode":{"value":"x","type":"STRING"},"retry_policy":{"value":)"
-           R"({"error_retry_limit":{"value":1,"type":"LONG"}},"type":"MAP"}}}}])");
+           R"({"tries":{"value":1,"type":"LONG"}},"type":"MAP"}}}}])");
 }
 
 TEST_CASE("an id with an exclamation mark is a param") {

@@ -59,15 +59,20 @@ TEST_CASE("a document near the limits is read") {
   CHECK(x.workflow.params->find("x")->literal->as<model::int_seq>()->size() == 99'000);
 }
 
-TEST_CASE("aliases do not multiply what they stand for") {
+TEST_CASE("aliases that stand for too much are refused") {
   std::string keys = "a0: &a0 [x, x]\n";
   for (auto i = 1; i < 60; ++i) {
     auto name = "a" + std::to_string(i);
     auto last = "*a" + std::to_string(i - 1);
     keys += name + ": &" + name + " [" + last + ", " + last + "]\n";
   }
-  auto x = read_good(workflow_with(keys));
-  CHECK(x.workflow.params->size() == 60);
+  const auto long_texts = "a: &a " + std::string(500'000, 'x') + "\nb: [*a, *a, *a, *a, *a]";
+  const auto deep = "a: &a " + std::string(60, '[') + std::string(60, ']')
+                    + "\nb: " + std::string(60, '[') + "*a " + std::string(60, ']');
+  for (const auto& text : {keys, long_texts, deep})
+    CHECK(mistakes_of(workflow_with(text)).front().find("aliases written out")
+          != std::string::npos);
+  CHECK(mistakes_of(workflow_with("a: &a [*a]")).front().ends_with("inside of its own anchor"));
 }
 
 TEST_CASE("very many params, jobs and transitions are read in good time") {

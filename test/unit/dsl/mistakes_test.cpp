@@ -143,10 +143,10 @@ TEST_CASE("keys that are used twice are found at every level") {
              "line 6"});
 }
 
-TEST_CASE("tags, merge keys and keys that are no names are refused") {
+TEST_CASE("tags, merges of what is no map, and keys that are no names are refused") {
   CHECK(of_keys("a: !!python/tuple [1, 2]")
         == texts{"line 4, column 6: workflow.a: the YAML tag !!python/tuple is not supported"});
-  CHECK(begins_with(of_keys("<<: {a: 1}"), "line 4, column 3: workflow: merge keys (<<) are not"));
+  CHECK(begins_with(of_keys("<<: 1"), "line 4, column 3: workflow: a merge key (<<) takes"));
   CHECK(
     begins_with(of_keys("? [a]\n: 1"), "line 4, column 5: workflow: found a list or map in place"));
   CHECK(
@@ -207,7 +207,7 @@ TEST_CASE("items that do not fit their list are refused") {
   CHECK(of_keys("x: [1, a]")
         == texts{
           "line 4, column 10: workflow.x[1]: found text \"a\", expected an integer like the first "
-          "item of the list"});
+          "item of the list; for a list of texts put all items in quotes"});
   CHECK(begins_with(of_keys("x: [a, 1]"), "line 4, column 10: workflow.x[1]: found integer 1"));
   CHECK(begins_with(of_keys("x: [a, ~]"), "line 4, column 10: workflow.x[1]: found nothing"));
   CHECK(

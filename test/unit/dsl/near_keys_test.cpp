@@ -57,15 +57,39 @@ TEST_CASE("other spellings and slips of the pen are near a key") {
 }
 
 TEST_CASE("keys of the JSON form and of other tools get a hint") {
-  for (auto key : {"retry_policy", "retryPolicy", "retries"})
-    CHECK(in_job(key)
-          == "found a key that becomes a param; the DSL has no key for a retry policy, definitions "
-             "in JSON have \"retry_policy\"");
+  for (auto key : {"retry", "retry_delay", "retries"})
+    CHECK(in_job(key).find("takes retry: {errors: 2") != std::string::npos);
+  for (auto key :
+       {"retryPolicy", "when", "if", "allow_failure", "on_failure", "image", "cwd", "next"})
+    CHECK_MESSAGE(!in_job(key).empty(), key);
+  for (auto key : {"schedule", "shedule", "cron", "triggers", "notify", "catchup", "timezone"})
+    CHECK_MESSAGE(!in_workflow(key).empty(), key);
   CHECK(in_job("depends_on").find("\"transition\"") != std::string::npos);
   CHECK(in_job("params") == meant("job_params"));
   CHECK(in_workflow("params") == meant("workflow_params"));
   CHECK(in_workflow("steps") == meant("jobs"));
-  CHECK(in_workflow("instance_step_concurrency").find("JSON") != std::string::npos);
+}
+
+TEST_CASE("a param that the document reads gets no hint") {
+  CHECK(hints_of(workflow_with("email: a\nx: to $email")).empty());
+  CHECK(hints_of(workflow_with("email: a\nx: to email")).size() == 1);
+}
+
+TEST_CASE("a value that comes out other than it is written gets a hint") {
+  for (const auto& [value, read] : {std::pair{"010", "8"},
+                                    {"NO", "false"},
+                                    {"3.10", "3.1"},
+                                    {"12e5", "1200000.0"},
+                                    {"0x1F", "31"},
+                                    {"[01, 02]", "1"},
+                                    {"[1, 0.5]", "0"},
+                                    {"{a: +49}", "49"}}) {
+    const auto hints = hints_of(workflow_with(std::string{"x: "} + value));
+    REQUIRE_MESSAGE(hints.size() == 1, value);
+    CHECK(hints.front().find(std::string{" is read as "} + read) != std::string::npos);
+  }
+  CHECK(hints_of(workflow_with("a: [1.0, 0.5, 1e-3]\nb: '010'\nc: True\nd<double>: 3.10\ne: 0"))
+          .empty());
 }
 
 TEST_CASE("names that params may well have get no hint") {
@@ -103,12 +127,12 @@ TEST_CASE("jobs are known at their own level only, and not where one has no id")
           .empty());
 }
 
-TEST_CASE("hints are given beside mistakes, and the first twenty at most") {
+TEST_CASE("hints are given beside mistakes, and the first hundred at most") {
   CHECK(hints_of(workflow_with("runStrategy: x\ndag: 5")).size() == 1);
   std::string keys;
-  for (auto i = 0; i < 30; ++i)
-    keys += "step_concurrency" + std::to_string(i) + ": 1\n";
-  CHECK(hints_of(workflow_with(keys)).size() == dsl::mistake_limit);
+  for (auto i = 0; i < 130; ++i)
+    keys += "p" + std::to_string(i) + ": 010\n";
+  CHECK(hints_of(workflow_with(keys)).size() == dsl::hint_limit);
 }
 
 TEST_CASE("a key that is missing names the one that was probably meant") {

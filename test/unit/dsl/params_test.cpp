@@ -100,9 +100,13 @@ TEST_CASE("a type after the mode is dropped without notice") {
         == R"({"x":{"value":"a","type":"STRING","mode":"MUTABLE"}})");
 }
 
-TEST_CASE("an alias is the text of its anchor's name") {
+TEST_CASE("an alias is the value of its anchor") {
   CHECK(params_json("x: &k 5\nz: *k")
-        == R"({"x":{"value":5,"type":"LONG"},"z":{"value":"k","type":"STRING"}})");
+        == R"({"x":{"value":5,"type":"LONG"},"z":{"value":5,"type":"LONG"}})");
+}
+
+TEST_CASE("in a merge own keys win, then those of the earlier map") {
+  CHECK(params_json("<<: [{a: 1, b: 1}, {b: 2, c: 2}]\na: 3") == params_json("b: 1\nc: 2\na: 3"));
 }
 
 TEST_CASE("the tag of a text makes a text") {
