@@ -1,10 +1,4 @@
-# Several files of a target are compiled as one: what they have in common, mostly templates of the standard library and
-# of the messages, costs more than they do. So files of a folder share their anonymous namespaces, and names in there must
-# differ. -DCMAKE_UNITY_BUILD=OFF gives tools like clang-tidy one command for each file.
-if(NOT DEFINED CMAKE_UNITY_BUILD)
-  set(CMAKE_UNITY_BUILD ON)
-endif()
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 8)
+include(TuttiUnity)
 
 # Flags that every target of ours gets, and no third-party code.
 add_library(tutti_flags INTERFACE)
@@ -42,6 +36,7 @@ endif()
 function(tutti_library name)
   cmake_parse_arguments(arg "" "" "SOURCES;USES;PRECOMPILE" ${ARGN})
   add_library(${name} STATIC ${arg_SOURCES})
+  tutti_batch_by_folder(${name} ${arg_SOURCES})
   target_link_libraries(${name} PUBLIC tutti_flags ${arg_USES})
   if(arg_PRECOMPILE)
     target_precompile_headers(${name} PRIVATE ${arg_PRECOMPILE})
@@ -58,12 +53,16 @@ function(tutti_label label)
   endif()
 endfunction()
 
-# tutti_test(NAME LABEL SOURCES ... USES ... [PRECOMPILE ...] [TIMEOUT seconds] [PARTS prefix...])
+# tutti_test(NAME LABEL SOURCES ... USES ... [PRECOMPILE ...] [TIMEOUT seconds] [COMPUTES] [PARTS filter...])
 #
-# PARTS: its cases go side by side, in groups by how their names begin. Other tests run alone, since they measure waits.
+# A test runs alone, since it measures waits, unless it has one of these:
+#   COMPUTES  it knows no real time, so it takes what others leave of the processors;
+#   PARTS     it mostly waits, so its cases go side by side, in one group for each filter of doctest.
 function(tutti_test name label)
-  cmake_parse_arguments(arg "" "TIMEOUT" "SOURCES;USES;PRECOMPILE;PARTS" ${ARGN})
-  if(NOT arg_TIMEOUT)
+  cmake_parse_arguments(arg "COMPUTES" "TIMEOUT" "SOURCES;USES;PRECOMPILE;PARTS" ${ARGN})
+  if(arg_COMPUTES)
+    set(arg_TIMEOUT 1500)
+  elseif(NOT arg_TIMEOUT)
     set(arg_TIMEOUT 120)
   endif()
   if(TUTTI_SANITIZE)
@@ -78,10 +77,14 @@ function(tutti_test name label)
     target_compile_options(${name} PRIVATE -include test/support/printing.hpp)
   endif()
   if(arg_PARTS)
-    foreach(part ${arg_PARTS})
-      add_test(NAME ${name}_${part} COMMAND ${name} "--test-case=${part}*")
+    foreach(filter ${arg_PARTS})
+      list(FIND arg_PARTS ${filter} part)
+      add_test(NAME ${name}_${part} COMMAND ${name} ${filter})
       set_tests_properties(${name}_${part} PROPERTIES LABELS ${label} TIMEOUT ${arg_TIMEOUT})
     endforeach()
+  elseif(arg_COMPUTES)
+    add_test(NAME ${name} COMMAND nice -n 19 $<TARGET_FILE:${name}>)
+    set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${arg_TIMEOUT})
   else()
     add_test(NAME ${name} COMMAND ${name})
     set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${arg_TIMEOUT} RUN_SERIAL ON)

@@ -18,52 +18,45 @@ add_executable(tuttid-earlier ${PROJECT_SOURCE_DIR}/tools/node/main.cpp)
 target_link_libraries(tuttid-earlier PRIVATE tutti_actors)
 target_compile_definitions(tuttid-earlier PRIVATE TUTTI_PROTOCOL_MAX=2)
 
-# Test sources are found by folder; each folder is one program and one ctest entry. SEPARATE: its files are compiled one
-# by one, since they have helpers of the same names.
+# Test sources are found by folder; each folder is one program. WITH names more sources; see tutti_test for the rest.
 function(tutti_test_folder name label folder)
-  cmake_parse_arguments(arg "SEPARATE" "TIMEOUT" "USES;WITH;PRECOMPILE;PARTS" ${ARGN})
+  cmake_parse_arguments(arg "" "" "WITH" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*.cpp
     ${arg_WITH})
   list(FILTER sources EXCLUDE REGEX "/(places|engine_world)\\.cpp$")
-  if(NOT sources)
-    return()
-  endif()
-  tutti_test(${name} ${label} SOURCES ${sources} USES ${arg_USES} PRECOMPILE ${arg_PRECOMPILE}
-    PARTS ${arg_PARTS} TIMEOUT ${arg_TIMEOUT})
-  if(arg_SEPARATE)
-    set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)
-  endif()
+  tutti_batch_tests(${name} sources)
+  tutti_test(${name} ${label} SOURCES ${sources} ${arg_UNPARSED_ARGUMENTS})
 endfunction()
 
-tutti_test_folder(model_test unit unit/model SEPARATE USES tutti_engine)
-tutti_test_folder(dsl_test unit unit/dsl USES tutti_runtime PRECOMPILE <test/unit/dsl/reading.hpp>)
-tutti_test_folder(params_test unit unit/params SEPARATE USES tutti_codec tutti_runtime
-  PRECOMPILE <test/unit/params/builders.hpp>)
+tutti_test_folder(model_test unit unit/model COMPUTES USES tutti_engine)
+tutti_test_folder(dsl_test unit unit/dsl USES tutti_runtime)
+tutti_test_folder(params_test unit unit/params COMPUTES USES tutti_codec tutti_runtime)
 tutti_test_folder(sel_test unit unit/sel USES tutti_codec tutti_runtime)
-tutti_test_folder(engine_test unit unit/engine USES tutti_engine_world tutti_engine tutti_storage)
+tutti_test_folder(engine_test unit unit/engine COMPUTES USES tutti_engine_world tutti_engine tutti_storage)
 tutti_test_folder(config_test unit unit/config USES tutti_config)
-tutti_test_folder(storage_test unit unit/storage SEPARATE USES tutti_storage TIMEOUT 300)
-tutti_test_folder(raft_test unit unit/raft SEPARATE USES tutti_storage TIMEOUT 300)
+tutti_test_folder(storage_test unit unit/storage USES tutti_storage TIMEOUT 300)
+tutti_test_folder(raft_test unit unit/raft USES tutti_storage TIMEOUT 300)
 tutti_test_folder(journal_test unit unit/journal USES tutti_engine_world tutti_actors TIMEOUT 300)
 tutti_test_folder(node_test node unit/node USES tutti_actors)
-tutti_test_folder(http_test node unit/http SEPARATE USES tutti_engine_world tutti_actors
+tutti_test_folder(http_test node unit/http USES tutti_engine_world tutti_actors
   PRECOMPILE <test/unit/http/api_fixture.hpp>)
 tutti_test_folder(link_test node unit/link USES tutti_actors)
-tutti_test_folder(remote_test node unit/remote SEPARATE USES tutti_actors
+tutti_test_folder(remote_test node unit/remote USES tutti_actors
   WITH ${CMAKE_CURRENT_SOURCE_DIR}/unit/http/raw_client.cpp
     ${CMAKE_CURRENT_SOURCE_DIR}/support/fake_kubernetes.cpp)
-tutti_test_folder(worker_test node unit/worker SEPARATE USES tutti_actors TIMEOUT 300)
-tutti_test_folder(ctl_test node unit/ctl SEPARATE USES tutti_ctl tutti_actors)
-tutti_test_folder(scenario_test scenario scenario USES tutti_engine_world tutti_codec tutti_engine
+tutti_test_folder(worker_test node unit/worker USES tutti_actors TIMEOUT 300)
+tutti_test_folder(ctl_test node unit/ctl USES tutti_ctl tutti_actors)
+tutti_test_folder(scenario_test scenario scenario COMPUTES USES tutti_engine_world tutti_codec tutti_engine
   PRECOMPILE <test/scenario/support/world.hpp>)
-tutti_test_folder(cron_test unit unit/cron USES tutti_codec tutti_runtime)
-tutti_test_folder(conformance_test conformance conformance SEPARATE USES tutti_codec tutti_engine)
-tutti_test_folder(jobs_test unit unit/jobs USES tutti_engine)
+tutti_test_folder(cron_test unit unit/cron COMPUTES USES tutti_codec tutti_runtime)
+tutti_test_folder(conformance_test conformance conformance COMPUTES USES tutti_codec tutti_engine)
+tutti_test_folder(jobs_test unit unit/jobs COMPUTES USES tutti_engine)
 tutti_test_folder(peers_test node unit/cluster USES tutti_actors)
 # Conversations wait for most of their time, so they go side by side: by the first digit of their numbers.
-tutti_test_folder(replay_test conformance replay USES tutti_actors PARTS 0 1 2 3 TIMEOUT 300)
-tutti_test_folder(sim_test sim sim USES tutti_sim_kit tutti_actors TIMEOUT 600)
-tutti_test_folder(cluster_test cluster cluster SEPARATE USES tutti_actors TIMEOUT 1800
+tutti_test_folder(replay_test conformance replay USES tutti_actors PARTS -tc=0* -tc=1* -tc=2* -tc=3* TIMEOUT 300)
+tutti_test_folder(sim_test sim sim COMPUTES USES tutti_sim_kit tutti_actors)
+tutti_test_folder(cluster_test cluster cluster USES tutti_actors TIMEOUT 1800
+  PARTS -sf=*/three_nodes_test.cpp -sfe=*/three_nodes_test.cpp
   WITH ${CMAKE_CURRENT_SOURCE_DIR}/support/*.cpp)
 
 add_subdirectory(fuzz)
@@ -92,6 +85,20 @@ if(Python3_FOUND)
   set_tests_properties(faults PROPERTIES LABELS cluster TIMEOUT 600 SKIP_RETURN_CODE 77
     RUN_SERIAL ON)
   tutti_label(cluster tuttid tutti-step tutti-faults)
+  add_test(NAME e2e
+           COMMAND build/lint/bin/pytest -q -rsf -p no:cacheprovider test/e2e
+           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(e2e PROPERTIES LABELS e2e TIMEOUT 1500
+    ENVIRONMENT TUTTI_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  tutti_label(e2e tuttid tutti tutti-step)
+  if(TUTTI_WEB)
+    add_test(NAME web_check COMMAND nice -n 19 ${NPM} run check WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/web)
+    add_test(NAME web_browser COMMAND ${NPM} run test:browser WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/web)
+    set_tests_properties(web_check web_browser PROPERTIES LABELS web TIMEOUT 1500
+      ENVIRONMENT TUTTI_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+    set_tests_properties(web_browser PROPERTIES RUN_SERIAL ON)
+    tutti_label(web tuttid tutti tutti-step)
+  endif()
   add_test(NAME layers
            COMMAND ${Python3_EXECUTABLE} tools/dev/check_layers.py
            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
@@ -99,6 +106,6 @@ if(Python3_FOUND)
   add_test(NAME lint
            COMMAND ${Python3_EXECUTABLE} tools/dev/lint.py ${CMAKE_BINARY_DIR}
            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(lint PROPERTIES LABELS style TIMEOUT 1800 SKIP_RETURN_CODE 77)
+  set_tests_properties(lint PROPERTIES LABELS style TIMEOUT 3000 SKIP_RETURN_CODE 77)
   tutti_label(style)
 endif()

@@ -17,7 +17,7 @@ using boost::system::error_code;
 namespace {
 
 constexpr auto base = "/api/v1/namespaces/default/pods";
-constexpr std::chrono::seconds patience{20};
+constexpr std::chrono::seconds request_patience{20};
 /// Small, so that lists come in pages.
 constexpr std::size_t page_max = 2;
 
@@ -100,7 +100,7 @@ std::string fake_kubernetes::url() const {
 template <class Condition>
 bool fake_kubernetes::wait_until(Condition holds) const {
   std::unique_lock guard{lock_};
-  return changed_.wait_for(guard, patience, holds);
+  return changed_.wait_for(guard, request_patience, holds);
 }
 
 std::vector<std::string> fake_kubernetes::made() const {
