@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""The usual linters on each source file that came after the first release: clang-tidy, ruff, mypy.
+"""The usual linters on each source file that came after the first release: clang-format, clang-tidy, ruff, mypy.
 
-tools/dev/lint.py [BUILD_FOLDER]    needs clang-tidy-14 and what tools/dev/lint.txt lists
+tools/dev/lint.py [BUILD_FOLDER]    needs what tools/dev/setup --tests installs
 
 Files of the first release are left as they are, until they are written anew."""
 
+import hashlib
 import json
 import os
 import pathlib
@@ -37,25 +38,49 @@ def defines() -> list[str]:
     return sorted(found)
 
 
+def fingerprint(unit: pathlib.Path, flags: list[str]) -> str:
+    """Changes with the rules, the flags, and each file of ours that the unit includes."""
+    digest = hashlib.sha256(" ".join(flags).encode())
+    names = [".clang-tidy", str(unit)]
+    for name in names:  # grows while it is read
+        text = pathlib.Path(name).read_text()
+        digest.update(text.encode())
+        names += [x for x in re.findall(r'^#\s*include "(.+?)"', text, re.MULTILINE)
+                  if x not in names and os.path.exists(x)]
+    return digest.hexdigest()
+
+
 def tidy(folder: str, files: list[str], flags: list[str]) -> str:
     """Files of a target are read as one, as the build does: most of the time goes into what they include."""
     unit = BUILD / "lint" / f"{folder.replace('/', '_')}.cpp"
     unit.parent.mkdir(parents=True, exist_ok=True)
     sources = [x for x in files if x.endswith(".cpp")] + [x for x in files if x.endswith(".hpp")]
     unit.write_text("".join(f'#include "{x}" // NOLINT\n' for x in sources))
+    state, passed = fingerprint(unit, flags), unit.with_suffix(".passed")
+    if passed.exists() and passed.read_text() == state:
+        return ""
     only = json.dumps([{"name": x} for x in files])
     done = subprocess.run(
         ["clang-tidy-14", "--quiet", f"--line-filter={only}", "--config-file=.clang-tidy", str(unit), "--",
          "-std=c++20", "-I.", "-Wno-everything", *flags],
         capture_output=True, text=True, check=False)
-    return done.stdout if done.returncode != 0 or "warning:" in done.stdout else ""
+    if done.returncode != 0 or "warning:" in done.stdout:
+        return done.stdout or f"clang-tidy failed on {unit}: {done.stderr}"
+    passed.write_text(state)
+    return ""
+
+
+def check_format(files: list[str]) -> list[str]:
+    done = subprocess.run(["clang-format-14", "--dry-run", "--Werror", "--ferror-limit=1", *files],
+                          input="", capture_output=True, text=True, check=False)
+    return [done.stderr]
 
 
 def lint_cpp(files: list[str]) -> list[str]:
     folders: dict[str, list[str]] = defaultdict(list)
     for name in files:
         top = name.split("/")[0]
-        folders[os.path.dirname(name) if top in ("test", "tools") else top].append(name)
+        folders[os.path.dirname(name) if top == "test" else top].append(name)
     flags = defines() if folders else []
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         return list(pool.map(lambda x: tidy(x[0], x[1], flags), folders.items()))
@@ -84,10 +109,10 @@ def main() -> int:
     if files is None:
         print(f"skipped: the history does not have {FIRST_RELEASE}, so nothing tells which files are new")
         return 77
-    os.nice(10)  # Tests that wait for real time run beside this one.
+    os.nice(19)  # Tests that wait for real time run beside this one.
     cpp = [x for x in files if x.endswith((".cpp", ".hpp"))]
     python = [x for x in files if is_python(x)]
-    found = "".join(lint_cpp(cpp) + lint_python(python))
+    found = "".join(check_format(cpp) + lint_cpp(cpp) + lint_python(python))
     print(found or f"nothing found in {len(cpp)} files of C++ and {len(python)} of Python")
     return 1 if found else 0
 
