@@ -2,6 +2,7 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/cron/schedule.hpp"
+#include "runtime/cron/wall_time.hpp"
 #include "runtime/dsl/near_keys.hpp"
 #include "runtime/dsl/yaml_json.hpp"
 #include "runtime/model/durations.hpp"
@@ -10,6 +11,9 @@
 #include <boost/json/value.hpp>
 
 #include <algorithm>
+#include <array>
+#include <chrono>
+#include <utility>
 
 namespace tutti::dsl {
 
@@ -37,6 +41,29 @@ bool looks_like_cron(word text) {
              && is_digit(trimmed(text.substr(first.size())).front()));
 }
 
+/// Epoch ms of `2026-12-24`, `2026-12-24 18:30` or `2026-12-24T18:30:00+01:00`.
+std::optional<std::int64_t> iso_time_ms(word text, word default_zone) {
+  namespace ch = std::chrono;
+  if (digits_at(text, 0) != 4)
+    return std::nullopt;
+  const auto year = std::stoi(std::string{text.substr(0, 4)});
+  text.remove_prefix(4);
+  const auto take = [&](word separators) {
+    if (text.find_first_of(separators) != 0 || digits_at(text, 1) != 2)
+      return 0;
+    return std::stoi(std::string{std::exchange(text, text.substr(3)).substr(1, 2)});
+  };
+  const auto [month, day, hour, minute, second] = std::array{take("-"), take("-"), take("T "),
+                                                             take(":"), take(":")};
+  const auto date = ch::year{year} / month / day;
+  const auto zone = cron::find_zone(text.empty() ? default_zone : trimmed(text));
+  if (!date.ok() || hour > 23 || minute > 59 || second > 59 || !zone)
+    return std::nullopt;
+  const auto local = ch::sys_days{date} + ch::hours{hour} + ch::minutes{minute}
+                     + ch::seconds{second};
+  return cron::find_wall_time(*zone, local.time_since_epoch().count(), 0).epoch_s() * 1000;
+}
+
 /// Rewrites the times of a trigger, and gives it the zone of the workflow if it has none.
 void finish_trigger(json::object& trigger, const node& x, const path& where,
                     const form_context& ctx) {
@@ -45,9 +72,18 @@ void finish_trigger(json::object& trigger, const node& x, const path& where,
     if (key == "fuzzy_max_delay" || key == "interval" || key == "every")
       trigger[key == "every" ? "interval" : key] = time_member(item, path{where, key}, ctx.in.out);
   }
-  const auto* zone = ctx.map.find("timezone");
+  const auto* zone = x.find("timezone") ? x.find("timezone") : ctx.map.find("timezone");
   if (zone && zone->value.kind == node_kind::scalar && !trigger.contains("timezone"))
     trigger["timezone"] = zone->value.text;
+  const auto* start = x.find("start");
+  if (!start)
+    return;
+  if (const auto ms = iso_time_ms(start->value.text, zone ? zone->value.text : word{}))
+    trigger["start"] = *ms;
+  else if (start->value.text.find(" 12:") != word::npos)
+    ctx.in.out.hint(
+      start->at(), path{where, "start"},
+      "in this form the hour 12 is midnight, as in Maestro; write it like 2026-12-24 12:00");
 }
 
 void check_cron(json::object& trigger, const node& text, const node& x, const path& where,

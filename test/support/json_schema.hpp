@@ -34,7 +34,8 @@ private:
 
   std::string check_rule(const std::string& name, const value& rule, const object& schema,
                          const value& x, const std::string& at) const {
-    if (name == "$schema" || name == "title" || name == "description" || name == "definitions")
+    if (name == "$schema" || name == "title" || name == "description" || name == "definitions"
+        || name == "examples")
       return {};
     if (name == "$ref") {
       const auto target
@@ -51,6 +52,12 @@ private:
       return check_many(name, rule.get_array(), x, at);
     if (name == "pattern")
       return !x.is_string() || matches(rule, x.get_string()) ? "" : at + " has another form";
+    if (name == "contains" && x.is_array()) {
+      for (const auto& item : x.get_array())
+        if (check(rule, item, at).empty())
+          return "";
+      return at + " has no such item";
+    }
     if (name == "items" || name == "uniqueItems")
       return check_items(name, rule, x, at);
     return x.is_object() ? check_members(name, rule, schema, x.get_object(), at) : "";

@@ -115,6 +115,13 @@ TEST_CASE("no line is wider than the terminal, whatever is in it") {
   }
 }
 
+TEST_CASE("a narrow terminal keeps the progress and the failures of a loop") {
+  const auto run = run_of({loop("days", 10'000, {{"SUCCEEDED", 7'000}, {"FAILED", 2}})});
+  for (const std::size_t width : {39U, 59U, 79U})
+    CHECK(progress_lines(run, {}, look{true, false, width, 24})[1].find("7002/10000  2 FAILED")
+          != std::string::npos);
+}
+
 TEST_CASE("colours do not change what is cut") {
   const auto run = run_of({step("first", "SUCCEEDED", 0, 2)});
   CHECK(joined(progress_lines(run, {}, look{true, true, 18, 24}))

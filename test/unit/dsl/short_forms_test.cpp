@@ -28,6 +28,15 @@ TEST_CASE("a schedule stands for time triggers in the zone of the workflow") {
 - {type: CRON, cron: 30 2 * * *, timezone: Europe/Berlin, run_in_gap: true})"));
 }
 
+TEST_CASE("an interval starts at a date in the zone of the workflow, unless that names its own") {
+  for (const std::string start :
+       {"1970-01-02 21:00", "1970-01-02T12:00:00Z", "1970-01-02T13:00+01:00"}) {
+    const auto x
+      = read_good(workflow_with("timezone: Asia/Tokyo\nschedule:\n- every: 1d\n  start: " + start));
+    CHECK(x.workflow.time_triggers->front().start == 129'600'000);
+  }
+}
+
 TEST_CASE("retry stands for a retry policy") {
   CHECK(
     steps_json(one_job("retry: {errors: 1, platform: 2, timeouts: 3, backoff: 1m}"))
