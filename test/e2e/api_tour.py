@@ -1,0 +1,267 @@
+#!/usr/bin/env python3
+"""Calls each operation of the API on a real node, by the names in its OpenAPI document.
+
+Run as a program, it records what it sent and got as the examples of that document."""
+
+import dataclasses
+import json
+import pathlib
+import socket
+import tempfile
+import urllib.parse
+import urllib.request
+
+from harness import PATIENCE, ROOT, Node, eventually
+
+DESCRIPTIONS = ROOT / "actors/routes/openapi"
+REQUEST_ID = "3f1c1c0e-8f0b-4c56-9d58-0a4c6f3b7a11"
+MANUAL = {"initiator": {"type": "MANUAL"}}
+USUAL = {"workflowId": "orders", "workflowInstanceId": 1, "workflowRun": 1, "workflowRunId": 1, "stepId": "load",
+         "stepAttempt": 1, "version": "latest", "snapshotId": "latest", "requestId": REQUEST_ID, "tag": "warehouse",
+         "workflowTagName": "daily", "jobType": "report", "signalName": "orders_ready", "seq": 1, "iterationId": "1"}
+
+ORDERS = """workflow:
+  id: orders
+  owner: ana
+  jobs:
+    - job:
+        id: load
+        type: shell
+        script: |
+          echo loaded 5 rows
+          echo '{"rows": 5}' > "$$TUTTI_OUTPUT"
+        announce: {orders_ready: {day: 20260101}}
+"""
+SEARCH = """workflow:
+  id: search
+  owner: ana
+  jobs:
+    - foreach:
+        id: fit
+        ranges: {depth: {from: 1, to: 3}}
+        jobs:
+          - job: {id: train, type: shell, script: "test $depth = 1", retry: {errors: 0}}
+"""
+WAITING = """workflow:
+  id: waiting
+  owner: ana
+  jobs:
+    - job: {id: load, type: noop, wait_for: {orders_ready: {day: 20991231}}}
+"""
+REPORT = {"properties": {"owner": "ana"}, "workflow": {
+    "id": "report", "time_triggers": [{"type": "CRON", "cron": "30 6 1 1 *", "timezone": "UTC"}],
+    "signal_triggers": [{"definitions": {"orders_ready": {}}}], "steps": [{"step": {"id": "load", "type": "NoOp"}}]}}
+TEMPLATE = {"owner": "ana", "status": "stable", "support": "#data",
+            "definition": {"job_type": "report", "step_type": "Shell", "version": "default"}}
+TEMPLATE_YAML = "owner: ana\nstatus: stable\nsupport: data\ndefinition:\n  job_type: report\n  step_type: Shell\n"
+
+
+def operations(document):
+    for path, methods in document.get("paths", {}).items():
+        for method, operation in methods.items():
+            yield path, method, operation
+
+
+def start_cluster_of_one(folder):
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        port = probe.getsockname()[1]
+    return Node(folder, "--listen", f"127.0.0.1:{port}", "--shards", 4)
+
+
+@dataclasses.dataclass
+class Exchange:
+    sent: object
+    status: str
+    media_type: str
+    answer: object
+
+
+class Tour:
+    def __init__(self, node):
+        self.node = node
+        self.document = node.get("/openapi.json")
+        self.operations = {x[2].get("operationId"): x for x in operations(self.document)}
+        self.exchanges = {}
+
+    def __call__(self, name, body=None, /, **given):
+        path, method, operation = self.operations[name]
+        query = urllib.parse.urlencode({key: x for key, x in given.items() if f"{{{key}}}" not in path})
+        target = f"{path.format(**USUAL | given)}?{query}"
+        if name.startswith("stream_"):
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+                    self.node.url + target, timeout=PATIENCE) as answer:
+                content = b"".join(iter(answer.readline, b"\n")).decode() + "\n"
+        else:
+            headers = {"Content-Type": x for x in operation.get("requestBody", {}).get("content", ())}
+            answer = self.node.call(method.upper(), target, body, headers, base="")
+            assert answer.status < 300, (name, answer.body)
+            content = answer.json if answer.body else None
+        self.exchanges.setdefault(name, []).append(
+            Exchange(body, str(answer.status), answer.headers.get_content_type(), content))
+        return content
+
+    def each(self, names, **given):
+        for name in names.split():
+            self(name, **given)
+
+    def start(self, workflow, until=None):
+        """Starts a run and waits for its end, or for this status of its first step."""
+        number = self("start_run", MANUAL, workflowId=workflow)["workflow_instance_id"]
+        run = {"workflowId": workflow, "workflowInstanceId": number}
+        if until:
+            eventually(lambda: self("get_progress", **run)["steps"][0]["status"] == until)
+        else:
+            self.wait(**run)
+        return run
+
+    def wait(self, **run):
+        """Waits until the workflow, too, has heard of the end of the run."""
+        self("get_run_status", workflowRun="latest", wait_ms=60000, **run)
+        eventually(lambda: not self.node.get(f"/instances?workflow={(USUAL | run)['workflowId']}")["elements"])
+
+
+def visit_definitions(call):
+    call("validate_workflow_yaml", ORDERS, details="true")
+    call("validate_workflow", REPORT)
+    call("push_workflow", REPORT)
+    for text in (ORDERS, SEARCH, WAITING):
+        call("push_workflow_yaml", text)
+    call("validate_workflow_yaml", ORDERS.replace("5", "6") + "        timout: 1h\n", details="true")
+    call("validate_workflow_yaml", "workflow: [", details="true")
+    call("update_properties", {"properties": {"step_concurrency": 5, "retention": {"max_age": "30d"}}})
+    call("add_tag", {"name": "daily"})
+    call.each("get_version get_version_yaml get_properties remove_tag deactivate_workflow activate_version "
+              "pause_workflow get_overview resume_workflow get_timeline get_yaml_schema")
+    call("get_version", workflowId="report", enriched="true")
+    call("list_versions", first=1)
+    call.each("pause_workflows resume_workflows", q="orders")
+    call("push_template", TEMPLATE)
+    call("push_template_yaml", TEMPLATE_YAML)
+    call("list_templates", first=1)
+    call.each("list_templates get_template remove_template")
+    call("set_tag_permit", {"tag": "warehouse", "max_allowed": 4})
+    call.each("list_tag_permits get_tag_permit remove_tag_permit")
+    call("remove_tag_permit_by_query", tag="db/orders")
+
+
+def visit_run(call):
+    for _ in range(2):
+        call("start_run", MANUAL | {"request_id": REQUEST_ID}, existing_ids="true")
+    call.wait()
+    call.each("find_run_by_request get_run get_instance get_run_outputs get_step_outputs list_latest_steps "
+              "get_latest_step list_steps get_attempt get_progress stream_progress get_grid get_run_actions "
+              "get_step_actions get_signal_instance")
+    call.each("list_instances list_instance_runs", first=1)
+    call("read_log", times="true")
+    call("search_log", find="rows")
+    call("upload_outputs", {"external_job_id": "pod-1", "params": {"rows": {"type": "LONG", "value": 5}}})
+    call("announce_signal", {"name": "orders_ready", "params": {"day": 20260102}})
+    call("list_signal_instances", name="orders_ready", first=2)
+    days = {"from": "2026-01-01", "to": "2026-01-02"}
+    call("start_backfill", days, workflowId="report")
+    call("get_backfill", workflowId="report", **days)
+    call.each("get_signal_triggers explain_workflow", workflowId="report")
+
+
+def visit_loop(call):
+    run = call.start("search")
+    call.each("get_iteration_statuses get_iteration_durations stream_iterations list_loop_failures get_attempt",
+              stepId="fit", **run)
+    call.each("get_progress get_instance", **run)
+    inline = call("list_iterations", stepId="fit", **run)["elements"][0]["workflow_id"]
+    call("get_inline_workflow_id", call("get_inline_path", workflowId=inline))
+    call("get_run", workflowId=inline)
+    call("list_step_iterations", stepId="train", first=2, **run)
+    call("get_step_iteration", stepId="train", **run)
+    call("summarize_step_iterations", stepId="train", statusCount="true", valueCount=2, **run)
+    call.each("get_attention list_runs")
+    call.each("unblock_run unblock_instance", **run)
+    call("unblock_workflow", workflowId="search")
+    call("restart_iterations", {"where": "depth=2"}, stepId="fit", **run)
+    call.wait(**run)
+    call("restart_instance", {"restart_policy": "RESTART_FROM_INCOMPLETE", "version": "latest"}, **run)
+    call.wait(**run)
+    call("restart_step", {"restart_policy": "RESTART_FROM_BEGINNING"}, stepId="fit", **run)
+    call.wait(**run)
+    call("get_instance", **run)
+
+
+def visit_waiting_runs(call):
+    run = call.start("waiting", "WAITING_FOR_SIGNALS")
+    call("start_run", MANUAL, workflowId="waiting")
+    call.each("explain_run explain_step get_attempt", **run)
+    call.each("list_active_runs list_workflows list_signal_names list_runs")
+    eventually(lambda: call.node.get("/late")["elements"])
+    call("list_late_runs")
+    call("get_lineage", focus="orders_ready")
+    call.each("stop_all_runs kill_all_runs", workflowId="waiting")
+    for action in ("stop_instance", "kill_instance", "stop_run", "kill_run", "stop_step", "kill_step", "skip_step",
+                   "bypass_signals"):
+        call(action, **call.start("waiting", "WAITING_FOR_SIGNALS"))
+    call("add_breakpoint", {"workflow_id": "report", "step_id": "load"})
+    run = call.start("report", "PAUSED")
+    step = {"workflowId": "report", "stepId": "load"}
+    eventually(lambda: call("list_paused_attempts", **step))
+    call("resume_attempt", {}, **run)
+    call.each("list_breakpoints remove_breakpoint", **step)
+
+
+def visit_node(call):
+    call("list_planned_starts", until="366d", first=1)
+    for name in ("steps", "start_delay", "waiting_steps"):
+        call("get_metric_history", name=name)
+    call.each("stream_events get_node check_liveness check_health check_readiness get_openapi get_openapi_at_root "
+              "get_cluster create_join_token delete_workflow")
+    call("change_cluster_settings", replicas=3)
+    call("change_node", node=1, action="uncordon")
+
+
+def take_tour(node):
+    tour = Tour(node)
+    for visit in (visit_definitions, visit_run, visit_loop, visit_waiting_runs, visit_node):
+        visit(tour)
+    return tour
+
+
+def shortened(value, name=""):
+    """Keeps two of the many params that the system adds to each run and step."""
+    if isinstance(value, list):
+        return [shortened(x) for x in value]
+    if isinstance(value, dict):
+        items = list(value.items())
+        return {key: shortened(x, key) for key, x in (items[-2:] if name.endswith("params") else items)}
+    return value
+
+
+def example_of(name, operation, exchange):
+    answer = shortened(exchange.answer)
+    if name.startswith("get_openapi") or name == "get_yaml_schema":
+        answer = {key: x for key, x in answer.items() if isinstance(x, str)}
+    elif name == "create_join_token":
+        answer["token"] = "TOKEN"
+    example = {}
+    for media_type in operation.get("requestBody", {}).get("content", ()):
+        example["requestBody"] = {"content": {media_type: {"example": exchange.sent}}}
+    if answer is not None:
+        example["responses"] = {exchange.status: {"content": {exchange.media_type: {"example": answer}}}}
+    return example
+
+
+def record_examples():
+    with tempfile.TemporaryDirectory() as folder:
+        node = start_cluster_of_one(pathlib.Path(folder))
+        try:
+            tour = take_tour(node)
+        finally:
+            node.stop()
+    paths = {}
+    for name, exchanges in tour.exchanges.items():
+        path, method, operation = tour.operations[name]
+        paths.setdefault(path, {})[method] = example_of(name, operation, exchanges[0])
+    lines = ",\n".join(f"{json.dumps(path)}: {json.dumps(x)}" for path, x in sorted(paths.items()))
+    (DESCRIPTIONS / "examples.json").write_text('{"paths": {\n' + lines.replace(folder, "/var/lib/tutti") + "\n}}\n")
+
+
+if __name__ == "__main__":
+    record_examples()
