@@ -92,6 +92,11 @@ list_row event_row(const json_value& x) {
           source.is_null() ? "a client" : run_label(source), run_labels(x, "started")};
 }
 
+list_row signal_name_row(const json_value& x) {
+  const auto& last = member(x, "last_event");
+  return {text_of(x, "name"), text_of(x, "kept"), time_cell(last, "time"), text_of(last, "params")};
+}
+
 struct list_form {
   list_row head;
   list_row (*row)(const json_value&) = nullptr;
@@ -163,6 +168,8 @@ exit_code starts_verb(const invocation& call) {
 }
 
 exit_code lineage_verb(const invocation& call) {
+  if (call.given.words.empty())
+    return show_list(call, "lineage", "signal-names", {{"SIGNAL", "KEPT", "LAST", "PARAMS"}, signal_name_row, "No signal matches."});
   const auto answer = call.link().get(
     with_filters(call, "/api/v3/lineage?focus=" + client::percent_encode(call.given.words[0])));
   if (!answer)
@@ -182,13 +189,14 @@ exit_code unblock_verb(const invocation& call) {
   return act_on_all_runs(call, "unblock");
 }
 
+constexpr flag list_after_flag{"after", 0, "CURSOR", "show the next page, as the last line of a list says"};
 constexpr flag list_size_flag{"number", 'n', "N", "show at most N, 1 to 200; 50 by default"};
 
 std::vector<flag> run_list_flags(std::vector<flag> flags = {}) {
   flags.push_back({"since", 0, "TIME", "ended since: 12h, 2026-12-03, 2026-12-03T18:00 (UTC)"});
   flags.push_back({"until", 0, "TIME", "ended before"});
   flags.push_back(list_size_flag);
-  flags.push_back({"after", 0, "CURSOR", "show the next page, as the last line of a list says"});
+  flags.push_back(list_after_flag);
   return with_filter_flags(std::move(flags));
 }
 
@@ -226,11 +234,12 @@ std::vector<verb> on_call_verbs() {
     {"starts", "[ID]", 0, 1,
      with_filter_flags({{"until", 0, "TIME", "2h or 2026-12-03; 24h by default"}, list_size_flag}),
      "list the next starts by time triggers", "", "  tutti starts --until 1h\n", starts_verb},
-    {"lineage", "NAME", 1, 1,
+    {"lineage", "[NAME]", 0, 1,
      std::vector<flag>{{"hops", 0, "N", "how far to look, 1 to 6; 2 by default"},
-                       {"event", 0, "N", "show the events from this number down"}},
+                       {"event", 0, "N", "show the events from this number down"}, {"match", 0, "TEXT", "without NAME: only signals that contain TEXT"}, list_size_flag, list_after_flag},
      "show who announces a signal, who listens, what it started",
-     "  NAME is a signal or a workflow; signal:NAME and workflow:ID tell them apart.\n",
+     "  NAME is a signal or a workflow; signal:NAME and workflow:ID tell them apart.\n"
+"  Without NAME it lists the signals.\n",
      "  tutti lineage sales/daily\n", lineage_verb},
     {"unblock", "ID", 1, 1, std::vector<flag>{}, "accept the failed runs of a workflow",
      "  They leave 'tutti attention', and no longer hold up the run strategy STRICT_SEQUENTIAL.\n",

@@ -20,6 +20,8 @@ export interface GraphNode {
 export interface GraphEdge {
   from: string;
   to: string;
+  /** A word or time on the line. */
+  label?: string;
   className?: string;
 }
 
@@ -50,6 +52,7 @@ export function Graph({
   const shape = {
     nodes: nodes.map((node) => ({ id: node.id, ...sizeOf(node) })),
     edges: edges.map(({ from, to }) => ({ from, to })),
+    gap: edges.some((edge) => edge.label) ? 56 : undefined,
   };
   const layout = useQuery({
     queryKey: ['layout', JSON.stringify(shape)],
@@ -76,6 +79,17 @@ export function Graph({
                 <path key={edgeId(edge)} className={edge.className} d={lines.get(edgeId(edge))} />
               ))}
             </svg>
+            {edges
+              .filter((edge) => edge.label && lines.has(edgeId(edge)))
+              .map((edge) => (
+                <span
+                  key={edgeId(edge)}
+                  className={`el ${edge.className ?? ''}`}
+                  style={{ offsetPath: `path('${lines.get(edgeId(edge))}')` }}
+                >
+                  {edge.label}
+                </span>
+              ))}
             {nodes
               .filter(({ id }) => corners.has(id))
               .map((node) => (

@@ -19,7 +19,7 @@ export function SearchField({
     clearTimeout(pending.current);
     pending.current = window.setTimeout(() => {
       pending.current = 0;
-      setQuery({ [name]: text }, { replace: value !== '' });
+      setQuery({ [name]: text, after: '' }, { replace: value !== '' });
     }, 200);
   };
   return (

@@ -4,6 +4,8 @@ import workerUrl from 'elkjs/lib/elk-worker.min.js?url';
 export interface Shape {
   nodes: { id: string; width: number; height: number }[];
   edges: { from: string; to: string }[];
+  /** Between columns, in px. */
+  gap?: number;
 }
 
 export interface Layout {
@@ -19,7 +21,7 @@ export const edgeId = ({ from, to }: Shape['edges'][number]) => `${from}\n${to}`
 let engine: ELK | undefined;
 
 /** Places a graph from left to right, in a worker. */
-export async function layOut({ nodes, edges }: Shape): Promise<Layout> {
+export async function layOut({ nodes, edges, gap = 36 }: Shape): Promise<Layout> {
   const { default: Elk } = await import('elkjs/lib/elk-api');
   engine ??= new Elk({ workerUrl, algorithms: ['layered'] });
   const graph: ElkNode = await engine.layout({
@@ -31,7 +33,7 @@ export async function layOut({ nodes, edges }: Shape): Promise<Layout> {
       'elk.aspectRatio': '3',
       'elk.spacing.nodeNode': '16',
       'elk.layered.mergeEdges': 'true',
-      'elk.layered.spacing.nodeNodeBetweenLayers': '36',
+      'elk.layered.spacing.nodeNodeBetweenLayers': String(gap),
       'elk.layered.nodePlacement.bk.fixedAlignment': 'BALANCED',
       'elk.layered.thoroughness': nodes.length > 100 ? '1' : '7',
     },

@@ -1,9 +1,91 @@
+import { useApi } from '../../api/queries';
 import { Page } from '../../frame/Page';
+import { cli } from '../../lib/cli';
+import { clock, count, day, plural } from '../../lib/format';
+import { useNow } from '../../lib/hooks';
+import { userName } from '../../lib/settings';
+import { useStore } from '../../lib/store';
+import { setQuery, useUrlQuery } from '../../lib/url';
+import { AttentionPanel } from './AttentionPanel';
+import { DelayPanel } from './DelayPanel';
+import './home.css';
+import { RunningPanel } from './RunningPanel';
+import { StartsPanel } from './StartsPanel';
+import type { Attention, Starts } from './types';
+
+function headline({ counts }: Attention, soon?: Starts) {
+  return [
+    counts.attention ? plural(counts.attention, 'needs you', 'need you') : 'Nothing needs you',
+    counts.running ? plural(counts.running, 'runs', 'run') : 'nothing runs',
+    soon?.count &&
+      `${soon.incomplete ? 'at least ' : ''}${plural(soon.count, 'starts', 'start')} within the hour`,
+  ]
+    .filter(Boolean)
+    .join(', ');
+}
 
 export default function HomePage() {
+  const { owner, all } = useUrlQuery();
+  const me = useStore(userName);
+  const now = useNow(10_000);
+  const attention = useApi<Attention>('/attention', {
+    query: { owner, first: all ? 200 : 8 },
+    everyMs: 30_000,
+    keep: true,
+  });
+  const slowly = { live: false, everyMs: 15_000 };
+  const soon = useApi<Starts>('/starts', {
+    query: { owner, until: '1h', first: 1 },
+    ...slowly,
+  }).data;
+  const starts = useApi<Starts>('/starts', { query: { owner, until: '7d', first: 12 }, ...slowly });
+  const seen = [...(attention.data?.elements ?? []), ...(starts.data?.elements ?? [])];
+  const owners = [...new Set([me, owner, ...seen.map((each) => each.owner)])]
+    .filter(Boolean)
+    .sort();
   return (
-    <Page crumbs={[{ label: 'Home' }]} cli="tutti ps">
-      <h1>Home</h1>
+    <Page
+      className="p-home"
+      crumbs={[{ label: 'Home' }]}
+      cli={cli('attention', owner && '--owner', owner)}
+    >
+      <div className="title">
+        <h1>{attention.data ? headline(attention.data, soon) : 'Home'}</h1>
+        <div className="acts">
+          <div className="row dim today">
+            {day(now)}, {clock(now)}
+          </div>
+          <select
+            className="field"
+            aria-label="Whose workflows"
+            value={owner ?? ''}
+            onChange={(event) => setQuery({ owner: event.target.value })}
+          >
+            <option value="">All owners</option>
+            {owners.map((name) => (
+              <option key={name} value={name}>
+                {name === me ? `Mine (${name})` : name}
+              </option>
+            ))}
+          </select>
+          <a className="btn primary" href="/new">
+            New workflow
+          </a>
+        </div>
+      </div>
+      <div className="cols">
+        <div key={owner}>
+          <AttentionPanel key={all} query={attention} />
+          <RunningPanel owner={owner} counts={attention.data?.counts} />
+        </div>
+        <div>
+          <DelayPanel />
+          <StartsPanel
+            query={starts}
+            aside={soon && `${count(soon.count)}${soon.incomplete ? '+' : ''} within the hour`}
+          />
+        </div>
+      </div>
     </Page>
   );
 }

@@ -1,0 +1,41 @@
+import type { UseQueryResult } from '@tanstack/react-query';
+import { workflowHref } from '../../lib/links';
+import { describeTrigger } from '../../lib/schedule';
+import { Panel } from '../../ui/Panel';
+import { Empty, Loaded } from '../../ui/states';
+import { Time } from '../../ui/Time';
+import type { Starts } from './types';
+
+export function StartsPanel({ query, aside }: { query: UseQueryResult<Starts>; aside?: string }) {
+  return (
+    <Panel title="Next to start" className="grow" aside={aside}>
+      <Loaded query={query}>
+        {({ elements }) =>
+          elements.length ? (
+            <div className="next">
+              {elements.map(({ time, workflow_id, trigger, paused }, i) => (
+                <a
+                  key={i}
+                  href={workflowHref(workflow_id)}
+                  title={`${workflow_id}: ${describeTrigger(trigger)} (${trigger.timezone ?? 'UTC'})`}
+                >
+                  <span className="soft">
+                    <Time at={time} />
+                  </span>
+                  <span className="cut strong">{workflow_id}</span>
+                  <span className="note cut num">
+                    {paused ? 'Paused' : describeTrigger(trigger)}
+                  </span>
+                </a>
+              ))}
+            </div>
+          ) : (
+            <Empty title="No start in the next 7 days">
+              Workflows with a <code>schedule</code> appear here.
+            </Empty>
+          )
+        }
+      </Loaded>
+    </Panel>
+  );
+}

@@ -1,0 +1,54 @@
+import { request } from '../../api/client';
+import type { Paged } from '../../api/types';
+import { cli } from '../../lib/cli';
+import { confirm } from '../../lib/feedback';
+import { plural } from '../../lib/format';
+import type { Query } from '../../lib/links';
+import { ActionButton } from '../../ui/actions';
+
+interface Answer extends Pick<Paged<never>, 'page_info'> {
+  changed: string[];
+  failed: { workflow_id: string; message: string }[];
+}
+
+/** Goes through all pages, and returns how many workflows have changed. */
+async function changeAll(action: string, query: Query) {
+  let changed = 0;
+  let page: Answer | undefined;
+  do {
+    page = await request<Answer>('PUT', `/workflows/actions/${action}`, {
+      query: { ...query, cursor: page?.page_info.end_cursor },
+    });
+    changed += page.changed.length;
+    const [failure] = page.failed;
+    if (failure)
+      throw new Error(
+        `Stopped after ${plural(changed, 'workflow')} at ${failure.workflow_id}: ${failure.message}`,
+      );
+  } while (page.page_info.has_next_page);
+  return changed;
+}
+
+export function BulkPause({
+  verb,
+  filter,
+  flags,
+}: {
+  verb: 'Pause' | 'Resume';
+  filter: Query;
+  flags: string[];
+}) {
+  const action = verb.toLowerCase();
+  const run = async () => {
+    const touched = await changeAll(action, { ...filter, dry_run: true });
+    if (!touched) return `There is nothing to ${action}`;
+    const text =
+      verb === 'Pause'
+        ? 'Their starts wait in the queue. What runs goes on.'
+        : 'Their queued runs begin.';
+    if (!(await confirm({ title: `${verb} ${plural(touched, 'workflow')}?`, text, verb })))
+      return 'Nothing has changed';
+    return `${verb}d ${plural(await changeAll(action, filter), 'workflow')}`;
+  };
+  return <ActionButton label={`${verb} these…`} cli={cli(action, ...flags)} shortcut run={run} />;
+}

@@ -1,0 +1,125 @@
+import { duration, moment } from '../../lib/format';
+import { runHref, workflowHref } from '../../lib/links';
+import { statusOf } from '../../lib/status';
+import { hrefWith } from '../../lib/url';
+import { Status } from '../../ui/status';
+import { useSteadyRows } from '../../ui/steadyRows';
+import { Time } from '../../ui/Time';
+
+interface PastRun {
+  workflow_instance_id: number;
+  status: string;
+  create_time: number;
+  start_time?: number;
+  end_time?: number;
+}
+
+export interface ListedWorkflow {
+  workflow_id: string;
+  name?: string;
+  owner?: string | { name: string };
+  tags?: string[];
+  paused?: boolean;
+  active_version_id?: number;
+  next_execution_time?: number;
+  /** Newest first. */
+  runs?: PastRun[];
+}
+
+const TAGS_SHOWN = 3;
+
+const took = ({ start_time, end_time }: PastRun) =>
+  start_time && end_time ? duration(end_time - start_time) : '';
+
+/** A bar for each run. Failures are taller, so that colour is not their only mark. */
+function RunStrip({ runs }: { runs: PastRun[] }) {
+  const words = runs.map(({ status }) => statusOf(status).word);
+  const label = [...new Set(words)]
+    .map((word) => `${words.filter((each) => each === word).length} ${word}`)
+    .join(', ');
+  return (
+    <span className="strip" role="img" aria-label={label || 'No run'}>
+      {runs.map((run, i) => (
+        <i
+          key={run.workflow_instance_id}
+          className={statusOf(run.status).kind}
+          title={`${run.workflow_instance_id}: ${words[i]}, ${moment(run.create_time)} ${took(run)}`}
+        />
+      ))}
+    </span>
+  );
+}
+
+function NextStart({ workflow }: { workflow: ListedWorkflow }) {
+  if (workflow.paused) return <Status status="PAUSED" />;
+  if (!workflow.active_version_id) return <Status status="DISABLED" />;
+  return workflow.next_execution_time && <Time at={workflow.next_execution_time} />;
+}
+
+function WorkflowRow({ workflow }: { workflow: ListedWorkflow }) {
+  const { workflow_id, name, tags = [], runs = [] } = workflow;
+  const owner = typeof workflow.owner === 'object' ? workflow.owner.name : workflow.owner;
+  const [last] = runs;
+  return (
+    <tr>
+      <td className="cut" title={[workflow_id, name, ...tags].filter(Boolean).join(', ')}>
+        <a className="strong" data-row href={workflowHref(workflow_id)}>
+          {workflow_id}
+        </a>
+        {tags.slice(0, TAGS_SHOWN).map((tag) => (
+          <a key={tag} className="tag" href={hrefWith({ tag, after: '' })}>
+            {tag}
+          </a>
+        ))}
+        {name !== workflow_id && <span className="dim">{name}</span>}
+      </td>
+      <td className="cut soft">{owner && <a href={hrefWith({ owner, after: '' })}>{owner}</a>}</td>
+      <td>
+        <RunStrip runs={runs} />
+      </td>
+      <td className="cut">
+        {last ? (
+          <a href={runHref({ workflow_id, ...last })}>
+            <Status status={last.status} />{' '}
+            <span className="note">
+              <Time at={last.end_time ?? last.create_time} />
+            </span>
+          </a>
+        ) : (
+          <span className="dim">Never ran</span>
+        )}
+      </td>
+      <td className="num soft">{last && took(last)}</td>
+      <td className="num">
+        <NextStart workflow={workflow} />
+      </td>
+    </tr>
+  );
+}
+
+export function WorkflowTable({ workflows }: { workflows: ListedWorkflow[] }) {
+  const { shown, area, notice } = useSteadyRows(workflows, (each) => each.workflow_id);
+  return (
+    <table {...area}>
+      <thead>
+        <tr>
+          <th>Workflow {notice}</th>
+          <th style={{ width: 110 }}>Owner</th>
+          <th style={{ width: 180 }}>Last 20 runs</th>
+          <th style={{ width: 220 }}>Last run</th>
+          <th className="num" style={{ width: 90 }}>
+            Took
+          </th>
+          <th className="num" style={{ width: 150 }}>
+            Next start
+          </th>
+        </tr>
+      </thead>
+      <tbody>
+        {shown.map(({ key, row }) => (
+          <WorkflowRow key={key} workflow={row} />
+        ))}
+      </tbody>
+    </table>
+  );
+}

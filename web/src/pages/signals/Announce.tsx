@@ -1,0 +1,76 @@
+import { useState } from 'react';
+import { perform } from '../../api/actions';
+import { request } from '../../api/client';
+import { cli } from '../../lib/cli';
+import { useCommands } from '../../lib/commands';
+import { userName } from '../../lib/settings';
+import { Dialog } from '../../ui/Dialog';
+import { ErrorNote } from '../../ui/states';
+import type { SignalEvent } from './lineage';
+import { readSignalParams, writeSignalParams } from './signalParams';
+
+interface Props {
+  name: string;
+  /** Its params fill the form. */
+  like?: SignalEvent;
+}
+
+export function Announce(props: Props) {
+  const [open, setOpen] = useState(false);
+  useCommands([{ label: 'Announce…', run: () => setOpen(true) }]);
+  return (
+    <>
+      <button
+        className="btn primary"
+        title={cli('signal', props.name)}
+        onClick={() => setOpen(true)}
+      >
+        Announce…
+      </button>
+      {open && <AnnounceForm {...props} close={() => setOpen(false)} />}
+    </>
+  );
+}
+
+function AnnounceForm({ name, like, close }: Props & { close: () => void }) {
+  const [text, setText] = useState(writeSignalParams(like?.params ?? {}));
+  const [error, setError] = useState<unknown>();
+  const run = async () => {
+    const body = { name, params: readSignalParams(text), announced_by: userName.get() };
+    const { seq_id } = await request<{ seq_id: number }>('POST', '/signals', { body });
+    close();
+    return `${name} is announced as number ${seq_id}`;
+  };
+  return (
+    <Dialog label={`Announce ${name}`} onClose={close}>
+      <form
+        className="form"
+        onSubmit={(event) => {
+          event.preventDefault();
+          void perform({ run, onError: setError });
+        }}
+      >
+        <h2>Announce {name}</h2>
+        <p className="soft">Workflows that it triggers start, and steps that wait for it go on.</p>
+        <label className="l">
+          Params, one name=value on each line
+          <textarea
+            className="field mono"
+            rows={4}
+            placeholder="day=20261203"
+            value={text}
+            onChange={({ target }) => setText(target.value)}
+          />
+        </label>
+        <p className="note">A whole number is a number; in quotes it is a text.</p>
+        {!!error && <ErrorNote error={error} />}
+        <div className="row buttons">
+          <button type="button" className="btn" onClick={close}>
+            Cancel
+          </button>
+          <button className="btn primary">Announce</button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}

@@ -1,0 +1,101 @@
+import type { RunRef } from '../../api/types';
+import { count } from '../../lib/format';
+import { runHref } from '../../lib/links';
+import { hrefWith } from '../../lib/url';
+import { Panel } from '../../ui/Panel';
+import { Empty } from '../../ui/states';
+import { Glyph } from '../../ui/status';
+import { useSteadyRows } from '../../ui/steadyRows';
+import { Time } from '../../ui/Time';
+import { paramsText, type SignalEvent, type SignalSummary } from './lineage';
+
+const nameOf = (run: RunRef) => `${run.workflow_id}/${run.workflow_instance_id}`;
+
+function Started({ runs = [] }: { runs: SignalEvent['started'] }) {
+  const links = runs.map((run) => (
+    <a key={nameOf(run)} className="started cut" href={runHref(run)}>
+      <Glyph status={run.status} /> {nameOf(run)}
+    </a>
+  ));
+  if (runs.length < 2) return links[0] ?? <span className="dim">no run</span>;
+  const failed = runs.filter(({ status }) => ['FAILED', 'TIMED_OUT'].includes(status)).length;
+  return (
+    <details>
+      <summary>
+        {runs.length} runs
+        {failed > 0 && (
+          <>
+            , <span className="st fail">{failed} failed</span>
+          </>
+        )}
+      </summary>
+      {links}
+    </details>
+  );
+}
+
+export function EventsPanel({ signal, events }: { signal: SignalSummary; events: SignalEvent[] }) {
+  const { shown, area, notice } = useSteadyRows(events, ({ seq_id }) => String(seq_id));
+  const { kept = 0, last_event } = signal;
+  const latest = last_event?.seq_id ?? 0;
+  const older = (events.at(-1)?.seq_id ?? 0) - 1;
+  const aside = (
+    <>
+      {notice || `${count(kept)} kept`}
+      {latest > (events[0]?.seq_id ?? 0) && (
+        <a className="btn small" href={hrefWith({ event: '' })}>
+          Newest
+        </a>
+      )}
+      {older > latest - kept && (
+        <a className="btn small" href={hrefWith({ event: older })}>
+          Older
+        </a>
+      )}
+    </>
+  );
+  return (
+    <Panel title="Last events" aside={aside}>
+      {shown.length ? (
+        <table {...area}>
+          <thead>
+            <tr>
+              <th className="num number wide">No.</th>
+              <th>Params</th>
+              <th>Announced</th>
+              <th className="wide">By</th>
+              <th>Started</th>
+            </tr>
+          </thead>
+          <tbody>
+            {shown.map(({ key, row }) => (
+              <tr key={key}>
+                <td className="num dim wide">{row.seq_id}</td>
+                <td className="mono cut" title={paramsText(row)}>
+                  {paramsText(row)}
+                </td>
+                <td className="soft cut">
+                  <Time at={row.time} />
+                </td>
+                <td className="cut wide">
+                  {row.source ? (
+                    <a href={runHref(row.source)}>{nameOf(row.source)}</a>
+                  ) : (
+                    'by hand or API'
+                  )}
+                </td>
+                <td>
+                  <Started runs={row.started} />
+                </td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      ) : (
+        <Empty title="No event yet">
+          A job announces it with <code>announce</code>, or you do with the button above.
+        </Empty>
+      )}
+    </Panel>
+  );
+}

@@ -1,0 +1,70 @@
+import { Icon } from '../../frame/Icon';
+import { signalHref, workflowHref } from '../../lib/links';
+import { statusOf } from '../../lib/status';
+import { Graph, type GraphNode } from '../../ui/Graph';
+import { Panel } from '../../ui/Panel';
+import { Empty } from '../../ui/states';
+import { Glyph } from '../../ui/status';
+import { paramsText, shortTime, standing, type Lineage, type LineageNode } from './lineage';
+
+function box(node: LineageNode, { focus, edges }: Lineage): GraphNode {
+  const { id, name, last_event, last_run } = node;
+  const shared = {
+    id,
+    title: name,
+    height: 44,
+    width: Math.min(200, Math.max(112, 26 + name.length * 7.2)),
+  };
+  const me = id === focus ? 'me' : '';
+  if (node.kind === 'signal')
+    return {
+      ...shared,
+      className: `sig ${me}`,
+      href: signalHref(name),
+      icon: <Icon name="signal" />,
+      detail: last_event ? paramsText(last_event) : 'no event yet',
+    };
+  const { status, words } = standing(node, edges);
+  return {
+    ...shared,
+    className: `n-${statusOf(status).kind} ${me}`,
+    href: workflowHref(name),
+    icon: <Glyph status={status} />,
+    detail: last_run ? `${last_run.workflow_instance_id}, ${words}` : words,
+  };
+}
+
+export function LineagePanel({ lineage }: { lineage: Lineage }) {
+  const { focus, nodes, edges, incomplete } = lineage;
+  const lines = edges.map(({ from, to, missing, disabled, last_time }) =>
+    missing
+      ? { from, to, className: 'bad', label: 'missing' }
+      : {
+          from,
+          to,
+          className: !disabled && [from, to].includes(focus) ? 'hot' : '',
+          label: last_time ? shortTime(last_time) : '',
+        },
+  );
+  return (
+    <Panel
+      title="Who makes it, who needs it"
+      hint={incomplete ? 'only the nearest are shown' : 'times are the last event on each line'}
+      aside={
+        <>
+          <i className="dashes" />
+          missing
+        </>
+      }
+    >
+      {edges.length ? (
+        <Graph label="Lineage" nodes={nodes.map((node) => box(node, lineage))} edges={lines} />
+      ) : (
+        <Empty title="Nothing is linked to it">
+          Lines come from <code>announce</code>, <code>wait_for</code> and{' '}
+          <code>signal_triggers</code> in workflows.
+        </Empty>
+      )}
+    </Panel>
+  );
+}

@@ -1,0 +1,69 @@
+import type { RunRef } from '../../api/types';
+import { clock, date } from '../../lib/format';
+import { valueText } from '../../lib/json';
+import { statusOf } from '../../lib/status';
+
+export interface SignalEvent {
+  seq_id: number;
+  time: number;
+  params: Record<string, unknown>;
+  source?: RunRef & { step_id: string };
+  started?: (RunRef & { status: string })[];
+}
+
+export interface SignalSummary {
+  name: string;
+  kept?: number;
+  last_event?: SignalEvent;
+}
+
+export interface LineageNode extends SignalSummary {
+  id: string;
+  kind: 'signal' | 'workflow';
+  /** Negative upstream of the focus. */
+  depth: number;
+  owner?: string;
+  paused?: boolean;
+  last_run?: RunRef & { status: string; end_time?: number; due_time?: number };
+}
+
+export interface LineageEdge {
+  from: string;
+  to: string;
+  kind: 'announces' | 'triggers' | 'awaited';
+  last_time?: number;
+  disabled?: boolean;
+  missing?: { message: string };
+}
+
+export interface Lineage {
+  focus: string;
+  incomplete: boolean;
+  nodes: LineageNode[];
+  edges: LineageEdge[];
+  events?: SignalEvent[];
+}
+
+export const paramsText = (event?: SignalEvent) =>
+  Object.entries(event?.params ?? {})
+    .map(([name, value]) => `${name}=${valueText(value)}`)
+    .join(' ');
+
+/** "09:07" today, else "2 Dec". */
+export const shortTime = (time: number) =>
+  date(time) === date(Date.now()) ? clock(time) : date(time).replace(/ \d+$/, '');
+
+/** How a workflow stands, as a status and a few words. */
+export function standing({ id, paused, last_run: run }: LineageNode, edges: LineageEdge[]) {
+  const inputs = edges.filter(({ to }) => to === id);
+  if (paused) return { status: 'PAUSED', words: 'paused' };
+  if (inputs.some(({ missing }) => missing))
+    return { status: 'WAITING_FOR_SIGNALS', words: 'waits' };
+  if (inputs.some(({ disabled }) => disabled)) return { status: 'PAUSED', words: 'trigger off' };
+  if (!run) return { status: 'NOT_CREATED', words: 'never ran' };
+  const { status, end_time, due_time } = run;
+  if (end_time && status === 'SUCCEEDED') return { status, words: `done ${shortTime(end_time)}` };
+  if (!end_time && due_time)
+    return { status, words: due_time < Date.now() ? 'late' : `due ${clock(due_time)}` };
+  return { status, words: statusOf(status).word.toLowerCase() };
+}

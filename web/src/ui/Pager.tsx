@@ -1,0 +1,53 @@
+import { keepPreviousData, useQuery } from '@tanstack/react-query';
+import { get } from '../api/client';
+import type { Paged } from '../api/types';
+import type { Query } from '../lib/links';
+import { hrefWith, useUrlQuery } from '../lib/url';
+
+const PAGE_SIZE = 50;
+const REQUESTS_MAX = 20;
+
+/** One page of a search. The server ends a page when it has read enough, so this asks on. */
+export function useSearchPage<T>(route: string, query: Query) {
+  return useQuery({
+    queryKey: [route, 'search', query],
+    queryFn: async ({ signal }) => {
+      const page = await get<Paged<T>>(route, { ...query, first: PAGE_SIZE }, signal);
+      for (let i = 1; i < REQUESTS_MAX; i++) {
+        const first = PAGE_SIZE - page.elements.length;
+        if (!first || !page.page_info.has_next_page) break;
+        const next = await get<Paged<T>>(
+          route,
+          { ...query, first, cursor: page.page_info.end_cursor },
+          signal,
+        );
+        page.elements.push(...next.elements);
+        page.page_info = next.page_info;
+      }
+      return page;
+    },
+    // A search by name has no index, and is too dear to repeat with each event.
+    meta: { live: !query.q },
+    placeholderData: keepPreviousData,
+  });
+}
+
+/** Links to the first and the next page. The cursor is `after` in the URL. */
+export function Pager({ page: { page_info } }: { page: Paged<unknown> }) {
+  const { after } = useUrlQuery();
+  if (!after && !page_info.has_next_page) return null;
+  return (
+    <nav className="row pad" aria-label="Pages of the list">
+      {after && (
+        <a className="btn small" href={hrefWith({ after: '' })}>
+          First page
+        </a>
+      )}
+      {page_info.has_next_page && (
+        <a className="btn small" href={hrefWith({ after: page_info.end_cursor })}>
+          Next page
+        </a>
+      )}
+    </nav>
+  );
+}

@@ -1,0 +1,58 @@
+import { expect, expectAccessible, test } from './support';
+
+const workflow = (id: string, owner: string, keys = 'jobs: [{job: {id: a, type: noop}}]') =>
+  `workflow: {id: ${id}, owner: ${owner}, ${keys}}`;
+
+test('home says what needs a person, and its buttons end that', async ({ page, node }) => {
+  await node.push(
+    workflow(
+      'home_bad',
+      'home',
+      `jobs: [{job: {id: load, type: shell, retry: {errors: 0}, script: "echo '<b>no rates</b>' >&2; exit 3"}}]`,
+    ),
+  );
+  await node.push(
+    workflow(
+      'home_waits',
+      'home',
+      'schedule: "0 3 * * *", jobs: [{job: {id: a, type: noop, wait_for: {home/go: {day: 1}}}}]',
+    ),
+  );
+  await node.run('home_bad');
+  await node.start('home_waits');
+  await page.goto('/?owner=home');
+  const attention = page.getByRole('region', { name: 'Needs attention' });
+  await expect(page.locator('h1')).toContainText('1 needs you, 1 runs');
+  await expect(attention).toContainText('<b>no rates</b>');
+  await expect(page.getByRole('region', { name: 'Running now' })).toContainText('waits for signal');
+  await expect(page.getByRole('region', { name: 'Next to start' })).toContainText('home_waits');
+  await expect(page.getByText('99 of 100 starts')).toBeVisible();
+  await expectAccessible(page);
+
+  await attention.hover();
+  await node.call('PUT', '/workflows/home_waits/actions/pause');
+  await expect(page.locator('h1')).toContainText('2 need you');
+  await expect(attention.getByRole('listitem')).toHaveCount(1);
+  await attention.getByRole('button', { name: 'Show 1 new' }).click();
+  await attention.getByRole('button', { name: 'Resume' }).click();
+  await expect(page.locator('h1')).toContainText('1 needs you');
+});
+
+test('the list filters by its URL and pauses what matches', async ({ page, node }) => {
+  for (const id of ['list_eu_a', 'list_eu_b', 'list_us']) await node.push(workflow(id, 'list'));
+  await node.run('list_eu_a');
+  await page.goto('/w?owner=list');
+  await expect(page.getByRole('img', { name: '1 Succeeded' })).toBeVisible();
+  await expectAccessible(page);
+  await page.getByLabel('Search by id or name').fill('EU');
+  await expect(page.locator('h1')).toHaveText('2 workflows');
+  await page.getByRole('button', { name: 'Pause these…' }).click();
+  await page
+    .getByRole('dialog', { name: 'Pause 2 workflows?' })
+    .getByRole('button', { name: 'Pause' })
+    .click();
+  await expect(page.getByText('Paused 2 workflows')).toBeVisible();
+  await page.goBack();
+  await expect(page.locator('h1')).toHaveText('3 workflows');
+  await expect(page.getByRole('cell', { name: 'Paused' })).toHaveCount(2);
+});
