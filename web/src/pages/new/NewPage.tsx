@@ -1,9 +1,41 @@
 import { Page } from '../../frame/Page';
+import { navigate, useSegments } from '../../lib/url';
+import { Panel } from '../../ui/Panel';
+import { Loaded } from '../../ui/states';
+import { TemplatePicker } from '../editor/TemplatePicker';
+import { useTemplateParams } from '../editor/templates';
+import { NewForm } from './NewForm';
+import './new.css';
 
 export default function NewPage() {
+  const [name = 'notebook'] = useSegments();
+  const template = name === 'notebook' ? 'Notebook' : name;
+  const params = useTemplateParams(template);
   return (
-    <Page crumbs={[{ label: 'New' }]} cli="tutti ps">
-      <h1>New</h1>
+    <Page
+      className="p-new tight"
+      crumbs={[{ label: 'Workflows', href: '/w' }, { label: 'New' }]}
+      cli="tutti push workflow.yaml"
+      live={false}
+    >
+      <div className="title">
+        <h1>
+          {template === 'Notebook'
+            ? 'Run a notebook every morning'
+            : `Start or schedule ${template}`}
+        </h1>
+      </div>
+      <Panel title="What to run">
+        <div className="form">
+          <TemplatePicker
+            chosen={template}
+            onChoose={(chosen) => navigate(`/new/${encodeURIComponent(chosen)}`)}
+          />
+        </div>
+      </Panel>
+      <Loaded query={params}>
+        {(data) => <NewForm key={template} template={template} params={data} />}
+      </Loaded>
     </Page>
   );
 }

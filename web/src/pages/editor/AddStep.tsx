@@ -1,0 +1,108 @@
+import { useState } from 'react';
+import { toast } from '../../lib/feedback';
+import { readParams, type Texts } from '../../lib/params';
+import { Panel } from '../../ui/Panel';
+import { ParamFields } from '../../ui/ParamFields';
+import { Loaded } from '../../ui/states';
+import { jobOf, toYaml, withJob } from './documents';
+import { TemplatePicker } from './TemplatePicker';
+import { useTemplateParams } from './templates';
+
+interface Props {
+  text: string;
+  stepIds: string[];
+  onChange: (text: string) => void;
+}
+
+export function AddStep({ text, stepIds, onChange }: Props) {
+  const [template, setTemplate] = useState('Shell');
+  const [texts, setTexts] = useState<Texts>({});
+  const [id, setId] = useState('');
+  const [chosen, setChosen] = useState<string>();
+  const [shown, setShown] = useState<{ fields?: Texts; whole?: string }>({});
+  const params = useTemplateParams(template);
+  const { values, errors } = readParams(params.data ?? {}, texts);
+  const after = ['', ...stepIds].find((each) => each === chosen) ?? stepIds.at(-1) ?? '';
+  const item = jobOf(id.trim() || template.toLowerCase(), template, values);
+
+  function add() {
+    setShown({ fields: errors });
+    if (Object.keys(errors).length) return;
+    if (stepIds.includes(item.job.id))
+      return setShown({ whole: `There is a step ${item.job.id} already.` });
+    try {
+      onChange(withJob(text, item, after));
+      toast(`Step ${item.job.id} added`);
+    } catch (error) {
+      setShown({ whole: (error as Error).message });
+    }
+  }
+
+  return (
+    <Panel title="Add a step from a template">
+      <form
+        className="form"
+        onSubmit={(event) => {
+          event.preventDefault();
+          add();
+        }}
+      >
+        <TemplatePicker
+          chosen={template}
+          onChoose={(name) => {
+            setTemplate(name);
+            setTexts({});
+            setShown({});
+          }}
+        />
+        <Loaded query={params}>
+          {(data) => (
+            <ParamFields params={data} texts={texts} errors={shown.fields} onChange={setTexts} />
+          )}
+        </Loaded>
+        <div className="two">
+          <div>
+            <label className="l" htmlFor="step-after">
+              After
+            </label>
+            <select
+              id="step-after"
+              className="field"
+              value={after}
+              onChange={(event) => setChosen(event.target.value)}
+            >
+              <option value="">the start</option>
+              {stepIds.map((each) => (
+                <option key={each}>{each}</option>
+              ))}
+            </select>
+          </div>
+          <div>
+            <label className="l" htmlFor="step-id">
+              Step id
+            </label>
+            <input
+              id="step-id"
+              className="field mono"
+              value={id}
+              placeholder={item.job.id}
+              onChange={(event) => setId(event.target.value)}
+            />
+          </div>
+        </div>
+        <div className="row">
+          <button className="btn" disabled={!params.data}>
+            Add step
+          </button>
+          <span className="note">writes these lines</span>
+        </div>
+        {shown.whole && (
+          <p className="mistake" role="alert">
+            {shown.whole}
+          </p>
+        )}
+        <pre className="source lines">{toYaml([item])}</pre>
+      </form>
+    </Panel>
+  );
+}

@@ -1,0 +1,165 @@
+import { useRef, useState } from 'react';
+import { useApi } from '../../api/queries';
+import type { Workflow } from '../../api/types';
+import { cli } from '../../lib/cli';
+import { confirm, download } from '../../lib/feedback';
+import { plural } from '../../lib/format';
+import { editorHref, runHref } from '../../lib/links';
+import { unwrapSteps } from '../../lib/steps';
+import { navigate, setQuery, useUrlQuery } from '../../lib/url';
+import { ActionButton } from '../../ui/actions';
+import { Diff } from '../../ui/Diff';
+import { Panel } from '../../ui/Panel';
+import { Loaded } from '../../ui/states';
+import { AddStep } from './AddStep';
+import { CodeEditor, type EditorHandle } from './CodeEditor';
+import type { Schema } from './completion';
+import { loadDraft, saveDraft, type Draft } from './draft';
+import { Changes, Findings, Preview } from './Review';
+import { useTemplates } from './templates';
+import { push, start, useValidation, validate, type Validation } from './validation';
+
+/** Asks first if a push drops a trigger, or replaces a version that the author has not seen. */
+async function mayPush({ text, base }: Draft, id?: string) {
+  const { warnings, base_version_id, definition, unchanged } = await validate(text);
+  const target = definition?.workflow.id;
+  const losses = warnings.map((warning) => `${warning.replace(/^t/, 'T')}.`);
+  if (base_version_id && !unchanged && (base_version_id !== base || target !== id))
+    losses.unshift(
+      `This replaces version ${base_version_id} of ${target}, which is not the one you began with.`,
+    );
+  return (
+    !losses.length || confirm({ title: 'Push all the same?', text: losses.join(' '), verb: 'Push' })
+  );
+}
+
+function Verdict({ validation }: { validation: Validation }) {
+  const { errors, hints, unchanged, base_version_id } = validation;
+  const state = unchanged ? `same as version ${base_version_id}` : 'ready to push';
+  return (
+    <>
+      {errors.length ? <span className="st fail">{plural(errors.length, 'mistake')}</span> : state}
+      {hints.length > 0 && `, ${plural(hints.length, 'hint')}`}
+    </>
+  );
+}
+
+export function Editor({ id, draftKey, stored }: { id?: string; draftKey: string; stored: Draft }) {
+  const [draft, setDraft] = useState(() => loadDraft(draftKey) ?? stored);
+  const { compare } = useUrlQuery();
+  const editor = useRef<EditorHandle>(null);
+  const checked = useValidation(draft.text);
+  const validation = checked.data;
+  const current = validation?.text === draft.text;
+  // The last one that was readable, so that the graph stays while a line is half typed.
+  const [workflow, setWorkflow] = useState<Workflow>();
+  if (validation?.definition && validation.definition.workflow !== workflow)
+    setWorkflow(validation.definition.workflow);
+  const vocabulary = {
+    schema: useApi<Schema>('/schemas/workflow', { live: false }).data ?? {},
+    templates: useTemplates().stored.map(({ job_type }) => job_type),
+    params: Object.keys(workflow?.params ?? {}),
+  };
+
+  function edit(text: string) {
+    const next = text === stored.text ? undefined : { ...draft, text };
+    setDraft(next ?? stored);
+    saveDraft(draftKey, next);
+  }
+
+  async function send(andRun: boolean) {
+    if (!(await mayPush(draft, id))) return 'Nothing was pushed';
+    const made = await push(draft.text);
+    saveDraft(draftKey);
+    setDraft(({ text }) => ({ text, base: made.workflow_version_id }));
+    navigate(andRun ? runHref(await start(made)) : editorHref(made.workflow_id));
+    return `Pushed ${made.workflow_id} version ${made.workflow_version_id}${andRun ? '; its run begins' : ''}`;
+  }
+
+  const replace = (text: string) => editor.current?.replace(text);
+  const file = `${workflow?.id ?? 'workflow'}.yaml`;
+  const refused = current && !validation.valid;
+  const stepIds = unwrapSteps(workflow?.steps ?? []).flatMap((step) =>
+    step.runs_on ? [] : step.id,
+  );
+  return (
+    <>
+      <div className="title">
+        <h1>{id ?? 'New workflow'}</h1>
+        <span className="soft" role="status">
+          {validation && <Verdict validation={validation} />}
+        </span>
+        <div className="acts">
+          {!id && (
+            <a className="btn quiet" href="/new">
+              Use a form instead
+            </a>
+          )}
+          {draft.text !== stored.text && !validation?.unchanged && (
+            <button className="btn quiet" onClick={() => replace(stored.text)}>
+              Discard edits
+            </button>
+          )}
+          {stored.base && (
+            <button
+              className="btn quiet"
+              aria-pressed={!!compare}
+              onClick={() => setQuery({ compare: compare ? '' : 'lines' })}
+            >
+              Compare
+            </button>
+          )}
+          <button className="btn quiet" onClick={() => download(file, draft.text)}>
+            Download
+          </button>
+          <ActionButton
+            label="Push"
+            cli={cli('push', file)}
+            shortcut
+            disabled={refused}
+            run={() => send(false)}
+          />
+          <ActionButton
+            label="Push and run"
+            cli={cli('run', file)}
+            className="primary"
+            shortcut
+            disabled={refused}
+            run={() => send(true)}
+          />
+        </div>
+      </div>
+      <div className="cols">
+        <section className="panel definition" aria-label="Definition">
+          <CodeEditor
+            ref={editor}
+            text={draft.text}
+            validation={validation}
+            vocabulary={vocabulary}
+            onChange={edit}
+          />
+          <Loaded query={checked}>
+            {(data) => (
+              <Findings
+                validation={data}
+                current={current}
+                onFix={replace}
+                onShow={(place) => editor.current?.show(place)}
+              />
+            )}
+          </Loaded>
+        </section>
+        <div>
+          {compare && (
+            <Panel title="Your edits, line by line">
+              <Diff before={stored.text} after={draft.text} />
+            </Panel>
+          )}
+          <Preview workflow={workflow} stale={!!workflow && !validation?.definition} />
+          {validation && <Changes validation={validation} />}
+          <AddStep text={draft.text} stepIds={stepIds} onChange={replace} />
+        </div>
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,124 @@
+import type { Workflow } from '../../api/types';
+import { plural } from '../../lib/format';
+import { describeTrigger } from '../../lib/schedule';
+import { edgesOf, typeWord, unwrapSteps } from '../../lib/steps';
+import { Diff } from '../../ui/Diff';
+import { Graph } from '../../ui/Graph';
+import { Panel } from '../../ui/Panel';
+import { Empty } from '../../ui/states';
+import { findingsOf, fixOf, plainMessage, type Sentence, type Validation } from './validation';
+
+interface FindingsProps {
+  validation: Validation;
+  /** Whether the text is still the one that was checked. */
+  current: boolean;
+  onShow: (place: Sentence) => void;
+  onFix: (text: string) => void;
+}
+
+export function Findings({ validation, current, onShow, onFix }: FindingsProps) {
+  const findings = findingsOf(validation);
+  return (
+    <ul className="findings" aria-label="Mistakes and hints">
+      {findings.map((finding, i) => {
+        const fix = fixOf(validation.text, finding);
+        const isError = finding.severity === 'error';
+        return (
+          <li key={i}>
+            <i
+              className={`g ${isError ? 'fail' : 'hint'}`}
+              role="img"
+              aria-label={isError ? 'Mistake' : 'Hint'}
+            />
+            {finding.line && (
+              <button className="btn quiet small" onClick={() => onShow(finding)}>
+                line {finding.line}
+              </button>
+            )}
+            <span>{plainMessage(finding)}</span>
+            {fix && (
+              <button
+                className="btn small"
+                disabled={!current}
+                onClick={() => {
+                  onFix(fix.text);
+                  onShow(finding);
+                }}
+              >
+                {fix.label}
+              </button>
+            )}
+          </li>
+        );
+      })}
+      {!findings.length && (
+        <li>
+          <i className="g ok" />
+          <span>No mistakes. A dry run has passed; nothing was started.</span>
+        </li>
+      )}
+    </ul>
+  );
+}
+
+export function Preview({ workflow, stale }: { workflow?: Workflow; stale: boolean }) {
+  const steps = workflow?.steps ?? [];
+  const nodes = unwrapSteps(steps).map((step) => {
+    const kind = step.steps
+      ? `Loop, ${plural(step.steps.length, 'step')}`
+      : (step.sub_type ?? typeWord(step.type));
+    const detail = step.runs_on ? `on ${step.runs_on.toLowerCase()}` : kind;
+    return {
+      id: step.id,
+      detail,
+      width: Math.min(240, 40 + 7 * Math.max(step.id.length, detail.length)),
+    };
+  });
+  return (
+    <Panel title="Graph" aside={stale ? 'as last readable' : 'follows what you type'}>
+      {nodes.length ? (
+        <Graph label="Steps" nodes={nodes} edges={edgesOf(steps)} />
+      ) : (
+        <Empty title="No steps to draw yet" />
+      )}
+    </Panel>
+  );
+}
+
+export function Changes({ validation }: { validation: Validation }) {
+  const { definition, base_version_id, changes, warnings, unchanged } = validation;
+  const summary = () => {
+    if (!definition) return 'This shows when the text is readable.';
+    if (!base_version_id) return `It creates the workflow ${definition.workflow.id}.`;
+    return unchanged ? 'Nothing.' : 'It stores a new version with the same values.';
+  };
+  return (
+    <Panel
+      title="What a push changes"
+      aside={base_version_id && `against version ${base_version_id}`}
+    >
+      <div className="form changes" tabIndex={0}>
+        {warnings.map((warning, i) => (
+          <p key={i} className="why">
+            Mind: {warning}.
+          </p>
+        ))}
+        {!changes.length && <p className="soft">{summary()}</p>}
+        {changes.map(({ kind, path, before, after }) => (
+          <details key={path}>
+            <summary>
+              {kind} <code>{path.replace(/^(workflow|properties)\.|\.value$/g, '')}</code>
+            </summary>
+            <Diff before={before} after={after} />
+          </details>
+        ))}
+        {definition?.workflow.time_triggers?.map((trigger, i) => (
+          <p key={i} className="note">
+            Starts: {describeTrigger(trigger)}
+            {!trigger.interval && ` (${trigger.timezone ?? 'UTC'})`}
+          </p>
+        ))}
+      </div>
+    </Panel>
+  );
+}

@@ -1,0 +1,30 @@
+/** A text that is not pushed yet, and the version that was in force when editing began. */
+export interface Draft {
+  text: string;
+  base?: number;
+}
+
+// Drafts last as long as the tab. Where storage is forbidden or full, as long as the page.
+const drafts = new Map<string, Draft | undefined>();
+
+export function loadDraft(key: string) {
+  if (drafts.has(key)) return drafts.get(key);
+  try {
+    return (
+      (JSON.parse(sessionStorage.getItem(`tutti-draft-${key}`) ?? 'null') as Draft | null) ??
+      undefined
+    );
+  } catch {
+    return undefined;
+  }
+}
+
+export function saveDraft(key: string, draft?: Draft) {
+  drafts.set(key, draft);
+  try {
+    sessionStorage.removeItem(`tutti-draft-${key}`);
+    if (draft) sessionStorage.setItem(`tutti-draft-${key}`, JSON.stringify(draft));
+  } catch {
+    // The map has it.
+  }
+}

@@ -1,0 +1,126 @@
+import type { Page } from '@playwright/test';
+import { expect, expectAccessible, test } from './support';
+
+const definition = (id: string, keys = '', type = 'noop') =>
+  `workflow:\n  id: ${id}\n  owner: edith\n${keys}  jobs:\n    - job: {id: first, type: ${type}}\n`;
+const source = (page: Page) => page.getByRole('textbox', { name: 'Definition in YAML' });
+const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
+
+async function write(page: Page, text: string) {
+  await source(page).press('ControlOrMeta+a');
+  await page.keyboard.insertText(text);
+}
+
+test.beforeAll(async ({ node }) => {
+  const template = (job_type: string, more: object) =>
+    node.call('POST', '/job-templates', {
+      owner: 'edith',
+      status: 'ACTIVE',
+      support: '#data',
+      definition: {
+        job_type,
+        step_type: 'Shell',
+        version: 'default',
+        description: 'rows to a table',
+        ...more,
+      },
+    });
+  await template('ed_base', { params: { table: { type: 'STRING', internal_mode: 'REQUIRED' } } });
+  await template('ed_load', {
+    inherit_from: { ed_base: 'default' },
+    params: {
+      rows: { type: 'LONG', value: 5, validator: 'param > 3' },
+      script: { type: 'STRING', value: 'test "${table} ${rows}" = "NO 7"', mode: 'IMMUTABLE' },
+    },
+  });
+});
+
+test('mistakes are marked and mended in place, and the workflow is pushed and run', async ({
+  page,
+  node,
+}) => {
+  await page.goto('/edit');
+  await write(page, definition('ed_new', '  timout: 1h\n', 'nop'));
+  await expect(page.locator('.cm-lintRange-error')).toHaveText('nop');
+  await expect(page.locator('.cm-lintRange-warning')).toHaveText('timout');
+  await expect(button(page, 'Push and run')).toBeDisabled();
+  await expectAccessible(page);
+  await button(page, 'Use NoOp').click();
+  await button(page, 'Use timeout').click();
+
+  await page.keyboard.press('ControlOrMeta+End');
+  await page.keyboard.type('  criti');
+  await page.getByRole('option', { name: 'criticality' }).click();
+  await page.keyboard.type('HI');
+  await page.getByRole('option', { name: 'HIGH' }).click();
+
+  await page.getByRole('button', { name: 'ed_load' }).click();
+  await page.getByLabel('table').fill('NO');
+  await page.getByLabel('rows').fill('7');
+  await button(page, 'Add step').click();
+  await expect(page.getByRole('group', { name: 'Steps' })).toContainText('ed_load');
+  await button(page, 'Push and run').click();
+  await expect(page).toHaveURL('/w/ed_new/1');
+  expect(await node.ended('ed_new', 1)).toBe('SUCCEEDED');
+  expect(await node.get('/workflows/ed_new/versions/1')).toMatchObject({
+    workflow: { timeout: '1h', criticality: 'HIGH' },
+  });
+});
+
+test('a draft outlives a reload, and a push asks before something is lost', async ({
+  page,
+  node,
+}) => {
+  const timed = definition('ed_old', '  schedule: 0 6 1 1 *\n');
+  await node.push(timed);
+  await page.goto('/edit/ed_old');
+  await expect(page.getByText('same as version 1')).toBeVisible();
+  await write(page, definition('ed_old'));
+  await node.push(timed);
+  await page.reload();
+  await expect(page.getByRole('region', { name: 'What a push changes' })).toContainText(
+    'removed time_triggers',
+  );
+  await button(page, 'Push').click();
+  const dialog = page.getByRole('dialog');
+  await expect(dialog).toContainText(/replaces version 2.*drops the time trigger/);
+  await dialog.getByRole('button', { name: 'Push' }).click();
+  await expect(page.getByText('same as version 3')).toBeVisible();
+});
+
+test('the form of a template checks its values, spares other workflows, and starts a run', async ({
+  page,
+  node,
+}) => {
+  await node.push(definition('ed_load'));
+  await page.goto('/new/ed_load');
+  const refusal = async (text: string) => {
+    await button(page, 'Start now').click();
+    await expect(page.getByRole('alert')).toContainText(text);
+  };
+  await refusal('This needs a value');
+  await page.getByLabel('table').fill('NO');
+  await page.getByLabel('rows').fill('2');
+  await refusal('param > 3');
+  await page.getByLabel('rows').fill('7');
+  await refusal('There is a workflow ed_load already');
+  await page.getByLabel('Name of the workflow').fill('ed form');
+  await button(page, 'Start now').click();
+  await expect(page).toHaveURL('/w/ed_form/1');
+  expect(await node.ended('ed_form', 1)).toBe('SUCCEEDED');
+});
+
+test('a notebook is scheduled for every morning', async ({ page, node }) => {
+  await page.goto('/new');
+  await page.getByLabel('input_path').fill('/reports/ed sales.ipynb');
+  await page.getByLabel('Params of the notebook').fill('python = 3.10\ntop = 5');
+  await page.getByLabel('Time zone').fill('Asia/Tokyo');
+  await expectAccessible(page);
+  await button(page, 'Schedule').click();
+  await expect(page).toHaveURL('/w/ed_sales');
+  expect((await node.get('/workflows/ed_sales/versions/active')).workflow).toMatchObject({
+    time_triggers: [{ cron: '0 7 * * *', timezone: 'Asia/Tokyo' }],
+    params: { python: { value: '3.10' }, top: { value: 5 } },
+    steps: [{ step: { type: 'Notebook' } }],
+  });
+});
