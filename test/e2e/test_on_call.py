@@ -1,0 +1,206 @@
+"""The questions of the person on call: routes and verbs over all workflows."""
+
+import contextlib
+import datetime
+import http.client
+import json
+
+import pytest
+from harness import eventually
+
+NOOP = {"type": "noop"}
+FAILS = {"type": "shell", "script": "echo no rates >&2; exit 3", "retry": {"errors": 0}}
+WAITS = {"type": "noop", "wait_for": {"never": {"day": 1}}}
+
+
+def push(node, name, job=NOOP, owner="ana", **keys):
+    node.push("workflow: " + json.dumps({"id": name, "owner": owner, **keys, "jobs": [{"job": {"id": "a", **job}}]}))
+
+
+def start(node, name):
+    answer = node.ok("POST", f"/workflows/{name}/versions/default/actions/start", {"initiator": {"type": "manual"}})
+    return answer["workflow_instance_id"]
+
+
+def settle(node, name):
+    eventually(lambda: not node.get(f"/runs?workflow={name}&status=running,queued")["elements"])
+
+
+def run(node, name):
+    start(node, name)
+    settle(node, name)
+
+
+def column(node, path, member="workflow_id"):
+    return [each.get(member) for each in node.get(path)["elements"]]
+
+
+def text(node, *words):
+    return node.tutti(*words, "-o", "text").stdout
+
+
+def reason(node, name, instance, waits_for):
+    path = f"/workflows/{name}/instances/{instance}/runs/latest/why"
+    return eventually(lambda: [x for x in node.get(path)["reasons"] if x["waits_for"] == waits_for and "action" in x])[0]
+
+
+def act(node, remedy):
+    action = remedy["action"]
+    answer = node.call(action["method"], action["path"], action["body"], base="")
+    assert answer.status < 300, answer.body
+
+
+@contextlib.contextmanager
+def events(node, query="", last_id=""):
+    def read(response):
+        event = {}
+        for line in response:
+            if line.strip():
+                name, _, value = line.decode().strip().partition(": ")
+                event[name] = json.loads(value) if name == "data" else value
+            elif event:
+                yield event
+                event = {}
+
+    with contextlib.closing(http.client.HTTPConnection(node.address, timeout=60)) as connection:
+        connection.request("GET", f"/api/v3/events{query}", headers={"Last-Event-ID": last_id})
+        yield read(connection.getresponse())
+
+
+def test_failures_are_listed_with_their_cause_by_owner_tag_and_time(node):
+    push(node, "rates", FAILS, "night", tags=["money"])
+    push(node, "stock", FAILS, "night")
+    push(node, "fine", NOOP, "night")
+    for name in ("rates", "fine", "stock"):
+        run(node, name)
+    assert column(node, "/runs?status=failed&owner=Night") == ["stock", "rates"]
+    assert column(node, "/instances?status=FAILED&tag=money") == ["rates"]
+    assert column(node, "/workflows?status=failed&owner=night") == ["rates", "stock"]
+    assert column(node, "/workflows/fine/instances?first=5&status=FAILED") == []
+    assert column(node, "/workflows/rates/instances?first=5&status=FAILED") == ["rates"]
+    assert "no rates" in text(node, "failed", "--tag", "money")
+    end = column(node, "/runs?workflow=stock", "end_time")[0]
+    zone = datetime.timezone(datetime.timedelta(hours=5, minutes=30))
+    local = datetime.datetime.fromtimestamp(end / 1000, zone).isoformat()
+    assert column(node, f"/runs?owner=night&since={local}") == ["stock"]
+    assert column(node, f"/runs?owner=night&until={local}") == ["fine", "rates"]
+
+    node.tutti("unblock", "stock")
+    [concern] = node.get("/attention?owner=night")["elements"]
+    act(node, concern)
+    settle(node, "rates")
+    assert column(node, "/runs?workflow=rates", "restarted") == [None, True]
+
+
+@pytest.mark.parametrize(("path", "named"), [
+    ("/runs?stauts=failed", "stauts"), ("/runs?status=broken", "broken"), ("/runs?since=2026-02-30", "since"),
+    ("/runs?since=3 days ago", "since"), ("/runs?cursor=Y:1", "cursor"), ("/runs?owner=a&owner=b", "owner"),
+    ("/workflows?onwer=ana", "onwer"), ("/instances?colour=red", "colour"), ("/events?topics=all", "topics"),
+    ("/metrics/history?name=heat", "heat"), ("/lineage", "focus")])
+def test_a_filter_that_is_not_understood_is_refused_by_name(node, path, named):
+    answer = node.call("GET", path.replace(" ", "%20"))
+    assert answer.status == 400
+    assert named in answer.json["message"]
+
+
+def test_pages_of_runs_hold_each_run_once_and_stop_ends_them_all(node):
+    push(node, "wild", WAITS, "wild")
+    for _ in range(5):
+        start(node, "wild")
+    assert "tutti stop wild --all" in node.tutti("stop", "wild").stderr
+    node.tutti("stop", "wild", 4)
+    for query, expected in (("owner=wild", [1, 2, 3, 4, 5]), ("workflow=wild", [5, 4, 3, 2, 1])):
+        seen, info = [], {"end_cursor": "", "has_next_page": True}
+        while info["has_next_page"]:
+            page = node.get(f"/runs?{query}&first=1&cursor={info['end_cursor']}")
+            seen += [each["workflow_instance_id"] for each in page["elements"]]
+            info = page["page_info"]
+        assert seen == expected
+    eventually(lambda: "waits for signal [never]" in text(node, "ps"))
+    eventually(lambda: "wild/1, wild/2" in text(node, "late", "wild"))
+    node.tutti("stop", "wild", "--all")
+    settle(node, "wild")
+    assert column(node, "/runs?workflow=wild", "status") == ["STOPPED"] * 5
+
+
+def test_pause_takes_a_filter_and_never_widens_an_empty_one(node):
+    for name in ("lake_a", "lake_b", "lake_c"):
+        push(node, name, owner="lake", tags=["lake"])
+    push(node, "lake_c", owner="lake")
+    paused = "/workflows?status=paused&q=LAKE"
+    assert node.tutti("pause", "--owner", "lake", "--tag", "", code=None).returncode != 0
+    assert node.call("PUT", "/workflows/actions/pause").status == 400
+    assert "Would pause 2" in text(node, "pause", "--tag", "lake", "--dry-run")
+    assert column(node, paused) == []
+    node.tutti("pause", "--tag", "lake")
+    assert column(node, paused) == ["lake_a", "lake_b"]
+    assert "Resumed 2 workflows; 1 not paused" in text(node, "resume", "--owner", "lake")
+    assert column(node, paused) == []
+
+
+def test_the_action_of_each_reason_lifts_its_wait(node):
+    push(node, "hurdles", WAITS | {"tags": ["gpu"]}, "hurdles")
+    node.tutti("permits", "gpu", 0)
+    node.tutti("break", "hurdles", "a")
+    node.tutti("pause", "hurdles")
+    start(node, "hurdles")
+    for waits_for, kinds in (("queue", ["paused"]), ("breakpoint", ["breakpoint"]), ("signal", []), ("permit", [])):
+        found = reason(node, "hurdles", 1, waits_for)
+        assert found.get("position") == (1 if waits_for in ("queue", "permit") else None)
+        eventually(lambda kinds=kinds: column(node, "/attention?owner=hurdles", "kind") == kinds)
+        act(node, found)
+    settle(node, "hurdles")
+    assert column(node, "/runs?workflow=hurdles", "status") == ["SUCCEEDED"]
+
+
+def test_the_grid_has_the_steps_of_all_versions(node):
+    push(node, "grown", FAILS)
+    run(node, "grown")
+    push(node, "grown", NOOP | {"id": "b"}, due="11:00")
+    run(node, "grown")
+    grid = node.get("/workflows/grown/grid")
+    assert [step["step_id"] for step in grid["steps"]] == ["b", "a"]
+    cells = [[cell and cell["status"] for cell in each["cells"]] for each in grid["runs"]]
+    assert cells == [["SUCCEEDED", None], [None, "FATALLY_FAILED"]]
+    assert grid["runs"][0]["due_time"] % 86_400_000 == 11 * 3_600_000
+
+
+def test_lineage_tells_who_announces_who_listens_and_what_an_event_started(node):
+    push(node, "ingest", NOOP | {"announce": {"sales": {"day": 1}}})
+    push(node, "report", signal_triggers=[{"definitions": {"sales": {}}}])
+    push(node, "both", signal_triggers=[{"definitions": {"sales": {}, "costs": {}}}])
+    run(node, "report")
+    run(node, "ingest")
+    node.tutti("signal", "sales", "-p", "day=2")
+    eventually(lambda: column(node, "/runs?workflow=report", "status") == ["SUCCEEDED"] * 3)
+    lineage = node.get("/lineage?focus=sales")
+    assert {x["name"]: x["depth"] for x in lineage["nodes"]} == {"ingest": -1, "sales": 0, "report": 1, "both": 1}
+    assert [[x["workflow_instance_id"] for x in event["started"]] for event in lineage["events"]] == [[3], [2]]
+    assert [x["from"] for x in node.get("/lineage?focus=both")["edges"] if "missing" in x] == ["signal:costs"]
+    assert "ingest/1" in text(node, "lineage", "sales")
+    assert "costs" in text(node, "lineage")
+
+
+def test_events_resume_and_metrics_last_beyond_a_restart(start_node):
+    def told(event):
+        return event["event"], [x["workflow_instance_id"] for x in event["data"].get("runs", [])]
+
+    node = start_node("--shards", 1)
+    push(node, "quick")
+    with events(node, "?topics=begun,ended") as stream:
+        assert told(next(stream)) == ("ready", [])
+        run(node, "quick")
+        assert told(next(stream)) == ("begun", [1])
+        assert told(last := next(stream)) == ("ended", [1])
+    run(node, "quick")
+    with events(node, "?topics=ended", last["id"]) as stream:
+        assert [told(next(stream)), told(next(stream))] == [("ready", []), ("ended", [2])]
+        node.stop()
+    node = start_node("--shards", 1, folder=node.folder)
+    run(node, "quick")
+    with events(node, "?topics=ended", last["id"]) as stream:
+        assert told(next(stream))[1][-2:] == [2, 3]
+    with events(node, last_id="unknown") as stream:
+        assert told(next(stream)) == ("reset", [])
+    for name in ("start_delay", "steps"):
+        assert node.get(f"/metrics/history?name={name}")["total"]["count"] == 3
