@@ -100,8 +100,8 @@ struct watched_rows : row_reader {
 
 shard_reader watched(const world& w, int& visited, bool hides_digests) {
   auto shards = std::make_shared<std::deque<watched_rows>>();
-  for (const auto& x : w.shards())
-    shards->emplace_back(x, visited, hides_digests);
+  for (shard_no n = 0; n < w.reader().shards; ++n)
+    shards->emplace_back(w.reader().rows(n), visited, hides_digests);
   return {[shards](shard_no n) -> const row_reader& { return shards->at(n); }, w.reader().shards};
 }
 
