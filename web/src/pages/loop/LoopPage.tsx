@@ -1,11 +1,233 @@
+import { useState } from 'react';
+import { instancePath, path, request, stepPath } from '../../api/client';
+import { useApi } from '../../api/queries';
 import { Page } from '../../frame/Page';
-import { placeCrumbs } from '../../lib/links';
+import { cli } from '../../lib/cli';
+import { count, plural } from '../../lib/format';
+import { placeCrumbs, placeHref, placeWords, queryString } from '../../lib/links';
+import { hasEnded, sharesOf } from '../../lib/status';
+import { hrefWith, useUrlQuery } from '../../lib/url';
+import { ActionButton } from '../../ui/actions';
+import { Empty, Loaded } from '../../ui/states';
+import { Status } from '../../ui/status';
+import { Time } from '../../ui/Time';
 import type { StepView } from '../run/resolve';
+import { Causes, RetryButton, type RetryTarget } from './Causes';
+import { Histogram } from './Histogram';
+import { IterationTable } from './IterationTable';
+import './loop.css';
+import { Mosaic } from './Mosaic';
+import { Progress } from './Progress';
+import type { Durations, Failures, Loop } from './types';
+import { useLoop } from './useLoop';
 
-export default function LoopPage({ place }: StepView) {
+const RENEW_MS = 2000;
+/** Durations and causes cost the server a row for 64 iterations, so a large loop asks less often. */
+const scanEveryMs = (total: number) => RENEW_MS + Math.round(total / 50_000) * 1000;
+
+function tally(loop?: Loop) {
+  const { fail = 0, run = 0, wait = 0, retry = 0 } = sharesOf(loop?.counts ?? {});
+  return { failed: fail, running: run + wait + retry };
+}
+
+/** The version that starts use, if it is newer than that of the ended instance. */
+function useNewerVersion({ place }: StepView, wanted: boolean) {
+  const workflow = wanted && path`/workflows/${place.workflow}`;
+  const inForce =
+    useApi<{ metadata: { workflow_version_id: number } }>(
+      workflow && `${workflow}/versions/default`,
+    ).data?.metadata.workflow_version_id ?? 0;
+  const instance = useApi<{ status: string; workflow_version_id: number }>(
+    inForce > 1 && `${workflow}/instances/${place.instance}`,
+  ).data;
+  return instance && hasEnded(instance.status) && inForce > instance.workflow_version_id
+    ? inForce
+    : undefined;
+}
+
+export default function LoopPage(view: StepView) {
+  const { place, run, step } = view;
+  const route = stepPath(run, step.step_id);
+  const { query, pace } = useLoop(route, step.attempt);
+  const url = useUrlQuery();
+  const flags = ['status', 'cause', 'where', 'sort'].map(
+    (name) => url[name] && `--${name}=${url[name]}`,
+  );
+  const newer = useNewerVersion(view, hasEnded(run.status) && tally(query.data).failed > 0);
+  const [takesNewer, setTakesNewer] = useState(true);
+  const target = { route, place, version: takesNewer ? newer : undefined };
   return (
-    <Page crumbs={placeCrumbs(place)} cli="tutti ps">
-      <h1>Loop</h1>
+    <Page
+      className="p-loop tight"
+      crumbs={placeCrumbs(place)}
+      cli={cli('get', ...placeWords(place), '--iterations', ...flags)}
+    >
+      <Title view={view} loop={query.data} target={target} />
+      {newer && (
+        <label className="why">
+          <input
+            type="checkbox"
+            checked={takesNewer}
+            onChange={(event) => setTakesNewer(event.target.checked)}
+          />
+          <span className="grow">
+            Retry with version {newer}, which is newer than that of this run
+          </span>
+        </label>
+      )}
+      <Loaded query={query}>
+        {(loop) =>
+          loop.total ? (
+            <>
+              <Progress loop={loop} pace={pace} />
+              <Iterations loop={loop} target={target} />
+            </>
+          ) : (
+            <Empty title="This loop has no iterations">
+              {loop.type === 'while'
+                ? 'Its condition was false from the start.'
+                : 'One of its loop params is an empty list.'}
+            </Empty>
+          )
+        }
+      </Loaded>
     </Page>
+  );
+}
+
+function Title({
+  view: { place, run, step },
+  loop,
+  target,
+}: {
+  view: StepView;
+  loop?: Loop;
+  target: RetryTarget;
+}) {
+  const { failed, running } = tally(loop);
+  const status = loop?.status ?? step.status;
+  return (
+    <div className="title">
+      <h1>{step.step_id}</h1>
+      <Status status={status} of="step" badge />
+      <span className="soft cut" title={loop?.description}>
+        {loop?.description && `${loop.description} · `}
+        {loop && `${count(loop.concurrency)} at a time`}
+        {loop?.start_time && (
+          <>
+            {` · ${hasEnded(status) ? 'began' : 'since'} `}
+            <Time at={loop.start_time} />
+          </>
+        )}
+      </span>
+      <div className="acts">
+        <a className="btn quiet" href={placeHref(place, { view: 'step' })}>
+          Params and attempts
+        </a>
+        {loop && !hasEnded(status) && (
+          <ActionButton
+            label="Stop…"
+            shortcut
+            cli={cli('stop', ...placeWords(place))}
+            confirm={{
+              title: `Stop ${step.step_id}?`,
+              text: `${plural(running, 'iteration runs', 'iterations run')} and will be ended. What has succeeded stays.`,
+              verb: 'Stop',
+            }}
+            run={async () => {
+              await request('PUT', instancePath(run) + path`/steps/${step.step_id}/actions/stop`, {
+                query: { blocking: false },
+              });
+              return `${step.step_id} is being stopped`;
+            }}
+          />
+        )}
+        {failed > 0 && <RetryButton {...target} failed={failed} />}
+      </div>
+    </div>
+  );
+}
+
+function Iterations({ loop, target }: { loop: Loop; target: RetryTarget }) {
+  const { route, place } = target;
+  const { cause } = useUrlQuery();
+  const [hovered, setHovered] = useState<string>();
+  const everyMs = !hasEnded(loop.status) && scanEveryMs(loop.total);
+  const took = useApi<Durations>(`${route}/iterations/durations`, { live: false, everyMs }).data;
+  const failures = useApi<Failures>(`${route}/failures`, {
+    live: false,
+    everyMs: everyMs && Math.max(RENEW_MS, everyMs / 4),
+  });
+  const { failed = 0, cause_count = 0, groups = [] } = failures.data ?? {};
+  const highlight = groups.find(({ id }) => id === (hovered ?? cause));
+  return (
+    <>
+      <Mosaic
+        {...{ route, place, loop, took, highlight }}
+        causes={highlight ? [highlight] : groups}
+      />
+      <div className="low">
+        <section className="panel" aria-label="Failure groups">
+          <header>
+            <h2>
+              {failed
+                ? `${plural(failed, 'failure')}, ${plural(cause_count, 'cause')}`
+                : 'Failures'}
+            </h2>
+            {loop.counts.COMPLETED_WITH_ERROR && (
+              <span className="aside">
+                {count(loop.counts.COMPLETED_WITH_ERROR)} in steps that ignore failures
+              </span>
+            )}
+          </header>
+          <Loaded query={failures}>
+            {(data) => <Causes {...target} failures={data} onHover={setHovered} />}
+          </Loaded>
+          {took && <Histogram {...took} />}
+        </section>
+        <List loop={loop} target={target} />
+      </div>
+    </>
+  );
+}
+
+function List({ loop, target: { route, place } }: { loop: Loop; target: RetryTarget }) {
+  const { status, cause, where, sort } = useUrlQuery();
+  const { failed, running } = tally(loop);
+  // Unless the URL says what to list, the page opens with the failures if there are any.
+  const [opensWithFailures] = useState(failed > 0);
+  const implied = cause || (opensWithFailures && failed && !where && !sort) ? 'failed' : '';
+  const filter = { status: status || implied, sort: sort || 'iteration', cause, where };
+  const tabs = [
+    { label: 'Failed', n: failed, status: 'failed', sort: '' },
+    { label: 'Running', n: running, status: 'running', sort: '' },
+    { label: 'Slowest', status: '', sort: '-duration' },
+    { label: 'All', n: loop.total, status: '', sort: 'iteration' },
+  ];
+  const scans = cause || filter.sort.endsWith('duration');
+  return (
+    <section className="panel" aria-label="Iterations">
+      <header>
+        <nav className="tabs" aria-label="Which iterations">
+          {tabs.map(({ label, n, ...tab }) => (
+            <a
+              key={label}
+              href={hrefWith({ ...tab, cause: '' })}
+              aria-current={
+                (tab.status === filter.status && (tab.sort || 'iteration') === filter.sort) ||
+                undefined
+              }
+            >
+              {label} <span>{n !== undefined && count(n)}</span>
+            </a>
+          ))}
+        </nav>
+      </header>
+      <IterationTable
+        key={route + queryString(filter)}
+        {...{ route, place, filter }}
+        everyMs={!hasEnded(loop.status) && (scans ? scanEveryMs(loop.total) : RENEW_MS)}
+      />
+    </section>
   );
 }

@@ -1,0 +1,134 @@
+import { request } from '../../api/client';
+import { cli } from '../../lib/cli';
+import { count, moment, plural } from '../../lib/format';
+import { placeHref, placeWords, type Place } from '../../lib/links';
+import { hrefWith, navigate, useUrlQuery } from '../../lib/url';
+import { ActionButton } from '../../ui/actions';
+import { Empty } from '../../ui/states';
+import { Time } from '../../ui/Time';
+import { hrefOf, paramsText } from './iteration';
+import type { Cause, Failures } from './types';
+
+export interface RetryTarget {
+  route: string;
+  place: Place;
+  /** The version to go on with; absent for that of the run. */
+  version?: number;
+}
+
+/** Retries one cause, or without one all failures. */
+export function RetryButton({
+  route,
+  place,
+  version,
+  cause,
+  failed,
+}: RetryTarget & { cause?: Cause; failed: number }) {
+  return (
+    <ActionButton
+      label={`Retry ${cause ? '' : 'all '}${count(failed)}`}
+      className={cause ? 'small' : 'primary'}
+      shortcut={!cause && 'r'}
+      cli={cli(
+        'restart',
+        ...placeWords(place),
+        ...(cause ? ['--cause', cause.id] : ['--failed']),
+        version && '--version',
+        version,
+      )}
+      run={async () => {
+        const { restarted } = await request<{ restarted: number }>(
+          'POST',
+          `${route}/actions/restart`,
+          { body: { cause: cause?.id, version } },
+        );
+        navigate(place.run ? placeHref({ ...place, run: undefined }) : hrefWith({ cause: '' }), {
+          replace: true,
+        });
+        return `${plural(restarted, 'iteration begins', 'iterations begin')} again`;
+      }}
+    />
+  );
+}
+
+interface Props extends RetryTarget {
+  failures: Failures;
+  onHover: (id?: string) => void;
+}
+
+export function Causes({ failures: { failed, groups }, onHover, ...target }: Props) {
+  const chosen = useUrlQuery().cause;
+  const unlisted = groups.reduce((rest, cause) => rest - cause.count, failed);
+  if (!failed)
+    return (
+      <Empty title="Nothing has failed">
+        Iterations that fail appear here, grouped by their cause.
+      </Empty>
+    );
+  // By number, so that a cause stays in its place when another one outgrows it.
+  return (
+    <div className="scroll" onMouseLeave={() => onHover()}>
+      {groups
+        .toSorted((a, b) => a.cause - b.cause)
+        .map((cause) => (
+          <div
+            key={cause.id}
+            className={`cause ${cause.id === chosen ? 'on' : ''}`}
+            onMouseEnter={() => onHover(cause.id)}
+          >
+            <span className="k">{cause.cause}</span>
+            <a
+              className="cut strong"
+              title={cause.example}
+              aria-current={cause.id === chosen}
+              href={hrefWith({ cause: cause.id === chosen ? '' : cause.id, status: '', sort: '' })}
+            >
+              {cause.example || 'No message'}
+            </a>
+            <RetryButton {...target} cause={cause} failed={cause.count} />
+            <Facts cause={cause} place={target.place} />
+          </div>
+        ))}
+      {unlisted > 0 && (
+        <p className="pad note">
+          {plural(unlisted, 'more failure is', 'more failures are')} in the table only.
+        </p>
+      )}
+    </div>
+  );
+}
+
+function Facts({ cause, place }: { cause: Cause; place: Place }) {
+  const common = paramsText(cause.common_params);
+  const several = cause.count > 1;
+  const spread = moment(cause.first_time) !== moment(cause.last_time);
+  return (
+    <>
+      <p className="cut">
+        {cause.place !== cause.step_id && (
+          <>
+            <code>{cause.place}</code>,{' '}
+          </>
+        )}
+        step{' '}
+        <a href={hrefOf(place, cause.samples[0])}>
+          <code>{cause.step_id}</code>
+        </a>
+      </p>
+      <p>
+        {common && (
+          <>
+            {several ? 'All have' : 'It has'} <code className="strong">{common}</code>.{' '}
+          </>
+        )}
+        {spread ? 'First at' : several ? 'All at' : 'At'} <Time at={cause.first_time} />
+        {spread && (
+          <>
+            , last at <Time at={cause.last_time} />
+          </>
+        )}
+        .
+      </p>
+    </>
+  );
+}

@@ -1,0 +1,127 @@
+import { Canvas } from './Canvas';
+import { cellSize, pointOf, WHOLE, type Frame, type View } from './geometry';
+import type { Axis, Cause } from './types';
+
+const LETTER_PX = 6.5;
+const BADGES_MAX = 5;
+const short = (text = '', length = 9) =>
+  text.length > length ? `${text.slice(0, length - 1)}…` : text;
+
+/** The labels of an axis whose values are `size` pixels apart, at least `room` from each other. */
+function ticks(axis: Axis, start: number, size: number, pixels: number, room: number) {
+  const least = Math.max(1, room / size / axis.values_step);
+  const decade = 10 ** Math.floor(Math.log10(least));
+  const step = axis.values_step * decade * ([1, 2, 5].find((n) => n * decade >= least) ?? 10);
+  const found = [];
+  for (let i = Math.floor(start / step) * step; i < axis.size; i += step) {
+    const at = (i + 0.5 - start) * size;
+    if (at > pixels) break;
+    if (at >= 0) found.push({ i, at, text: axis.values[i / axis.values_step] });
+  }
+  return found;
+}
+
+interface Props {
+  frame: Frame;
+  view: View;
+}
+
+export function Axes({ axes, total, frame, view }: Props & { axes: Axis[]; total: number }) {
+  const [w, h] = cellSize(frame, view.zoom);
+  const [first, last] = [axes[0], axes.at(-1)];
+  if (!first || !last) return null;
+  // With one param a column has many values, with three a value has many columns.
+  const columns = total / frame.rows / last.size;
+  const centre = (at: number, i: number) =>
+    columns < 1 ? (Math.floor((i + 0.5) * columns) + 0.5 - view.x) * w : at;
+  const room = short(last.values.at(-1), 14).length * LETTER_PX + (w < 20 ? 50 : 10);
+  const labelled =
+    columns < 1 && last.values_step === 1
+      ? {
+          ...last,
+          values: last.values.filter((_, i) => i % frame.rows === 0),
+          values_step: frame.rows,
+        }
+      : last;
+  return (
+    <>
+      <text x={-22} y={frame.height + 13} textAnchor="end">
+        {short(last.name, 6)} →
+      </text>
+      {ticks(labelled, view.x / columns, w * columns, frame.width - 8, room).map(
+        ({ i, at, text }) => (
+          <text
+            key={i}
+            x={centre(at, i)}
+            y={frame.height + 13}
+            textAnchor={at < room / 2 - 16 ? 'start' : 'middle'}
+          >
+            {short(text, 14)}
+          </text>
+        ),
+      )}
+      {first !== last && (
+        <g textAnchor="end">
+          <text x={-8} y={-9}>
+            {short(first.name, 7)} ↓
+          </text>
+          {ticks(first, view.y, h, frame.height, h < 20 ? 36 : 20).map(({ i, at, text }) => (
+            <text key={i} x={-8} y={Math.max(at, 6)}>
+              {short(text)}
+            </text>
+          ))}
+        </g>
+      )}
+    </>
+  );
+}
+
+/** The numbers of the causes where they begin, and a box around the marked cell. */
+export function Marks({ causes, mark, frame, view }: Props & { causes: Cause[]; mark: number }) {
+  const [w = 0, h = 0] = cellSize(frame, view.zoom).map((size) => Math.max(size, 5));
+  const marked = mark >= 0 && pointOf(frame, view, mark);
+  return (
+    <>
+      {causes.slice(0, BADGES_MAX).map(({ id, cause, first }) => {
+        const [x, y] = pointOf(frame, view, first - 1) ?? [];
+        if (x === undefined || y === undefined) return null;
+        return (
+          <g
+            key={id}
+            className="number"
+            transform={`translate(${x} ${Math.min(w, h) < 18 ? y - h / 2 - 9 : y})`}
+          >
+            <circle r="8.5" />
+            <text>{cause}</text>
+          </g>
+        );
+      })}
+      {marked && (
+        <rect x={marked[0] - w / 2 - 2} y={marked[1] - h / 2 - 2} width={w + 3} height={h + 3} />
+      )}
+    </>
+  );
+}
+
+export function Minimap({ tones, frame, view }: Props & { tones: Uint8Array }) {
+  const small = {
+    ...frame,
+    width: Math.ceil(frame.width / 7),
+    height: Math.ceil(frame.height / 7),
+  };
+  const [w, h] = cellSize(frame, view.zoom);
+  const [dx, dy] = cellSize(small, 1);
+  return (
+    <div className="minimap" aria-hidden="true">
+      <Canvas tones={tones} frame={small} view={WHOLE} />
+      <i
+        style={{
+          left: view.x * dx,
+          top: view.y * dy,
+          width: (frame.width / w) * dx,
+          height: (frame.height / h) * dy,
+        }}
+      />
+    </div>
+  );
+}

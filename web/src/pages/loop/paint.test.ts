@@ -1,0 +1,86 @@
+import { expect, test } from 'vitest';
+import { nextFailure, unpack, withRanges } from './cells';
+import { centredOn, frameOf, indexAt, WHOLE, zoomed } from './geometry';
+import { paint, paletteOf, TONE, tonesOf, type Colouring } from './paint';
+
+const LETTERS = {
+  [TONE.gap]: ' ',
+  [TONE.idle]: '.',
+  [TONE.dimmed]: '-',
+  [TONE.run]: 'r',
+  [TONE.retry]: 'q',
+  [TONE.fail]: 'F',
+};
+const palette = new Uint32Array(64).map((_, tone) => (LETTERS[tone] ?? 'o').charCodeAt(0));
+const cellsOf = (codes: string) => Uint8Array.from(codes, Number);
+
+function picture(
+  codes: string,
+  rows: number,
+  width: number,
+  height: number,
+  how: Colouring = {},
+  view = WHOLE,
+) {
+  const pixels = new Uint32Array(width * height);
+  paint(
+    pixels,
+    tonesOf(cellsOf(codes), how),
+    palette,
+    { rows, columns: Math.ceil(codes.length / rows), width, height },
+    view,
+  );
+  return String.fromCharCode(...pixels).match(new RegExp(`.{${width}}`, 'g'));
+}
+
+test('cells fill columns from the top down, and end with the loop', () => {
+  expect(picture('18130', 2, 6, 4)).toEqual(['oooo..', 'oooo..', 'FFrr  ', 'FFrr  ']);
+});
+
+test('a pixel shows the cell that needs most attention', () => {
+  expect(picture('111310000000', 2, 3, 1)).toEqual(['ro.']);
+});
+
+test('one failure has four pixels wherever it lies', () => {
+  for (let i = 0; i < 391; i++) {
+    const codes = '5'.repeat(i) + '8' + '1'.repeat(390 - i);
+    expect(picture(codes, 17, 7, 5)?.join('').replace(/[^F]/g, '')).toBe('FFFF');
+  }
+});
+
+test('a zoomed view shows its part, with gaps between large cells', () => {
+  expect(picture('1183', 1, 10, 1, {}, { zoom: 2, x: 2, y: 0 })).toEqual(['FFFF rrrr ']);
+});
+
+test('a status or a cause dims all else', () => {
+  expect(picture('1830', 1, 8, 2, { only: [3] })?.[0]).toBe('----rr..');
+  expect(picture('1880', 1, 8, 2, { ranges: [[3, 3]] })?.[0]).toBe('----FF..');
+});
+
+test('by duration the longest has the strongest tone, whatever its status', () => {
+  const tones = tonesOf(cellsOf('813'), {
+    byDuration: true,
+    durations: Uint8Array.of(10, 99),
+    scale: [10, 50],
+  });
+  expect([...tones]).toEqual([TONE.duration, TONE.stopped - 1, TONE.dimmed]);
+});
+
+test('each tone has its colour of the theme, in short notation too', () => {
+  const colours = paletteOf((name) => (name === '--m-fail' ? '#b3270a' : '#fff'));
+  expect([colours[TONE.gap], colours[TONE.fail]]).toEqual([0xffffffff, 0xff0a27b3]);
+});
+
+test('zooming keeps the cell under the pointer, and any cell can be reached', () => {
+  const frame = frameOf({ rows: 500, columns: 2000 }, 1111, 283);
+  expect(indexAt(frame, zoomed(frame, WHOLE, 9, [700, 90]), [700, 90])).toBe(
+    indexAt(frame, WHOLE, [700, 90]),
+  );
+  expect(indexAt(frame, centredOn(frame, 999_999, Infinity), [1110, 282])).toBe(999_999);
+});
+
+test('ranges change the statuses that were fetched', () => {
+  const cells = withRanges(unpack(btoa('\x81\x30'), 3), { total: 4, runs: [2, -1, 1, 6, 1, 3] });
+  expect(cells.join('')).toBe('8163');
+  expect([nextFailure(cells, 0), nextFailure(cells, 2)]).toEqual([2, 0]);
+});

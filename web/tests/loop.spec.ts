@@ -1,0 +1,125 @@
+import type { Page } from '@playwright/test';
+import { expect, expectAccessible, test, type Node } from './support';
+
+const forecast = (id: string, mended = false) => `
+workflow:
+  id: ${id}
+  owner: loops
+  jobs:
+    - foreach:
+        id: fit
+        max_failures: all
+        loop_params: {store: [1, 2, 3], sku: [a, b, c]}
+        jobs:
+          - job:
+              id: model
+              type: shell
+              retry: {errors: 0}
+              script: |
+                ${mended} && exit 0
+                [ $store = 2 ] && { echo "<b>no rows</b> in part $loop_index" >&2; exit 1; }
+                [ $store$sku != 3c ] || { echo "no price" >&2; exit 1; }
+`;
+
+async function openForecast(page: Page, node: Node, id: string) {
+  await node.push(forecast(id));
+  await node.run(id);
+  await page.goto(`/w/${id}/1/fit`);
+  await expect(page.getByRole('heading', { name: '4 failures, 2 causes' })).toBeVisible();
+}
+
+const mosaic = (page: Page) => page.getByRole('img', { name: /^Mosaic/ });
+const rows = (page: Page) =>
+  page.getByRole('group', { name: 'List of iterations' }).getByRole('link');
+
+/** The 3 × 3 cells on the canvas, row by row: F where one is red. */
+const drawn = (page: Page) =>
+  mosaic(page).evaluate((canvas: HTMLCanvasElement) =>
+    [1, 3, 5]
+      .map((y) =>
+        [1, 3, 5]
+          .map((x) => {
+            const [red = 0, green = 0] =
+              canvas
+                .getContext('2d')
+                ?.getImageData((canvas.width * x) / 6, (canvas.height * y) / 6, 1, 1).data ?? [];
+            return red > 2 * green ? 'F' : '.';
+          })
+          .join(''),
+      )
+      .join(' '),
+  );
+
+test('a cause shows in mosaic and table, and keys lead to its step', async ({ page, node }) => {
+  await openForecast(page, node, 'loop-seen');
+  await expect(rows(page)).toHaveCount(4);
+  expect(await drawn(page)).toBe('... FFF ..F');
+  await expect(page.getByText('All have store=2')).toBeVisible();
+  await expectAccessible(page);
+
+  await page.getByRole('link', { name: /^<b>no rows<\/b>/ }).click();
+  await expect(rows(page)).toHaveCount(3);
+  expect(await drawn(page)).toBe('... FFF ...');
+  await page.goBack();
+  await page.getByRole('searchbox').fill('sku=c store=1');
+  await expect(rows(page)).toHaveText([/store=1, sku=c.*Succeeded/]);
+
+  await mosaic(page).focus();
+  for (const key of ['f', 'ArrowRight', 'Enter']) await page.keyboard.press(key);
+  await expect(page).toHaveURL(/fit\/store=2,sku=b\/model$/);
+});
+
+test('one cause is retried with the mended version, then the rest', async ({ page, node }) => {
+  await openForecast(page, node, 'loop-mend');
+  await node.push(forecast('loop-mend', true));
+  await page.reload();
+  await expect(page.getByRole('checkbox', { name: /version 2/ })).toBeChecked();
+  await page.getByRole('button', { name: 'Retry 3' }).click();
+  await expect(page.getByText('3 iterations begin again')).toBeVisible();
+  await expect(page.getByRole('button', { name: 'Succeeded 8' })).toBeVisible();
+  await expect.poll(() => drawn(page)).toBe('... ... ..F');
+  await page.keyboard.press('r');
+  await expect(page.getByRole('button', { name: 'Succeeded 9' })).toBeVisible();
+});
+
+test('a running loop of a million is followed, scrolled, zoomed and stopped', async ({
+  page,
+  node,
+}) => {
+  await node.push(`
+workflow:
+  id: loop-large
+  owner: loops
+  jobs:
+    - foreach:
+        id: fit
+        concurrency: 2
+        ranges: {store: {from: 0, to: 500}, sku: {from: 0, to: 2000}}
+        jobs: [job: {id: model, type: sleep, sleep_seconds: 1}]
+`);
+  await page.goto(`/w/loop-large/${await node.start('loop-large')}/fit`);
+  const succeeded = page.getByRole('button', { name: /^Succeeded/ });
+  await expect(succeeded).not.toHaveText((await succeeded.textContent()) ?? '');
+
+  await expect(rows(page).first()).toContainText('store=0, sku=0');
+  await page
+    .getByRole('group', { name: 'List of iterations' })
+    .evaluate((list) => list.scrollTo(0, list.scrollHeight));
+  await expect(rows(page).last()).toContainText('store=499, sku=1999');
+  expect(await rows(page).count()).toBeLessThan(20);
+  await rows(page).last().focus();
+  for (let i = 0; i < 12; i++) await page.keyboard.press('k');
+  await expect(page.locator(':focus')).toContainText('store=487, sku=1999');
+
+  await page.getByRole('searchbox').fill('store=318 sku=1042');
+  await page.keyboard.press('Enter');
+  await expect(page).toHaveURL(/zoom=.*at=521319/);
+  await page.reload();
+  await expect(page.getByRole('status').getByText('store=318, sku=1042')).toBeVisible();
+  await mosaic(page).press('0');
+  await expect(page).not.toHaveURL(/zoom=/);
+
+  await page.getByRole('button', { name: 'Stop…' }).click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Stop' }).click();
+  await expect(page.locator('.title')).toContainText('Stopped');
+});
