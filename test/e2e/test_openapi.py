@@ -1,0 +1,170 @@
+"""The OpenAPI document against the real node, a generated client, and generated requests."""
+
+import importlib
+import io
+import json
+import re
+import subprocess
+import sys
+
+import api_tour
+import hypothesis
+import jsonschema
+import pytest
+import schemathesis
+from api_tour import operations
+from schemathesis.checks import not_a_server_error
+from schemathesis.specs.openapi import checks
+
+PROBLEMS = {"Accept": "application/json, application/problem+json"}
+
+
+@pytest.fixture(scope="module")
+def tour(tmp_path_factory):
+    member = api_tour.start_cluster_of_one(tmp_path_factory.mktemp("tour"))
+    try:
+        return api_tour.take_tour(member)
+    finally:
+        member.stop()
+
+
+@pytest.fixture
+def document(node):
+    return node.get("/openapi.json")
+
+
+def flaws(document, schema, value):
+    """Stricter than a client should be: a member that the schema does not name is a flaw."""
+    closed = {name: x | {"additionalProperties": False} if "properties" in x else x
+              for name, x in document["components"]["schemas"].items()}
+    validator = jsonschema.Draft202012Validator(schema | {"components": {"schemas": closed}})
+    return [f"{x.json_path}: {x.message[-200:]}" for x in validator.iter_errors(value)]
+
+
+def test_the_document_is_valid_openapi(document):
+    schemathesis.openapi.from_dict(document).validate()
+    assert len({re.sub(r"{\w+}", "{}", path) for path in document["paths"]}) == len(document["paths"])
+    names = [x.get("operationId") for _, _, x in operations(document)]
+    assert len(set(names)) == len(names)
+    for kind, name in re.findall(r'"#/components/(\w+)/([^"]+)"', json.dumps(document)):
+        assert name in document["components"][kind]
+
+
+def test_the_route_table_and_the_descriptions_have_the_same_operations(document):
+    described = {(path, method) for file in api_tour.DESCRIPTIONS.glob("*.json")
+                 for path, method, x in operations(json.loads(file.read_text())) if "summary" in x}
+    assert described == {(path, method) for path, method, _ in operations(document)}
+
+
+def test_each_operation_has_examples_that_fit_its_schemas(document):
+    for path, method, operation in operations(document):
+        for parts in ([operation.get("requestBody", {})], operation["responses"].values()):
+            contents = [x for part in parts for x in part.get("content", {}).values()]
+            found = [flaws(document, x["schema"], x["example"]) for x in contents if "example" in x]
+            assert found == ([[]] if contents else []), (method, path)
+
+
+def test_each_operation_answers_as_it_is_described(tour):
+    assert tour.exchanges.keys() == tour.operations.keys()
+    for name, exchanges in tour.exchanges.items():
+        for exchange in exchanges:
+            content = tour.operations[name][2]["responses"][exchange.status].get("content")
+            assert (content is None) == (exchange.answer is None), name
+            if content:
+                assert flaws(tour.document, content[exchange.media_type]["schema"], exchange.answer) == [], name
+
+
+@pytest.mark.parametrize(("method", "path", "body", "headers", "status", "code", "detail"), [
+    ("GET", "/workflows/nope/overview", None, {}, 404, "NOT_FOUND", "nope"),
+    ("GET", "/nothing", None, {}, 404, "NOT_FOUND", "nothing"),
+    ("PATCH", "/workflows", None, {}, 405, "METHOD_NOT_ALLOWED", "PATCH"),
+    ("POST", "/workflows", "{", {}, 400, "BAD_REQUEST", "JSON"),
+    ("POST", "/workflows", "{}", {"Content-Type": "text/plain"}, 415, "UNSUPPORTED_MEDIA_TYPE", "text/plain"),
+    ("POST", "/workflows", "{}", {"Content-Length": "99999999999"}, 413, "PAYLOAD_TOO_LARGE", "bytes"),
+])
+def test_a_client_that_asks_for_problems_gets_all_errors_in_one_shape(node, method, path, body, headers, status, code, detail):
+    answer = node.call(method, path, body, PROBLEMS | headers)
+    assert (answer.status, answer.headers["Content-Type"]) == (status, "application/problem+json")
+    problem = answer.json
+    assert problem.keys() == {"type", "title", "status", "detail", "instance", "code", "errors", "retryable"}
+    assert (problem["status"], problem["code"], problem["instance"]) == (status, code, "/api/v3" + path)
+    assert detail in problem["detail"]
+
+
+@pytest.mark.parametrize("accept", ["*/*", "application/json, application/*+json", "*/*, application/problem+json;q=0"])
+def test_other_clients_get_the_errors_of_maestro(node, accept):
+    assert node.call("GET", "/workflows/nope/overview", headers={"Accept": accept}).json["status"] == "NOT_FOUND"
+
+
+def test_a_signal_with_decimals_is_refused_and_not_cut(node):
+    for number in ("1.9", "5e-1"):
+        answer = node.call("POST", "/signals", f'{{"name": "y", "params": {{"rate": {number}}}}}')
+        assert answer.status == 400
+        assert "[rate]" in answer.json["message"]
+    whole = node.ok("POST", "/signals", {"name": "y", "params": {"rate": 2.0, "text": "1.9"}})
+    assert (whole["seq_id"], whole["params"]) == (1, {"rate": 2, "text": "1.9"})
+
+
+def test_a_generated_client_pushes_starts_waits_and_reads_outputs(node, document, tmp_path, monkeypatch):
+    (tmp_path / "openapi.json").write_text(json.dumps(document))
+    (tmp_path / "config.json").write_text(json.dumps(
+        {"post_hooks": [], "content_type_overrides": {"application/yaml": "application/octet-stream"}}))
+    subprocess.run([sys.executable, "-m", "openapi_python_client", "generate", "--path", "openapi.json", "--config",
+                    "config.json", "--meta", "none", "--fail-on-warning"], cwd=tmp_path, check=True)
+    monkeypatch.syspath_prepend(tmp_path)
+    package, models, types = (importlib.import_module("tutti_client" + x) for x in ("", ".models", ".types"))
+
+    with package.Client(node.url, httpx_args={"trust_env": False}) as client:
+        def call(name, *path, **more):
+            return importlib.import_module(f"tutti_client.api.{name}").sync(*path, client=client, **more)
+
+        call("workflows.push_workflow_yaml", body=types.File(io.BytesIO(api_tour.ORDERS.encode())), user="ana")
+        request = models.WorkflowStartRequest(models.Initiator("MANUAL"), request_id=api_tour.REQUEST_ID)
+        first, again = (call("runs.start_run", "orders", "active", body=request, user="ana", existing_ids=True)
+                        for _ in range(2))
+        assert (again.status, again.workflow_instance_id) == ("DUPLICATED", first.workflow_instance_id)
+        run = ("orders", first.workflow_instance_id, "latest")
+        assert call("runs.get_run", *run, wait_ms=60000).status == models.RunStatus.SUCCEEDED
+        assert call("runs.get_run_outputs", *run).outputs["load"]["rows"] == 5
+        assert call("runs.get_run_outputs", "nope", 1, 1).status == "NOT_FOUND"
+
+
+# The node must run nothing that was generated, so it stores no generated definitions or templates.
+NOT_GENERATED = ("push_", "stream_", "get_openapi", "delete_workflow")
+NOOPS = """workflow:
+  id: noops
+  owner: ana
+  jobs:
+    - foreach: {id: loop, ranges: {i: {from: 0, to: 3}}, jobs: [{job: {id: body, type: noop}}]}
+"""
+
+
+def test_generated_requests_get_described_answers_and_no_server_error(start_node):
+    node = start_node()
+    node.run(NOOPS)
+    document = node.get("/openapi.json")
+    existing = {"workflowId": "noops", "workflowInstanceId": 1, "workflowRun": 1, "workflowRunId": 1, "stepId": "loop",
+                "stepAttempt": 1, "version": 1, "user": "ana", "wait_ms": 0}
+    for name, value in existing.items():
+        document["components"]["parameters"][name]["schema"] = {"enum": [value]}
+    # Whole definitions take seconds to generate; test/fuzz has their reader.
+    document["components"]["schemas"]["Workflow"] = {"type": "object"}
+    schema = schemathesis.openapi.from_dict(document)
+    for path, method, operation in sorted(operations(document), key=lambda x: x[1]):
+        if not operation["operationId"].startswith(NOT_GENERATED):
+            send_generated_requests(node, schema[path][method])
+
+
+def send_generated_requests(node, operation):
+    @hypothesis.settings(max_examples=8, derandomize=True, database=None, deadline=None,
+                         phases=[hypothesis.Phase.generate], suppress_health_check=list(hypothesis.HealthCheck))
+    @hypothesis.given(operation.as_strategy())
+    def send(case):
+        response = case.call(base_url=node.url, timeout=60, allow_redirects=False)
+        wanted = [not_a_server_error, checks.status_code_conformance]
+        # Maestro answers a signal that does not exist with an empty body.
+        if response.content:
+            wanted += [checks.content_type_conformance, checks.response_schema_conformance]
+        case.validate_response(response, checks=wanted)
+
+    send()
