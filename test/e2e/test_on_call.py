@@ -191,7 +191,8 @@ def test_events_resume_and_metrics_last_beyond_a_restart(start_node):
         assert told(next(stream)) == ("ready", [])
         run(node, "quick")
         assert told(next(stream)) == ("begun", [1])
-        assert told(last := next(stream)) == ("ended", [1])
+        last = next(stream)
+        assert told(last) == ("ended", [1])
     run(node, "quick")
     with events(node, "?topics=ended", last["id"]) as stream:
         assert [told(next(stream)), told(next(stream))] == [("ready", []), ("ended", [2])]

@@ -169,7 +169,8 @@ exit_code starts_verb(const invocation& call) {
 
 exit_code lineage_verb(const invocation& call) {
   if (call.given.words.empty())
-    return show_list(call, "lineage", "signal-names", {{"SIGNAL", "KEPT", "LAST", "PARAMS"}, signal_name_row, "No signal matches."});
+    return show_list(call, "lineage", "signal-names",
+                     {{"SIGNAL", "KEPT", "LAST", "PARAMS"}, signal_name_row, "No signal matches."});
   const auto answer = call.link().get(
     with_filters(call, "/api/v3/lineage?focus=" + client::percent_encode(call.given.words[0])));
   if (!answer)
@@ -189,7 +190,8 @@ exit_code unblock_verb(const invocation& call) {
   return act_on_all_runs(call, "unblock");
 }
 
-constexpr flag list_after_flag{"after", 0, "CURSOR", "show the next page, as the last line of a list says"};
+constexpr flag list_after_flag{"after", 0, "CURSOR",
+                               "show the next page, as the last line of a list says"};
 constexpr flag list_size_flag{"number", 'n', "N", "show at most N, 1 to 200; 50 by default"};
 
 std::vector<flag> run_list_flags(std::vector<flag> flags = {}) {
@@ -236,10 +238,13 @@ std::vector<verb> on_call_verbs() {
      "list the next starts by time triggers", "", "  tutti starts --until 1h\n", starts_verb},
     {"lineage", "[NAME]", 0, 1,
      std::vector<flag>{{"hops", 0, "N", "how far to look, 1 to 6; 2 by default"},
-                       {"event", 0, "N", "show the events from this number down"}, {"match", 0, "TEXT", "without NAME: only signals that contain TEXT"}, list_size_flag, list_after_flag},
+                       {"event", 0, "N", "show the events from this number down"},
+                       {"match", 0, "TEXT", "without NAME: only signals that contain TEXT"},
+                       list_size_flag,
+                       list_after_flag},
      "show who announces a signal, who listens, what it started",
      "  NAME is a signal or a workflow; signal:NAME and workflow:ID tell them apart.\n"
-"  Without NAME it lists the signals.\n",
+     "  Without NAME it lists the signals.\n",
      "  tutti lineage sales/daily\n", lineage_verb},
     {"unblock", "ID", 1, 1, std::vector<flag>{}, "accept the failed runs of a workflow",
      "  They leave 'tutti attention', and no longer hold up the run strategy STRICT_SEQUENTIAL.\n",
