@@ -3,6 +3,7 @@
 import importlib
 import io
 import json
+import os
 import re
 import subprocess
 import sys
@@ -13,6 +14,7 @@ import jsonschema
 import pytest
 import schemathesis
 from api_tour import operations
+from harness import ROOT
 from schemathesis.checks import not_a_server_error
 from schemathesis.specs.openapi import checks
 
@@ -103,6 +105,12 @@ def test_a_signal_with_decimals_is_refused_and_not_cut(node):
         assert "[rate]" in answer.json["message"]
     whole = node.ok("POST", "/signals", {"name": "y", "params": {"rate": 2.0, "text": "1.9"}})
     assert (whole["seq_id"], whole["params"]) == (1, {"rate": 2, "text": "1.9"})
+
+
+def test_the_example_of_the_manual_gives_the_result_that_it_shows(node):
+    script, shown = re.findall(r"```\w+\n(.*?)```", (ROOT / "docs/reference/api.md").read_text(), re.DOTALL)[:2]
+    said = subprocess.check_output(["sh", "-ec", script], env=os.environ | {"TUTTI_SERVER": node.url}, text=True)
+    assert said.endswith(shown.strip())
 
 
 def test_a_generated_client_pushes_starts_waits_and_reads_outputs(node, document, tmp_path, monkeypatch):
