@@ -1,9 +1,13 @@
+import './run.css';
 import { useQuery } from '@tanstack/react-query';
+import { paused } from '../../api/queries';
+import { hasEnded } from '../../lib/status';
+import { useStore } from '../../lib/store';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { parsePlace, placeCrumbs, placeName, placeWords } from '../../lib/links';
 import { isLoop } from '../../lib/steps';
-import { useSegments } from '../../lib/url';
+import { useSegments, useUrlQuery } from '../../lib/url';
 import { Loaded } from '../../ui/states';
 import InstancePage from '../instance/InstancePage';
 import LoopPage from '../loop/LoopPage';
@@ -15,10 +19,18 @@ export default function RunRoute() {
   const place = parsePlace(useSegments());
   if (!place)
     throw new Error('A run is named by its number, such as 212, or 212.2 for its second run.');
+  const asStep = useUrlQuery().view === 'step';
+  const isPaused = useStore(paused);
   const query = useQuery({
     queryKey: ['place', place],
     queryFn: ({ signal }) => resolve(place, signal),
-    meta: { live: place.workflow },
+    meta: { live: place.workflow.startsWith('maestro_') || place.workflow },
+    // No event announces what happens inside an iteration.
+    refetchInterval: ({ state: { data } }) =>
+      !isPaused &&
+      !!data?.loop &&
+      !(hasEnded(data.run.status) && hasEnded(data.loop.run.status)) &&
+      2000,
   });
   const view = query.data;
   if (!view)
@@ -33,5 +45,5 @@ export default function RunRoute() {
   if (!('step' in view)) return <InstancePage {...view} />;
   const { step } = view;
   const begun = step.foreach ?? step.while ?? (!step.attempt && step.start_time);
-  return isLoop(step.type) && begun ? <LoopPage {...view} /> : <StepPage {...view} />;
+  return isLoop(step.type) && begun && !asStep ? <LoopPage {...view} /> : <StepPage {...view} />;
 }

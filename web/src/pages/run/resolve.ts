@@ -1,6 +1,7 @@
-import { get, instancePath, stepPath } from '../../api/client';
+import { get, instancePath, path, stepPath } from '../../api/client';
 import type { Iteration, Paged, Progress, StepProgress } from '../../api/types';
 import type { Place } from '../../lib/links';
+import type { Ancestor } from './types';
 
 /** What a place stands for. */
 export interface RunView {
@@ -15,8 +16,25 @@ export interface StepView extends RunView {
   step: StepProgress;
 }
 
+/** The server names an iteration by an inline id; people know it by the way down to it. */
+async function fromTop(place: Place): Promise<Place> {
+  if (!/^maestro_(foreach|while)_/.test(place.workflow)) return place;
+  const way = await get<[Ancestor, ...Ancestor[]]>(
+    path`/workflows/${place.workflow}/instances/${place.instance}/inline-path`,
+  );
+  const down = way
+    .flatMap(({ instance_id, step_id = '' }) => [String(instance_id), step_id])
+    .slice(1, -1);
+  return {
+    workflow: way[0].workflow_id,
+    instance: way[0].instance_id,
+    path: [...down, ...place.path],
+  };
+}
+
 /** Follows the path of a place down through its loops. */
-export async function resolve(place: Place, signal: AbortSignal): Promise<RunView | StepView> {
+export async function resolve(named: Place, signal: AbortSignal): Promise<RunView | StepView> {
+  const place = await fromTop(named);
   const progress = (instance: string, run?: number) =>
     get<Progress>(`${instance}/runs/${run ?? 'latest'}/progress`, {}, signal);
   let run = await progress(

@@ -1,11 +1,114 @@
+import './step.css';
+import { instancePath, path, stepPath } from '../../api/client';
+import { useApi } from '../../api/queries';
+import type { Reason } from '../../api/types';
 import { Page } from '../../frame/Page';
-import { placeCrumbs } from '../../lib/links';
+import { cli } from '../../lib/cli';
+import { plural } from '../../lib/format';
+import { placeCrumbs, placeHref, placeWords } from '../../lib/links';
+import { hasEnded, statusOf } from '../../lib/status';
+import { typeWord } from '../../lib/steps';
+import { useUrlQuery } from '../../lib/url';
+import { Empty, Loaded } from '../../ui/states';
+import { Status } from '../../ui/status';
+import { paramsOf } from '../run/ParamList';
+import { useAtState, useDetails } from '../run/queries';
 import type { StepView } from '../run/resolve';
+import type { Attempt } from '../run/types';
+import { Why } from '../run/Why';
+import { Attempts, Events, Facts } from './attempt';
+import { Failure } from './Failure';
+import { Log } from './Log';
+import { StepActions } from './StepActions';
 
-export default function StepPage({ place }: StepView) {
+/** The last attempt and the one that the URL chooses. A restart may have kept them from before. */
+function useAttempts({ run, step }: StepView, number?: string) {
+  const route = step.attempt
+    ? `${stepPath(run, step.step_id)}/attempts/${step.attempt}`
+    : instancePath(run) + path`/steps/${step.step_id}`;
+  const last = useAtState<Attempt>(step.status !== 'NOT_CREATED' && route, step.status);
+  const chosen = useAtState<Attempt>(
+    !!number && !!last.data && stepPath(last.data, step.step_id) + path`/attempts/${number}`,
+    step.status,
+  );
+  return { last: last.data, shown: number && last.data ? chosen : last };
+}
+
+export default function StepPage(view: StepView) {
+  const { place, run, step, loop } = view;
+  const { attempt: number, stream } = useUrlQuery();
+  const { last, shown } = useAttempts(view, number);
+  const params = { ...paramsOf(useDetails(view).data), ...shown.data?.params };
+  const { kind } = statusOf(step.status, 'step');
+  const hasLog = /^(shell|notebook|kubernetes)$/i.test(step.type);
+  const explained = kind !== 'ok' && kind !== 'fail' && !(hasLog && step.status === 'RUNNING');
+  const why = useApi<{ reasons: Reason[] }>(explained && `${stepPath(run, step.step_id)}/why`, {
+    live: place.workflow,
+    everyMs: !hasEnded(run.status) && 5000,
+  });
+  const words = placeWords(place);
+  const child = step.subworkflow;
   return (
-    <Page crumbs={placeCrumbs(place)} cli="tutti ps">
-      <h1>Step</h1>
+    <Page
+      className="p-step tight"
+      crumbs={placeCrumbs(place)}
+      cli={
+        hasLog
+          ? cli('logs', ...words, number && '--attempt', number, stream === 'stderr' && '--stderr')
+          : cli('get', ...words)
+      }
+    >
+      <div className="title">
+        <h1>{step.step_id}</h1>
+        <Status badge status={step.status} of="step" />
+        <span className="soft cut">
+          {typeWord(step.type)}
+          {loop?.step.foreach &&
+            `, one of ${plural(loop.step.foreach.total, 'iteration')} of ${loop.step.step_id}`}
+          {last && !step.attempt && `, from run ${last.workflow_run_id}`}
+          {child && (
+            <>
+              :{' '}
+              <a
+                className="link"
+                href={placeHref({
+                  workflow: child.workflow_id,
+                  instance: child.instance_id,
+                  path: [],
+                })}
+              >
+                {child.workflow_id}/{child.instance_id}
+              </a>
+            </>
+          )}
+        </span>
+        <StepActions {...view} params={params} />
+      </div>
+      {kind === 'fail' && <Failure {...view} />}
+      {why.data?.reasons.map((reason, i) => (
+        <Why key={i} reason={reason} place={{ ...place, path: place.path.slice(0, -1) }} />
+      ))}
+      {step.status === 'NOT_CREATED' ? (
+        <Empty title="This step has not begun">
+          Its log, params and outputs appear here when it does.
+        </Empty>
+      ) : (
+        <Loaded query={shown}>
+          {(attempt) => (
+            <div className="cols">
+              <section className="panel output" aria-label="Log">
+                <Attempts shown={attempt} last={last ?? attempt} />
+                {hasLog && attempt.runtime_state.start_time ? (
+                  <Log key={attempt.runtime_state.create_time} attempt={attempt} />
+                ) : (
+                  <Events attempt={attempt} />
+                )}
+              </section>
+              <Facts attempt={attempt} params={params} withEvents={hasLog} />
+            </div>
+          )}
+        </Loaded>
+      )}
     </Page>
   );
 }

@@ -1,9 +1,167 @@
+import './workflow.css';
+import { path, request } from '../../api/client';
+import { useApi } from '../../api/queries';
 import { Page } from '../../frame/Page';
+import { cli } from '../../lib/cli';
+import { count, day, plural } from '../../lib/format';
+import { editorHref, queryString, workflowHref } from '../../lib/links';
+import { pins, togglePin } from '../../lib/settings';
+import { useStore } from '../../lib/store';
+import { useSegments, useUrlQuery } from '../../lib/url';
+import { ActionButton } from '../../ui/actions';
+import { Loaded } from '../../ui/states';
+import { Status } from '../../ui/status';
+import { DefinitionGraph } from './DefinitionGraph';
+import { Changes, Definition, Versions } from './history';
+import { NextStarts } from './NextStarts';
+import { RunGrid } from './RunGrid';
+import { StartForm } from './StartForm';
+import { nameOf, type Grid, type Overview, type Version } from './types';
 
 export default function WorkflowPage() {
+  const [id = ''] = useSegments();
+  const { tab = 'runs', version: shown } = useUrlQuery();
+  const overview = useApi<Overview>(path`/workflows/${id}/overview`);
+  const number = overview.data?.default_version_id;
+  const version = useApi<Version>(!!number && path`/workflows/${id}/versions/${number}`, {
+    live: false,
+    keep: true,
+  });
+  const command =
+    tab === 'runs' ? cli('runs', id) : cli('get', id, '--definition', shown && '--version', shown);
+  const tabLink = (name: string) => ({
+    href: workflowHref(id, name === 'runs' ? {} : { tab: name }),
+    'aria-current': tab === name ? ('page' as const) : undefined,
+  });
   return (
-    <Page crumbs={[{ label: 'Workflow' }]} cli="tutti ps">
-      <h1>Workflow</h1>
+    <Page
+      className="p-workflow tight"
+      crumbs={[{ label: 'Workflows', href: '/w' }, { label: id }]}
+      cli={command}
+    >
+      <div className="title">
+        <h1>{id}</h1>
+        {overview.data && version.data && (
+          <Summary overview={overview.data} version={version.data} />
+        )}
+      </div>
+      <nav className="tabs" aria-label="Parts">
+        <a {...tabLink('runs')}>Runs</a>
+        <a {...tabLink('definition')}>Definition</a>
+        <a {...tabLink('versions')}>Versions</a>
+        <a href={`/s${queryString({ workflow: id })}`}>Lineage</a>
+        <a {...tabLink('changes')}>Changes</a>
+      </nav>
+      <Loaded query={overview}>
+        {(overview) => {
+          if (tab === 'definition')
+            return <Definition id={id} version={shown ?? overview.default_version_id} />;
+          if (tab === 'versions')
+            return <Versions id={id} version={Number(shown) || overview.latest_version_id} />;
+          if (tab === 'changes') return <Changes id={id} />;
+          return (
+            <Loaded query={version}>
+              {(version) => <Runs overview={overview} version={version} />}
+            </Loaded>
+          );
+        }}
+      </Loaded>
     </Page>
+  );
+}
+
+interface Props {
+  overview: Overview;
+  version: Version;
+}
+
+function Summary({ overview, version: { workflow, metadata } }: Props) {
+  const { workflow_id: id, paused } = overview;
+  const { CREATED: queued = 0, IN_PROGRESS: running = 0 } = overview.nonterminal_instances ?? {};
+  const pinned = useStore(pins).split(' ').includes(id);
+  const about = (workflow.description ?? workflow.name)?.trim().replace(/\.?$/, '. ') ?? '';
+  const text = `${about}Owner ${nameOf(overview.properties_snapshot.owner)}, version ${metadata.workflow_version_id} of ${day(metadata.create_time)}.`;
+  const act = (verb: string, toast: string) => async () => {
+    await request('PUT', path`/workflows/${id}/actions/${verb}`);
+    return toast;
+  };
+  return (
+    <>
+      {running > 0 && (
+        <Status badge status="IN_PROGRESS">
+          {count(running)} running
+        </Status>
+      )}
+      {queued > 0 && (
+        <Status badge status="CREATED">
+          {count(queued)} queued
+        </Status>
+      )}
+      {paused && <Status badge status="PAUSED" />}
+      {!overview.active_version_id && (
+        <Status badge status="DISABLED">
+          No active version
+        </Status>
+      )}
+      <span className="soft cut" title={text}>
+        {text}
+      </span>
+      <div className="acts">
+        <button className="btn quiet" onClick={() => togglePin(id)}>
+          {pinned ? 'Unpin' : 'Pin'}
+        </button>
+        {running + queued > 1 && (
+          <ActionButton
+            label="Stop all…"
+            cli={cli('stop', id, '--all')}
+            shortcut
+            confirm={{
+              title: `Stop all runs of ${id}?`,
+              text: `${count(running)} running and ${plural(queued, 'queued run')} end as stopped.`,
+              verb: 'Stop all',
+            }}
+            run={act('stop', `The runs of ${id} are being stopped`)}
+          />
+        )}
+        {paused ? (
+          <ActionButton
+            label="Resume"
+            cli={cli('resume', id)}
+            shortcut
+            run={act('resume', `${id} goes on`)}
+          />
+        ) : (
+          <ActionButton
+            label="Pause"
+            cli={cli('pause', id)}
+            shortcut
+            run={act('pause', 'Starts wait in the queue until you resume')}
+          />
+        )}
+        <a className="btn" href={editorHref(id)}>
+          Edit
+        </a>
+      </div>
+    </>
+  );
+}
+
+function Runs({ overview, version }: Props) {
+  const { runs = 40, cursor } = useUrlQuery();
+  const grid = useApi<Grid>(path`/workflows/${overview.workflow_id}/grid`, {
+    query: { runs, cursor },
+    keep: true,
+  });
+  return (
+    <div className="cols">
+      <div>
+        <Loaded query={grid}>{(data) => <RunGrid grid={data} />}</Loaded>
+        <DefinitionGraph version={version} grid={grid.data} />
+      </div>
+      <div>
+        <StartForm overview={overview} version={version} />
+        <NextStarts version={version} />
+      </div>
+    </div>
   );
 }

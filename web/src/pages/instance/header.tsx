@@ -1,0 +1,146 @@
+import type { ReactNode } from 'react';
+import type { Progress } from '../../api/types';
+import { count, duration, percent, plural, relative } from '../../lib/format';
+import { placeHref, signalHref, workflowHref } from '../../lib/links';
+import { hasEnded } from '../../lib/status';
+import { ProgressBar } from '../../ui/status';
+import { Time } from '../../ui/Time';
+import type { RunView } from '../run/resolve';
+import type { RunDetails } from '../run/types';
+import { nameOf, type Grid } from '../workflow/types';
+import { endedOf, loopShares, runShares } from './estimate';
+
+function Initiator({ type, user, signal_id_map = {}, ancestors }: RunDetails['initiator']) {
+  const [signal] = Object.entries(signal_id_map);
+  if (signal)
+    return (
+      <>
+        signal{' '}
+        <a className="mono link" href={signalHref(signal[0], { event: signal[1] })}>
+          {signal[0]}
+        </a>
+      </>
+    );
+  const parent = ancestors?.at(-1);
+  if (parent?.step_id)
+    return (
+      <>
+        step{' '}
+        <a
+          className="link"
+          href={placeHref({
+            workflow: parent.workflow_id,
+            instance: parent.instance_id,
+            path: [parent.step_id],
+          })}
+        >
+          {parent.step_id}
+        </a>
+      </>
+    );
+  return nameOf(user) ?? (type === 'TIME' ? 'its schedule' : type.toLowerCase());
+}
+
+export function Origin({ place, run, loop, details }: RunView & { details: RunDetails }) {
+  const { workflow_version_id: version, workflow_run_id: number } = details;
+  return (
+    <span className="soft cut">
+      {number > 1 ? 'restarted' : 'started'} <Time at={run.create_time} /> by{' '}
+      <Initiator {...details.initiator} /> ·{' '}
+      <a className="link" href={workflowHref(place.workflow, { tab: 'definition', version })}>
+        version {version}
+      </a>
+      {!loop && number > 1 && (
+        <>
+          {' '}
+          · run {number}, after{' '}
+          <a className="link" href={placeHref({ ...place, run: number - 1 })}>
+            run {number - 1}
+          </a>
+        </>
+      )}
+      {place.run && (
+        <>
+          {' '}
+          ·{' '}
+          <a className="link" href={placeHref({ ...place, run: undefined })}>
+            latest run
+          </a>
+        </>
+      )}
+    </span>
+  );
+}
+
+const Fact = ({ name, children }: { name: string; children: ReactNode }) => (
+  <div>
+    <dt>{name}</dt>
+    <dd>{children}</dd>
+  </div>
+);
+
+export function Summary({
+  run,
+  grid,
+  now,
+  end,
+}: {
+  run: Progress;
+  grid?: Grid;
+  now: number;
+  end?: number;
+}) {
+  const { steps, start_time, end_time } = run;
+  const shares = runShares(run);
+  const done = `${percent(endedOf(shares) + 1e-9, steps.length)} done`;
+  const loop = steps.find((step) => step.foreach && !hasEnded(step.status));
+  const due = grid?.runs.find(
+    (each) => each.workflow_instance_id === run.workflow_instance_id,
+  )?.due_time;
+  const spare = (due ?? 0) - (end_time ?? end ?? now);
+  return (
+    <section className="panel summary" aria-label="Progress">
+      <div className="grow">
+        <p>
+          <b>{done}</b>{' '}
+          <span className="dim">
+            {count(steps.filter((step) => hasEnded(step.status)).length)} of{' '}
+            {plural(steps.length, 'step')}
+            {loop?.foreach &&
+              `, and ${count(endedOf(loopShares(loop.foreach)))} of ${plural(loop.foreach.total, 'iteration')} of ${loop.step_id}`}
+          </span>
+        </p>
+        <ProgressBar shares={shares} label={done} />
+      </div>
+      <dl className="facts">
+        <Fact name={!start_time ? 'Queued for' : end_time ? 'Took' : 'Running for'}>
+          {duration((end_time ?? now) - (start_time ?? run.create_time))}
+        </Fact>
+        {end_time && (
+          <Fact name="Ended">
+            <Time at={end_time} />
+          </Fact>
+        )}
+        {end && (
+          <Fact name="Ends about">
+            <Time at={end} />
+            {end - now > 10_000 && `, ${relative(end, now)}`}
+          </Fact>
+        )}
+        {!!grid?.median_ms && <Fact name="Usually">{duration(grid.median_ms)}</Fact>}
+        {due && (
+          <Fact name="Due">
+            <Time at={due} />{' '}
+            {spare < 0 ? (
+              <small className="st fail">{duration(-spare)} late</small>
+            ) : (
+              (end || run.status === 'SUCCEEDED') && (
+                <small className="st ok">{duration(spare)} to spare</small>
+              )
+            )}
+          </Fact>
+        )}
+      </dl>
+    </section>
+  );
+}

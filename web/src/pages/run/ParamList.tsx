@@ -1,0 +1,90 @@
+import type { Param, Params } from '../../api/types';
+import { bytes } from '../../lib/format';
+import { valueText } from '../../lib/json';
+import type { RunDetails } from './types';
+
+const SOURCES: Record<string, string> = {
+  DEFINITION: 'the definition',
+  LAUNCH: 'given at the start',
+  RESTART: 'given at the restart',
+  SIGNAL: 'the signal',
+  TIME_TRIGGER: 'the schedule',
+  FOREACH: 'loop param',
+  WHILE: 'loop param',
+  SUBWORKFLOW: 'the parent workflow',
+  TEMPLATE_SCHEMA: 'the job template',
+  WORKFLOW_PARAMETER: 'the workflow',
+};
+
+const SHORT = 120;
+
+/** The params of a run. A loop marks all that it hands down as its own; this restores the source. */
+export function paramsOf(run?: RunDetails): Params {
+  return Object.fromEntries(
+    Object.entries(run?.params ?? {}).map(([name, param]) => [
+      name,
+      { ...param, source: run?.run_params?.[name]?.source ?? param.source },
+    ]),
+  );
+}
+
+export const isBuiltIn = ([name, { source }]: [string, Param]) =>
+  !!source?.startsWith('SYSTEM') || name.startsWith('maestro_') || name === 'loop_index';
+
+/** Values and where they came from. Those that every run has are folded away. */
+export function ParamList({ params }: { params: Params }) {
+  const all = Object.entries(params);
+  const builtIn = all.filter(isBuiltIn);
+  return (
+    <div className="params">
+      <Rows params={all.filter((entry) => !isBuiltIn(entry))} />
+      {builtIn.length > 0 && (
+        <details>
+          <summary>{builtIn.length} built in</summary>
+          <Rows
+            params={builtIn.map(([name, param]) => [name, { ...param, expression: undefined }])}
+          />
+        </details>
+      )}
+    </div>
+  );
+}
+
+function Rows({ params }: { params: [string, Param][] }) {
+  return (
+    <dl>
+      {params.map(
+        ([name, { value, expression, evaluated_result: result, source = '', omitted_bytes }]) => {
+          const written =
+            expression ??
+            (typeof value === 'string' && value !== result && value.length < SHORT && value);
+          return (
+            <div key={name}>
+              <dt>{name}</dt>
+              <dd>
+                <Value
+                  text={
+                    omitted_bytes
+                      ? `${bytes(omitted_bytes)}, too large to show`
+                      : valueText(result ?? value)
+                  }
+                />
+                <div className="note">{written ? <Value text={written} /> : SOURCES[source]}</div>
+              </dd>
+            </div>
+          );
+        },
+      )}
+    </dl>
+  );
+}
+
+function Value({ text }: { text: string }) {
+  if (text.length <= SHORT) return <code>{text.trimEnd() || '""'}</code>;
+  return (
+    <details>
+      <summary className="mono cut">{text.slice(0, SHORT)}</summary>
+      <code>{text}</code>
+    </details>
+  );
+}

@@ -1,0 +1,70 @@
+import type { Reason } from '../../api/types';
+import { clockSeconds, count } from '../../lib/format';
+import { below, placeHref, placeName, runHref, type Place } from '../../lib/links';
+import { CommandLine, RemedyButton } from '../../ui/actions';
+import { Time } from '../../ui/Time';
+
+/** One reason, with the command and the button that end it. `place` is that of the run. */
+export function Why({ reason, place, failed }: { reason: Reason; place: Place; failed?: boolean }) {
+  const { step_id, message, until, position, command } = reason;
+  const subject = step_id ? below(place, step_id) : place;
+  const ahead = reason.ahead?.[0];
+  const kind = failed ? 'fail' : reason.waits_for === 'nothing' ? 'pause' : 'wait';
+  return (
+    <div className={`why ${failed ? 'bad' : ''}`} role="note">
+      <i className={`g ${kind}`} />
+      <p className="grow">
+        {step_id ? (
+          <a className="strong" href={placeHref(subject)}>
+            {step_id}
+          </a>
+        ) : (
+          <b>This run</b>
+        )}
+        : <Message text={message} />{' '}
+        <span className="soft">
+          {until && (
+            <>
+              Until{' '}
+              <Time at={until} format={until - Date.now() < 3_600_000 ? clockSeconds : undefined} />
+              .{' '}
+            </>
+          )}
+          {ahead && (
+            <>
+              {position === 1 ? 'First' : position ? `Number ${count(position)}` : 'Far back'} in
+              line, behind{' '}
+              <a className="mono" href={runHref(ahead, ahead.step_id)}>
+                {ahead.workflow_id.startsWith('maestro_')
+                  ? 'an iteration'
+                  : `${ahead.workflow_id}/${ahead.workflow_instance_id}`}
+              </a>
+              .
+            </>
+          )}
+        </span>
+      </p>
+      {failed && step_id ? (
+        <a className="btn small" href={placeHref(subject)}>
+          See why
+        </a>
+      ) : (
+        !failed && (
+          <>
+            {command && <CommandLine text={command} />}
+            <RemedyButton remedy={reason} subject={placeName(subject)} />
+          </>
+        )
+      )}
+    </div>
+  );
+}
+
+/** The server puts names between brackets; here they are set as code. */
+function Message({ text }: { text: string }) {
+  return text
+    .replace(/^it ended as \w*FAILED: /, '')
+    .replace(/\.?$/, '.')
+    .split(/(?<=^|\s)\[([a-z][\w./-]*)\]/i)
+    .map((part, i) => (i % 2 ? <code key={i}>{part}</code> : part));
+}

@@ -1,0 +1,16 @@
+import { newRequestId, request } from '../../api/client';
+import { placeHref, placeName, type Place } from '../../lib/links';
+import { navigate } from '../../lib/url';
+
+/** Restarts the instance or step at `route`, and goes to the latest run of `place`. */
+export async function restart(
+  route: string,
+  place: Place,
+  options: { version?: number; restart_policy?: string } = {},
+) {
+  await request('POST', `${route}/actions/restart`, {
+    body: { restart_policy: 'RESTART_FROM_INCOMPLETE', request_id: newRequestId(), ...options },
+  });
+  navigate(placeHref({ ...place, run: undefined }));
+  return `${placeName(place)} begins again${options.version ? ` with version ${options.version}` : ''}`;
+}

@@ -1,0 +1,138 @@
+import { useQuery } from '@tanstack/react-query';
+import { get, newRequestId, request, stepPath } from '../../api/client';
+import type { Iteration, Paged } from '../../api/types';
+import { cli } from '../../lib/cli';
+import { useCommands } from '../../lib/commands';
+import { toast } from '../../lib/feedback';
+import { count, plural } from '../../lib/format';
+import { valueText } from '../../lib/json';
+import { placeHref, placeWords } from '../../lib/links';
+import { statusOf } from '../../lib/status';
+import { navigate } from '../../lib/url';
+import { ActionButton } from '../../ui/actions';
+import { hasFailures } from '../instance/estimate';
+import { useNewerVersion } from '../run/queries';
+import type { StepView } from '../run/resolve';
+
+interface Cause {
+  cause: number;
+  id: string;
+  place: string;
+  count: number;
+  first: number;
+  last: number;
+  common_params: Record<string, unknown>;
+}
+
+/** The cause that an iteration is counted under, among the most frequent ones of its loop. */
+async function causeOf(loop: string, iteration: number) {
+  const { groups } = await get<{ groups: Cause[] }>(`${loop}/failures`);
+  for (const group of groups.filter(({ first, last }) => first <= iteration && iteration <= last)) {
+    const found = await get<Paged<Iteration>>(`${loop}/iterations`, {
+      cause: group.id,
+      where: iteration,
+      first: 1,
+    });
+    if (found.elements.length) return group;
+  }
+  return null;
+}
+
+/** The path of the next failed step of the run, or else of the next failed iteration. */
+async function nextFailure({ place: { path }, run, step, loop }: StepView) {
+  const at = run.steps.findIndex(({ step_id }) => step_id === step.step_id);
+  const sibling = run.steps.slice(at + 1).find(hasFailures);
+  if (sibling) return [...path.slice(0, -1), sibling.step_id];
+  if (!loop) return undefined;
+  const {
+    elements: [next],
+  } = await get<Paged<Iteration>>(`${stepPath(loop.run, loop.step.step_id)}/iterations`, {
+    status: 'failed',
+    first: 1,
+    cursor: loop.iteration.iteration,
+  });
+  return next && [...path.slice(0, -2), next.name, next.step_id ?? step.step_id];
+}
+
+/** Cause, place, and how many more. */
+export function Failure(view: StepView) {
+  const { place, run, step, loop } = view;
+  const version = useNewerVersion(view);
+  const route = loop ? stepPath(loop.run, loop.step.step_id) : '';
+  const cause = useQuery({
+    queryKey: ['cause', route, run.workflow_instance_id],
+    queryFn: () => causeOf(route, run.workflow_instance_id),
+    enabled: !!loop,
+    meta: { live: place.workflow },
+  }).data;
+  useCommands([
+    {
+      label: 'Go to the next failure',
+      key: 'f',
+      run: () =>
+        nextFailure(view).then(
+          (path) =>
+            path ? navigate(placeHref({ ...place, path })) : toast('This is the last failure'),
+          (error: Error) => toast(error.message),
+        ),
+    },
+  ]);
+
+  const [, exit, last] = /^(The process ended [^:]*): (.+)$/s.exec(step.message ?? '') ?? [];
+  const around = { ...place, path: place.path.slice(0, -2) };
+  const common = Object.entries(cause?.common_params ?? {})
+    .map(([name, value]) => `${name}=${valueText(value)}`)
+    .join(', ');
+  const retry = async (id: string) => {
+    const { restarted } = await request<{ restarted: number }>('POST', `${route}/actions/restart`, {
+      body: { cause: id, version, request_id: newRequestId() },
+    });
+    return `${plural(restarted, 'iteration begins', 'iterations begin')} again`;
+  };
+  return (
+    <section className="panel reason" aria-label="Reason">
+      <div className="grow">
+        <h2>{last ?? step.message ?? statusOf(step.status).word}</h2>
+        <p className="soft">
+          {cause && cause.place !== step.step_id && (
+            <>
+              <code>{cause.place}</code>.{' '}
+            </>
+          )}
+          {exit && `${exit}. `}
+          {step.status === 'COMPLETED_WITH_ERROR'
+            ? 'The failure is ignored.'
+            : 'No tries are left.'}
+        </p>
+      </div>
+      {cause && cause.count > 1 && (
+        <div className="row wrap">
+          <span className="soft">
+            {plural(cause.count - 1, 'other iteration')} ended so
+            {common && (
+              <>
+                , all with <code>{common}</code>
+              </>
+            )}
+          </span>
+          <a className="btn small" href={placeHref(around, { cause: cause.id })}>
+            See them
+          </a>
+          <ActionButton
+            className="small"
+            label={`Retry ${count(cause.count)}${version ? ` with version ${version}` : ''}`}
+            cli={cli(
+              'restart',
+              ...placeWords(around),
+              '--cause',
+              cause.cause,
+              version && '--version',
+              version,
+            )}
+            run={() => retry(cause.id)}
+          />
+        </div>
+      )}
+    </section>
+  );
+}

@@ -1,0 +1,241 @@
+import { useQuery } from '@tanstack/react-query';
+import { useLocation } from '@tanstack/react-router';
+import { useMemo, useState } from 'react';
+import { stepPath } from '../../api/client';
+import { paused } from '../../api/queries';
+import { useCommands } from '../../lib/commands';
+import { download, toast } from '../../lib/feedback';
+import { bytes, clockSeconds, count, plural } from '../../lib/format';
+import { useStore } from '../../lib/store';
+import { hrefWith, navigate, setQuery, useUrlQuery } from '../../lib/url';
+import { SearchField } from '../../ui/SearchField';
+import { Empty, Loaded } from '../../ui/states';
+import { VirtualRows } from '../../ui/VirtualRows';
+import type { Attempt } from '../run/types';
+import {
+  linesOf,
+  readWhole,
+  readWindow,
+  search,
+  WINDOW_BYTES,
+  type Line,
+  type Match,
+  type Piece,
+} from './logWindow';
+
+const tell = (error: Error) => toast(error.message);
+const matchHref = ({ stream, offset }: Match) => `${hrefWith({ stream, from: offset })}#L1`;
+const isPartial = ({ offset, next_offset, size }: Piece) => offset > 0 || size - next_offset > 3;
+
+/** `from` has an offset for each stream. Without it the windows follow the end. */
+function useWindows(route: string, streams: string[], from?: string) {
+  const isPaused = useStore(paused);
+  return useQuery<Piece[]>({
+    queryKey: [route, streams, from],
+    queryFn: ({ client, queryKey }) =>
+      Promise.all(
+        streams.map((stream, i) =>
+          readWindow(
+            route,
+            stream,
+            from ? Number(from.split(',')[i]) || 0 : undefined,
+            client.getQueryData<Piece[]>(queryKey)?.[i],
+          ),
+        ),
+      ),
+    refetchInterval: ({ state }) =>
+      !isPaused && !state.data?.every((piece) => piece.complete) && (state.error ? 10_000 : 1000),
+  });
+}
+
+export function Log({ attempt }: { attempt: Attempt }) {
+  const { q = '', stream = '', from } = useUrlQuery();
+  const route = `${stepPath(attempt, attempt.step_id)}/attempts/${attempt.step_attempt_id}/logs`;
+  const streams = stream ? [stream] : ['stdout', 'stderr'];
+  const windows = useWindows(route, streams, from);
+  const lines = useMemo(() => linesOf(windows.data ?? []), [windows.data]);
+  const partial = windows.data?.some(isPartial);
+  const linked = Number(useLocation({ select: ({ hash }) => /^L(\d+)$/.exec(hash)?.[1] ?? 0 })) - 1;
+  const [atEnd, setAtEnd] = useState(true);
+  const following = atEnd && linked < 0 && !q && !from;
+  const hits = q
+    ? lines.flatMap(({ text }, i) => (text.toLowerCase().includes(q.toLowerCase()) ? i : []))
+    : [];
+  // Lines are counted from the start of the window, so a link names the window too.
+  const here = hrefWith({
+    attempt: attempt.step_attempt_id,
+    from: partial ? windows.data?.map(({ offset }) => offset).join() : null,
+  });
+  const lineHref = (index: number) => `${here}#L${index + 1}`;
+
+  const nextHit = () =>
+    hits.length &&
+    navigate(lineHref(hits.find((i) => i > linked) ?? hits[0] ?? 0), { replace: true });
+  const firstError = () =>
+    search(route, streams, { errors: true, first: 1 }).then(([match]) => {
+      if (!match) return toast('No line looks like an error');
+      const at = partial ? -1 : lines.findIndex(({ text }) => text.includes(match.text));
+      navigate(at < 0 ? matchHref(match) : lineHref(at));
+    }, tell);
+  const follow = () => {
+    setAtEnd(!following);
+    setQuery({ q: null, from: null });
+  };
+  useCommands([
+    { label: 'Go to the log', key: 'l', run: () => document.getElementById('log')?.focus() },
+    { label: 'Go to the first error', key: 'e', run: firstError },
+  ]);
+  return (
+    <>
+      <header>
+        <SearchField
+          name="q"
+          label="Find in log"
+          title="Enter goes to the next line found"
+          onKeyDown={(event) => event.key === 'Enter' && nextHit()}
+        />
+        <span className="note grow nowrap">
+          {q && `${count(hits.length)} found${partial ? ' in this part' : ''}`}
+        </span>
+        <button className="btn small" onClick={firstError}>
+          First error
+        </button>
+        <select
+          className="btn small"
+          aria-label="Stream"
+          value={stream}
+          onChange={(event) => setQuery({ stream: event.target.value, from: null })}
+        >
+          <option value="">Both streams</option>
+          <option>stdout</option>
+          <option>stderr</option>
+        </select>
+        <button className="btn small" aria-pressed={following} onClick={follow}>
+          Follow
+        </button>
+      </header>
+      {q && partial && <Matches route={route} streams={streams} find={q} />}
+      <Loaded query={windows}>
+        {(pieces) =>
+          lines.length === 0 ? (
+            <Empty title={attempt.runtime_state.end_time ? 'It wrote nothing' : 'No output yet'} />
+          ) : (
+            <>
+              <VirtualRows
+                id="log"
+                className="log"
+                role="group"
+                aria-label={`Output of attempt ${attempt.step_attempt_id}`}
+                tabIndex={0}
+                rows={lines}
+                rowHeight={20}
+                reveal={following ? lines.length - 1 : linked >= 0 ? linked : hits[0]}
+                onScroll={({ currentTarget: box }) =>
+                  setAtEnd(box.scrollHeight - box.scrollTop - box.clientHeight < 30)
+                }
+              >
+                {(line, i) => (
+                  <div
+                    key={i}
+                    className={`line ${line.stream}`}
+                    aria-current={i === linked || undefined}
+                  >
+                    <a href={lineHref(i)} tabIndex={-1}>
+                      {i + 1}
+                    </a>
+                    <LineText line={line} find={q} />
+                  </div>
+                )}
+              </VirtualRows>
+              <Foot route={route} name={attempt.step_id} pieces={pieces} lines={lines.length} />
+            </>
+          )
+        }
+      </Loaded>
+    </>
+  );
+}
+
+function LineText({ line: { text, time }, find }: { line: Line; find: string }) {
+  const parts = find
+    ? text.split(new RegExp(`(${find.replace(/[^\w\s]/g, '\\$&')})`, 'i'))
+    : [text];
+  return (
+    <>
+      <time>{time > 0 && `${clockSeconds(time)}.${String(time % 1000).padStart(3, '0')}`}</time>
+      <span>{parts.map((part, i) => (i % 2 ? <mark key={i}>{part}</mark> : part))}</span>
+    </>
+  );
+}
+
+function Matches({ route, streams, find }: { route: string; streams: string[]; find: string }) {
+  const matches = useQuery({
+    queryKey: [route, 'matches', streams, find],
+    queryFn: () => search(route, streams, { find, first: 50 }),
+  });
+  return (
+    <nav className="matches scroll" aria-label="Found in the whole log">
+      <Loaded query={matches}>
+        {(found) => (
+          <>
+            <p className="note">
+              {found.length
+                ? 'The first lines found in the whole log:'
+                : 'Not found in the whole log.'}
+            </p>
+            {found.map((match, i) => (
+              <a key={i} className="mono cut" href={matchHref(match)}>
+                {match.text}
+              </a>
+            ))}
+          </>
+        )}
+      </Loaded>
+    </nav>
+  );
+}
+
+function Foot({
+  route,
+  name,
+  pieces,
+  lines,
+}: {
+  route: string;
+  name: string;
+  pieces: Piece[];
+  lines: number;
+}) {
+  const sum = (member: 'size' | 'dropped') =>
+    pieces.reduce((total, piece) => total + piece[member], 0);
+  const move = (label: string, offset: (piece: Piece) => number) => (
+    <a className="accent" href={hrefWith({ from: pieces.map(offset).join() })}>
+      {label}
+    </a>
+  );
+  const save = async () =>
+    download(
+      `${name}.log`,
+      ...(await Promise.all(pieces.map(({ stream }) => readWhole(route, stream)))).flat(),
+    );
+  return (
+    <div className="foot row wrap note">
+      <span className="grow">
+        {plural(lines, 'line')}
+        {pieces.some(isPartial) ? ' of a log of' : ','} {bytes(sum('size'))}
+        {sum('dropped') > 0 && `; ${bytes(sum('dropped'))} were not kept`}
+      </span>
+      {pieces.some(({ offset }) => offset > 0) && (
+        <>
+          {move('Beginning', () => 0)}
+          {move('Earlier', ({ offset }) => Math.max(0, offset - WINDOW_BYTES))}
+        </>
+      )}
+      {pieces.some(({ next_offset, size }) => next_offset < size) &&
+        move('Later', (piece) => piece.next_offset)}
+      <button className="btn small quiet" onClick={() => save().catch(tell)}>
+        Download log
+      </button>
+    </div>
+  );
+}

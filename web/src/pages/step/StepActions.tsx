@@ -1,0 +1,83 @@
+import { instancePath, path, request } from '../../api/client';
+import type { Params } from '../../api/types';
+import { cli } from '../../lib/cli';
+import { download } from '../../lib/feedback';
+import { plural } from '../../lib/format';
+import { editorHref, placeWords } from '../../lib/links';
+import { hasEnded, statusOf } from '../../lib/status';
+import { ActionButton } from '../../ui/actions';
+import { blocksSuccessors } from '../instance/estimate';
+import { useNewerVersion } from '../run/queries';
+import type { StepView } from '../run/resolve';
+import { restart } from '../run/restart';
+import { localScript } from './localScript';
+
+export function StepActions({ params, ...view }: StepView & { params: Params }) {
+  const { place, run, step } = view;
+  const id = step.step_id;
+  const version = useNewerVersion(view);
+  if (step.status === 'NOT_CREATED') return null;
+
+  const route = instancePath(run) + path`/steps/${id}`;
+  const open = !hasEnded(step.status);
+  const failed = blocksSuccessors(step) || statusOf(step.status).kind === 'fail';
+  const runnable = step.type === 'Shell' && (params.script ?? params.command)?.evaluated_result;
+  const iterations = step.foreach?.counts.IN_PROGRESS;
+  const end = (verb: string, effect: string) => {
+    const action = verb.toLowerCase();
+    return (
+      <ActionButton
+        label={`${verb}…`}
+        shortcut
+        cli={cli(action, run.workflow_id, run.workflow_instance_id, id)}
+        confirm={{
+          title: `${verb} ${id}?`,
+          text: iterations
+            ? `${effect} This ends ${plural(iterations, 'running iteration')}.`
+            : effect,
+          verb,
+        }}
+        run={() =>
+          request('PUT', `${route}/actions/${action}`, { query: { blocking: false } }).then(
+            () => `${id} is told to ${action === 'skip' ? 'be skipped' : 'end'}`,
+          )
+        }
+      />
+    );
+  };
+  const again = (chosen?: number) => {
+    const main = failed && chosen === version;
+    return (
+      <ActionButton
+        label={(failed ? 'Retry' : 'Run again') + (chosen ? ` with version ${chosen}` : '')}
+        className={main ? 'primary' : ''}
+        shortcut={!main || 'r'}
+        cli={cli('restart', ...placeWords(place), chosen && '--version', chosen)}
+        run={() => restart(route, place, { version: chosen })}
+      />
+    );
+  };
+  return (
+    <div className="acts">
+      {failed && (
+        <a className="btn quiet" href={editorHref(place.workflow)}>
+          Edit
+        </a>
+      )}
+      {!!runnable && (
+        <button
+          className="btn"
+          onClick={() => download(`${id}-${place.instance}.sh`, localScript(params))}
+        >
+          Download to run here
+        </button>
+      )}
+      {(open || blocksSuccessors(step)) &&
+        end('Skip', 'The steps behind it run without its result.')}
+      {open && end('Kill', 'It ends as failed, and its failure mode applies.')}
+      {open && end('Stop', 'It ends as stopped, and the steps behind it do not begin.')}
+      {(blocksSuccessors(step) || hasEnded(run.status)) && again()}
+      {version && again(version)}
+    </div>
+  );
+}

@@ -1,0 +1,116 @@
+import { stepPath } from '../../api/client';
+import { useApi } from '../../api/queries';
+import type { Params } from '../../api/types';
+import { bytes, clockSeconds, duration } from '../../lib/format';
+import { hrefWith } from '../../lib/url';
+import { Panel } from '../../ui/Panel';
+import { Status } from '../../ui/status';
+import { Time } from '../../ui/Time';
+import { ParamList } from '../run/ParamList';
+import type { Attempt } from '../run/types';
+
+/** Tabs for the first and the last attempt, and for those around the one that is shown. */
+export function Attempts({ shown, last }: { shown: Attempt; last: Attempt }) {
+  const [at, total] = [shown.step_attempt_id, last.step_attempt_id];
+  const numbers = [...new Set([1, at - 1, at, at + 1, total])].filter((n) => n >= 1 && n <= total);
+  return (
+    <nav className="tries" aria-label="Attempts">
+      {numbers.map((n) => (
+        <Tab key={n} number={n} last={last} current={n === at} />
+      ))}
+    </nav>
+  );
+}
+
+function Tab({ number, last, current }: { number: number; last: Attempt; current: boolean }) {
+  const past = number < last.step_attempt_id;
+  const { data } = useApi<Attempt>(past && `${stepPath(last, last.step_id)}/attempts/${number}`, {
+    live: false,
+  });
+  const { runtime_state: state, process } = (past ? data : last) ?? {};
+  return (
+    <a href={hrefWith({ attempt: number, from: null })} aria-current={current}>
+      <Status status={state?.status ?? 'CREATED'} of={past ? 'past' : 'step'}>
+        Attempt {number}
+      </Status>
+      {state && (
+        <div className="note">
+          <Time at={state.start_time ?? state.create_time} format={clockSeconds} />
+          {state.start_time && state.end_time && `, ${duration(state.end_time - state.start_time)}`}
+          {process && ` on node ${process.node}`}
+        </div>
+      )}
+    </a>
+  );
+}
+
+export function Events({ attempt }: { attempt: Attempt }) {
+  return (
+    <ol className="events">
+      {attempt.timeline?.map(({ timestamp, message, status, level }, i) => (
+        <li key={i}>
+          <Time at={timestamp} format={clockSeconds} />
+          <span className={level === 'ERROR' ? 'mistake' : undefined}>{message ?? status}</span>
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+export function Facts({
+  attempt,
+  params,
+  withEvents,
+}: {
+  attempt: Attempt;
+  params: Params;
+  withEvents: boolean;
+}) {
+  const {
+    process,
+    runtime_state: { start_time = 0, end_time },
+  } = attempt;
+  const part = (out: boolean) =>
+    Object.fromEntries(
+      Object.entries(params).filter(
+        ([name]) => (attempt.params?.[name]?.source === 'OUTPUT_PARAMETER') === out,
+      ),
+    );
+  const outputs = part(true);
+  return (
+    <div>
+      <Panel title="Went in" aside="value, and where it came from">
+        <ParamList params={part(false)} />
+      </Panel>
+      <Panel title="Came out">
+        {Object.keys(outputs).length ? (
+          <ParamList params={outputs} />
+        ) : (
+          <p className="pad soft">
+            {end_time
+              ? 'Nothing. The attempt ended without outputs.'
+              : 'Nothing yet. Outputs come when the step ends.'}
+          </p>
+        )}
+      </Panel>
+      {withEvents && (
+        <Panel className="grow" title="Process" aside={process && `node ${process.node}`}>
+          {process?.cpu_ms !== undefined && end_time && (
+            <dl className="kv">
+              <dt>Processor</dt>
+              <dd>
+                {duration(process.cpu_ms)} in {duration(end_time - start_time)}
+              </dd>
+              <dt>Memory</dt>
+              <dd>{bytes(process.peak_memory_bytes ?? 0)} at most</dd>
+            </dl>
+          )}
+          <details className="history">
+            <summary>What happened when</summary>
+            <Events attempt={attempt} />
+          </details>
+        </Panel>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,72 @@
+import { longestWay } from '../../lib/dag';
+import { count, duration, plural } from '../../lib/format';
+import { runHref, workflowHref } from '../../lib/links';
+import { edgesOf, isLoop, typeWord, unwrapSteps } from '../../lib/steps';
+import { Graph, type GraphNode } from '../../ui/Graph';
+import { Panel } from '../../ui/Panel';
+import { mediansOf, type Grid, type Version } from './types';
+
+export function DefinitionGraph({
+  version: { workflow, metadata },
+  grid,
+}: {
+  version: Version;
+  grid?: Grid;
+}) {
+  const number = metadata.workflow_version_id;
+  const medians = mediansOf(grid);
+  const edges = edgesOf(workflow.steps);
+  const way = longestWay(edges, medians);
+  const newest = grid?.runs[0];
+  const begun = new Set(grid?.steps.filter((_, i) => newest?.cells[i]).map((step) => step.step_id));
+  const nodes = unwrapSteps(workflow.steps).map(
+    ({ id, type, sub_type, params, concurrency }): GraphNode => {
+      const median = medians.get(id);
+      const usual = median === undefined ? (sub_type ?? typeWord(type)) : duration(median);
+      const href =
+        newest && begun.has(id) ? runHref({ ...newest, workflow_id: workflow.id }, id) : undefined;
+      if (!isLoop(type)) return { id, href, detail: usual };
+      const names = Object.keys(params?.loop_params?.value ?? {}).join(' × ');
+      return {
+        id,
+        href,
+        width: 178,
+        height: 66,
+        detail: (
+          <>
+            loop{names && ` over ${names}`}
+            <br />
+            {usual}
+            {concurrency && `, ${count(concurrency)} at a time`}
+          </>
+        ),
+      };
+    },
+  );
+  return (
+    <Panel
+      className="definition"
+      title={`Version ${number}`}
+      hint={`${plural(nodes.length, 'step')}.${way.size ? ' Times are medians, the longest way is blue.' : ''}`}
+      aside={
+        number > 1 && (
+          <a
+            className="accent"
+            href={workflowHref(workflow.id, { tab: 'versions', version: number })}
+          >
+            What changed since {number - 1}
+          </a>
+        )
+      }
+    >
+      <Graph
+        label="Graph of the definition"
+        nodes={nodes}
+        edges={edges.map((edge) => ({
+          ...edge,
+          className: way.get(edge.to) === edge.from ? 'hot' : undefined,
+        }))}
+      />
+    </Panel>
+  );
+}

@@ -1,0 +1,143 @@
+import type { CSSProperties } from 'react';
+import { useCommands } from '../../lib/commands';
+import { duration, moment } from '../../lib/format';
+import { runHref } from '../../lib/links';
+import { statusOf, type Kind } from '../../lib/status';
+import { isLoop } from '../../lib/steps';
+import { hrefWith, navigate, useUrlQuery } from '../../lib/url';
+import { Panel } from '../../ui/Panel';
+import { Empty } from '../../ui/states';
+import { VirtualRows } from '../../ui/VirtualRows';
+import type { Cell, Grid, GridRun } from './types';
+
+const MARKS: Record<Kind, string> = {
+  ok: '',
+  idle: '',
+  fail: '×',
+  run: '›',
+  wait: '…',
+  retry: '↻',
+  pause: '‖',
+  skip: '»',
+};
+
+const took = (run: GridRun) => (run.start_time ? (run.end_time ?? Date.now()) - run.start_time : 0);
+
+function lookOf(cell?: Cell | null): { kind: Kind; word: string } {
+  const look = statusOf(cell?.status ?? 'NOT_CREATED', 'step');
+  return look.kind === 'ok' && (cell?.attempts ?? 0) > 1
+    ? { kind: 'retry', word: 'Succeeded after a retry' }
+    : look;
+}
+
+/** Runs from left to right, steps from top to bottom. The keyboard reaches runs by their bars. */
+export function RunGrid({ grid }: { grid: Grid }) {
+  const { cursor } = useUrlQuery();
+  const href = (run: GridRun, step?: string) =>
+    runHref({ ...run, workflow_id: grid.workflow_id }, step);
+  const failed = grid.runs.find((run) => statusOf(run.status).kind === 'fail');
+  useCommands([
+    failed && { label: 'Open the last failed run', key: 'f', run: () => navigate(href(failed)) },
+  ]);
+  const [newest] = grid.runs;
+  if (!newest)
+    return (
+      <Panel title="Runs">
+        <Empty title="No runs yet">Start one with the form, or add a schedule.</Empty>
+      </Panel>
+    );
+
+  const runs = grid.runs.toReversed();
+  const longest = Math.max(1, ...runs.map(took));
+  const title = cursor
+    ? `Runs up to ${newest.workflow_instance_id}`
+    : runs.length > 1
+      ? `Last ${runs.length} runs`
+      : 'Last run';
+  const labelEvery = Math.ceil(runs.length / 5);
+  return (
+    <Panel title={title} hint="height is how long a run took" aside={<Tally runs={runs} />}>
+      <div className="run-grid" style={{ '--runs': Math.max(runs.length, 16) } as CSSProperties}>
+        <div className="line bars">
+          <span className="note">{duration(longest)}</span>
+          {runs.map((run) => {
+            const { kind, word } = statusOf(run.status);
+            const label = `Run ${run.workflow_instance_id}: ${word}, ${moment(run.start_time ?? run.create_time)}, ${duration(took(run))}`;
+            return (
+              <a
+                key={run.workflow_instance_id}
+                href={href(run)}
+                aria-label={label}
+                title={label}
+                data-row
+              >
+                <i className={kind} style={{ height: `${(100 * took(run)) / longest}%` }} />
+              </a>
+            );
+          })}
+        </div>
+        <VirtualRows rows={grid.steps} rowHeight={24}>
+          {({ step_id, type }, i) => (
+            <div key={step_id} className="line">
+              <a
+                className={`cut ${isLoop(type) ? 'strong' : 'soft'}`}
+                href={href(grid.runs.find((run) => run.cells[i]) ?? newest, step_id)}
+                title={step_id}
+              >
+                {step_id}
+              </a>
+              {runs.map((run) => {
+                const { kind, word } = lookOf(run.cells[i]);
+                return (
+                  <a
+                    key={run.workflow_instance_id}
+                    className={`cell ${kind}`}
+                    href={href(run, run.cells[i] ? step_id : undefined)}
+                    title={`${run.workflow_instance_id} ${step_id}: ${word}`}
+                    data-mark={MARKS[kind]}
+                    tabIndex={-1}
+                    aria-hidden="true"
+                  />
+                );
+              })}
+            </div>
+          )}
+        </VirtualRows>
+        <div className="line numbers">
+          <div className="row accent">
+            {grid.page_info.has_next_page && (
+              <a href={hrefWith({ cursor: grid.page_info.end_cursor })}>Older</a>
+            )}
+            {cursor && <a href={hrefWith({ cursor: null })}>Newest</a>}
+          </div>
+          {runs.map((run, i) => (
+            <span key={i}>
+              {(runs.length - 1 - i) % labelEvery === 0 && run.workflow_instance_id}
+            </span>
+          ))}
+        </div>
+      </div>
+    </Panel>
+  );
+}
+
+function Tally({ runs }: { runs: GridRun[] }) {
+  const words = {
+    ok: 'succeeded',
+    fail: 'failed',
+    pause: 'stopped',
+    run: 'running',
+    wait: 'queued',
+  };
+  return Object.entries(words).map(([kind, word]) => {
+    const n = runs.filter((run) => statusOf(run.status).kind === kind).length;
+    return (
+      n > 0 && (
+        <span key={kind} className="row">
+          <i className={`g ${kind}`} />
+          {n} {word}
+        </span>
+      )
+    );
+  });
+}

@@ -1,0 +1,117 @@
+import { useRef, useState } from 'react';
+import { perform } from '../../api/actions';
+import { newRequestId, path, request } from '../../api/client';
+import type { RunRef } from '../../api/types';
+import { cli } from '../../lib/cli';
+import { useCommands } from '../../lib/commands';
+import { plural } from '../../lib/format';
+import { valueText } from '../../lib/json';
+import { runHref } from '../../lib/links';
+import { readParams, type Texts } from '../../lib/params';
+import { navigate } from '../../lib/url';
+import { Panel } from '../../ui/Panel';
+import { ParamFields } from '../../ui/ParamFields';
+import { ErrorNote } from '../../ui/states';
+import type { Overview, Version } from './types';
+import { brokenValidators, dryRun, withValues } from './validators';
+
+/** What happens to a start now, unless it simply begins. */
+function outlook({
+  paused,
+  nonterminal_instances: runs,
+  properties_snapshot: { run_strategy: strategy },
+}: Overview) {
+  const ahead = (runs?.CREATED ?? 0) + (runs?.IN_PROGRESS ?? 0);
+  if (paused) return 'The workflow is paused: a start waits until you resume it.';
+  if (ahead < (strategy?.workflow_concurrency ?? 1)) return undefined;
+  if (strategy?.rule === 'LAST_ONLY') return 'A start stops the run that goes on now.';
+  if (strategy?.rule === 'FIRST_ONLY') return 'A start is stopped while another run goes on.';
+  return `A start waits behind ${plural(ahead, 'run')}.`;
+}
+
+export function StartForm({
+  overview,
+  version: { workflow, metadata },
+}: {
+  overview: Overview;
+  version: Version;
+}) {
+  const { id, params = {} } = workflow;
+  const form = useRef<HTMLFormElement>(null);
+  // The same values keep their request id, so a second click starts no second run.
+  const [draft, setDraft] = useState(() => ({ texts: {} as Texts, requestId: newRequestId() }));
+  const [problems, setProblems] = useState<{ fields?: Texts; refusal?: unknown }>({});
+  const { values, errors } = readParams(params, draft.texts);
+  useCommands([
+    {
+      label: 'Start a run…',
+      key: 's',
+      run: () => form.current?.querySelector<HTMLElement>(':enabled')?.focus(),
+    },
+  ]);
+
+  const onError = (refusal: unknown) => setProblems({ refusal });
+  const submit = async (run: () => Promise<string>) => {
+    const fields = { ...errors, ...(await brokenValidators(workflow, values)) };
+    setProblems({ fields });
+    if (!Object.keys(fields).length) await perform({ run, onError });
+  };
+  const start = async () => {
+    const run = await request<RunRef>(
+      'POST',
+      path`/workflows/${id}/versions/${metadata.workflow_version_id}/actions/start`,
+      {
+        query: { existing_ids: true },
+        body: { initiator: { type: 'manual' }, request_id: draft.requestId, run_params: values },
+      },
+    );
+    navigate(runHref(run));
+    return `Started ${id}/${run.workflow_instance_id}`;
+  };
+  const evaluate = async () => {
+    await dryRun({ ...workflow, params: withValues(params, values) });
+    return 'The params can be evaluated; nothing was started';
+  };
+  const command = cli(
+    'run',
+    id,
+    ...Object.entries(values).flatMap(([name, { value }]) => ['-p', `${name}=${valueText(value)}`]),
+  );
+  const note = outlook(overview);
+  return (
+    <Panel
+      title="Start a run"
+      aside={
+        Object.keys(params).length
+          ? `params of version ${metadata.workflow_version_id}`
+          : 'it has no params'
+      }
+    >
+      <form
+        ref={form}
+        className="form"
+        onSubmit={(event) => {
+          event.preventDefault();
+          submit(start).catch(onError);
+        }}
+      >
+        <ParamFields
+          params={params}
+          texts={draft.texts}
+          errors={problems.fields}
+          onChange={(texts) => setDraft({ texts, requestId: newRequestId() })}
+        />
+        {!!problems.refusal && <ErrorNote error={problems.refusal} />}
+        <div className="row">
+          <button className="btn primary grow" title={command}>
+            Start
+          </button>
+          <button type="button" className="btn" onClick={() => submit(evaluate).catch(onError)}>
+            Dry run
+          </button>
+        </div>
+        {note && <p className="note">{note}</p>}
+      </form>
+    </Panel>
+  );
+}

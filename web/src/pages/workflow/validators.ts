@@ -1,0 +1,55 @@
+import { ApiError, request } from '../../api/client';
+import type { Params, Workflow } from '../../api/types';
+import { entriesOf, type Texts } from '../../lib/params';
+
+/** The params of a definition as they are with the values of a start. */
+export function withValues(params: Params, values: Params): Params {
+  return Object.fromEntries(
+    Object.entries(params).map(([name, param]) => {
+      const [given, entries] = [values[name], entriesOf(param)];
+      return [
+        name,
+        given && entries
+          ? { ...given, value: withValues(entries, given.value as Params) }
+          : (given ?? param),
+      ];
+    }),
+  );
+}
+
+/** Lets the server evaluate the params of a definition. It stores and starts nothing. */
+export const dryRun = (workflow: Workflow) =>
+  request('PUT', '/workflows/actions/validate', { body: { workflow } });
+
+/**
+ * The values that break their validators. Like Maestro, a start ignores the validators of a
+ * workflow's params, and only the server speaks SEL. So each is tried in a dry run of its own.
+ */
+export async function brokenValidators({ id, params = {} }: Workflow, values: Params) {
+  const errors: Texts = {};
+  for (const [name, param] of Object.entries(values)) {
+    const rule = params[name]?.validator;
+    if (!rule || rule.startsWith('@')) continue;
+    const probe = {
+      param,
+      validator_holds: { type: 'BOOLEAN', expression: rule },
+      validator_check: {
+        type: 'BOOLEAN',
+        expression: "if (!validator_holds) throw 'no'; return true;",
+      },
+    };
+    try {
+      await dryRun({
+        id,
+        params: { ...withValues(params, values), ...probe },
+        steps: [{ step: { id: 'probe', type: 'NoOp' } }],
+      });
+    } catch (error) {
+      if (!(error instanceof ApiError) || error.retryable) throw error;
+      // A validator that cannot be evaluated must not keep the workflow from being started.
+      if ([error.message, ...error.errors].join().includes('[validator_check]'))
+        errors[name] = 'This value breaks the rule of the param.';
+    }
+  }
+  return errors;
+}
