@@ -15,7 +15,7 @@ namespace {
 constexpr std::array<std::string_view, 7> verdict_names{
   "CONTINUE", "DONE", "USER_ERROR", "PLATFORM_ERROR", "FATAL_ERROR", "STOPPED", "TIMED_OUT"};
 
-const model::value* result_of(const model::param_map& params, std::string_view name) {
+const model::value* http_param(const model::param_map& params, std::string_view name) {
   auto* p = params.find(name);
   return p && p->evaluated_result ? &*p->evaluated_result : nullptr;
 }
@@ -62,7 +62,7 @@ model::param output(model::param_type type, model::value x, time_ms now) {
 
 result<call_verdict> verdict_of(const model::param_map& params, const step_scope& in) {
   constexpr auto name = "state_expr";
-  auto* rule = result_of(params, name);
+  auto* rule = http_param(params, name);
   auto* text = rule ? rule->as<std::string>() : nullptr;
   if (!text)
     return params::kind::refuse(params::kind::illegal_argument,
@@ -96,7 +96,7 @@ bool is_success(call_verdict x) {
 }
 
 result<model::http_step_request> http_request_of(const model::param_map& params) {
-  auto* http = result_of(params, "http");
+  auto* http = http_param(params, "http");
   auto* members = http ? http->as<model::value_map>() : nullptr;
   if (!members)
     return params::kind::refuse(params::kind::null_pointer, "http params must be present");
