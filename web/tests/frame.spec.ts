@@ -1,13 +1,46 @@
-import { expect, expectAccessible, test } from './support';
+import { button, expect, expectAccessible, region, test } from './support';
 
-test('the palette goes to a page, and Back returns', async ({ page }) => {
-  await page.goto('/w');
-  await expect(page.getByRole('heading', { level: 1 })).toBeVisible();
-  await page.keyboard.press('Control+k');
-  await page.getByRole('combobox', { name: 'Search', exact: true }).fill('cluster');
+test('the palette finds a workflow and an iteration, and Back returns', async ({ page, node }) => {
+  await node.push(
+    'workflow: {id: sought, owner: frame, jobs: [foreach: {id: fit, loop_params: {shop: [7, 8]}, jobs: [job: {id: a, type: noop}]}]}',
+  );
+  await node.run('sought');
+  const search = async (text: string, found: string) => {
+    await page.keyboard.press('Control+k');
+    await page.getByRole('dialog').getByRole('combobox').fill(text);
+    await expect(page.getByRole('dialog').getByRole('option', { selected: true })).toContainText(
+      found,
+    );
+  };
+  await page.goto('/w/unknown');
+  await expect(page.getByRole('alert')).toContainText('[unknown]');
+  await search('SOUG', 'sought');
   await expectAccessible(page);
   await page.keyboard.press('Enter');
-  await expect(page).toHaveURL('/cluster');
+  await expect(page).toHaveURL('/w/sought');
+  await search('shop=8', 'sought/1/fit[shop=8]');
+  await page.keyboard.press('Enter');
+  await expect(page.locator('.title')).toContainText('sought/1/fit[shop=8]Succeeded');
   await page.goBack();
-  await expect(page).toHaveURL('/w');
+  await expect(page.locator('h1')).toHaveText('sought');
+});
+
+test('a page tells when its stream is lost, and counts changes while it is paused', async ({
+  page,
+  node,
+}) => {
+  await node.push('workflow: {id: lively, owner: frame, jobs: [job: {id: a, type: noop}]}');
+  await page.route('**/api/v3/events', (route) => route.abort());
+  await page.goto('/w/lively');
+  const bar = page.getByText('The live connection is lost');
+  await expect(bar).toBeVisible();
+  await page.keyboard.press('p');
+  await page.unrouteAll();
+  await expect(bar).toBeHidden();
+
+  await node.run('lively');
+  await expect(button(page, /Paused, \d+ change/)).toBeVisible();
+  await expect(page.getByText('No runs yet')).toBeVisible();
+  await page.keyboard.press('p');
+  await expect(region(page, 'Last run')).toContainText('1 succeeded');
 });

@@ -50,3 +50,10 @@ export async function expectAccessible(page: Page) {
     expect(findings, `${page.url()} in the ${theme} theme`).toEqual([]);
   }
 }
+
+const byRole = (role: 'button' | 'link' | 'region') => (page: Page, name: string | RegExp) =>
+  page.getByRole(role, { name, exact: true });
+
+export const button = byRole('button');
+export const link = byRole('link');
+export const region = byRole('region');

@@ -15,7 +15,6 @@ import { useNewerVersion } from '../run/queries';
 import type { StepView } from '../run/resolve';
 
 interface Cause {
-  cause: number;
   id: string;
   place: string;
   count: number;
@@ -125,7 +124,7 @@ export function Failure(view: StepView) {
               'restart',
               ...placeWords(around),
               '--cause',
-              cause.cause,
+              cause.id,
               version && '--version',
               version,
             )}

@@ -35,7 +35,7 @@ export async function brokenValidators({ id, params = {} }: Workflow, values: Pa
       validator_holds: { type: 'BOOLEAN', expression: rule },
       validator_check: {
         type: 'BOOLEAN',
-        expression: "if (!validator_holds) throw 'no'; return true;",
+        expression: "if (!validator_holds) throw 'broken validator'; return true;",
       },
     };
     try {
@@ -47,7 +47,7 @@ export async function brokenValidators({ id, params = {} }: Workflow, values: Pa
     } catch (error) {
       if (!(error instanceof ApiError) || error.retryable) throw error;
       // A validator that cannot be evaluated must not keep the workflow from being started.
-      if ([error.message, ...error.errors].join().includes('[validator_check]'))
+      if ([error.message, ...error.errors].join().includes('broken validator'))
         errors[name] = 'This value breaks the rule of the param.';
     }
   }

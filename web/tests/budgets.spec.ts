@@ -1,0 +1,70 @@
+import type { Page, Response } from '@playwright/test';
+import { gzipSync } from 'node:zlib';
+import { expect, region, test } from './support';
+import { manySteps } from './support/workflows';
+
+/** What scripts, typed arrays and elements take. The benchmark measures the whole process. */
+async function memoryOf(page: Page) {
+  const session = await page.context().newCDPSession(page);
+  const heap = await session.send('Runtime.getHeapUsage');
+  return heap.totalSize + heap.backingStorageSize + heap.embedderHeapUsedSize;
+}
+
+test('the first load is under 300 KB compressed, all of it from the node', async ({
+  page,
+  node,
+}) => {
+  const files: Response[] = [];
+  page.on('response', (response) => response.url().includes('/api/') || files.push(response));
+  await page.goto('/');
+  await expect(page.locator('h1')).toContainText(/you|workflow/i);
+  const sizes = await Promise.all(files.map(async (file) => gzipSync(await file.body()).length));
+  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(300_000);
+  expect(files.map((file) => file.url()).filter((url) => !url.startsWith(node.url))).toEqual([]);
+  expect(await (await page.request.get('/licenses.txt')).text()).toMatch(/## elkjs.*## react /s);
+});
+
+test('a million iterations take under 200 MB, one stream, and few small events', async ({
+  page,
+  node,
+}) => {
+  await node.push(`workflow: {id: million, owner: budget, jobs: [foreach: {id: fit, concurrency: 5,
+    ranges: {i: {from: 0, to: 1000000}}, jobs: [job: {id: a, type: sleep, sleep_seconds: 1}]}]}`);
+  const session = await page.context().newCDPSession(page);
+  const streams = new Set<string>();
+  const sizes: number[] = [];
+  await session.send('Network.enable');
+  session.on('Network.loadingFailed', ({ requestId }) => streams.delete(requestId));
+  session.on('Network.eventSourceMessageReceived', ({ requestId, data }) => {
+    streams.add(requestId);
+    sizes.push(data.length);
+  });
+  const begin = Date.now();
+  await page.goto(`/w/million/${await node.start('million')}/fit`);
+  await expect(page.getByRole('img', { name: /^Mosaic/ })).toBeVisible();
+  await expect.poll(() => sizes.length).toBeGreaterThan(12);
+
+  // Each of the two streams opens with a round of events.
+  expect(sizes.length).toBeLessThanOrEqual(4 * (2 + (Date.now() - begin) / 1000));
+  expect(Math.max(...sizes)).toBeLessThan(10_000);
+  await expect.poll(() => streams.size).toBe(1);
+  expect(await page.locator('*').count()).toBeLessThan(2000);
+  expect(await memoryOf(page)).toBeLessThan(200e6);
+  await node.call('PUT', '/workflows/million/actions/stop');
+});
+
+test('a run of 1,000 steps has a whole graph and a list of at most 400 rows, also on a phone', async ({
+  page,
+  node,
+}) => {
+  await node.push(manySteps('thousand', 1000, { type: 'sleep', sleep_seconds: 900 }));
+  await page.setViewportSize({ width: 390, height: 800 });
+  await page.goto(`/w/thousand/${await node.start('thousand')}`);
+  await expect(page.locator('.node')).toHaveCount(1000, { timeout: 120_000 });
+  expect(await page.locator('[data-row]').count()).toBeLessThan(400);
+  expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(390);
+  expect(await memoryOf(page)).toBeLessThan(200e6);
+  await page.getByRole('searchbox').fill('table_999');
+  await expect(region(page, 'Steps and timeline').locator('a')).toHaveText([/table_999/]);
+  await node.call('PUT', '/workflows/thousand/actions/stop');
+});

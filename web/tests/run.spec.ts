@@ -1,0 +1,101 @@
+import { button, expect, expectAccessible, link, region, test } from './support';
+
+test('a run says why it waits, its buttons end each wait, and a stop asks first', async ({
+  page,
+  node,
+}) => {
+  await node.call('POST', '/tag-permits', { tag: 'run_gate', max_allowed: 0 });
+  await node.push(`workflow: {id: waits, owner: run, dag: sequential, jobs: [
+    job: {id: gated, type: noop, tags: [run_gate]},
+    job: {id: long, type: sleep, sleep_seconds: 900}]}`);
+  await page.goto('/w/waits');
+  await button(page, 'Pause').click();
+  await expect(page.getByText('The workflow is paused')).toBeVisible();
+  await button(page, 'Start').click();
+  await page.getByRole('note').getByRole('button', { name: 'Resume', exact: true }).click();
+  await expect(page.getByRole('note')).toContainText('tutti permits run_gate 1');
+  await expect(page.getByRole('group', { name: 'Graph' })).toContainText('for permit');
+  await expectAccessible(page);
+
+  await button(page, 'Raise the limit to 1').click();
+  await expect(region(page, 'Steps and timeline')).toContainText(/long.*Running/);
+  await button(page, 'Stop…').click();
+  await expect(page.getByRole('dialog')).toContainText('This ends 1 step');
+  await button(page, 'Stop').click();
+  await button(page, 'Restart the rest').click();
+  await expect(page.getByText('kept from an earlier run')).toBeVisible();
+  await region(page, 'Steps and timeline').getByText('long').click();
+  await button(page, 'Skip…').click();
+  await button(page, 'Skip').click();
+  expect(await node.ended('waits', 1)).toBe('SUCCEEDED');
+});
+
+test('a step shows its attempts, finds a line in a long log, and is retried by a key', async ({
+  page,
+  node,
+}) => {
+  await node.push(`
+workflow:
+  id: talks
+  owner: run
+  jobs:
+    - job:
+        id: load
+        type: shell
+        retry: {errors: 1, backoff: 1s}
+        script: |
+          [ $workflow_run_id = 2 ] && echo '{"rows": 41}' > $$TUTTI_OUTPUT && exit
+          [ $step_attempt_id = 1 ] && seq -f 'row %g.' 100000
+          echo reading; echo "OSError: attempt $step_attempt_id" >&2; exit 1`);
+  await node.run('talks');
+  await page.goto('/w/talks/1/load');
+  const chosen = page.locator('#log [aria-current]');
+  await button(page, 'First error').click();
+  await expect(chosen).toContainText('OSError: attempt 2');
+  await expectAccessible(page);
+
+  await page.getByRole('link', { name: 'Attempt 1' }).click();
+  await expect(page.getByText('row 100000.')).toBeInViewport();
+  expect(await page.locator('#log .line').count()).toBeLessThan(400);
+  await page.getByRole('searchbox').fill('row 40000.');
+  await link(page, 'row 40000.').click();
+  await expect(page).toHaveURL(/#L1$/);
+  await page.reload();
+  await expect(chosen).toContainText('row 40000.');
+
+  await page.keyboard.press('r');
+  await expect(region(page, 'Came out')).toContainText('rows41');
+});
+
+test('text of users stays text in pages, addresses and commands', async ({ page, node }) => {
+  const text = `<img src=x> a/b?c#d 5% 'é'`;
+  const job = {
+    id: 'say',
+    type: 'shell',
+    retry: { errors: 0 },
+    script: 'echo "$$file" >&2; exit 1',
+  };
+  const foreach = { id: 'each', loop_params: { file: [text] }, jobs: [{ job }] };
+  await node.push(
+    JSON.stringify({
+      workflow: { id: 'markup', owner: 'markup', description: text, jobs: [{ foreach }] },
+    }),
+  );
+  await node.run('markup');
+  const expectText = async () => {
+    await expect(page.locator('#content')).toContainText(text);
+    await expect(page.locator('main img')).toHaveCount(0);
+  };
+  for (const url of ['/?owner=markup', '/w/markup', '/w/markup/1', '/w/markup/1/each']) {
+    await page.goto(url);
+    await expectText();
+  }
+  await page.goto(`/w/markup/1/each/${encodeURIComponent(`file=${text}`)}/say`);
+  await expect(page.locator('#log')).toContainText(text);
+  await expectText();
+  await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+  await button(page, 'Copy as CLI').click();
+  await expect
+    .poll(() => page.evaluate(() => navigator.clipboard.readText()))
+    .toBe(String.raw`tutti logs markup 1 'each[file=<img src=x> a/b?c#d 5% '\''é'\'']' say`);
+});

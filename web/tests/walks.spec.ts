@@ -1,0 +1,97 @@
+import type { Page } from '@playwright/test';
+import { writeFile } from 'node:fs/promises';
+import { button, expect, link, region, test } from './support';
+
+const loop = (id: string, condition: string) => `workflow:
+  id: ${id}
+  owner: ${id}
+  jobs:
+    - foreach:
+        id: fit
+        max_failures: all
+        loop_params: {store: [1, 2, 3]}
+        jobs:
+          - job:
+              id: model
+              type: shell
+              retry: {errors: 0}
+              script: |
+                [ $store = 1 ] || ${condition} || { echo "KeyError: no prices" >&2; exit 1; }
+`;
+
+async function tabTo(page: Page, text: string) {
+  await expect(link(page, text).or(button(page, text)).first()).toBeVisible();
+  const focused = () => page.evaluate(() => document.activeElement?.textContent);
+  for (let i = 0; i < 60 && (await focused()) !== text; i++) await page.keyboard.press('Tab');
+  expect(await focused()).toBe(text);
+}
+
+test('the keyboard alone leads from home to the cause of a failure and to its retry', async ({
+  page,
+  node,
+}) => {
+  await node.push(loop('by_keys', `test -e ${node.folder}/prices`));
+  await node.run('by_keys');
+  await page.goto('/?owner=by_keys');
+  await expect(link(page, 'by_keys/1')).toBeVisible();
+  for (const key of ['j', 'Enter']) await page.keyboard.press(key);
+  await tabTo(page, 'See why');
+  await page.keyboard.press('Enter');
+  await tabTo(page, 'model');
+  await page.keyboard.press('Enter');
+  await expect(region(page, 'Reason')).toContainText(/KeyError: no prices.*1 other iteration/);
+  await page.keyboard.press('f');
+  await expect(page).toHaveURL('/w/by_keys/1/fit/store=3/model');
+  await expect(region(page, 'Went in')).toContainText('store3loop param');
+
+  await writeFile(`${node.folder}/prices`, '');
+  await tabTo(page, 'Retry 2');
+  await page.keyboard.press('Enter');
+  await expect(page.locator('.title')).toContainText('Succeeded');
+  expect(await node.ended('by_keys', 1)).toBe('SUCCEEDED');
+});
+
+test.describe('somebody who knows only the interface', () => {
+  test.use({ user: '' });
+
+  test('pushes, schedules, finds why a run failed, mends it and restarts the failures', async ({
+    page,
+    node,
+  }) => {
+    const push = async (text: string) => {
+      await page.getByRole('textbox', { name: 'Definition in YAML' }).press('ControlOrMeta+a');
+      await page.keyboard.insertText(text);
+      await button(page, 'Push').click();
+    };
+    await page.goto('/');
+    await link(page, 'Editor').click();
+    await push(loop('first_day', 'false'));
+    await page.getByRole('textbox', { name: 'Your name' }).fill('Zoë 李');
+    await button(page, 'Continue').click();
+    await expect(page).toHaveURL('/edit/first_day');
+
+    await link(page, 'first_day').first().click();
+    await button(page, 'Add a schedule').click();
+    await page.getByLabel('Repeat').selectOption('Cron expression');
+    await page.getByLabel('Expression', { exact: true }).fill('30 6 1 1 *');
+    await button(page, 'Save schedule').click();
+    await expect(region(page, 'Next starts').getByRole('listitem').first()).toContainText(
+      '1 Jan06:30',
+    );
+    await button(page, 'Start').click();
+    await expect(page.locator('.title')).toContainText(/Failed.*by Zoë 李/);
+    await expect(page.getByRole('note')).toContainText('KeyError: no prices');
+
+    await link(page, 'Edit').click();
+    const { yaml } = await node.get<{ yaml: string }>('/workflows/first_day/versions/2/yaml');
+    await push(yaml.replace('|| false', '|| true'));
+    await expect(page.getByText('same as version 3')).toBeVisible();
+    await page.goBack();
+    await button(page, 'Restart failures with version 3').click();
+    await expect(page.locator('.title')).toContainText('Succeeded');
+    const { elements } = await node.get<{ elements: { workflow_run_id: number }[] }>(
+      '/workflows/first_day/instances/1/runs/2/steps/fit/iterations',
+    );
+    expect(elements.map((each) => each.workflow_run_id)).toEqual([1, 2, 2]);
+  });
+});

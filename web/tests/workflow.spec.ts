@@ -1,0 +1,51 @@
+import { button, expect, expectAccessible, link, region, test } from './support';
+
+test('the start form holds values to their types and validators', async ({ page, node }) => {
+  const params = {
+    days: { type: 'LONG', value: 28, validator: 'param > 3' },
+    model: { type: 'STRING', value: 'ets', validator: "param == 'ets' || param == 'naive'" },
+    ids: { type: 'LONG_ARRAY', value: [] },
+  };
+  await node.push({
+    properties: { owner: 'form' },
+    workflow: { id: 'form', params, steps: [{ step: { id: 'a', type: 'NoOp' } }] },
+  });
+  await node.run('form');
+  await page.goto('/w/form');
+  await page.getByLabel('days').fill('2');
+  await page.getByLabel('ids').fill('1, x');
+  await button(page, 'Start').click();
+  await expect(page.getByRole('alert')).toHaveText([
+    /breaks the rule/,
+    '"x" is not a whole number.',
+  ]);
+  await expectAccessible(page);
+
+  await page.getByLabel('days').fill('7');
+  await page.getByLabel('model').selectOption('naive');
+  await page.getByLabel('ids').fill('1, 9007199254740993');
+  await button(page, 'Start').dblclick();
+  await expect(region(page, 'Params')).toContainText('[1,9007199254740993]');
+  await link(page, 'Compare with 1').click();
+  await expect(page.getByRole('row', { name: 'param model ets naive' })).toBeVisible();
+  expect(await node.get('/workflows/form/overview')).toMatchObject({ latest_instance_id: 2 });
+});
+
+test('removing a schedule makes a version, and the former one can be activated again', async ({
+  page,
+  node,
+}) => {
+  await node.push(
+    'workflow: {id: timed, owner: tim, run_strategy: LAST_ONLY, schedule: 0 6 1 1 *, jobs: [job: {id: a, type: noop}]}',
+  );
+  await page.goto('/w/timed');
+  await button(page, 'Remove…').click();
+  await button(page, 'Remove').click();
+  await link(page, 'What changed since 1').click();
+  await expect(page.locator('del', { hasText: '0 6 1 1 *' })).toBeVisible();
+  await button(page, 'Activate').click();
+  await expect(page.locator('.title')).toContainText('Owner tim, version 1');
+  expect(await node.get('/workflows/timed/overview')).toMatchObject({
+    properties_snapshot: { run_strategy: { rule: 'LAST_ONLY' } },
+  });
+});
