@@ -3,6 +3,6 @@
 namespace tutti::actors {
 
 /// Of the programs, for people.
-inline constexpr auto program_version = "0.1.0";
+inline constexpr auto program_version = "0.2.0";
 
 } // namespace tutti::actors
