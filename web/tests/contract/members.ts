@@ -1,0 +1,42 @@
+// The type check fails here if a page reads a member that the API does not have.
+import type { Progress, Reason, Iteration, Workflow } from '../../src/api/types';
+import type { Cluster, NodeStatus } from '../../src/pages/cluster/model';
+import type { Validation } from '../../src/pages/editor/validation';
+import type { Attention, DelayHistory, ListedRun, Starts } from '../../src/pages/home/types';
+import type { ListedWorkflow } from '../../src/pages/list/WorkflowTable';
+import type { Failures } from '../../src/pages/loop/types';
+import type { Attempt, RunDetails } from '../../src/pages/run/types';
+import type { Lineage } from '../../src/pages/signals/lineage';
+import type { Grid, Overview, Version } from '../../src/pages/workflow/types';
+import type { components } from './openapi';
+
+type Api = components['schemas'];
+type Item<T> = T extends (infer Element)[] ? Element : NonNullable<T>;
+
+/** The members of `Ours`, at any depth, that `Theirs` lacks. Maps and free objects pass. */
+type Extra<Ours, Theirs> = [keyof Theirs] extends [never] ? never : [Ours] extends [object] ? string extends keyof Ours ? never
+  : { [Key in keyof Ours & string]: Key extends keyof Theirs ? `${Key}.${Extra<Item<Ours[Key]>, Item<Theirs[Key]>>}` : Key }[keyof Ours & string] : never;
+
+type None<Members extends never> = Members;
+
+export type Checks = [
+None<Extra<Progress, Api['Progress']>>,
+None<Extra<Reason, Api['Reason']>>,
+None<Extra<Iteration, Api['Iteration']>>,
+None<Extra<Workflow, Api['Workflow']>>,
+None<Extra<Cluster, Api['Cluster']>>,
+None<Extra<NodeStatus, Api['Node']>>,
+None<Extra<Validation, Api['Validation']>>,
+None<Extra<Attention, Api['Attention']>>,
+None<Extra<DelayHistory, Api['MetricHistory']>>,
+None<Extra<ListedRun, Api['RunSummary']>>,
+None<Extra<Starts, Api['PlannedStarts']>>,
+None<Extra<ListedWorkflow, Api['WorkflowListEntry']>>,
+None<Extra<Failures, Api['LoopFailures']>>,
+None<Extra<Attempt, Api['StepInstance']>>,
+None<Extra<RunDetails, Api['WorkflowInstance']>>,
+None<Extra<Lineage, Api['Lineage']>>,
+None<Extra<Grid, Api['Grid']>>,
+None<Extra<Overview, Api['WorkflowOverviewResponse']>>,
+None<Extra<Version, Api['WorkflowDefinition']>>,
+];
