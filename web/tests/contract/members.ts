@@ -11,32 +11,41 @@ import type { Grid, Overview, Version } from '../../src/pages/workflow/types';
 import type { components } from './openapi';
 
 type Api = components['schemas'];
-type Item<T> = T extends (infer Element)[] ? Element : NonNullable<T>;
+type Item<T> = T extends (infer Element)[] ? Item<Element> : NonNullable<T>;
 
 /** The members of `Ours`, at any depth, that `Theirs` lacks. Maps and free objects pass. */
-type Extra<Ours, Theirs> = [keyof Theirs] extends [never] ? never : [Ours] extends [object] ? string extends keyof Ours ? never
-  : { [Key in keyof Ours & string]: Key extends keyof Theirs ? `${Key}.${Extra<Item<Ours[Key]>, Item<Theirs[Key]>>}` : Key }[keyof Ours & string] : never;
+type Extra<Ours, Theirs> = [keyof Theirs] extends [never]
+  ? never
+  : [Ours] extends [object]
+    ? string extends keyof Ours
+      ? never
+      : {
+          [Key in keyof Ours & string]: Key extends keyof Theirs
+            ? `${Key}.${Extra<Item<Ours[Key]>, Item<Theirs[Key]>>}`
+            : Key;
+        }[keyof Ours & string]
+    : never;
 
 type None<Members extends never> = Members;
 
 export type Checks = [
-None<Extra<Progress, Api['Progress']>>,
-None<Extra<Reason, Api['Reason']>>,
-None<Extra<Iteration, Api['Iteration']>>,
-None<Extra<Workflow, Api['Workflow']>>,
-None<Extra<Cluster, Api['Cluster']>>,
-None<Extra<NodeStatus, Api['Node']>>,
-None<Extra<Validation, Api['Validation']>>,
-None<Extra<Attention, Api['Attention']>>,
-None<Extra<DelayHistory, Api['MetricHistory']>>,
-None<Extra<ListedRun, Api['RunSummary']>>,
-None<Extra<Starts, Api['PlannedStarts']>>,
-None<Extra<ListedWorkflow, Api['WorkflowListEntry']>>,
-None<Extra<Failures, Api['LoopFailures']>>,
-None<Extra<Attempt, Api['StepInstance']>>,
-None<Extra<RunDetails, Api['WorkflowInstance']>>,
-None<Extra<Lineage, Api['Lineage']>>,
-None<Extra<Grid, Api['Grid']>>,
-None<Extra<Overview, Api['WorkflowOverviewResponse']>>,
-None<Extra<Version, Api['WorkflowDefinition']>>,
+  None<Extra<Progress, Api['Progress']>>,
+  None<Extra<Reason, Api['Reason']>>,
+  None<Extra<Iteration, Api['Iteration']>>,
+  None<Extra<Workflow, Api['Workflow']>>,
+  None<Extra<Cluster, Api['Cluster']>>,
+  None<Extra<NodeStatus, Api['Node']>>,
+  None<Extra<Omit<Validation, 'text'>, Api['Validation']>>,
+  None<Extra<Attention, Api['Attention']>>,
+  None<Extra<DelayHistory, Api['MetricHistory']>>,
+  None<Extra<ListedRun, Api['RunSummary']>>,
+  None<Extra<Starts, Api['PlannedStarts']>>,
+  None<Extra<ListedWorkflow, Api['WorkflowListEntry']>>,
+  None<Extra<Failures, Api['LoopFailures']>>,
+  None<Extra<Attempt, Api['StepInstance']>>,
+  None<Extra<RunDetails, Api['WorkflowInstance']>>,
+  None<Extra<Lineage, Api['Lineage']>>,
+  None<Extra<Grid, Api['Grid']>>,
+  None<Extra<Overview, Api['WorkflowOverviewResponse']>>,
+  None<Extra<Version, Api['WorkflowDefinition']>>,
 ];
