@@ -41,11 +41,11 @@ def test_a_schedule_gives_its_times_over_a_change_of_the_clock(node):
 
 
 def test_a_time_at_which_the_schedule_has_fired_is_not_run_again(node):
-    due = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=3)
+    due = datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=3)
     node.ok("POST", "/workflows", {"properties": {"owner": "ana"}, "workflow": {
         "id": "fired", "time_triggers": [{"type": "CRON", "cron": f"{due.second} {due.minute} {due.hour} * * ?"}],
         "steps": [{"step": {"id": "a", "type": "NoOp"}}]}})
-    if datetime.datetime.now(datetime.timezone.utc) >= due.replace(microsecond=0):
+    if datetime.datetime.now(datetime.UTC) >= due.replace(microsecond=0):
         pytest.skip("the push took so long that the time has passed")
     eventually(lambda: node.call("GET", "/workflows/fired/instances/1").status == 200)
     answer = backfill(node, "fired", due.date() - datetime.timedelta(days=1), due.date())
