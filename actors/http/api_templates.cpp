@@ -69,13 +69,16 @@ void remove_template(const api_deps& deps, const request& asked, const responder
     order.version = *version;
   auto name = "[" + job_type + "][" + order.version.value_or("null") + "]";
   deps.ask(engine::template_entity(job_type), engine::make_message(std::move(order)),
-           [to, name](result<engine::answer> got) {
+           [to, name, accept = asked.accept](result<engine::answer> got) {
              auto* removed = got ? std::get_if<engine::templates_removed>(&*got) : nullptr;
              if (!removed)
                return to(got ? answer_of(*got) : to_response(got.error()));
              response out;
              out.body = "Removed [" + std::to_string(removed->count)
                         + "] job template versions for job type: " + name;
+             // Maestro labels this bare text as JSON.
+             if (!accepts(accept, out.content_type))
+               out.content_type = "text/plain; charset=utf-8";
              to(std::move(out));
            });
 }
@@ -110,7 +113,8 @@ void add_template_routes(route_table& to, const deps_ptr& deps) {
     return views::job_template(deps->rows, read.required_text("jobType"), version_asked(read));
   });
   to.add({"DELETE", template_path,
-          [deps](request asked, responder answer) { remove_template(*deps, asked, answer); }});
+          [deps](request asked, responder answer) { remove_template(*deps, asked, answer); },
+          body_kind::any, false, ""});
 }
 
 } // namespace tutti::http

@@ -84,6 +84,9 @@ void inline_id(const api_deps& deps, const request& asked, const responder& to) 
     return to(to_response(id.error()));
   response out;
   out.body = std::move(*id);
+  // Maestro labels this bare text as JSON.
+  if (!accepts(asked.accept, out.content_type))
+    out.content_type = "text/plain; charset=utf-8";
   to(std::move(out));
 }
 
@@ -109,7 +112,7 @@ void add_unblock_routes(route_table& to, const deps_ptr& deps) {
   });
   to.add({"GET", workflows_path + "/instances/inline-workflow-id",
           [deps](request asked, responder answer) { inline_id(*deps, asked, answer); },
-          body_kind::json});
+          body_kind::json, false, ""});
 }
 
 } // namespace tutti::http

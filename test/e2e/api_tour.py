@@ -93,10 +93,12 @@ class Tour:
                     self.node.url + target, timeout=PATIENCE) as answer:
                 content = b"".join(iter(answer.readline, b"\n")).decode() + "\n"
         else:
-            headers = {"Content-Type": x for x in operation.get("requestBody", {}).get("content", ())}
+            headers = {"Content-Type": "application/yaml"} if isinstance(body, str) else {}
+            bare = "text/plain" in operation["responses"].get("200", {}).get("content", {})
+            headers["Accept"] = "text/plain" if bare else "application/json"
             answer = self.node.call(method.upper(), target, body, headers, base="")
             assert answer.status < 300, (name, answer.body)
-            content = answer.json if answer.body else None
+            content = answer.body.decode() if bare else json.loads(answer.body or "null")
         self.exchanges.setdefault(name, []).append(
             Exchange(body, str(answer.status), answer.headers.get_content_type(), content))
         return content
@@ -170,7 +172,8 @@ def visit_loop(call):
               stepId="fit", **run)
     call.each("get_progress get_instance", **run)
     inline = call("list_iterations", stepId="fit", **run)["elements"][0]["workflow_id"]
-    call("get_inline_workflow_id", call("get_inline_path", workflowId=inline))
+    outer, inner = call("get_inline_path", workflowId=inline)
+    call("get_inline_workflow_id", [outer, inner | {"step_id": "train"}])
     call("get_run", workflowId=inline)
     call("list_step_iterations", stepId="train", first=2, **run)
     call("get_step_iteration", stepId="train", **run)
@@ -180,7 +183,7 @@ def visit_loop(call):
     call("unblock_workflow", workflowId="search")
     call("restart_iterations", {"where": "depth=2"}, stepId="fit", **run)
     call.wait(**run)
-    call("restart_instance", {"restart_policy": "RESTART_FROM_INCOMPLETE", "version": "latest"}, **run)
+    call("restart_instance", {"restart_policy": "RESTART_FROM_INCOMPLETE", "version": 1}, **run)
     call.wait(**run)
     call("restart_step", {"restart_policy": "RESTART_FROM_BEGINNING"}, stepId="fit", **run)
     call.wait(**run)

@@ -160,15 +160,16 @@ def test_generated_requests_get_described_answers_and_no_server_error(start_node
     schema = schemathesis.openapi.from_dict(document)
     for path, method, operation in sorted(operations(document), key=lambda x: x[1]):
         if not operation["operationId"].startswith(NOT_GENERATED):
-            send_generated_requests(node, schema[path][method])
+            accept = ", ".join(operation["responses"].get("200", {}).get("content", ["*/*"]))
+            send_generated_requests(node, schema[path][method], accept)
 
 
-def send_generated_requests(node, operation):
+def send_generated_requests(node, operation, accept):
     @hypothesis.settings(max_examples=8, derandomize=True, database=None, deadline=None,
                          phases=[hypothesis.Phase.generate], suppress_health_check=list(hypothesis.HealthCheck))
     @hypothesis.given(operation.as_strategy())
     def send(case):
-        response = case.call(base_url=node.url, timeout=60, allow_redirects=False)
+        response = case.call(base_url=node.url, headers={"Accept": accept}, timeout=60, allow_redirects=False)
         wanted = [not_a_server_error, checks.status_code_conformance]
         # Maestro answers a signal that does not exist with an empty body.
         if response.content:

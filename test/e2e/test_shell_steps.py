@@ -21,7 +21,7 @@ def attempt(name):
 
 
 def test_the_traceback_of_a_python_step_is_shown_with_its_indentation(node):
-    ran = node.run(workflow("python", a=f"#!{sys.executable}\nprint('begun')\nint('x')\n"), code=None)
+    ran = node.run(workflow("python", a=f"#!{sys.executable}\nprint('begun')\nint('x')\n"), "-o", "text", code=None)
     assert "|     int('x')" in ran.stdout
     for follow in ((), ("-f",)):
         both = node.tutti("logs", "python", 1, "a", *follow)
@@ -50,7 +50,7 @@ def test_lines_can_be_read_at_once_and_have_their_times(node, tmp_path):
 
 def test_a_long_log_is_searched_whole_and_its_true_end_is_shown(node):
     script = "echo errors=0; seq 900000; printf 'KeyError: \\377\\n'; echo the end; false"
-    assert "| the end" in node.run(workflow("long", a=script), code=None).stdout
+    assert "| the end" in node.run(workflow("long", a=script), "-o", "text", code=None).stdout
     logs = attempt("long") + "/logs"
     error, = node.get(logs + "/matches?errors=true")["matches"]
     assert node.get(f"{logs}?offset={error['offset']}")["text"] == "KeyError: \ufffd\nthe end\n"
