@@ -81,10 +81,11 @@ views::json_result loop_failures(const api_deps& deps, const request& asked, par
   if (!call || !size)
     return call ? size.error() : call.error();
   return iterations::failures_json(deps.rows, call->loop, *size, [&](const std::string& uuid) {
-    // A log that fills the limit may end in another traceback than the one that was read.
-    constexpr std::int64_t bytes_max = 262'144;
-    const auto log = deps.node->read_log(uuid, true, 0, bytes_max);
-    return log && log->next_offset < bytes_max ? iterations::place_in_traceback(log->text) : "";
+    constexpr std::int64_t tail_bytes = 16'384;
+    auto log = deps.node->read_log(uuid, true, 0, tail_bytes);
+    if (log && log->size > tail_bytes)
+      log = deps.node->read_log(uuid, true, log->size - tail_bytes, tail_bytes);
+    return log ? iterations::place_in_traceback(log->text) : "";
   });
 }
 

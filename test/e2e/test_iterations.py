@@ -123,6 +123,7 @@ def test_commands_take_iterations_by_their_params(node, fit):
     assert text(node, "get", "seen/1/fit[store=3]").count("ValueError") == 3
     assert "3 iterations" in node.tutti("why", "seen/1/fit[store=3]", code=4).stderr
     assert text(node, "logs", "seen", 1, "--failed").count("fitting") == 4
+    assert text(node, "logs", "seen", 1, "fit", "model", "--cause", 2).count("fitting") == 1
     assert "all have store=3" in text(node, "errors", "seen")
 
 

@@ -214,3 +214,16 @@ TEST_CASE("numbers, dates and ids do not tell causes apart") {
   CHECK(cause_pattern("job fe80a1c2-77aa-4bcd-8def-0123456789ab at 0x7ffe12") == "job # at #");
   CHECK(cause_pattern("a decade of part7.csv") == "a decade of part#.csv");
 }
+
+TEST_CASE("a retry that comes late does not repeat what has succeeded since") {
+  world w;
+  start_loop(w, 2, "max_failures: all");
+  w.user_error("s", latest(w, 1));
+  const auto late = iterations::plan_restart(w.reader(), loop_of(w.reader()), {}, false);
+  REQUIRE(retry(w) == "CREATED");
+  w.done("s", latest(w, 1));
+  REQUIRE(w.restart_with(views::find_restart_point(w.reader(), late->config)->order));
+  CHECK(mosaic(w) == "+r");
+  w.done("s", latest(w, 2));
+  CHECK(w.leaf_count() == 4);
+}

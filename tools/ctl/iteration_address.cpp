@@ -32,9 +32,9 @@ result<nested_address> read_nested_address(const std::vector<std::string>& words
   nested_address out{.root = std::move(*root)};
   for (auto part = steps; part != parts.end(); ++part) {
     const auto open = part->find('[');
-    if (open == std::string::npos && part + 1 == parts.end() && !part->empty()) {
+    if (open == std::string::npos && !part->empty()) {
       out.parts.push_back({.step_id = *part});
-      break;
+      continue;
     }
     if (open == 0 || open == std::string::npos || !part->ends_with(']') || open + 2 == part->size())
       return error{ec::bad_request,
@@ -68,7 +68,7 @@ result<step_place> find_step_place(const server_link& link, const nested_address
   out.step.step_id = asked.parts.front().step_id;
   out.shown += "/" + out.step.step_id;
   for (std::size_t i = 1; i < asked.parts.size(); ++i) {
-    const auto page = find_iterations(link, out, *asked.parts[i - 1].where);
+    const auto page = find_iterations(link, out, asked.parts[i - 1].where.value_or(""));
     const auto iteration = page ? only_iteration(out, *page) : page;
     if (!iteration)
       return iteration.error();

@@ -17,7 +17,7 @@ struct path_part {
 
 struct nested_address {
   address root;                   ///< without a step
-  std::vector<path_part> parts{}; ///< all but the last have a `where`
+  std::vector<path_part> parts{};
 };
 
 /// Slashes and blanks between words are the same, except inside brackets.

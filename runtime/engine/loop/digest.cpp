@@ -90,6 +90,7 @@ std::string cause_line(std::string_view message) {
     if (rest.starts_with(": "))
       message = rest.substr(2);
   }
+  message = message.substr(0, message.rfind("; its job says that it must not be tried again"));
   auto size = std::min(message.size(), cause_bytes_max);
   // The cut must not fall into a UTF-8 character.
   while (size > 0 && size < message.size()

@@ -138,12 +138,14 @@ result<leaf_counts> leaves_behind(const loop_ptr& loop, std::int64_t iteration, 
 
 /// A retry repeats ignored failures too. Where those lie below the steps of an iteration that has
 /// succeeded, all of it runs again.
-void widen_for_retry(iteration_restart& x, iteration_retry retry) {
-  x.complete = false;
+void widen_for_retry(iteration_restart& x, iteration_retry retry, const leaf_counts& leaves) {
+  constexpr auto ignored = model::step_status::completed_with_error;
   for (const auto& step : x.carried)
-    if (step.status == model::step_status::completed_with_error)
+    if (step.status == ignored)
       x.start_steps.push_back(step.step_id);
-  if (retry == iteration_retry::all_steps || x.start_steps.empty())
+  x.complete = x.complete && retry == iteration_retry::failed_steps && x.start_steps.empty()
+               && !leaves.by_status.contains(to_string(ignored));
+  if (retry == iteration_retry::all_steps || (x.start_steps.empty() && !x.complete))
     x.policy = model::run_policy::restart_from_beginning;
 }
 
@@ -180,7 +182,7 @@ restart_of_iteration(const loop_ptr& loop, std::int64_t iteration, std::int64_t 
   if (out.policy != model::run_policy::restart_from_beginning)
     out.start_steps = first_steps(out.carried, restart);
   if (retry != iteration_retry::none)
-    widen_for_retry(out, retry);
+    widen_for_retry(out, retry, before.state.leaves);
   if (out.complete)
     return std::optional{std::move(out)};
   auto again = leaves_taken_back(loop, before, out, reader);

@@ -119,8 +119,10 @@ status loop_processor::launch(const loop_ptr& loop, std::int64_t iteration,
   if (ended_as && !complete)
     mem_.state.unreported.values = order.spec.loop_values;
   send(instance_entity(mem_.id.workflow_id, iteration, run), std::move(order));
-  if (ended_as)
+  if (ended_as) {
     count(iteration, *ended_as, {});
+    record_end(mem_.state.digest, {.iteration = iteration, .run = run});
+  }
   return unit{};
 }
 

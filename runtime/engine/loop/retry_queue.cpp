@@ -68,8 +68,9 @@ std::optional<error> refuse_retries(const step_memory& mem, const model::restart
 void queue_retries(foreach_state& loop, const model::restart_config& restart, std::int64_t run) {
   interval_set asked;
   asked.load(restart.iterations);
-  // The client chose them a moment ago; some may have run again since.
-  auto ended = restart.iterations_from_beginning ? loop.succeeded : loop.with_errors;
+  // Some may run again already. Whether one that succeeded has an ignored failure is for its part
+  // to find, because loops of the first release do not list those.
+  auto ended = loop.succeeded;
   for (const auto* set : {&loop.failed, &loop.stopped, &loop.timed_out})
     ended = set_union(ended, *set);
   auto waiting = set_intersection(asked, ended);

@@ -170,6 +170,11 @@ result<step_place> implied_loop(const server_link& link, step_place in) {
   return in;
 }
 
+bool ends_in_loop(const server_link& link, const nested_address& asked) {
+  const auto place = find_step_place(link, asked);
+  return place && link.get(place->path() + "/iterations?first=1");
+}
+
 exit_code act_on_many(const verb& x, const invocation& call, const step_place& named,
                       const std::string& inner_step) {
   const auto loop = named.step.step_id.empty() ? implied_loop(call.link(), named) : named;
@@ -254,7 +259,8 @@ exit_code act_on_iterations(const verb& x, invocation call) {
   auto& parts = asked->parts;
   const auto by_flags = has_iteration_flag(x, call.given);
   std::string inner_step;
-  if (x.name == "logs" && !by_flags && parts.size() > 1 && !parts.back().where) {
+  if (x.name == "logs" && parts.size() > 1 && !parts.back().where
+      && !(by_flags && ends_in_loop(call.link(), *asked))) {
     inner_step = parts.back().step_id;
     parts.pop_back();
   }
@@ -263,7 +269,8 @@ exit_code act_on_iterations(const verb& x, invocation call) {
     return report(call, place.error(), "tutti get " + asked->root.workflow_id);
   if (!parts.empty() && parts.back().where)
     return act_on_match(x, call, *place, *parts.back().where, inner_step);
-  return by_flags ? act_on_many(x, call, *place, "") : act_on_one(x, call, *place);
+  return by_flags || !inner_step.empty() ? act_on_many(x, call, *place, inner_step)
+                                         : act_on_one(x, call, *place);
 }
 
 } // namespace tutti::ctl

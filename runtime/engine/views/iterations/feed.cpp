@@ -49,8 +49,9 @@ feed::feed(const loop_snapshot& loop)
   : step_(loop.step),
     attempt_(loop.attempt.attempt),
     were_running_(loop.statuses[code::in_progress]) {
-  if (!loop.attempt.loop || loop.attempt.loop->with_errors.empty())
-    unlisted_errors_ = loop.statuses[code::completed_with_error];
+  unlisted_errors_ = set_difference(loop.statuses[code::completed_with_error],
+                                    loop.attempt.loop ? loop.attempt.loop->with_errors
+                                                      : interval_set{});
   // A restarted loop does not say how many iterations it began with.
   if (loop.last_run == 1 && loop.attempt.state.start_time)
     ended_counts_.emplace_back(*loop.attempt.state.start_time, 0);

@@ -7,6 +7,7 @@
 #include "runtime/engine/rows/stored_rows.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <tuple>
 
 namespace tutti::engine::iterations {
@@ -144,9 +145,12 @@ result<std::vector<part_digest>> read_digests(const shard_reader& from, const lo
       return true;
     for (auto i = out.rbegin(); i != out.rend() && i->chunk == numbers.number; ++i)
       i->current &= ~row.launched;
+    const auto& codes = row.digest.durations;
     out.push_back({.chunk = numbers.number,
                    .run = numbers.run,
                    .current = row.ended,
+                   .has_all_ends = std::ssize(codes) - std::count(codes.begin(), codes.end(), '\0')
+                                   >= std::popcount(row.ended),
                    .digest = std::move(row.digest)});
     return true;
   };

@@ -41,6 +41,7 @@ struct part_digest {
   std::int64_t chunk = 0;
   std::int64_t run = 0;
   std::uint64_t current = 0; ///< the iterations whose latest end this row has
+  bool has_all_ends = false; ///< the digest knows each iteration that has ended in this part
   chunk_digest digest{};
 };
 

@@ -77,8 +77,13 @@ bool counts_ignored_failure(const leaf_counts& leaves) {
 
 /// A while, and a foreach of the first release, count ignored failures without saying where.
 status find_ignored_failures(const shard_reader& from, loop_snapshot& loop) {
-  if (!loop.statuses[code::completed_with_error].empty()
-      || !counts_ignored_failure(leaves_of(loop.attempt)))
+  if (!counts_ignored_failure(leaves_of(loop.attempt)))
+    return unit{};
+  // A first part with a whole digest shows that the loop did not begin under the first release.
+  const auto parts = read_digests(from, loop, 1, 1);
+  if (!parts)
+    return parts.error();
+  if (loop.attempt.loop && (parts->empty() || parts->front().has_all_ends))
     return unit{};
   interval_set found;
   auto read = scan_run_states(from, loop, loop.statuses[code::succeeded],
