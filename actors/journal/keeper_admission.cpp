@@ -162,9 +162,14 @@ void shard_keeper::recover_entity(const entity_id& id) {
 std::size_t shard_keeper::entities_max() const {
   const auto usual = deps_.limits.active_max;
   const auto least = usual / 16;
-  if (slots_.size() >= least && deps_.resources && deps_.resources->memory_is_short())
-    return least;
-  return due_work_waits_ ? usual / 4 : usual;
+  if (slots_.size() < least)
+    return usual;
+  // A wave of due work wakes each entity once. It goes on in other shards when this one is through.
+  constexpr engine::time_ms wave_ms = 10'000;
+  const auto in_wave = due_work_waits_
+                       || (deps_.counters->load > deps_.limits.node_load_max / 2
+                           && deps_.entity.now() - last_admission_ < wave_ms);
+  return in_wave || (deps_.resources && deps_.resources->memory_is_short()) ? least : usual;
 }
 
 } // namespace tutti::actors::keeper

@@ -9,6 +9,8 @@
 
 namespace tutti::actors {
 
+constexpr std::size_t store_files_usual = 512;
+
 file_budget share_files(std::size_t limit, const config::node_options& options,
                         optional_parts parts) {
   // Standard streams, event loops, and files that are open for a moment: results of steps, outputs
@@ -25,7 +27,7 @@ file_budget share_files(std::size_t limit, const config::node_options& options,
   };
   file_budget out;
   out.process_slots = take(static_cast<std::size_t>(options.process_slots), 1, 60, 4);
-  out.store_files = take(std::clamp<std::size_t>(limit / 32, 512, 8192), 1, 25, 20);
+  out.store_files = take(store_files_usual, 1, 25, 20);
   // Each peer that dials this node is dialled, too.
   out.accepted_links = take(parts.cluster ? 256 : 0, 2, 20, 10);
   // A call may try IPv4 and IPv6 at a time, or wait for the resolver on a pair of sockets.
@@ -36,6 +38,8 @@ file_budget share_files(std::size_t limit, const config::node_options& options,
                         2, 40, 2);
   out.spare_connections = take(1000, 1, 30, 8);
   out.connections = take(static_cast<std::size_t>(options.http_connections_max), 1, 100, 4);
+  // Only a store of many gigabytes needs more.
+  out.store_files += take(8192, 1, 50, 0);
   return out;
 }
 
@@ -44,7 +48,9 @@ file_budget budget_of_process(const config::node_options& options, optional_part
   rlimit files{plenty, plenty};
   ::getrlimit(RLIMIT_NOFILE, &files);
   const auto out = share_files(std::min(files.rlim_cur, plenty), options, parts);
-  if (out != share_files(plenty, options, parts))
+  auto wanted = share_files(plenty, options, parts);
+  wanted.store_files = std::max(out.store_files, store_files_usual);
+  if (out != wanted)
     log::warning("open-files-limited",
                  {{"limit", std::to_string(files.rlim_cur)},
                   {"connections", std::to_string(out.connections)},

@@ -235,7 +235,7 @@ lines storage_lines() {
           "memory, at most 64MB."),
     bytes("block-cache-bytes", &self::block_cache_bytes, {mb, 1024 * gb},
           "Memory for blocks read from the store; by default 1/16 of the memory up to 64MB, or "
-          "1/128 up to 4GB if that is more."),
+          "1/512 up to 4GB if that is more."),
     bytes("reserve-disk-bytes", &self::reserve_disk_bytes, {0, mb * gb},
           "Free disk space below which the node accepts no new work; running work, deletion and "
           "retention go on. 0 also turns off the check of inodes."),

@@ -67,7 +67,7 @@ def test_a_full_node_starts_names_the_largest_workflow_and_gives_its_space_back(
     assert [x["workflow_id"] for x in disk["largest_workflows"]] == ["heavy", "hello"]
     assert disk["largest_workflows"][0]["bytes"] > 3e6
     assert disk["step_logs_bytes"] > 0
-    assert "disk.workflow heavy = about" in node.tutti("node").stdout
+    assert "disk.workflow heavy = about" in node.tutti("node", "-o", "text").stdout
     assert store_bytes(node) > 3e6
     node.ok("DELETE", "/workflows/heavy")
     eventually(lambda: store_bytes(node) < 1e6)

@@ -506,6 +506,10 @@ TEST_CASE("idle entities leave when memory is short") {
         *model::parse_text(R"({"properties":{"owner":"me"},"workflow":{"id":")" + id
                            + R"(","steps":)" + one_expression + "}}"));
       x.ask(engine::workflow_entity(id), engine::make_message(std::move(push)));
+      engine::start_run order;
+      order.version = "latest";
+      order.uuid = id;
+      x.ask(engine::workflow_entity(id), engine::make_message(std::move(order)));
     }
   };
   touch(0);

@@ -11,9 +11,6 @@ using namespace tutti;
 using namespace tutti::storage;
 using namespace tutti::storage::test;
 
-TYPE_TO_STRING(rocks_form);
-TYPE_TO_STRING(memory_form);
-
 namespace {
 
 /// A snapshot over chunks that came over the network.

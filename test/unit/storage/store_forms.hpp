@@ -173,3 +173,6 @@ inline std::string all_entries(const node_store& in, shard_id shard, log_index l
 }
 
 } // namespace tutti::storage::test
+
+TYPE_TO_STRING(tutti::storage::test::rocks_form);
+TYPE_TO_STRING(tutti::storage::test::memory_form);
