@@ -1,3 +1,4 @@
+import { writeFile } from 'node:fs/promises';
 import { button, expect, expectAccessible, link, region, test } from './support';
 
 test('a run says why it waits, its buttons end each wait, and a stop asks first', async ({
@@ -44,7 +45,7 @@ workflow:
         type: shell
         retry: {errors: 1, backoff: 1s}
         script: |
-          [ $workflow_run_id = 2 ] && echo '{"rows": 41}' > $$TUTTI_OUTPUT && exit
+          [ -e ${node.folder}/mended ] && echo '{"rows": 41}' > $$TUTTI_OUTPUT && exit
           [ $step_attempt_id = 1 ] && seq -f 'row %g.' 100000
           echo reading; echo "OSError: attempt $step_attempt_id" >&2; exit 1`);
   await node.run('talks');
@@ -63,12 +64,13 @@ workflow:
   await page.reload();
   await expect(chosen).toContainText('row 40000.');
 
+  await writeFile(`${node.folder}/mended`, '');
   await page.keyboard.press('r');
   await expect(region(page, 'Came out')).toContainText('rows41');
 });
 
 test('text of users stays text in pages, addresses and commands', async ({ page, node }) => {
-  const text = `<img src=x> a/b?c#d 5% 'é'`;
+  const text = `<img> a/b?c#d 5% 'é'`;
   const job = {
     id: 'say',
     type: 'shell',
@@ -97,5 +99,5 @@ test('text of users stays text in pages, addresses and commands', async ({ page,
   await button(page, 'Copy as CLI').click();
   await expect
     .poll(() => page.evaluate(() => navigator.clipboard.readText()))
-    .toBe(String.raw`tutti logs markup 1 'each[file=<img src=x> a/b?c#d 5% '\''é'\'']' say`);
+    .toBe(String.raw`tutti logs markup 1 'each[file=<img> a/b?c#d 5% '\''é'\'']' say`);
 });

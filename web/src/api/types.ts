@@ -110,6 +110,6 @@ export interface Iteration extends Omit<RunRef, 'workflow_run_id'> {
   duration_ms?: number;
   step_id?: string;
   tries?: number;
-  node?: string;
+  node?: number;
   message?: string;
 }

@@ -1,5 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import { get, newRequestId, request, stepPath } from '../../api/client';
+import { get, request, stepPath } from '../../api/client';
 import type { Iteration, Paged } from '../../api/types';
 import { cli } from '../../lib/cli';
 import { useCommands } from '../../lib/commands';
@@ -84,14 +84,19 @@ export function Failure(view: StepView) {
     .join(', ');
   const retry = async (id: string) => {
     const { restarted } = await request<{ restarted: number }>('POST', `${route}/actions/restart`, {
-      body: { cause: id, version, request_id: newRequestId() },
+      body: { cause: id, version },
     });
+    navigate(placeHref({ ...place, run: undefined }));
     return `${plural(restarted, 'iteration begins', 'iterations begin')} again`;
   };
   return (
     <section className="panel reason" aria-label="Reason">
       <div className="grow">
-        <h2>{last ?? step.message ?? statusOf(step.status).word}</h2>
+        <h2>
+          {last ??
+            step.message?.replace(/^marked as \w+; (Maestro\w+: )?/, '') ??
+            statusOf(step.status).word}
+        </h2>
         <p className="soft">
           {cause && cause.place !== step.step_id && (
             <>
