@@ -28,9 +28,18 @@ using word = std::string_view;
 constexpr word schedule_words[] = {"cron",  "every",           "timezone",
                                    "start", "fuzzy_max_delay", "run_in_gap"};
 
+/// Without the no-break spaces and curly quotes that a copy from a web page brings.
+std::string cron_text(std::string text) {
+  for (const word odd : {"\u00A0", "\u202F", "“", "”", "‘", "’"})
+    for (auto at = text.find(odd); at != word::npos; at = text.find(odd, at))
+      text.replace(at, odd.size(), odd.size(), ' ');
+  const auto both_blank = [](char a, char b) { return a == ' ' && b == ' '; };
+  text.erase(std::unique(text.begin(), text.end(), both_blank), text.end());
+  return std::string{trimmed(text)};
+}
+
 /// Also true of a cron expression with a mistake, which must not become a param in silence.
 bool looks_like_cron(word text) {
-  text = trimmed(text);
   if (text.starts_with('@'))
     return true;
   const auto first = text.substr(0, text.find_first_of(" \t"));
@@ -38,7 +47,7 @@ bool looks_like_cron(word text) {
     return false;
   return text.find_first_of("*?") != word::npos
          || (std::count(text.begin(), text.end(), ' ') >= 4
-             && is_digit(trimmed(text.substr(first.size())).front()));
+             && digits_at(text, first.size() + 1) > 0);
 }
 
 /// Epoch ms of `2026-12-24`, `2026-12-24 18:30` or `2026-12-24T18:30:00+01:00`.
@@ -90,7 +99,7 @@ void check_cron(json::object& trigger, const node& text, const node& x, const pa
                 const form_context& ctx) {
   const auto* zone = x.find("timezone") ? x.find("timezone") : ctx.map.find("timezone");
   cron::trigger asked;
-  asked.cron = std::string{trimmed(text.text)};
+  asked.cron = cron_text(text.text);
   if (zone)
     asked.timezone = zone->value.text;
   const auto predefined = asked.cron->starts_with('@');
@@ -257,7 +266,8 @@ bool is_schedule(const node& x) {
   const auto items = one_or_many(x);
   return std::any_of(items.begin(), items.end(), [&](const node& item) {
     // No param is a list of maps.
-    return looks_like_cron(item.text) || (x.kind == node_kind::list && item.kind == node_kind::map)
+    return looks_like_cron(cron_text(item.text))
+           || (x.kind == node_kind::list && item.kind == node_kind::map)
            || ((item.find("cron") || item.find("every")) && has_only_keys(item, schedule_words));
   });
 }

@@ -68,7 +68,7 @@ def test_the_daily_etl_waits_loads_announces_and_tells_a_failure(start_node, lis
     node.tutti("signal", "db/orders", "-p", "day=20260105")
     node.tutti("watch", "daily-etl", 1)
     assert printed(node, "daily-etl", "load") == "loaded 120 rows of 20260105"
-    assert node.get("/signals?name=db/clean")["elements"][0]["params"] == {"day": 20260105}
+    assert node.get("/signals?name=db/clean&first=1")["elements"][0]["params"] == {"day": 20260105}
     assert node.get("/workflows")["elements"][0]["next_execution_time"]
     assert got.empty()
     node.tutti("run", "daily-etl", *params, "-p", "rows_min=500", code=1)
@@ -136,6 +136,12 @@ def test_a_push_that_drops_a_trigger_says_so(node):
     said = node.run(workflow("timed")).stderr
     assert "drops the time trigger [30 6 1 1 *] of version 2" in said
     assert "drops the signal trigger [db/x]" in said
+
+
+def test_a_schedule_copied_from_a_web_page_is_one(node):
+    done = node.tutti("convert", node.file(workflow("copied", "schedule: “30\u00a06 * * *”\ncountry: NO")))
+    assert json.loads(done.stdout)["workflow"]["time_triggers"] == [{"type": "CRON", "cron": "30 6 * * *"}]
+    assert "NO is read as false" in done.stderr
 
 
 def test_running_an_unchanged_file_makes_no_version(node):

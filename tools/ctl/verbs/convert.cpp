@@ -38,6 +38,8 @@ exit_code convert_verb(const invocation& call) {
     why.message = name + ": " + why.message;
     return report(call, why, "correct " + name + ", then: tutti convert " + name);
   }
+  if (!file->json)
+    say_hints(call, *file);
   const bool to_json = form.empty() ? !file->json : form == "json";
   return to_json ? write_json(call, *request) : write_yaml(call, name, *request);
 }
