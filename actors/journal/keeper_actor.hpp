@@ -79,6 +79,7 @@ struct batch {
   std::vector<std::uint64_t> leaving;                           ///< slots at rest
   std::vector<std::uint64_t> again;                             ///< deliveries to repeat
   std::size_t outcomes = 0;
+  int lingerings = 0;       ///< pauses that it has begun, to wait for entities
   std::size_t admitted = 0; ///< outcomes of due work
   std::size_t bytes = 0; ///< of its rows, with those that its messages may still become
 
@@ -179,6 +180,7 @@ private:
   bool has_room(engine::time_ms now);
   void admit_due();
   void recover_entity(const entity_id& id);
+  bool in_wave() const;
   std::size_t entities_max() const;
 
   // -- commits ----------------------------------------------------------------------------------

@@ -158,18 +158,21 @@ void shard_keeper::recover_entity(const entity_id& id) {
     admit(++last_number_, {id, engine::make_message(engine::resume_entity{})}, origin::request);
 }
 
-/// Idle entities are only a cache, so they give way when memory is needed.
+/// Whether much is due at once. A wave goes on in other shards when this one is through.
+bool shard_keeper::in_wave() const {
+  constexpr engine::time_ms wave_ms = 10'000;
+  return due_work_waits_
+         || (deps_.counters->load > deps_.limits.node_load_max / 2
+             && deps_.entity.now() - last_admission_ < wave_ms);
+}
+
+/// Idle entities are only a cache. It is of no use in a wave, which wakes each of them once.
 std::size_t shard_keeper::entities_max() const {
   const auto usual = deps_.limits.active_max;
   const auto least = usual / 16;
   if (slots_.size() < least)
     return usual;
-  // A wave of due work wakes each entity once. It goes on in other shards when this one is through.
-  constexpr engine::time_ms wave_ms = 10'000;
-  const auto in_wave = due_work_waits_
-                       || (deps_.counters->load > deps_.limits.node_load_max / 2
-                           && deps_.entity.now() - last_admission_ < wave_ms);
-  return in_wave || (deps_.resources && deps_.resources->memory_is_short()) ? least : usual;
+  return in_wave() || (deps_.resources && deps_.resources->memory_is_short()) ? least : usual;
 }
 
 } // namespace tutti::actors::keeper

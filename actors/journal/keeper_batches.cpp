@@ -203,13 +203,8 @@ void shard_keeper::want_flush() {
 }
 
 void shard_keeper::on_flush(const wire::flush& x) {
-  if (x.at_last) {
-    lingers_ = false;
-    propose();
-  } else {
-    flush_sent_ = false;
-    propose_soon();
-  }
+  (x.at_last ? lingers_ : flush_sent_) = false;
+  propose_soon();
   on_progress();
 }
 
@@ -218,14 +213,18 @@ void shard_keeper::on_flush(const wire::flush& x) {
 /// does not grow for long, nor wait for an entity that thinks.
 void shard_keeper::propose_soon() {
   constexpr auto linger = std::chrono::milliseconds{10};
-  constexpr std::size_t enough = 64;
-  if (letters_at_work_ == 0 || open_.outcomes >= enough) {
+  // In a wave entities queue for a thread, and every message would be written as a pending row.
+  const auto patient = letters_at_work_ > 0 && open_.replies.empty() && in_wave();
+  const std::size_t enough = patient ? 512 : 64;
+  const auto time_is_up = !lingers_ && open_.lingerings >= (patient ? 25 : 1);
+  if (letters_at_work_ == 0 || open_.outcomes >= enough || time_is_up) {
     propose();
     return;
   }
   if (lingers_)
     return;
   lingers_ = true;
+  ++open_.lingerings;
   delayed_send(this, linger, wire::flush{epoch_, true});
 }
 
@@ -260,6 +259,7 @@ void shard_keeper::close_batch() {
     book_.write_inbox(open_.rows);
   if (open_.rows.empty() && open_.says_nothing() && open_.leaving.empty()) {
     open_.bytes = open_.outcomes = open_.admitted = 0;
+    open_.lingerings = 0;
     return;
   }
   book_.write_confirmed(open_.rows, erased_letters_max);
