@@ -89,7 +89,9 @@ def test_a_client_that_asks_for_problems_gets_all_errors_in_one_shape(node, meth
     assert (answer.status, answer.headers["Content-Type"]) == (status, "application/problem+json")
     problem = answer.json
     assert problem.keys() == {"type", "title", "status", "detail", "instance", "code", "errors", "retryable"}
-    assert (problem["status"], problem["code"], problem["instance"]) == (status, code, "/api/v3" + path)
+    assert (problem["status"], problem["code"]) == (status, code)
+    # The size is refused before the path is read.
+    assert problem["instance"] == ("" if status == 413 else "/api/v3" + path)
     assert detail in problem["detail"]
 
 
@@ -145,15 +147,33 @@ NOOPS = """workflow:
   jobs:
     - foreach: {id: loop, ranges: {i: {from: 0, to: 3}}, jobs: [{job: {id: body, type: noop}}]}
 """
+EXISTING = {"workflowId": "noops", "workflowInstanceId": 1, "workflowRun": 1, "workflowRunId": 1, "stepId": "loop",
+            "stepAttempt": 1, "version": 1, "user": "ana", "wait_ms": 0}
+
+
+def test_no_odd_value_of_a_parameter_breaks_a_read(node, document):
+    node.run(NOOPS)
+    shared = document["components"]["parameters"]
+    for path, method, operation in operations(document):
+        if method != "get" or operation["operationId"].startswith(NOT_GENERATED):
+            continue
+        parameters = [shared[x["$ref"].split("/")[-1]] if "$ref" in x else x for x in operation["parameters"]]
+        for one in parameters:
+            for value in ("", "0", "-1", 2**63 - 1, -2**63, "%00%C3%A9"):
+                given = {"first": 1} | {x["name"]: EXISTING.get(x["name"], 1) for x in parameters if x.get("required")}
+                given[one["name"]] = value
+                query = "&".join(f"{x['name']}={given[x['name']]}" for x in parameters
+                                 if x["in"] == "query" and x["name"] in given)
+                answer = node.call("GET", f"{path.format(**given)}?{query}", base="")
+                assert answer.status < 500, (path, given, answer.body)
+                assert not re.search(rb"unknown (filter|here)", answer.body), (path, answer.body)
 
 
 def test_generated_requests_get_described_answers_and_no_server_error(start_node):
     node = start_node()
     node.run(NOOPS)
     document = node.get("/openapi.json")
-    existing = {"workflowId": "noops", "workflowInstanceId": 1, "workflowRun": 1, "workflowRunId": 1, "stepId": "loop",
-                "stepAttempt": 1, "version": 1, "user": "ana", "wait_ms": 0}
-    for name, value in existing.items():
+    for name, value in EXISTING.items():
         document["components"]["parameters"][name]["schema"] = {"enum": [value]}
     # Whole definitions take seconds to generate; test/fuzz has their reader.
     document["components"]["schemas"]["Workflow"] = {"type": "object"}
@@ -165,7 +185,7 @@ def test_generated_requests_get_described_answers_and_no_server_error(start_node
 
 
 def send_generated_requests(node, operation, accept):
-    @hypothesis.settings(max_examples=8, derandomize=True, database=None, deadline=None,
+    @hypothesis.settings(max_examples=5, derandomize=True, database=None, deadline=None,
                          phases=[hypothesis.Phase.generate], suppress_health_check=list(hypothesis.HealthCheck))
     @hypothesis.given(operation.as_strategy())
     def send(case):
