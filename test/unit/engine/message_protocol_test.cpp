@@ -1,4 +1,6 @@
 #include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/run/entity.hpp"
+#include "runtime/engine/workflow/entity.hpp"
 #include "test/support/engine_world.hpp"
 
 using namespace tutti;
