@@ -1,5 +1,6 @@
 #include "actors/routes/filters.hpp"
 
+#include "config/options/nearest.hpp"
 #include "runtime/base/text.hpp"
 
 #include <algorithm>
@@ -219,6 +220,19 @@ status filter_reader::check(const std::vector<std::string_view>& ignored) const 
   for (const auto name : known_)
     names.append(names.empty() ? "" : ", ").append(name);
   return bad_request("unknown filter [" + unknown->first + "]; this route takes " + names);
+}
+
+status filter_reader::check_leniently() const {
+  const std::vector<std::string_view> others{"first",      "last",  "cursor", "enriched",
+                                             "aggregated", "stale", "runs"};
+  const auto is_filter = [&](const auto& given) {
+    const auto name = lower(given.first.substr(0, 32));
+    return std::ranges::any_of(known_, [&](std::string_view known) {
+      return std::ranges::count(others, known) == 0
+             && config::edit_distance(name, known) <= (known.size() > 1 ? 1U : 0U);
+    });
+  };
+  return mistake_ || std::ranges::any_of(asked_.query, is_filter) ? check(others) : status{unit{}};
 }
 
 } // namespace tutti::http

@@ -24,11 +24,11 @@ struct survey_call {
   param_reader& params;
   filter_reader filters;
 
-  /// Lists that had no filters once ignored the names of other lists, and clients rely on that.
+  /// Clients of these lists know the message about a bad size.
   status check_old_list() {
     if (const auto size = list_size(params, 1); !size)
       return size.error();
-    return filters.check({"last", "enriched", "aggregated"});
+    return filters.check_leniently();
   }
 };
 
@@ -77,20 +77,19 @@ json_result survey_active(survey_call& call) {
   return survey::find_runs(call.deps.rows, asked);
 }
 
-/// Maestro ignores unknown names, so this list refuses them only beside a filter.
 json_result survey_instances(survey_call& call) {
   const auto page = page_of(call.params);
   if (!page)
     return page.error();
   const auto id = call.params.required_text("workflowId");
   const auto aggregated = call.params.flag("aggregated", true);
-  if (!call.params.text("status") && !call.params.text("since") && !call.params.text("until"))
-    return engine::views::instances(call.deps.rows, id, *page, aggregated);
   survey::query asked;
   call.filters.add_statuses(asked);
   call.filters.add_times(asked);
-  const auto ok = call.filters.check({"first", "last", "cursor", "enriched", "aggregated"});
-  return ok ? survey::find_instances(call.deps.rows, id, *page, aggregated, asked) : ok.error();
+  if (const auto ok = call.filters.check_leniently(); !ok)
+    return ok.error();
+  return filters_runs(asked) ? survey::find_instances(call.deps.rows, id, *page, aggregated, asked)
+                             : engine::views::instances(call.deps.rows, id, *page, aggregated);
 }
 
 json_result survey_workflows(survey_call& call) {

@@ -95,12 +95,17 @@ def test_failures_are_listed_with_their_cause_by_owner_tag_and_time(node):
 @pytest.mark.parametrize(("path", "named"), [
     ("/runs?stauts=failed", "stauts"), ("/runs?status=broken", "broken"), ("/runs?since=2026-02-30", "since"),
     ("/runs?since=3 days ago", "since"), ("/runs?cursor=Y:1", "cursor"), ("/runs?owner=a&owner=b", "owner"),
-    ("/workflows?onwer=ana", "onwer"), ("/instances?colour=red", "colour"), ("/events?topics=all", "topics"),
+    ("/workflows?onwer=ana", "onwer"), ("/instances?tag=a&colour=red", "colour"), ("/events?topics=all", "topics"),
     ("/metrics/history?name=heat", "heat"), ("/lineage", "focus")])
 def test_a_filter_that_is_not_understood_is_refused_by_name(node, path, named):
     answer = node.call("GET", path.replace(" ", "%20"))
     assert answer.status == 400
     assert named in answer.json["message"]
+
+
+@pytest.mark.parametrize("path", ["/workflows", "/instances", "/workflows/any/instances"])
+def test_the_older_lists_ignore_names_that_are_no_filters(node, path):
+    assert node.call("GET", f"{path}?first=5&limit=5&t=123").status == 200
 
 
 def test_pages_of_runs_hold_each_run_once_and_stop_ends_them_all(node):
