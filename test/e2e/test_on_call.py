@@ -58,7 +58,7 @@ def events(node, query="", last_id=""):
             if line.strip():
                 name, _, value = line.decode().strip().partition(": ")
                 event[name] = json.loads(value) if name == "data" else value
-            elif event:
+            elif "data" in event:
                 yield event
                 event = {}
 
@@ -156,6 +156,20 @@ def test_the_action_of_each_reason_lifts_its_wait(node):
         act(node, found)
     settle(node, "hurdles")
     assert column(node, "/runs?workflow=hurdles", "status") == ["SUCCEEDED"]
+
+
+def test_a_loop_that_goes_on_after_a_failure_needs_attention_and_says_the_cause(node):
+    job = FAILS | {"id": "a", "wait_for": {"turn": {"i": "$i"}}}
+    loop = {"id": "fit", "max_failures": "all", "loop_params": {"i": [1, 2]}, "jobs": [{"job": job}]}
+    node.push("workflow: " + json.dumps({"id": "search", "owner": "search", "jobs": [{"foreach": loop}]}))
+    start(node, "search")
+    node.tutti("signal", "turn", "-p", "i=1")
+    [concern] = eventually(lambda: node.get("/attention?owner=search")["elements"])
+    assert (concern["kind"], concern["step_id"], concern["count"]) == ("failing", "fit", 1)
+    assert "no rates" in concern["message"]
+    assert "no more begin" not in concern["message"]
+    act(node, reason(node, "search", 1, "iterations"))
+    settle(node, "search")
 
 
 def test_the_grid_has_the_steps_of_all_versions(node):

@@ -1,3 +1,4 @@
+#include "runtime/engine/loop/failures.hpp"
 #include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/step/failure.hpp"
@@ -287,7 +288,8 @@ private:
                + " are left to begin; at most " + std::to_string(loop.limit) + " run at a time"
                + (loop.strict ? " in strict order" : "");
     if (!loop.failed.empty())
-      out += "; " + std::to_string(loop.failed.count()) + " failed, so no more begin";
+      out += "; " + std::to_string(loop.failed.count())
+             + (failure_limit_reached(loop) ? " failed, so no more begin" : " failed");
     return out;
   }
 

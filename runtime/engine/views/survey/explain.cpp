@@ -52,6 +52,9 @@ void add_wait(json::object& out, reader& read, const run_view& view,
   const auto x = at != compiled_workflow::npos && attempts[at].loop
                    ? tally_iterations(*attempts[at].loop)
                    : tally_steps(view, attempts);
+  if (x.unit == "iterations" && x.failed > 0)
+    if (const auto cause = first_failure(read.from, *attempts[at].loop); !cause.empty())
+      out["message"] = text(cause + "; " + why.message);
   out["progress"] = json::object{{"unit", text(x.unit)},
                                  {"total", x.total},
                                  {"done", x.done},

@@ -7,13 +7,14 @@ import { Empty } from '../../ui/states';
 import { Glyph } from '../../ui/status';
 import { paramsText, shortTime, standing, type Lineage, type LineageNode } from './lineage';
 
-function box(node: LineageNode, { focus, edges }: Lineage): GraphNode {
+function box(node: LineageNode, { focus, nodes, edges }: Lineage): GraphNode {
   const { id, name, last_event, last_run } = node;
+  const column = nodes.filter(({ depth }) => depth === node.depth);
   const shared = {
     id,
     title: name,
     height: 44,
-    width: Math.min(200, Math.max(112, 26 + name.length * 7.2)),
+    width: Math.min(220, Math.max(142, ...column.map((each) => 52 + each.name.length * 8.2))),
   };
   const me = id === focus ? 'me' : '';
   if (node.kind === 'signal')
