@@ -37,7 +37,10 @@ void sign(engine::restart_instance& order, const Request& body, const request& a
 
 status take_version(views::restart_point& point,
                     const std::optional<model::parsable_long>& version) {
-  return version ? views::choose_version(point, model::written(*version)) : unit{};
+  if (!version)
+    return unit{};
+  const auto* name = std::get_if<std::string>(&version->v);
+  return views::choose_version(point, name ? *name : model::written(*version));
 }
 
 engine::entity_id entity_of(const views::restart_point& x) {
