@@ -79,7 +79,11 @@ function raise(
   for (let y = 0; y < column.length; y++) {
     let highest = column[y] ?? 0;
     const end = Math.min(cells.length, base + (to[y] ?? 0));
-    for (let i = base + (from[y] ?? 0); i < end; i++) highest = Math.max(highest, cells[i] ?? 0);
+    for (let i = base + (from[y] ?? 0); i < end; i++) {
+      // A maximum without a branch, which mixed shades would mispredict all the time.
+      const lead = highest - (cells[i] ?? 0);
+      highest -= lead & (lead >> 31);
+    }
     column[y] = highest;
   }
 }
