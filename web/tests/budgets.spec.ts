@@ -61,6 +61,7 @@ test('a run of 1,000 steps has a whole graph and a list of at most 400 rows, als
   await page.setViewportSize({ width: 390, height: 800 });
   await page.goto(`/w/thousand/${await node.start('thousand')}`);
   await expect(page.locator('.node')).toHaveCount(1000, { timeout: 120_000 });
+  await expect(page.locator('.node.n-run')).toBeInViewport();
   expect(await page.locator('[data-row]').count()).toBeLessThan(400);
   expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(390);
   expect(await memoryOf(page)).toBeLessThan(200e6);

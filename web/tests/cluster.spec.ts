@@ -1,14 +1,5 @@
-import { once } from 'node:events';
-import { createServer, type AddressInfo } from 'node:net';
 import { expect, expectAccessible, Node, test } from './support';
-
-async function freeAddress() {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), 'close');
-  return `127.0.0.1:${port}`;
-}
+import { freeAddress } from './support/node';
 
 test('a node alone shows its disk, and raising a limit lets a step go on', async ({
   page,

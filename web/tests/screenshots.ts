@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { expect, Node, setTheme, test } from './support';
+import { freeAddress } from './support/node';
 import { tellStory } from './support/story';
 
 const PAGES = {
@@ -16,13 +17,32 @@ const PAGES = {
 };
 
 test('the pictures of the guide', async ({ page }) => {
-  const node = await Node.launch();
+  const address = await freeAddress();
+  const node = await Node.launch('--listen', address);
+  const nodes = [node];
   try {
+    const { token } = await node.call<{ token: string }>('POST', '/cluster/tokens?uses=2');
+    while (nodes.length < 3)
+      nodes.push(
+        await Node.launch('--listen', await freeAddress(), '--join', address, '--token', token),
+      );
+    await expect
+      .poll(() => node.get('/cluster'), { timeout: 180_000 })
+      .toMatchObject({ shards: { copies_min: 3, moving: 0 } });
+    await page.addInitScript(() =>
+      localStorage.setItem('tutti-pins', 'demand_forecast mart_revenue orders_hourly'),
+    );
     await tellStory(node);
     const session = await page.context().newCDPSession(page);
     for (const [name, url] of Object.entries(PAGES)) {
       await page.goto(node.url + url);
       await expect(page.locator('.panel').first()).toBeVisible();
+      if (name === 'editor') {
+        await page.getByRole('textbox', { name: 'Definition in YAML' }).press('ControlOrMeta+End');
+        await page.keyboard.insertText(
+          '    - job:\n        id: report\n        type: noop\n        timout: 10min\n  dag: sequential\n',
+        );
+      }
       for (const theme of ['dark', 'light'] as const) {
         await setTheme(page, theme);
         await page.waitForTimeout(1500);
@@ -35,6 +55,6 @@ test('the pictures of the guide', async ({ page }) => {
       }
     }
   } finally {
-    await node.stop();
+    await Promise.all(nodes.map((each) => each.stop()));
   }
 });

@@ -89,17 +89,26 @@ function Pin({ id }: { id: string }) {
 
 function Foot() {
   const user = useStore(userName);
-  const { data, isError } = useApi<{ version: string; node: number; trouble?: string }>(
-    '/node',
+  const { data, isError } = useApi<{
+    version: string;
+    node: number;
+    in_cluster?: boolean;
+    trouble?: string;
+  }>('/node', SLOWLY);
+  const shards = useApi<{ shards: { whole: number; total: number } }>(
+    data?.in_cluster && '/cluster',
     SLOWLY,
-  );
+  ).data?.shards;
   const troubled = isError || !!data?.trouble;
+  const well = shards ? `${shards.whole} of ${shards.total} shards whole` : 'The node is well';
   return (
     <div className="foot">
       {data && (
         <a className="row" href="/cluster" title={data.trouble}>
-          <i className={`g ${troubled ? 'fail' : 'ok'}`} />
-          Node {data.node} {troubled ? 'has trouble' : 'is well'}
+          <i
+            className={`g ${troubled ? 'fail' : shards?.whole === shards?.total ? 'ok' : 'hint'}`}
+          />
+          {troubled ? `Node ${data.node} has trouble` : well}
         </a>
       )}
       <div className="dim">

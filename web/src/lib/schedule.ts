@@ -8,7 +8,8 @@ export function describeTrigger({ cron, expression, interval }: TimeTrigger) {
   try {
     // Expressions with seconds are those of Quartz, where Sunday is day 1.
     const dayOfWeekStartIndexZero = text.trim().split(/\s+/).length < 6;
-    return cronstrue.toString(text, { use24HourTimeFormat: true, dayOfWeekStartIndexZero });
+    const words = cronstrue.toString(text, { use24HourTimeFormat: true, dayOfWeekStartIndexZero });
+    return words.replace(/^At ([\d:]+)$/, 'Daily at $1');
   } catch {
     return text;
   }

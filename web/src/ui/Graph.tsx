@@ -30,9 +30,27 @@ const SCALE_MIN = 0.75;
 
 function sizeOf({ id, title = id, icon, width, height = 46 }: GraphNode) {
   return {
-    width: width ?? Math.min(240, Math.max(88, 24 + title.length * 7.6)) + (icon ? 26 : 0),
+    width: width ?? Math.min(240, Math.max(88, 24 + title.length * 8.2)) + (icon ? 26 : 0),
     height,
   };
+}
+
+/** Beyond so many boxes, Tab passes over the graph; the list beside it has the same links. */
+const TAB_STOPS_MAX = 50;
+
+/** Scrolls a graph that is larger than its panel to the box that matters most. */
+function showMainBox(graph: HTMLElement | null) {
+  const view = graph?.parentElement;
+  const box = ['.n-on', '.n-fail', '.n-wait', '.n-run', '.node']
+    .map((kind) => graph?.querySelector(kind))
+    .find(Boolean)
+    ?.getBoundingClientRect();
+  if (!view || !box) return;
+  const room = view.getBoundingClientRect();
+  view.scrollBy(
+    box.x - room.x - (room.width - box.width) / 2,
+    box.y - room.y - (room.height - box.height) / 2,
+  );
 }
 
 /** Boxes and lines. The layout is kept for as long as ids, sizes and edges stay the same. */
@@ -67,6 +85,7 @@ export function Graph({
       <Loaded query={layout}>
         {({ width, height, corners, lines }) => (
           <div
+            ref={room.width ? showMainBox : undefined}
             className="graph"
             style={{
               width,
@@ -97,6 +116,7 @@ export function Graph({
                   key={node.id}
                   className={`node ${node.className ?? ''}`}
                   href={node.href}
+                  tabIndex={nodes.length > TAB_STOPS_MAX ? -1 : undefined}
                   title={node.title ?? node.id}
                   style={{ ...corners.get(node.id), ...sizeOf(node) }}
                 >

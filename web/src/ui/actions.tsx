@@ -49,7 +49,7 @@ export function RemedyButton({
 }) {
   if (!action) return null;
   const { label, method, path, body } = action;
-  const loses = method === 'DELETE' || /\/actions\/(stop|kill)/.test(path);
+  const loses = method === 'DELETE' || /\/actions\/(stop|kill|skip)/.test(path);
   return (
     <ActionButton
       label={label}

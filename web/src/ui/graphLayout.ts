@@ -29,7 +29,8 @@ export async function layOut({ nodes, edges, gap = 36 }: Shape): Promise<Layout>
     layoutOptions: {
       'elk.algorithm': 'layered',
       'elk.padding': '[top=0,left=0,bottom=0,right=0]',
-      'elk.edgeRouting': 'POLYLINE',
+      // Slanted lines need more room the higher a graph is.
+      'elk.edgeRouting': nodes.length > 30 ? 'ORTHOGONAL' : 'POLYLINE',
       'elk.aspectRatio': '3',
       'elk.spacing.nodeNode': '16',
       'elk.layered.mergeEdges': 'true',

@@ -35,6 +35,11 @@ export default function InstancePage(view: RunView) {
     query: { runs: 40 },
     live: false,
   }).data;
+  const reasons =
+    useApi<{ reasons: Reason[] }>(`${runPath(run)}/why`, {
+      live: place.workflow,
+      everyMs: !ended && 5000,
+    }).data?.reasons ?? [];
   const now = Math.max(run.now, useNow(!ended && 1000));
   const forecast = estimate(
     run,
@@ -69,7 +74,7 @@ export default function InstancePage(view: RunView) {
         <RunActions {...view} />
       </div>
       <Summary run={run} grid={grid} now={now} end={forecast.end} />
-      <Reasons {...view} />
+      <Reasons {...view} reasons={reasons} />
       {compare && <Comparison run={run} other={Number(compare)} />}
       <div className="panel">
         <Loaded query={details}>
@@ -78,7 +83,7 @@ export default function InstancePage(view: RunView) {
           )}
         </Loaded>
       </div>
-      <Timeline {...view} now={now} spans={forecast.spans} />
+      <Timeline {...view} reasons={reasons} now={now} spans={forecast.spans} />
       {details.data?.params && (
         <Panel title="Params" aside="value, and where it came from">
           <ParamList params={paramsOf(details.data)} />
@@ -91,14 +96,9 @@ export default function InstancePage(view: RunView) {
 const REASONS_MAX = 4;
 
 /** What failed, then what waits. Steps that merely run, or follow others, need no explanation. */
-function Reasons({ place, run }: RunView) {
-  const all =
-    useApi<{ reasons: Reason[] }>(`${runPath(run)}/why`, {
-      live: place.workflow,
-      everyMs: !hasEnded(run.status) && 5000,
-    }).data?.reasons ?? [];
+function Reasons({ place, run, reasons }: RunView & { reasons: Reason[] }) {
   const steps = new Map(run.steps.map((step) => [step.step_id, step]));
-  const lines = all
+  const lines = reasons
     .flatMap((reason) => {
       const step = steps.get(reason.step_id ?? '');
       const { kind } = statusOf(step?.status ?? run.status, step ? 'step' : 'run');

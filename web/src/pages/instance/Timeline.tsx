@@ -1,4 +1,4 @@
-import type { StepProgress } from '../../api/types';
+import type { Reason, StepProgress } from '../../api/types';
 import { clock, clockSeconds, count, day, duration, percent } from '../../lib/format';
 import { below, placeHref } from '../../lib/links';
 import { statusOf } from '../../lib/status';
@@ -29,7 +29,8 @@ export function Timeline({
   run,
   now,
   spans,
-}: RunView & { now: number; spans: Map<string, Span> }) {
+  reasons,
+}: RunView & { reasons: Reason[]; now: number; spans: Map<string, Span> }) {
   const { q = '' } = useUrlQuery();
   const start = run.start_time ?? run.create_time;
   const end = Math.max(
@@ -48,6 +49,8 @@ export function Timeline({
   const row = ({ step_id, type, status, attempt, start_time, end_time, foreach }: StepProgress) => {
     const { kind, word } = statusOf(status, 'step');
     const span = spans.get(step_id);
+    const waits = kind === 'wait' || kind === 'retry' || status === 'PAUSED';
+    const since = waits && reasons.find((reason) => reason.step_id === step_id)?.since;
     return (
       <a key={step_id} className="line" href={placeHref(below(place, step_id))} data-row={step_id}>
         <b className="cut" title={step_id}>
@@ -58,7 +61,9 @@ export function Timeline({
           {word}
           {foreach && kind === 'run' && ` ${percent(endedOf(loopShares(foreach)), foreach.total)}`}
         </Status>
-        <span className="num nowrap">{start_time && duration((end_time ?? now) - start_time)}</span>
+        <span className="num nowrap">
+          {start_time ? duration((end_time ?? now) - start_time) : since && duration(now - since)}
+        </span>
         <div className="tl wide">
           {start_time &&
             (attempt ? (
@@ -66,6 +71,7 @@ export function Timeline({
             ) : (
               <span className="note">kept from an earlier run</span>
             ))}
+          {since && bar(since, now, `${kind} pending`)}
           {span && bar(span.start, span.end, 'ghost')}
           {!run.end_time && <span className="now" style={{ left: share(now - start) }} />}
         </div>

@@ -92,7 +92,7 @@ export function Summary({
 }) {
   const { steps, start_time, end_time } = run;
   const shares = runShares(run);
-  const done = `${percent(endedOf(shares) + 1e-9, steps.length)} done`;
+  const done = `${percent(endedOf(shares) + 1e-9, steps.length)} ${run.status === 'FAILED' ? 'has run' : 'done'}`;
   const loop = steps.find((step) => step.foreach && !hasEnded(step.status));
   const due = grid?.runs.find(
     (each) => each.workflow_instance_id === run.workflow_instance_id,

@@ -34,7 +34,8 @@ export function Axes({ axes, total, frame, view }: Props & { axes: Axis[]; total
   const columns = total / frame.rows / last.size;
   const centre = (at: number, i: number) =>
     columns < 1 ? (Math.floor((i + 0.5) * columns) + 0.5 - view.x) * w : at;
-  const room = short(last.values.at(-1), 14).length * LETTER_PX + (w < 20 ? 50 : 10);
+  const letters = last.values.reduce((most, text) => Math.max(most, short(text, 14).length), 0);
+  const room = letters * LETTER_PX + (w < 20 ? 50 : 10);
   const labelled =
     columns < 1 && last.values_step === 1
       ? {

@@ -3,8 +3,8 @@ import { bytes } from '../../lib/format';
 import { valueText } from '../../lib/json';
 import type { RunDetails } from './types';
 
+/** A value without a note stands in the definition as it is. */
 const SOURCES: Record<string, string> = {
-  DEFINITION: 'the definition',
   LAUNCH: 'given at the start',
   RESTART: 'given at the restart',
   SIGNAL: 'the signal',

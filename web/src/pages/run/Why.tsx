@@ -21,7 +21,10 @@ export function Why({ reason, place, failed }: { reason: Reason; place: Place; f
         ) : (
           <b>This run</b>
         )}
-        : <Message text={message} />{' '}
+        :{' '}
+        <Message
+          text={ahead && reason.waits_for === 'permit' ? message.replace(/; now .*/s, '') : message}
+        />{' '}
         <span className="soft">
           {until && (
             <>

@@ -6,6 +6,7 @@ import { paused } from '../../api/queries';
 import { useCommands } from '../../lib/commands';
 import { download, toast } from '../../lib/feedback';
 import { bytes, clockSeconds, count, plural } from '../../lib/format';
+import { statusOf } from '../../lib/status';
 import { useStore } from '../../lib/store';
 import { hrefWith, navigate, setQuery, useUrlQuery } from '../../lib/url';
 import { SearchField } from '../../ui/SearchField';
@@ -49,6 +50,12 @@ function useWindows(route: string, streams: string[], from?: string) {
 }
 
 export function Log({ attempt }: { attempt: Attempt }) {
+  // Kubernetes keeps the log of a pod. The attempt has its last lines.
+  const tail = attempt.artifacts?.maestro_kubernetes?.execution_output;
+  return tail ? <pre className="source">{tail}</pre> : <ProcessLog attempt={attempt} />;
+}
+
+function ProcessLog({ attempt }: { attempt: Attempt }) {
   const { q = '', stream = '', from } = useUrlQuery();
   const route = `${stepPath(attempt, attempt.step_id)}/attempts/${attempt.step_attempt_id}/logs`;
   const streams = stream ? [stream] : ['stdout', 'stderr'];
@@ -123,7 +130,11 @@ export function Log({ attempt }: { attempt: Attempt }) {
             <>
               <VirtualRows
                 id="log"
-                className="log"
+                className={
+                  statusOf(attempt.runtime_state.status, 'past').kind === 'fail'
+                    ? 'log failed'
+                    : 'log'
+                }
                 role="group"
                 aria-label={`Output of attempt ${attempt.step_attempt_id}`}
                 tabIndex={0}

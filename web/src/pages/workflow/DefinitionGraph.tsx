@@ -36,8 +36,9 @@ export function DefinitionGraph({
           <>
             loop{names && ` over ${names}`}
             <br />
-            {usual}
-            {concurrency && `, ${count(concurrency)} at a time`}
+            {[median && usual, concurrency && `${count(concurrency)} at a time`]
+              .filter(Boolean)
+              .join(', ')}
           </>
         ),
       };

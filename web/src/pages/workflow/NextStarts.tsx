@@ -16,11 +16,11 @@ import type { Version } from './types';
 
 /** Triggers are part of the definition, so this pushes a version. It builds on a fresh read. */
 async function replaceTrigger(id: string, old: TimeTrigger, ...added: TimeTrigger[]) {
-  const { workflow } = await get<Version>(path`/workflows/${id}/versions/default`);
+  const { workflow, is_active } = await get<Version>(path`/workflows/${id}/versions/default`);
   const key = (trigger: TimeTrigger) => toJson(Object.entries(trigger).sort());
   const kept = workflow.time_triggers?.filter((trigger) => key(trigger) !== key(old)) ?? [];
   await request('POST', '/workflows', {
-    body: { workflow: { ...workflow, time_triggers: [...kept, ...added] } },
+    body: { is_active, workflow: { ...workflow, time_triggers: [...kept, ...added] } },
   });
 }
 

@@ -49,6 +49,8 @@ export function RunGrid({ grid }: { grid: Grid }) {
 
   const runs = grid.runs.toReversed();
   const longest = Math.max(1, ...runs.map(took));
+  // One run that hangs must not flatten all the others.
+  const top = Math.min(longest, 3 * (grid.median_ms || Infinity));
   const title = cursor
     ? `Runs up to ${newest.workflow_instance_id}`
     : runs.length > 1
@@ -59,7 +61,10 @@ export function RunGrid({ grid }: { grid: Grid }) {
     <Panel title={title} hint="height is how long a run took" aside={<Tally runs={runs} />}>
       <div className="run-grid" style={{ '--runs': Math.max(runs.length, 16) } as CSSProperties}>
         <div className="line bars">
-          <span className="note">{duration(longest)}</span>
+          <span className="note">
+            {duration(top)}
+            {top < longest && ' or more'}
+          </span>
           {runs.map((run) => {
             const { kind, word } = statusOf(run.status);
             const label = `Run ${run.workflow_instance_id}: ${word}, ${moment(run.start_time ?? run.create_time)}, ${duration(took(run))}`;
@@ -71,7 +76,7 @@ export function RunGrid({ grid }: { grid: Grid }) {
                 title={label}
                 data-row
               >
-                <i className={kind} style={{ height: `${(100 * took(run)) / longest}%` }} />
+                <i className={kind} style={{ height: `${100 * Math.min(1, took(run) / top)}%` }} />
               </a>
             );
           })}
