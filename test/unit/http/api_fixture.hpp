@@ -140,7 +140,8 @@ private:
       auto from = std::min(static_cast<std::size_t>(offset), all.size());
       auto text = all.substr(from, static_cast<std::size_t>(limit));
       auto next = static_cast<std::int64_t>(from + text.size());
-      return http::log_text{std::move(text), static_cast<std::int64_t>(from), next, 0};
+      return http::log_text{std::move(text), static_cast<std::int64_t>(from), next, 0,
+                            std::ssize(all)};
     }
 
     const api_fixture& of;

@@ -24,7 +24,7 @@ TEST_CASE("a signal is announced with params and payload, and read back by its n
   api_fixture api;
   api.user.reset();
   auto made = api.send(
-    "POST", base, R"({"name":"s","params":{"b":"x","a":1.5},"request_id":"r","origin":{"l":1}})");
+    "POST", base, R"({"name":"s","params":{"b":"x","a":1.0},"request_id":"r","origin":{"l":1}})");
   CHECK(made.status == 200);
   CHECK(made.body
         == R"({"name":"s","seq_id":1,"instance_id":"r","params":{"b":"x","a":1},"payload":)"

@@ -166,21 +166,21 @@ TEST_CASE("a log is read in pieces") {
   running_api api;
   api.log = "hello";
   CHECK(api.get(run + "/steps/a/attempts/1/logs?limit=3").body
-        == R"({"text":"hel","offset":0,"next_offset":3,"dropped":0,"complete":false})");
+        == R"({"text":"hel","offset":0,"next_offset":3,"dropped":0,"complete":false,"size":5})");
   CHECK(api.get(run + "/steps/a/attempts/latest/logs?offset=3").body
-        == R"({"text":"lo","offset":3,"next_offset":5,"dropped":0,"complete":false})");
+        == R"({"text":"lo","offset":3,"next_offset":5,"dropped":0,"complete":false,"size":5})");
   CHECK(api.get(run + "/steps/a/attempts/1/logs?stream=stderr").body.find("errors")
         != std::string::npos);
   api.end_job();
   CHECK(api.get(run + "/steps/a/attempts/1/logs?offset=5&wait_ms=1000").body
-        == R"({"text":"","offset":5,"next_offset":5,"dropped":0,"complete":true})");
+        == R"({"text":"","offset":5,"next_offset":5,"dropped":0,"complete":true,"size":5})");
 }
 
 TEST_CASE("a piece of a log does not cut a character") {
   running_api api;
   api.log = "a\xC3\xA9";
   CHECK(api.get(run + "/steps/a/attempts/1/logs?limit=2").body
-        == R"({"text":"a","offset":0,"next_offset":1,"dropped":0,"complete":false})");
+        == R"({"text":"a","offset":0,"next_offset":1,"dropped":0,"complete":false,"size":3})");
 }
 
 TEST_CASE("a log can be waited for") {

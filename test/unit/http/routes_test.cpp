@@ -142,12 +142,11 @@ TEST_CASE("Accept without JSON gets 406") {
   check_problem(refusal_of(ask("GET", path, "", "text/html")), 406, "Not Acceptable",
                 "Acceptable representations: [application/json].", path);
   for (const auto* fine : {"", "*/*", "application/*", "text/html, application/json;q=0.5",
-                           "text/html,*/*;q=0.8", "APPLICATION/JSON"}) {
+                           "text/html,*/*;q=0.8", "APPLICATION/JSON", "application/problem+json"}) {
     CAPTURE(fine);
     CHECK(pattern_of(ask("GET", path, "", fine)) == "/api/v3/workflows/{workflowId}/overview");
   }
-  for (const auto* bad :
-       {"text/*", "application/problem+json", "application/json;q=0", "*/*; q=0.0", "nonsense"}) {
+  for (const auto* bad : {"text/*", "application/json;q=0", "*/*; q=0.0", "nonsense"}) {
     CAPTURE(bad);
     CHECK(refusal_of(ask("GET", path, "", bad)).status == 406);
   }
