@@ -66,6 +66,7 @@ TEST_CASE("an iteration begins again in its running loop only if all nodes know 
 
 TEST_CASE("a deletion says nothing that an older node does not know") {
   mixed_cluster c;
+  c.world.protocol = [] { return 1; };
   c.world.push(R"({"id":"w","steps":[{"step":{"id":"a","type":"NoOp"}}]})");
   auto id = workflow_entity("w");
   auto out = c.decide_with(load_workflow("w", c.rows_of(id)), id, delete_workflow{"ann"});
