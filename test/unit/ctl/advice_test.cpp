@@ -91,8 +91,8 @@ TEST_CASE("a reference to what nothing gives a value to is a hint with a guess")
                              "\"${regoin} ${region} ${make__x} ${workflow_id} ${mke__x}\"}\n"};
   CHECK(sh.run({"validate", file.name()}) == exit_code::ok);
   CHECK(contains(sh.complained(), "step [fill], param [text]: nothing here gives a value to "
-                                  "[regoin], so a start must bring it, or it fails there; did you "
-                                  "mean 'region'?"));
+                                  "[regoin], so a start must bring it, or it fails there"));
+  CHECK(contains(sh.complained(), "write $$regoin; did you mean 'region'?"));
   CHECK(contains(sh.complained(), "gives a value to [mke__x]"));
   for (auto known : {"[region]", "[make__x]", "[workflow_id]"})
     CHECK_FALSE(contains(sh.complained(), std::string{"gives a value to "} + known));
@@ -115,7 +115,7 @@ TEST_CASE("a param of a run that looks misspelt gets a hint") {
   scratch_file file{".yaml", std::string{yaml}};
   (void)sh.run({"run", file.name(), "-p", "limt=5", "-p", "other=1", "-s", server.url()});
   CHECK(contains(sh.complained(), "no param 'limt', so it is a new one; did you mean 'limit'?"));
-  CHECK_FALSE(contains(sh.complained(), "'other'"));
+  CHECK(contains(sh.complained(), "no param 'other'"));
   (void)sh.run({"run", file.name(), "-p", "limit=5", "-s", server.url()});
   CHECK_FALSE(contains(sh.complained(), "new one"));
 }

@@ -270,7 +270,7 @@ TEST_CASE("signal announces whole numbers and texts, and lists what was announce
         == exit_code::ok);
   CHECK(server.last("POST /api/v3/signals").body
         == R"({"name":"db/t","params":{"day":20260101,"table":"x"},"request_id":"r"})");
-  CHECK(sh.said() == "Announced db/t  #3  day=20260101  table=x\n");
+  CHECK(sh.said() == "Announced db/t  #3  day=20260101  table=\"x\"\n");
   CHECK(sh.run({"signal", "db/t", "--list", "-s", server.url()}) == exit_code::ok);
   CHECK(sh.said() == "#3  day=20260101\n");
   CHECK(sh.run({"signal", "t", "-p", "a=1.5", "-s", server.url()}) == exit_code::usage);
@@ -519,7 +519,7 @@ TEST_CASE("a list of signals follows short pages and prints no control character
   server.answer("GET /api/v3/signals", 200, R"({"elements":[{"seq_id":1}]})");
   shell sh;
   CHECK(sh.run({"signal", "s", "--list", "-s", server.url()}) == exit_code::ok);
-  CHECK(sh.said() == "#2  k=a [2J b\n#1\n");
+  CHECK(sh.said() == "#2  k=\"a\\u001b[2J\\nb\"\n#1\n");
 }
 
 TEST_CASE("mistakes of a file are told without its control characters") {
