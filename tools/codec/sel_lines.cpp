@@ -195,7 +195,7 @@ status read_line(const json::object& from, line& to) {
 }
 
 /// The members of an answer, in their order.
-class answer {
+class sel_answer {
 public:
   void add(std::string_view name, std::string_view json_text) {
     text_ += (text_.empty() ? "{\"" : ",\"") + std::string{name} + "\":" + std::string{json_text};
@@ -211,7 +211,7 @@ private:
   std::string text_;
 };
 
-void add_error(answer& to, const error& why) {
+void add_error(sel_answer& to, const error& why) {
   to.add("result", "null");
   to.add("type", "null");
   to.add_text("error", why.details.empty() ? "MaestroInternalError" : why.details[0]);
@@ -219,14 +219,14 @@ void add_error(answer& to, const error& why) {
     to.add_text("cause", why.details[1]);
 }
 
-void add_outcome(answer& to, const sel::outcome& out) {
+void add_outcome(sel_answer& to, const sel::outcome& out) {
   to.add("result", out.json);
   to.add_text("type", out.type);
   to.add("error", "null");
 }
 
 /// As the expression of a parameter: all failures have one of two classes.
-void run_wrapped(answer& to, line& x) {
+void run_wrapped(sel_answer& to, line& x) {
   hosted_names names{x.names};
   const auto compiled = sel::compile(sel::with_semicolon(x.expr), x.with.bounds);
   const auto out = compiled ? (*compiled)->evaluate(names, x.with)
@@ -240,7 +240,7 @@ void run_wrapped(answer& to, line& x) {
   add_error(to, {out.error().code, out.error().message, {label}});
 }
 
-void run_bare(answer& to, line& x) {
+void run_bare(sel_answer& to, line& x) {
   const auto compiled = sel::compile(x.expr, x.with.bounds);
   if (!compiled)
     return add_error(to, compiled.error());
@@ -250,7 +250,7 @@ void run_bare(answer& to, line& x) {
   add_outcome(to, *out);
 }
 
-void list_references(answer& to, const line& x) {
+void list_references(sel_answer& to, const line& x) {
   const auto compiled = sel::compile(x.expr, x.with.bounds);
   if (!compiled)
     return add_error(to, compiled.error());
@@ -260,8 +260,8 @@ void list_references(answer& to, const line& x) {
   to.add("error", "null");
 }
 
-std::string answer_line(const std::string& text) {
-  answer out;
+std::string answer_sel_line(const std::string& text) {
+  sel_answer out;
   const auto parsed = model::parse_text(text);
   line x;
   auto good = parsed ? status{unit{}} : status{parsed.error()};
@@ -287,7 +287,7 @@ std::string answer_line(const std::string& text) {
 void run_sel_lines(std::istream& in, std::ostream& out) {
   for (std::string text; std::getline(in, text);)
     if (!text.empty())
-      out << answer_line(text) << '\n';
+      out << answer_sel_line(text) << '\n';
 }
 
 } // namespace tutti::codec

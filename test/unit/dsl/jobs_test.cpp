@@ -106,11 +106,11 @@ TEST_CASE("a foreach always has loop params") {
            R"({"value":{},"type":"MAP"}},"steps":[]}}])");
 }
 
-TEST_CASE("a foreach has synonyms, of which the later wins, and strict_ordering is a param") {
+TEST_CASE("a foreach has synonyms, of which the later wins, and strict_ordering") {
   CHECK(steps_json("- foreach: {id: a, loop_params: {x: [1]}, params: {z: [2]}, concurrency: 1, "
                    "job_concurrency: 2, strict_ordering: true, jobs: []}")
-        == R"([{"foreach":{"id":"a","transition":{},"concurrency":2,"params":{"strict_ordering":)"
-           R"({"value":true,"type":"BOOLEAN"},"loop_params":{"value":{"z":{"value":[2],)"
+        == R"([{"foreach":{"id":"a","transition":{},"concurrency":2,"strict_ordering":true,)"
+           R"("params":{"loop_params":{"value":{"z":{"value":[2],)"
            R"("type":"LONG_ARRAY"}},"type":"MAP"}},"steps":[]}}])");
 }
 

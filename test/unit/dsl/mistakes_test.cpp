@@ -232,7 +232,7 @@ TEST_CASE("a workflow needs an id and jobs") {
 }
 
 TEST_CASE("members of the workflow are checked") {
-  CHECK(of_keys("owner: {name: a}")
+  CHECK(of_keys("owner: {team: a}")
         == texts{"line 4, column 10: workflow.owner: found a map, expected a text"});
   CHECK(of_keys("owner: 5")
         == texts{"line 4, column 10: workflow.owner: found integer 5, expected a text; put it in "
@@ -243,7 +243,7 @@ TEST_CASE("members of the workflow are checked") {
   CHECK(begins_with(of_keys("run_strategy: sequential\nworkflow_concurrency: 2"),
                     "line 5, column 25: workflow.workflow_concurrency: found 2, expected 1"));
   CHECK(begins_with(of_keys("tags: a"), "line 4, column 9: workflow.tags: found text \"a\""));
-  CHECK(begins_with(of_keys("tags: [a, {name: b}]"),
+  CHECK(begins_with(of_keys("tags: [a, {team: b}]"),
                     "line 4, column 13: workflow.tags[1]: found a map"));
   CHECK(
     begins_with(of_keys("tags: [a, a]"), "line 4, column 13: workflow.tags[1]: the tag \"a\" is"));

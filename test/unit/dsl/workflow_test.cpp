@@ -64,8 +64,8 @@ TEST_CASE("workflow_params replaces the params before it and yields to those aft
 }
 
 TEST_CASE("keys that the DSL does not know are params") {
-  CHECK(params_json("instance_step_concurrency: 5\n'!id': a\nname<string>: b")
-        == R"({"instance_step_concurrency":{"value":5,"type":"LONG"},)"
+  CHECK(params_json("priority: 5\n'!id': a\nname<string>: b")
+        == R"({"priority":{"value":5,"type":"LONG"},)"
            R"("id":{"expression":"a","type":"STRING"},"name":{"value":"b","type":"STRING"}})");
 }
 

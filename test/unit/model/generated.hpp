@@ -334,6 +334,8 @@ TUTTI_MADE(alerting, {
       {"RUN_SUCCESS", generated::make<alerting_type_config>(from)}};
 })
 TUTTI_MADE(time_trigger, {
+  if (x.type == time_trigger_type::interval)
+    x.run_in_gap.reset();
   if (x.type != time_trigger_type::cron)
     x.cron.reset();
   if (x.type != time_trigger_type::predefined)
