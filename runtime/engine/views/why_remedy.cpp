@@ -131,6 +131,8 @@ status add_step_remedy(json::object& out, const shard_reader& from, const run_na
     offer_resume(out, id, attempt->attempt);
   else if (now == model::step_status::waiting_for_signals)
     offer(out, signal_command(*attempt), "Go on without", "PUT", actions + "bypass");
+  else if (!attempt->hook_params.empty())
+    return unit{}; // A hook cannot be skipped or restarted.
   else if (why.waits_for == "retry")
     offer(out, "skip " + words, "Skip", "PUT", actions + "skip");
   else if (model::is_terminal(now) && !model::is_complete(now))

@@ -414,8 +414,8 @@ TEST_CASE("outputs that cannot be used are told as such, not as an exit code") {
   world.settle();
   auto why = object(views::why(world.reader(), {"job", 1, 1}, "run"))["reasons"].as_array();
   CHECK(why[0].as_object()["message"]
-        == "attempt 1 ended as USER_FAILED: The process ended well, but its outputs cannot be "
-           "used: outputs from the output file are not JSON; 1 try is left");
+        == "it ended as FATALLY_FAILED: The process ended well, but its outputs cannot be "
+           "used: outputs from the output file are not JSON");
 }
 
 TEST_CASE("conditions are told with their results") {
@@ -578,7 +578,9 @@ TEST_CASE("a queued run knows its place and what it waits for") {
   CHECK(text(why["reasons"])
         == R"([{"subject":"run","waits_for":"queue","message":"run strategy SEQUENTIAL lets 1 )"
            R"(run go on at a time; 1 run is running, and this one has place 2 of 2 in the )"
-           R"(queue","since":1700000000000}])");
+           R"(queue","since":1700000000000,"position":2,"ahead":[)"
+           R"({"workflow_id":"chain","workflow_instance_id":1,"workflow_run_id":1},)"
+           R"({"workflow_id":"chain","workflow_instance_id":2,"workflow_run_id":1}]}])");
   auto active = object(views::active_runs(world.reader(), 10))["elements"];
   CHECK(ids(active, "workflow_instance_id") == names{"1", "2", "3"});
   CHECK(ids(active, "status") == names{R"("IN_PROGRESS")", R"("CREATED")", R"("CREATED")"});
