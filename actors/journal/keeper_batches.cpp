@@ -333,6 +333,9 @@ void shard_keeper::release(batch& gone) {
   for (auto number : gone.leaving)
     if (auto i = slots_.find(number); i != slots_.end() && may_leave(i->second))
       drop_slot(number);
+  // A shard that is through with a wave spawns nothing more that would push these out.
+  for (auto left = gone.admitted; left > 0 && slots_.size() > entities_max(); --left)
+    drop_some();
   repeat(gone.again);
   plan_tick();
 }

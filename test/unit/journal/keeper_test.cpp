@@ -399,7 +399,7 @@ TEST_CASE("an entity in the slow lane delays no batch, and keeps nobody else in 
   x.start(one_expression);
   REQUIRE(lane.size() == 1);
   CHECK(x.replies.contains(x.ask(home_template(), put_version("1"))));
-  x.pass(30'000);
+  x.pass(3 * x.deps.limits.passivate_after_ms);
   CHECK(x.deps.counters->active.load() == 1);
 }
 

@@ -161,7 +161,7 @@ TEST_CASE("a full disk ends the term, and nothing of it comes later") {
   one.at.disk->set_faults(faults);
   auto batch = one.commit("b", "2");
   REQUIRE(one.at.down);
-  CHECK(one.at.down->code == ec::unavailable);
+  CHECK(one.at.down->code == ec::disk_full);
   CHECK(one.at.told.leads.empty());
   CHECK(!one.at.told.committed[0].contains(batch));
   auto later = one.at.propose(0, "c", "3");
