@@ -101,3 +101,26 @@ test('text of users stays text in pages, addresses and commands', async ({ page,
     .poll(() => page.evaluate(() => navigator.clipboard.readText()))
     .toBe(String.raw`tutti logs markup 1 'each[file=<img> a/b?c#d 5% '\''é'\'']' say`);
 });
+
+test('a step in a loop is followed, killed, and retried with the mended version', async ({
+  page,
+  node,
+}) => {
+  const push = (script: string) =>
+    node.push(`workflow: {id: hangs, owner: run, jobs: [foreach: {id: each, loop_params: {n: [1]},
+    jobs: [job: {id: work, type: shell, script: "${script}"}]}]}`);
+  await push(
+    `echo begun; until [ -e ${node.folder}/more ]; do sleep 0.2; done; seq -f 'part %g.' 300; exec sleep 200`,
+  );
+  await page.goto(`/w/hangs/${await node.start('hangs')}/each/n=1/work`);
+  const log = page.locator('#log');
+  await expect(log).toContainText('begun');
+  await writeFile(`${node.folder}/more`, '');
+  await expect(log.getByText('part 300.')).toBeInViewport();
+
+  await button(page, 'Kill…').click();
+  await button(page, 'Kill').click();
+  await push('echo mended');
+  await button(page, 'Retry with version 2').click();
+  await expect(log).toContainText('mended');
+});

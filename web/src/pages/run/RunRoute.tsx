@@ -28,8 +28,7 @@ export default function RunRoute() {
     // No event announces what happens inside an iteration.
     refetchInterval: ({ state: { data } }) =>
       !isPaused &&
-      !!data?.loop &&
-      !(hasEnded(data.run.status) && hasEnded(data.loop.run.status)) &&
+      (data ? !!data.loop && !hasEnded(data.loop.run.status) : place.path.length > 1) &&
       2000,
   });
   const view = query.data;
