@@ -1,8 +1,10 @@
 #include "runtime/engine/run/build.hpp"
 
 #include "runtime/engine/machine/unique_ids.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/engine/run/restart_path.hpp"
+#include "runtime/engine/run/scheduled_dates.hpp"
 #include "runtime/engine/run/version_change.hpp"
 #include "runtime/params/alerting.hpp"
 #include "runtime/params/evaluate.hpp"
@@ -26,7 +28,7 @@ params::instance_facts facts_of(const run_spec& spec, const model::workflow& def
                                 time_ms now) {
   params::instance_facts facts;
   facts.workflow_id = spec.workflow_id;
-  facts.run_ts = spec.run_ts != 0 ? spec.run_ts : now;
+  facts.run_ts = time_of_unstored_dates(spec).value_or(spec.run_ts != 0 ? spec.run_ts : now);
   facts.shown_workflow_id = spec.shown_workflow_id;
   facts.owner = spec.shown_owner.empty() ? spec.properties.owner : spec.shown_owner;
   facts.initiator = spec.initiator.type;
@@ -163,7 +165,11 @@ status evaluate_run(run_spec& spec, const start_inputs& in, const surroundings& 
   workflow_functions functions{spec, around};
   inputs.host = functions.get();
   inputs.size_max = static_cast<std::size_t>(around.options->params_max_chars);
-  auto made = params::evaluate_workflow_params(inputs, around.now);
+  auto lean = time_of_unstored_dates(spec) && all_speak(retention_protocol, around)
+                ? evaluate_without_dates(spec, inputs, around.now)
+                : std::nullopt;
+  auto made = lean ? result<model::param_map>{std::move(*lean)}
+                   : params::evaluate_workflow_params(inputs, around.now);
   if (!made) {
     if (auto merged = params::merge_workflow_params(inputs))
       spec.params = std::move(*merged);
@@ -190,6 +196,8 @@ result<run_spec> build_restart(const run_context& previous, const std::vector<ca
     return error{ec::bad_request,
                  "restart_policy must be RESTART_FROM_INCOMPLETE or RESTART_FROM_BEGINNING"};
   auto spec = previous.spec;
+  if (time_of_unstored_dates(spec))
+    spec.params = previous.params();
   const auto& old = previous.workflow->workflow;
   const auto& definition = request.version ? *request.version->definition : old;
   if (auto ok = take_version(spec, request); !ok)
@@ -225,7 +233,7 @@ result<run_spec> build_restart(const run_context& previous, const std::vector<ca
   params::workflow_inputs inputs;
   inputs.instance = facts_of(spec, definition, around.now);
   if (request.version)
-    spec.params = params_for_version(previous.spec.params, old, definition);
+    spec.params = params_for_version(spec.params, old, definition);
   inputs.previous = &spec.params;
   inputs.run_params = spec.run_params.empty() ? nullptr : &spec.run_params;
   if (spec.restart && is_target(*spec.restart) && spec.restart->restart_params)

@@ -1,5 +1,6 @@
 #include "runtime/engine/run/param_rules.hpp"
 
+#include "runtime/engine/run/scheduled_dates.hpp"
 #include "runtime/engine/template/use.hpp"
 #include "runtime/params/evaluate.hpp"
 #include "runtime/params/fields.hpp"
@@ -18,7 +19,7 @@ params::instance_facts facts_of(const run_context& run) {
   facts.instance_id = run.spec.instance_id;
   facts.run_id = run.spec.run_id;
   facts.shown_workflow_id = run.shown_workflow_id();
-  facts.run_ts = run.run_ts();
+  facts.run_ts = time_of_unstored_dates(run.spec).value_or(run.run_ts());
   facts.owner = run.shown_owner();
   facts.initiator = run.initiator().type;
   if (run.initiator().user)
@@ -31,6 +32,11 @@ params::instance_facts facts_of(const run_context& run) {
 }
 
 namespace {
+
+result<std::optional<template_schema>> template_in_scope(const step_scope& in) {
+  const auto* all = takes_template(*in.definition) ? &in.run->params() : nullptr;
+  return template_of(*in.definition, all, templates_in(*in.rows));
+}
 
 params::step_inputs inputs_of(const step_scope& in) {
   params::step_inputs out;
@@ -45,7 +51,7 @@ params::step_inputs inputs_of(const step_scope& in) {
   if (in.definition->sub_type)
     out.step.sub_type = *in.definition->sub_type;
   out.definition = in.definition->params ? &*in.definition->params : nullptr;
-  out.workflow_params = &in.run->params();
+  out.workflow_params = &params_for_lookup(*in.run);
   out.while_values = &in.run->spec.loop_values;
   out.upstream = in.upstream;
   // What the engine adds to every step is derived when it is read, not stored a million times.
@@ -65,7 +71,7 @@ result<model::param_map> evaluate_step_params(const step_scope& in) {
   auto inputs = inputs_of(in);
   if (!in.rows || !takes_template(*in.definition))
     return params::evaluate_step_params(inputs, in.now);
-  auto schema = template_of(*in.definition, &in.run->params(), templates_in(*in.rows));
+  auto schema = template_in_scope(in);
   if (!schema)
     return schema.error();
   if (!*schema)
@@ -88,7 +94,7 @@ result<model::param_map> merge_step_params(const step_scope& in) {
   auto inputs = inputs_of(in);
   if (!in.rows || !takes_template(*in.definition))
     return params::merge_step_params(inputs);
-  auto schema = template_of(*in.definition, &in.run->params(), templates_in(*in.rows));
+  auto schema = template_in_scope(in);
   if (!schema)
     return schema.error();
   if (*schema)
@@ -101,7 +107,7 @@ std::vector<model::tag> template_tags(const step_scope& in) {
   if (!in.rows || !takes_template(*in.definition))
     return out;
   // What is wrong with a template was told with its params.
-  auto schema = template_of(*in.definition, &in.run->params(), templates_in(*in.rows));
+  auto schema = template_in_scope(in);
   if (!schema || !*schema)
     return out;
   std::set<std::string_view> own;
@@ -133,12 +139,12 @@ result<std::int64_t> step_timeout_ms(const model::step& definition, const run_co
   if (!definition.timeout)
     return std::int64_t{0};
   auto facts = facts_of(run);
-  return params::timeout_ms(*definition.timeout, run.params(), &facts);
+  return params::timeout_ms(*definition.timeout, params_for_lookup(run), &facts);
 }
 
 model::step_retry retry_of(const model::step& definition, const run_context& run) {
   auto facts = facts_of(run);
-  return params::resolve_retry(definition.retry_policy, run.params(), &facts).retry;
+  return params::resolve_retry(definition.retry_policy, params_for_lookup(run), &facts).retry;
 }
 
 result<model::param_map> merge_outputs(model::param_map own, const std::string& outputs_json,

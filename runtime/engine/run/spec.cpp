@@ -4,6 +4,7 @@
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/param_rules.hpp"
+#include "runtime/engine/run/scheduled_dates.hpp"
 #include "runtime/engine/step/state.hpp"
 #include "runtime/model/requests.hpp"
 
@@ -25,6 +26,10 @@ void adopt_artifacts(model::raw_json&& old, run_spec& x) {
 }
 
 const model::param_map& run_context::params() const {
+  if (time_of_unstored_dates(spec)) {
+    std::call_once(once_, [this] { made_ = params_with_dates(*this); });
+    return made_;
+  }
   if (!loop || (spec.restart && !spec.params.empty()))
     return spec.params;
   std::call_once(once_, [this] { made_ = iteration_params(loop->spec, spec); });

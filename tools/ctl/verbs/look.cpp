@@ -62,7 +62,7 @@ exit_code get_instance(const invocation& call, const address& asked) {
   return show(
     call, call.link().get(instance_path(asked.workflow_id, asked.instance_id)),
     [&](const json_value& x) { return instance_page(x, wall_clock_ms(), call.how); },
-    "tutti get " + asked.workflow_id);
+    "tutti runs " + asked.workflow_id);
 }
 
 } // namespace
@@ -121,6 +121,8 @@ exit_code why_verb(const invocation& call) {
       call, call.link().get(workflow_path(asked->workflow_id) + "/why"),
       [&](const json_value& x) {
         auto page = triggers_page(x, wall_clock_ms(), call.how);
+        if (run.error().message.find("removed by retention") != std::string::npos)
+          return one_line(run.error().message) + "\n" + page;
         return page.empty() ? asked->workflow_id + " has never run and has no time triggers\n"
                             : page;
       },
