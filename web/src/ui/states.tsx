@@ -1,5 +1,5 @@
 import type { UseQueryResult } from '@tanstack/react-query';
-import type { ReactNode } from 'react';
+import { useState, type ReactNode } from 'react';
 import { ApiError } from '../api/client';
 
 /** Says what would be here, and how it gets there. */
@@ -60,12 +60,15 @@ export function Loaded<T>({
   query: UseQueryResult<T>;
   children: (data: T) => ReactNode;
 }) {
+  // A query without data forgets its error while it tries again, which would flicker.
+  const [error, setError] = useState(query.error);
+  if (query.error && query.error !== error) setError(query.error);
   const gone = query.error instanceof ApiError && query.error.status === 404;
   if (query.data !== undefined && !gone) return children(query.data);
-  if (!query.error) return <Loading />;
+  if (!error || !query.errorUpdateCount) return <Loading />;
   return (
     <div className="pad">
-      <ErrorNote error={query.error} retry={() => void query.refetch()} />
+      <ErrorNote error={error} retry={() => void query.refetch()} />
     </div>
   );
 }
