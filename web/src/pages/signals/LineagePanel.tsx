@@ -1,11 +1,12 @@
 import { Icon } from '../../frame/Icon';
+import { valueText } from '../../lib/json';
 import { signalHref, workflowHref } from '../../lib/links';
 import { statusOf } from '../../lib/status';
 import { Graph, type GraphNode } from '../../ui/Graph';
 import { Panel } from '../../ui/Panel';
 import { Empty } from '../../ui/states';
 import { Glyph } from '../../ui/status';
-import { paramsText, shortTime, standing, type Lineage, type LineageNode } from './lineage';
+import { shortTime, standing, type Lineage, type LineageNode } from './lineage';
 
 function box(node: LineageNode, { focus, nodes, edges }: Lineage): GraphNode {
   const { id, name, last_event, last_run } = node;
@@ -23,7 +24,9 @@ function box(node: LineageNode, { focus, nodes, edges }: Lineage): GraphNode {
       className: `sig ${me}`,
       href: signalHref(name),
       icon: <Icon name="signal" />,
-      detail: last_event ? paramsText(last_event) : 'no event yet',
+      detail: last_event
+        ? Object.values(last_event.params).map(valueText).join(', ')
+        : 'no event yet',
     };
   const { status, words } = standing(node, edges);
   return {
