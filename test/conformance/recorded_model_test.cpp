@@ -121,7 +121,9 @@ void check_refusal(const exchange& x) {
   if (x.message.find("Validation failure") == std::string::npos || x.errors.empty())
     return;
   REQUIRE((read || !read.error().details.empty()));
-  auto found = read ? violations(*read) : read.error().details;
+  limits of_maestro;
+  of_maestro.foreach_concurrency_max = 500;
+  auto found = read ? violations(*read, of_maestro) : read.error().details;
   CHECK(ours_to_check(found) == ours_to_check(x.errors));
 }
 
