@@ -31,7 +31,7 @@ std::optional<ordered_map<model::raw_json>> payload_of(const model::signal_creat
   return out;
 }
 
-/// Maestro cuts 1.9 to 1, which would wake the steps that wait for 1.
+/// Maestro cuts 1.9 to 1, which wakes the steps that wait for 1. Its clients keep that.
 std::optional<error> refuse_fractions(const request& asked) {
   if (asked.body.find_first_of(".-") == std::string::npos)
     return std::nullopt;
@@ -47,7 +47,7 @@ std::optional<error> refuse_fractions(const request& asked) {
   return std::nullopt;
 }
 
-void announce(const api_deps& deps, const request& asked, const responder& to) {
+void announce(const api_deps& deps, const request& asked, responder to) {
   auto body = read_body<model::signal_create_request>(asked, "SignalCreateRequest");
   if (!body)
     return to(to_response(body.error()));
@@ -57,8 +57,18 @@ void announce(const api_deps& deps, const request& asked, const responder& to) {
     return to(to_response({ec::bad_request, "signal [" + body->name + "] has "
                                               + std::to_string(size) + " bytes, more than "
                                               + std::to_string(deps.limits.definition_max_bytes)}));
-  if (const auto refused = refuse_fractions(asked))
-    return to(to_response(*refused));
+  param_reader read{asked};
+  const auto strict = read.flag("strict", asks_for_problems(asked.accept));
+  if (read.refusal())
+    return to(*read.refusal());
+  if (const auto refused = refuse_fractions(asked)) {
+    if (strict)
+      return to(to_response(*refused));
+    to = to.adding([](response& x) {
+      x.headers.emplace_back("Warning",
+                             R"(299 - "decimals of params are cut off; strict=true refuses them")");
+    });
+  }
   engine::announce_signal order;
   order.request = deps.make_uuid();
   order.what.name = body->name;

@@ -100,13 +100,14 @@ def test_other_clients_get_the_errors_of_maestro(node, accept):
     assert node.call("GET", "/workflows/nope/overview", headers={"Accept": accept}).json["status"] == "NOT_FOUND"
 
 
-def test_a_signal_with_decimals_is_refused_and_not_cut(node):
-    for number in ("1.9", "5e-1"):
-        answer = node.call("POST", "/signals", f'{{"name": "y", "params": {{"rate": {number}}}}}')
+def test_decimals_of_a_signal_are_refused_or_cut_with_a_warning(node):
+    for number, query, headers in (("1.9", "?strict=true", {}), ("5e-1", "", PROBLEMS)):
+        answer = node.call("POST", "/signals" + query, f'{{"name": "y", "params": {{"rate": {number}}}}}', headers)
         assert answer.status == 400
-        assert "[rate]" in answer.json["message"]
-    whole = node.ok("POST", "/signals", {"name": "y", "params": {"rate": 2.0, "text": "1.9"}})
+        assert b"[rate]" in answer.body
+    whole = node.ok("POST", "/signals?strict=true", {"name": "y", "params": {"rate": 2.0, "text": "1.9"}})
     assert (whole["seq_id"], whole["params"]) == (1, {"rate": 2, "text": "1.9"})
+    assert "cut off" in node.call("POST", "/signals", {"name": "y", "params": {"rate": 1.9}}).headers["Warning"]
 
 
 def test_the_example_of_the_manual_gives_the_result_that_it_shows(node):

@@ -8,6 +8,7 @@ import socket
 import subprocess
 import sys
 import time
+from typing import Any
 
 # Nothing happened, or it may be asked again.
 RETRY_STATUS = {429, 500, 502, 503, 504}
@@ -33,11 +34,12 @@ def loopback_seats(count):
 
 
 class Node:
-    def __init__(self, program, folder, seat, more):
+    def __init__(self, program, folder, seat, more) -> None:
         self.program, self.folder, self.seat, self.more = program, folder, seat, more
-        self.process, self.address = None, None
+        self.process: Any = None
+        self.address: Any = None
 
-    def start(self):
+    def start(self) -> None:
         seat = self.seat
         self.process = subprocess.Popen(
             [*seat.prefix, self.program, "--data", self.folder, "--http", seat.http,
@@ -49,7 +51,7 @@ class Node:
             raise RuntimeError(f"a node did not start; see {self.folder}.log")
         self.address = line.split()[1].removeprefix("http=")
 
-    def kill(self):
+    def kill(self) -> None:
         self.process.send_signal(signal.SIGKILL)
         self.process.wait()
         self.process.stdout.close()
@@ -58,7 +60,7 @@ class Node:
     def address_if_up(self):
         return self.address if self.process else None
 
-    def call(self, method, path, body=None, kind="application/json", patience=15):
+    def call(self, method, path, body=None, kind="application/json", patience=15) -> tuple[int, bytes]:
         link = http.client.HTTPConnection(self.address, timeout=patience)
         try:
             link.request(method, path, body, {"user": "bench", "Content-Type": kind})
