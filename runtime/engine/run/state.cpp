@@ -1,5 +1,6 @@
 #include "runtime/engine/step/state.hpp"
 
+#include "runtime/base/invariant.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
