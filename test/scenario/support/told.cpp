@@ -191,7 +191,8 @@ std::size_t world::row_count() const {
   std::size_t n = 0;
   for (auto& x : shards())
     n += x.items.size();
-  return n;
+  // The census belongs to its shard, not to a workflow.
+  return n - rows_of('1');
 }
 
 std::size_t world::rows_of(char table) const {
