@@ -107,26 +107,23 @@ void resource_watch::look_at_disk() {
     log::info("disk-has-room-again");
   const auto tight = has_less_than(space.free_bytes, tight_reserves * reserve_bytes_)
                      || has_less_than(space.free_inodes, tight_reserves * reserve_inodes(space));
-  if (tight && !shortage_)
+  // The ballast takes at most half of what is left above the reserve.
+  const auto files = 2 * (ballast_files_max - ballast_files_);
+  if (tight && !has_less_than(space.free_bytes, reserve_bytes_ + files * ballast_file_bytes())
+      && !has_less_than(space.free_inodes, reserve_inodes(space) + files))
     fill_ballast();
 }
 
-/// The ballast is a part of the reserve, so it counts as free.
 std::optional<error> resource_watch::shortage_of(const disk_space& space) const {
   const auto full = [&](std::uint64_t left, std::uint64_t needed, const std::string& measure) {
     return error{ec::disk_full, "disk full: " + std::to_string(left) + measure + " free of folder "
                                   + data_.string() + ", " + std::to_string(needed) + measure
                                   + " needed; free some space, writing goes on by itself then"};
   };
-  if (space.free_bytes)
-    if (const auto left = *space.free_bytes + ballast_files_ * ballast_file_bytes();
-        left < reserve_bytes_)
-      return full(left / one_mib, (reserve_bytes_ + one_mib - 1) / one_mib, " MB");
-  if (space.free_inodes) {
-    const auto needed = std::max(reserve_inodes(space), 2 * ballast_files_max);
-    if (const auto left = *space.free_inodes + ballast_files_; left < needed)
-      return full(left, needed, " inodes");
-  }
+  if (has_less_than(space.free_bytes, reserve_bytes_))
+    return full(*space.free_bytes / one_mib, (reserve_bytes_ + one_mib - 1) / one_mib, " MB");
+  if (has_less_than(space.free_inodes, reserve_inodes(space)))
+    return full(*space.free_inodes, reserve_inodes(space), " inodes");
   return std::nullopt;
 }
 
