@@ -56,8 +56,11 @@ const clickToContent = (page: Page, href: string, content: string[]) =>
       while (
         !content.every((x) => document.querySelector(x)) ||
         document.querySelector('[aria-busy=true]')
-      )
+      ) {
+        if (performance.now() - begin > 20_000)
+          throw new Error(`${href} shows no content. Has the loop ended already?`);
         await new Promise(requestAnimationFrame);
+      }
       await new Promise((painted) => setTimeout(painted));
       return performance.now() - begin;
     },
