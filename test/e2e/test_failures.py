@@ -122,3 +122,49 @@ def test_a_push_refuses_unusable_failure_rules(node, step, cause):
     answer = node.call("POST", "/workflows", {"properties": {"owner": "ana"}, "workflow": {"id": "no", "steps": steps}})
     assert answer.status == 400
     assert cause in answer.body.decode()
+
+
+@pytest.mark.parametrize("name", ["direct", "queued"])
+def test_on_failure_hears_of_params_that_cannot_be_evaluated(node, name):
+    text = workflow(name, """
+  "!share<long>": 1 / 0
+  channel: ops
+  on_failure:
+    job: {type: shell, script: 'echo "$channel ${run_message}"'}
+  jobs:
+    - job: {id: a, type: shell, script: echo $share}
+""")
+    node.push(text)
+    if name == "queued":
+        node.tutti("pause", name)
+    node.ok("POST", f"/workflows/{name}/versions/latest/actions/start",
+            {"initiator": {"type": "MANUAL"}, "persist_failed_run": True})
+    if name == "queued":
+        node.tutti("resume", name)
+    progress = ended(node, name)
+    assert progress["status"] == "FAILED"
+    assert [x["status"] for x in progress["steps"]] == ["NOT_CREATED", "SUCCEEDED"]
+    said = printed(node, name, "on_failure")
+    assert said.startswith(f"ops {name}/1 FAILED: ")
+    assert "[share]" in said
+    node.push(text.replace("1 / 0", "6 / 2"))
+    node.tutti("restart", name, 1, "--version", "latest")
+    assert ended(node, name, 2)["status"] == "SUCCEEDED"
+    assert printed(node, name, "a") == "3"
+
+
+def test_a_step_that_a_version_adds_is_a_gap_in_kept_iterations(node):
+    text = workflow("grown", """
+  jobs:
+    - foreach:
+        id: f
+        loop_params: {d: [1, 2, 3]}
+        jobs:
+          - job: {id: old, type: noop, "!x<long>": 6 / (d - 3)}
+    - job: {id: z, type: shell, "!v<array<long>>": "params.getFromForeach('f', 'old', 'x')", script: echo $v}
+""")
+    node.run(text, code=1)
+    node.push(text.replace("old", "added").replace("d - 3", "d"))
+    node.tutti("restart", "grown", 1, "--version", "latest")
+    ended(node, "grown", 2)
+    assert printed(node, "grown", "z") == "[2]"

@@ -121,6 +121,23 @@ private:
   params::run_functions functions_;
 };
 
+/// Evaluates what can be evaluated of a run that cannot begin: its hook may need an address.
+void evaluate_for_hooks(model::param_map& merged, const params::workflow_inputs& in, time_ms now) {
+  // Each failure may repeat an expensive expression.
+  auto failures_left = 20;
+  auto made = merged;
+  params::surroundings names;
+  names.instance = &in.instance;
+  names.host = in.host;
+  names.evaluator = in.evaluator ? in.evaluator : &params::basic_evaluator();
+  names.now = now;
+  for (const auto& x : merged)
+    if (failures_left > 0 && !params::evaluation{made, names}.resolve(x.first))
+      --failures_left;
+  if (params::check_size(made, "workflow", in.instance.workflow_id, in.size_max))
+    merged = std::move(made);
+}
+
 } // namespace
 
 result<run_spec> outline_run(const start_inputs& in, const surroundings& around) {
@@ -175,6 +192,11 @@ status evaluate_run(run_spec& spec, const start_inputs& in, const surroundings& 
       spec.params = std::move(*merged);
     else if (in.definition->params)
       spec.params = *in.definition->params;
+    const auto& steps = in.definition->steps;
+    if (in.request->request.persist_failed_run
+        && std::any_of(steps.begin(), steps.end(),
+                       [](const auto& x) { return x.runs_on == model::run_result::failure; }))
+      evaluate_for_hooks(spec.params, inputs, around.now);
     return as_clients_know(made.error());
   }
   spec.params = std::move(*made);

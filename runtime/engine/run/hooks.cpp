@@ -58,7 +58,8 @@ void run_processor::start_hooks() {
     request.hook_params = hook_params(overall);
     send_start(at, std::move(request));
   }
-  if (state.verdict || mem_.running == 0)
+  const auto timer_was_set = state.verdict && (state.timeout_due != 0 || state.ending);
+  if (timer_was_set || mem_.running == 0)
     return;
   state.verdict = own;
   state.ending.reset();
@@ -93,7 +94,11 @@ model::param_map run_processor::hook_params(run_status overall) const {
   auto sentence = mem_.id.workflow_id + "/" + std::to_string(mem_.id.instance_id) + " "
                   + std::string{to_string(overall)};
   if (!step_id.empty())
-    sentence += " at step " + step_id + ": " + why;
+    sentence += " at step " + step_id;
+  else if (overall != run_status::succeeded)
+    why = mem_.state.ended_by;
+  if (!why.empty())
+    sentence += ": " + why;
   return {{"run_status", quotable_param(to_string(overall))},
           {"failed_step", quotable_param(step_id)},
           {"failure_message", quotable_param(why)},

@@ -2,6 +2,7 @@
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/processor.hpp"
 #include "runtime/engine/run/progress.hpp"
+#include "runtime/engine/step/failure.hpp"
 
 #include <algorithm>
 
@@ -48,6 +49,14 @@ status run_processor::on(const create_run& x) {
     out_.at_rest = true;
     return unit{};
   }
+  // The result is fixed, so only its hooks run.
+  if (x.failure) {
+    step_state start;
+    start.timeline.push_back(*x.failure);
+    mem_.state.ended_by = failure_text(start);
+    mem_.state.verdict = run_status::failed;
+    model::append_timeline(mem_.state.timeline, *x.failure);
+  }
   if (x.launch)
     begin();
   else
@@ -71,7 +80,7 @@ void run_processor::begin() {
   auto& spec = mem_.run->spec;
   // The workflow may be led by another node, whose clock is ahead.
   mem_.state.start_time = std::max(ctx_.now, spec.create_time);
-  if (!spec.iteration) {
+  if (!spec.iteration && !mem_.state.verdict) {
     note(model::log_level::info, "Workflow instance is dequeued.");
     // Iterations have no timeout of their own: their loop's run has one.
     mem_.state.timeout_due = ctx_.now

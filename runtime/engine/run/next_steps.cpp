@@ -6,7 +6,7 @@ namespace tutti::engine {
 using model::step_status;
 
 void run_processor::start_all_ready() {
-  for (std::size_t i = 0; i < mem_.steps.size(); ++i)
+  for (std::size_t i = 0; i < mem_.steps.size() && !mem_.state.verdict; ++i)
     if (mem_.steps[i].in_dag && mem_.steps[i].parents_left == 0 && !mem_.steps[i].dormant)
       start_ready(i);
   end_if_done();

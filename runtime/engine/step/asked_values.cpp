@@ -173,6 +173,10 @@ values_of_part(const std::string& inline_id, std::uint64_t ended,
       value = loop_param_of(step, what.param, loops, reader);
     if (!value)
       return value.error();
+    // An iteration that a restart has kept never ran a step that the new version adds.
+    if (!value->evaluated_result && step.run_id != run
+        && loops.at(step.run_id)->body->position(step.step_id) == compiled_workflow::npos)
+      value->meta.set(gap_key, "true");
     out.push_back(std::move(*value));
   }
   return out;

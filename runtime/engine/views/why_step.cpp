@@ -104,7 +104,8 @@ private:
 
   bool will_not_run(std::size_t at) const {
     return view_.state.launched && !is_terminal(view_.state.status)
-           && (view_.state.ending || blockers_[at] != compiled_workflow::npos);
+           && (view_.state.ending || view_.state.verdict
+               || blockers_[at] != compiled_workflow::npos);
   }
 
   void blocked(reason& out, std::size_t at) const {

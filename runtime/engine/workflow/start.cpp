@@ -198,7 +198,8 @@ void workflow_processor::free_tags_above(const run_spec& queued) {
     send(permits_entity(), return_permits{std::move(step), tags});
 }
 
-/// A run that cannot begin is kept as failed, whatever the run strategy.
+/// A run that cannot begin is kept as failed, whatever the run strategy. With `on_failure` it takes
+/// its turn first, which bounds the hooks that run at a time; it displaces no other run.
 status workflow_processor::admit_failed(run_spec spec, const model::initiator& by,
                                         const error& why) {
   complete(spec, ctx_.now);
@@ -207,12 +208,21 @@ status workflow_processor::admit_failed(run_spec spec, const model::initiator& b
     return definition.error();
   auto summary = summary_for(spec);
   plan_run(summary, spec, mem_.state, (*definition)->workflow);
-  summary.status = run_status::failed;
-  summary.end_time = ctx_.now;
+  create_run order;
+  const auto& steps = (*definition)->workflow.steps;
+  if (std::none_of(steps.begin(), steps.end(),
+                   [](const auto& x) { return x.runs_on == model::run_result::failure; })) {
+    order.ended_as = summary.status = run_status::failed;
+    summary.end_time = ctx_.now;
+  } else if (mem_.queue.empty() && free_slots() > 0) {
+    order.launch = true;
+  } else {
+    summary.queued = true;
+    summary.after_stop = mem_.state.stops ? mem_.state.last_stop_number : 0;
+    summary.spec_bytes = std::ssize(model::encode(spec));
+  }
   record_admission({spec.instance_id, spec.run_id}, std::move(summary));
   answer_started(spec, start_status::created, by);
-  create_run order;
-  order.ended_as = run_status::failed;
   order.failure = failure_event(why, "Failed to start the workflow instance", ctx_.now);
   return send_create(std::move(spec), std::move(order));
 }
