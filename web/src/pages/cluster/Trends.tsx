@@ -19,9 +19,9 @@ const TRENDS = [
     note: '99 of 100',
     format: duration,
   },
-  { title: 'Steps begun', name: 'steps', member: 'count', note: 'in all', format: count },
+  { title: 'Steps ended', name: 'steps', member: 'count', note: 'in all', format: count },
   {
-    title: 'Steps that wait',
+    title: 'Steps without a slot',
     name: 'waiting_steps',
     member: 'max',
     note: 'at most',
