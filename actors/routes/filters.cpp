@@ -2,11 +2,11 @@
 
 #include "config/options/nearest.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/model/durations.hpp"
 
 #include <algorithm>
 #include <charconv>
 #include <chrono>
-#include <map>
 
 namespace tutti::http {
 
@@ -24,21 +24,10 @@ std::optional<std::int64_t> filter_number(std::string_view text) {
 
 /// `90s`, `15min`, `1h30m`.
 std::optional<std::int64_t> filter_duration(std::string_view text) {
-  static const std::map<std::string, std::int64_t> units{{"ms", 1},         {"s", 1000},
-                                                         {"m", 60'000},     {"min", 60'000},
-                                                         {"h", 3'600'000},  {"d", 86'400'000},
-                                                         {"w", 604'800'000}};
-  std::int64_t sum = 0;
-  while (!text.empty()) {
-    const auto digits = digits_at(text, 0);
-    const auto word = text.substr(digits, text.find_first_of("0123456789", digits) - digits);
-    const auto found = units.find(lower(trimmed(word)));
-    if (digits == 0 || digits > 9 || found == units.end())
-      return std::nullopt;
-    sum = std::min(sum + *filter_number(text.substr(0, digits)) * found->second, far_future_ms);
-    text.remove_prefix(digits + word.size());
-  }
-  return sum;
+  const auto ms = model::whole_duration_ms(text);
+  if (!ms || text.find_first_not_of("0123456789. ") == std::string_view::npos)
+    return std::nullopt;
+  return std::min(*ms, far_future_ms);
 }
 
 /// Takes the fields of an ISO 8601 time from the front of a text.

@@ -180,10 +180,14 @@ void read_hook(const entry& hook, const node& x, const path& where, reading& in,
     return steps.push_back(hook_step(hook, x, where, in));
   if (std::none_of(x.entries.begin(), x.entries.end(), is_channel))
     in.out.add(x.at, where, "expected a map with webhook, chat, mail or job");
-  refuse_other_keys(x, hook_words, where, in.out);
+  const auto only_job = x.find("job") && std::ranges::count_if(x.entries, is_channel) == 1;
+  if (!only_job)
+    refuse_other_keys(x, hook_words, where, in.out);
   for (const auto& item : x.entries) {
     const path here{where, item.key.text};
-    if (item.key.text == "job" && item.value.kind != node_kind::map)
+    if (only_job && !is_channel(item))
+      in.out.add(item.key.at, here, "found a key beside job; indent the keys of the job below it");
+    else if (item.key.text == "job" && item.value.kind != node_kind::map)
       member_reader{item, here, in.out}.wrong(
         "the job itself, such as {type: shell, script: ./clean-up}");
     else if (is_channel(item))

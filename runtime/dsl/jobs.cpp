@@ -1,5 +1,6 @@
 #include "runtime/dsl/jobs.hpp"
 
+#include "runtime/base/text.hpp"
 #include "runtime/dsl/job_keys.hpp"
 #include "runtime/dsl/json_members.hpp"
 #include "runtime/dsl/keys.hpp"
@@ -133,6 +134,9 @@ std::optional<model::parsable_long> read_time(const entry& item, const path& whe
   const auto in_part = model::duration_ms(time);
   if (model::has_reference(time) || !in_part)
     return time;
+  if (const auto n = digits_at(*text, 0); n > 0 && text->substr(n) == "M")
+    out.hint(item.at(), where,
+             quoted(*text) + " is read as minutes; for months write days, such as 30d");
   if (const auto whole = model::whole_duration_ms(*text))
     return *whole == *in_part ? time : model::parsable_long{model::duration_words(*whole)};
   const std::string advice = "seconds, or a text such as 90s, 5min, 1.5h, 1d2h";

@@ -36,6 +36,20 @@ std::optional<T> read_as_json(const node& x, const path& where, report& out) {
   return std::nullopt;
 }
 
+/// Whether a value has only the words of a key, as `retry: {backoff: linear}` has.
+bool is_unreadable(const shaped_key& key, const entry& item, const node& map, const reading& in) {
+  report trial;
+  const model::param_map none;
+  reading aside{trial, in.find_template};
+  aside.workflow_params = &none;
+  std::vector<model::step> steps;
+  if (key.home == member_home::hooks)
+    read_hooks(item, path{key.name}, aside, steps);
+  else if (key.read)
+    key.read(item.value, path{key.name}, {.in = aside, .map = map, .params = none});
+  return !trial.empty() || (key.read && !trial.hints().empty());
+}
+
 } // namespace
 
 bool json_members::take(const entry& item, param_collector& params) {
@@ -48,9 +62,15 @@ bool json_members::take(const entry& item, param_collector& params) {
       params.add_ready(*std::move(all), item, where_);
     return true;
   }
-  taken_.emplace_back(key, &item);
-  if (is_param_too(item))
+  const auto param = is_param_too(item);
+  if (param)
     params.add(item, where_);
+  if (param && is_unreadable(*key, item, map_, in_))
+    in_.out.hint(item.key.at, path{where_, key->name},
+                 "with this value it is only a param; as a key it takes "
+                   + std::string{key->example});
+  else
+    taken_.emplace_back(key, &item);
   return true;
 }
 

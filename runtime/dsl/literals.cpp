@@ -216,7 +216,9 @@ std::optional<typed_value> read_literal(const entry& item, const param_key& key,
     out.add(item.at(), where, mismatch(item, key, found->type));
     return std::nullopt;
   }
-  if (found && !key.type) {
+  // A type says that no text is meant, but not that 010 is meant to be 8.
+  if (found
+      && (!key.type || key.type == param_type::integer || key.type == param_type::long_array)) {
     auto said = hint_at_spelling(item.value, where, out);
     for (std::size_t i = 0; i < item.value.items.size() && !said; ++i)
       said = hint_at_spelling(item.value.items[i], path{where, i}, out);

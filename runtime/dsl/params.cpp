@@ -107,7 +107,9 @@ bool read_array_reference(const node& value, const param_key& key, model::param&
     return false;
   if (key.type && !is_array(*key.type))
     return false;
-  x.expression = reference_expression(value.text);
+  const auto& text = value.text;
+  const auto bare = text.starts_with('$') && text.find_first_of("{.-@") == word::npos;
+  x.expression = reference_expression(bare ? "${" + text.substr(1) + "}" : text);
   x.type = key.type.value_or(param_type::long_array);
   return x.expression.has_value();
 }

@@ -228,3 +228,36 @@ def test_an_editor_learns_mistakes_hints_and_changes_with_their_places(node):
     assert len(changed["warnings"]) == 1
     assert check(workflow("edited", "timeout: 500d"))["errors"][0]["line"] == 4
     assert node.get("/schemas/workflow") == json.loads(node.tutti("schema").stdout)
+
+
+def test_a_loop_walks_over_a_reference_without_braces(node):
+    loop = "{id: l, loop_params: {x: $xs}, jobs: [job: {id: b, type: shell, script: echo $x}]}"
+    node.run(workflow("bare", "xs: [0.5, 1.5]") + f"    - foreach: {loop}\n")
+    assert node.tutti("logs", "bare", 1, "l[2]", "b").stdout == "1.5\n"
+
+
+@pytest.mark.parametrize(("keys", "code", "said"), [
+    ("day<long>: 010", 0, "read as 8"), ("days<array<long>>: [1, 010]", 0, "read as 8"),
+    ("schedule: [{every: 6M}]", 0, "read as minutes"),
+    ("on_failure: {job: {type: noop}, timeout: 5s}", 4, "beside job")])
+def test_what_would_not_mean_what_it_says_is_named(node, keys, code, said):
+    assert said in node.tutti("convert", node.file(workflow("named", keys)), code=code).stderr
+
+
+@pytest.mark.parametrize(("name", "value"), [("schedule", '{"every":"day"}'), ("on_failure", '{"webhook":"none"}')])
+def test_a_param_that_is_read_and_only_resembles_a_key_stays_a_param(node, name, value):
+    node.run(workflow("resembles", f"{name}: {value}", f"echo '${name}'"))
+    assert printed(node, "resembles") == value
+
+
+def test_a_given_param_that_would_change_nothing_gets_a_hint(node):
+    done = node.run(workflow("unused", "year: 2020") + "        rate: 1\n", "-p", "rate=2")
+    assert "step 'a' keeps its own value of rate" in done.stderr
+    done = node.tutti("backfill", "unused", "--from", "2020-01-01", "--to", "2020-01-01", "--dry-run", "-p", "yaer=1")
+    assert "no param 'yaer'" in done.stderr
+
+
+def test_filters_take_the_times_that_yaml_takes(node):
+    node.run(workflow("recent"))
+    for since in ["1.5h", "2 days"]:
+        assert "SUCCEEDED" in node.tutti("runs", "recent", "--since", since).stdout

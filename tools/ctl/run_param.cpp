@@ -148,6 +148,20 @@ void add_params_of_step(const json_value& level, const std::string& step_id, jso
     }
 }
 
+/// The id of a step whose own param of this name takes nothing from that of the run, or empty.
+std::string step_that_hides(const json_value& level, const std::string& name) {
+  for (const auto& wrapped : elements_of(level, "steps"))
+    for (const auto* kind : {"step", "foreach", "while", "subworkflow", "template"}) {
+      const auto& step = member(wrapped, kind);
+      const auto& own = member(member(member(step, "params"), name), "value");
+      if (!own.is_null() && model::to_text(own).find('$') == std::string::npos)
+        return text_of(step, "id");
+      if (auto id = step_that_hides(step, name); !id.empty())
+        return id;
+    }
+  return {};
+}
+
 } // namespace
 
 result<json::object> read_param(std::string_view text, const json_value& declared) {
@@ -225,8 +239,11 @@ std::vector<std::string> param_hints(const json_value& workflow, const json::obj
     const std::string name{x.key()};
     if (workflow.is_null() || std::find(known.begin(), known.end(), name) != known.end())
       continue;
-    if (auto guess = config::did_you_mean(name, known);
-        !guess.empty() || whole.find(name) == std::string::npos)
+    if (const auto id = step_that_hides(workflow, name); !id.empty())
+      out.push_back(
+        ("-p sets params of the workflow; step '" + id + "' keeps its own value of ").append(name));
+    else if (auto guess = config::did_you_mean(name, known);
+             !guess.empty() || whole.find(name) == std::string::npos)
       out.push_back(("the workflow has no param '" + name + "', so it is a new one").append(guess));
   }
   return out;

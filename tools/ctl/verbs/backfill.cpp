@@ -1,4 +1,5 @@
 #include "tools/ctl/run_param.hpp"
+#include "tools/ctl/text.hpp"
 #include "tools/ctl/verbs/iterations.hpp"
 
 #include <chrono>
@@ -54,10 +55,12 @@ result<boost::json::object> backfill_body(const invocation& call) {
     if (given.has(name))
       body[name] = given.text(name);
   if (given.has("param")) {
-    auto values = read_params(given.all("param"),
-                              declared_params(call.link(), given.words.front(), "default"));
+    const auto workflow = stored_workflow(call.link(), given.words.front(), "default");
+    auto values = read_params(given.all("param"), object_of(workflow, "params"));
     if (!values)
       return values.error();
+    for (const auto& x : param_hints(workflow, *values))
+      call.err() << printable(given.words.front() + ": hint: " + x) << "\n";
     body["run_params"] = std::move(*values);
   }
   return body;
