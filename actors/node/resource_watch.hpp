@@ -24,7 +24,7 @@ std::int64_t resident_bytes();
 
 /// Looks at disk and memory when it is asked, at most every few milliseconds.
 ///
-/// When the disk gets tight, half of the reserve is held in ballast files, where other programs
+/// When the disk gets tight, some space is set aside in ballast files, where other programs
 /// cannot take it. The first half of the ballast goes when the store stops for lack of space, the
 /// rest only for a start of the node or for a client who cleans up.
 class resource_watch final : public node_resources {
