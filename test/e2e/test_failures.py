@@ -127,7 +127,8 @@ def test_a_push_refuses_unusable_failure_rules(node, step, cause):
 @pytest.mark.parametrize("name", ["direct", "queued"])
 def test_on_failure_hears_of_params_that_cannot_be_evaluated(node, name):
     text = workflow(name, """
-  "!share<long>": 1 / 0
+  parts: 1
+  "!share<long>": 1 / parts
   channel: ops
   on_failure:
     job: {type: shell, script: 'echo "$channel ${run_message}"'}
@@ -138,7 +139,8 @@ def test_on_failure_hears_of_params_that_cannot_be_evaluated(node, name):
     if name == "queued":
         node.tutti("pause", name)
     node.ok("POST", f"/workflows/{name}/versions/latest/actions/start",
-            {"initiator": {"type": "MANUAL"}, "persist_failed_run": True})
+            {"initiator": {"type": "MANUAL"}, "persist_failed_run": True,
+             "run_params": {"parts": {"type": "LONG", "value": 0}}})
     if name == "queued":
         node.tutti("resume", name)
     progress = ended(node, name)
@@ -146,8 +148,8 @@ def test_on_failure_hears_of_params_that_cannot_be_evaluated(node, name):
     assert [x["status"] for x in progress["steps"]] == ["NOT_CREATED", "SUCCEEDED"]
     said = printed(node, name, "on_failure")
     assert said.startswith(f"ops {name}/1 FAILED: ")
-    assert "[share]" in said
-    node.push(text.replace("1 / 0", "6 / 2"))
+    assert "[1 / parts]" in said
+    node.push(text.replace("1 / parts", "3 + parts"))
     node.tutti("restart", name, 1, "--version", "latest")
     assert ended(node, name, 2)["status"] == "SUCCEEDED"
     assert printed(node, name, "a") == "3"
