@@ -22,6 +22,7 @@ import type { Durations, Failures, Loop } from './types';
 import { useLoop } from './useLoop';
 
 const RENEW_MS = 2000;
+const QUICK_TO_DRAW = 50_000;
 /** Durations and causes cost the server a row for 64 iterations, so a large loop asks less often. */
 const scanEveryMs = (total: number) => RENEW_MS + Math.round(total / 50_000) * 1000;
 
@@ -48,7 +49,7 @@ function useNewerVersion({ place }: StepView, wanted: boolean) {
 export default function LoopPage(view: StepView) {
   const { place, run, step } = view;
   const route = stepPath(run, step.step_id);
-  const { query, pace } = useLoop(route, step.attempt);
+  const { query, pace, settled } = useLoop(route, step.attempt);
   const url = useUrlQuery();
   const flags = ['status', 'cause', 'where', 'sort'].map(
     (name) => url[name] && `--${name}=${url[name]}`,
@@ -80,7 +81,7 @@ export default function LoopPage(view: StepView) {
           loop.total ? (
             <>
               <Progress loop={loop} pace={pace} />
-              <Iterations loop={loop} target={target} />
+              <Iterations loop={loop} settled={settled} target={target} />
             </>
           ) : (
             <Empty title="This loop has no iterations">
@@ -148,12 +149,23 @@ function Title({
   );
 }
 
-function Iterations({ loop, target }: { loop: Loop; target: RetryTarget }) {
+function Iterations({
+  loop,
+  settled,
+  target,
+}: {
+  settled: boolean;
+  loop: Loop;
+  target: RetryTarget;
+}) {
   const { route, place } = target;
   const { cause } = useUrlQuery();
   const [hovered, setHovered] = useState<string>();
   const everyMs = !hasEnded(loop.status) && scanEveryMs(loop.total);
-  const took = useApi<Durations>(`${route}/iterations/durations`, { live: false, everyMs }).data;
+  const took = useApi<Durations>(
+    (settled || loop.total < QUICK_TO_DRAW) && `${route}/iterations/durations`,
+    { live: false, everyMs },
+  ).data;
   const failures = useApi<Failures>(`${route}/failures`, {
     live: false,
     everyMs: everyMs && Math.max(RENEW_MS, everyMs / 4),

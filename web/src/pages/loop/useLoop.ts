@@ -3,11 +3,13 @@ import { useRef, useState } from 'react';
 import { get } from '../../api/client';
 import { useStream } from '../../api/live';
 import { queryClient } from '../../api/queries';
+import { useDebounced } from '../../lib/hooks';
 import { hasEnded } from '../../lib/status';
 import { unpack, withRanges, type Ranges } from './cells';
 import type { Counts, Loop } from './types';
 
 const RATES_KEPT = 120;
+const SETTLE_MS = 400;
 
 export interface Pace {
   rates: number[];
@@ -38,7 +40,9 @@ export function useLoop(route: string, attempt?: number) {
   const update = (change: (loop: Loop) => Partial<Loop>) =>
     queryClient.setQueryData<Loop>(queryKey, (loop) => loop && { ...loop, ...change(loop) });
 
-  useStream(query.data && !hasEnded(query.data.status) && `${route}/iterations/stream`, {
+  // The stream and the durations each draw all cells again, so they wait for the first picture.
+  const settled = useDebounced(!!query.data, SETTLE_MS);
+  useStream(settled && query.data && !hasEnded(query.data.status) && `${route}/iterations/stream`, {
     ranges(ranges: Ranges) {
       if (queryClient.isFetching({ queryKey })) meanwhile.current.push(ranges);
       update(({ cells }) => ({ cells: withRanges(cells, ranges) }));
@@ -52,5 +56,5 @@ export function useLoop(route: string, attempt?: number) {
       setPace((old) => ({ ...old, endTime: end_time })),
     end: () => void queryClient.invalidateQueries(),
   });
-  return { query, pace };
+  return { query, pace, settled };
 }
