@@ -31,7 +31,7 @@ result<workflow_create_request> from_yaml(const api_deps& deps, const request& a
 }
 
 /// `WorkflowCreateResponse`.
-json::value pushed_json(const engine::pushed& x, const std::vector<std::string>& warnings) {
+json::value pushed_json(const engine::pushed& x, const std::vector<std::string>& warnings, const json::array& hints) {
   json::object out;
   out["properties_snapshot"] = model::to_json(x.snapshot);
   out["metadata"] = model::to_json(x.version.metadata);
@@ -48,6 +48,8 @@ json::value pushed_json(const engine::pushed& x, const std::vector<std::string>&
   json::object answer{{"workflow_definition", std::move(out)}};
   if (!warnings.empty())
     answer["warnings"] = json::value_from(warnings);
+  if (!hints.empty())
+    answer["hints"] = hints;
   return answer;
 }
 
@@ -135,21 +137,22 @@ void push(submission& sent, push_verdict verdict) {
     return to(
       json_response(json::object{{"workflow_definition", sent.stored}, {"unchanged", true}}));
   const auto warnings = dsl::dropped_triggers(sent.stored, pushed);
+  const auto hints = placed_sentences(definition_hints(nullptr, sent.hints, {}, *deps.language));
   engine::push_definition order{std::move(sent.body), {}};
   order.author.name = sent.asked.user;
   auto entity = engine::workflow_entity(order.request.workflow.id);
   auto then = behind_triggers(deps, order.request.workflow.id, to);
   deps.ask(std::move(entity), engine::make_message(std::move(order)),
-           [then, to, warnings](result<engine::answer> got) {
+           [then, to, warnings, hints](result<engine::answer> got) {
              if (!got)
                return to(to_response(got.error()));
              auto* x = std::get_if<engine::pushed>(&*got);
              if (!x)
                return to(to_response({ec::internal, "the push was answered by something else"}));
              if (x->is_active && x->version.workflow.signal_triggers)
-               then(json_response(pushed_json(*x, warnings)));
+               then(json_response(pushed_json(*x, warnings, hints)));
              else
-               to(json_response(pushed_json(*x, warnings)));
+               to(json_response(pushed_json(*x, warnings, hints)));
            });
 }
 

@@ -261,3 +261,8 @@ def test_filters_take_the_times_that_yaml_takes(node):
     node.run(workflow("recent"))
     for since in ["1.5h", "2 days"]:
         assert "SUCCEEDED" in node.tutti("runs", "recent", "--since", since).stdout
+
+
+def test_a_push_by_the_route_names_a_value_that_is_read_as_another(node):
+    answer = node.call("POST", "/workflows/yaml", workflow("norway", "country: NO"), YAML)
+    assert "NO is read as false" in answer.text
