@@ -31,7 +31,8 @@ result<workflow_create_request> from_yaml(const api_deps& deps, const request& a
 }
 
 /// `WorkflowCreateResponse`.
-json::value pushed_json(const engine::pushed& x, const std::vector<std::string>& warnings, const json::array& hints) {
+json::value pushed_json(const engine::pushed& x, const std::vector<std::string>& warnings,
+                        const json::array& hints) {
   json::object out;
   out["properties_snapshot"] = model::to_json(x.snapshot);
   out["metadata"] = model::to_json(x.version.metadata);

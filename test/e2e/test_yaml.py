@@ -265,4 +265,4 @@ def test_filters_take_the_times_that_yaml_takes(node):
 
 def test_a_push_by_the_route_names_a_value_that_is_read_as_another(node):
     answer = node.call("POST", "/workflows/yaml", workflow("norway", "country: NO"), YAML)
-    assert "NO is read as false" in answer.text
+    assert b"NO is read as false" in answer.body
