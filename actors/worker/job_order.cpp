@@ -78,6 +78,11 @@ std::vector<std::string> interpreter_of(const job_spec& spec) {
   if (text.starts_with("#!")) {
     std::istringstream line{std::string{text.substr(0, text.find('\n')).substr(2)}};
     words.assign(std::istream_iterator<std::string>{line}, {});
+    // `env -S` splits the rest itself, and knows quotes.
+    if (words.size() > 2 && words[0].ends_with("/env") && words[1] == "-S") {
+      words.resize(2);
+      words[1] = line.str().substr(line.str().find("-S", words[0].size()));
+    }
   }
   if (words.empty())
     words.emplace_back("/bin/sh");

@@ -33,6 +33,11 @@ def test_the_traceback_of_a_python_step_is_shown_with_its_indentation(node):
     assert re.fullmatch(r"[\d-]{10} [\d:]{8}  ValueError.*\n", found)
 
 
+def test_quotes_in_the_first_line_of_a_script_are_left_to_env(node):
+    node.run(workflow("quoted", a='#!/usr/bin/env -S WORDS="a b" sh\r\nprintenv WORDS'))
+    assert node.tutti("logs", "quoted/1/a").stdout == "a b\n"
+
+
 def test_lines_can_be_read_at_once_and_have_their_times(node, tmp_path):
     node.run(workflow("times", a=f"#!{sys.executable}\nimport os, time\nprint('one')\n"
                       f"while not os.path.exists('{tmp_path}/go'): time.sleep(0.02)\ntime.sleep(0.02)\nprint('two')"), "-d")
