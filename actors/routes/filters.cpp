@@ -153,6 +153,8 @@ std::int64_t filter_reader::duration(std::string_view name, std::int64_t fallbac
 
 engine::time_ms filter_reader::time(std::string_view name, engine::time_ms fallback, bool ahead) {
   const auto value = text(name);
+  if (filter_number(value).value_or(0) > 0 && value.size() < 10 && value.size() != 8)
+    refuse(name, value, "a unit, as in 12h or 12d, or a date: a small number alone is ambiguous");
   auto instant = value.empty() ? fallback : filter_instant(value);
   if (const auto span = instant ? std::nullopt : filter_duration(value))
     instant = ahead ? now_ + *span : now_ - *span;

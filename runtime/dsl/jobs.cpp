@@ -7,6 +7,7 @@
 #include "runtime/dsl/near_keys.hpp"
 #include "runtime/model/durations.hpp"
 #include "runtime/model/enum_text.hpp"
+#include "runtime/model/json.hpp"
 
 #include <unordered_set>
 #include <utility>
@@ -58,6 +59,13 @@ std::optional<level_ids> ids_in(const node& jobs) {
   return ids;
 }
 
+/// In YAML `$$` is a dollar for the child too. Without the mark `pass_down` lets it be read again.
+void mark_escaped_dollars(model::param_map& all) {
+  for (auto& [name, x] : all)
+    if (x.literal && model::json_text(model::param_map{{name, x}}).find("$$") != word::npos)
+      x.meta.set("interpolate_once", "true");
+}
+
 } // namespace
 
 std::optional<job> read_item(const node& item, const path& where, reading& in) {
@@ -95,7 +103,10 @@ std::optional<job> read_item(const node& item, const path& where, reading& in) {
     in.out.add(first.at(), here, "found " + describe(first.value) + ", expected a map");
     return std::nullopt;
   }
-  return read_job(*kind, first, here, in);
+  auto made = read_job(*kind, first, here, in);
+  if (*kind == model::step_kind::subworkflow && made.step.params)
+    mark_escaped_dollars(*made.step.params);
+  return made;
 }
 
 std::optional<std::vector<model::tag>> read_tags(const entry& item, const path& where,

@@ -143,8 +143,12 @@ private:
     if (x.params && params.empty() && exact_)
       out_.scalar("job_params", "{}");
     const auto loops = x.kind == step_kind::foreach || x.kind == step_kind::while_;
-    if (x.kind == step_kind::subworkflow)
+    if (x.kind == step_kind::subworkflow) {
+      // The reader sets this mark itself.
+      for (auto& item : params)
+        item.second.meta.erase("interpolate_once");
       take_target(x, params);
+    }
     if (const auto* found = params.find("loop_params"); loops && found && fits_loop_keys(*found)) {
       loop_params(x, *found->literal->as<model::param_map>());
       params.erase("loop_params");

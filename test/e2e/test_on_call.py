@@ -96,7 +96,7 @@ def test_failures_are_listed_with_their_cause_by_owner_tag_and_time(node):
     ("/runs?stauts=failed", "stauts"), ("/runs?status=broken", "broken"), ("/runs?since=2026-02-30", "since"),
     ("/runs?since=3 days ago", "since"), ("/runs?cursor=Y:1", "cursor"), ("/runs?owner=a&owner=b", "owner"),
     ("/workflows?onwer=ana", "onwer"), ("/instances?tag=a&colour=red", "colour"), ("/events?topics=all", "topics"),
-    ("/metrics/history?name=heat", "heat"), ("/lineage", "focus")])
+    ("/metrics/history?name=heat", "heat"), ("/lineage", "focus"), ("/runs?since=12", "ambiguous")])
 def test_a_filter_that_is_not_understood_is_refused_by_name(node, path, named):
     answer = node.call("GET", path.replace(" ", "%20"))
     assert answer.status == 400
