@@ -1,6 +1,7 @@
 #include "runtime/dsl/json_members.hpp"
 
 #include "runtime/dsl/hooks.hpp"
+#include "runtime/dsl/keys.hpp"
 #include "runtime/dsl/places.hpp"
 #include "runtime/dsl/yaml_json.hpp"
 #include "runtime/model/json.hpp"

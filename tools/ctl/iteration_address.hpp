@@ -16,7 +16,7 @@ struct path_part {
 };
 
 struct nested_address {
-  address root;                   ///< without a step
+  address root; ///< without a step
   std::vector<path_part> parts{};
 };
 

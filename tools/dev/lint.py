@@ -90,7 +90,7 @@ def lint_python(files: list[str]) -> list[str]:
     sources = [x for x in files if not x.startswith("test/")]
     calls = [["ruff", "check", "--quiet", "--no-cache", *files]] if files else []
     calls += [["mypy", "--strict", "--no-error-summary", "--ignore-missing-imports", "--follow-imports=silent",
-               "--scripts-are-modules", "--cache-dir=/dev/null", x] for x in sources]
+               "--scripts-are-modules", "--untyped-calls-exclude=nodes", "--cache-dir=/dev/null", x] for x in sources]
     done = [subprocess.run([str(TOOLS / x[0]), *x[1:]], capture_output=True, text=True, check=False) for x in calls]
     return [x.stdout + x.stderr for x in done if x.returncode != 0]
 

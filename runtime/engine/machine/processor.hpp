@@ -40,6 +40,7 @@ protected:
   }
 
   template <class T>
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved
   void write_row(std::string key, const T& value) {
     write_bytes(std::move(key), model::encode(value));
   }

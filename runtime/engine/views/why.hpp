@@ -26,7 +26,7 @@ inline std::string number(std::int64_t n, std::string_view one, std::string_view
   return std::to_string(n) + " " + std::string{n == 1 ? one : many};
 }
 
-inline std::string with_detail(std::string sentence, const std::string& detail) {
+inline std::string with_detail(const std::string& sentence, const std::string& detail) {
   return detail.empty() ? sentence : sentence + ": " + detail;
 }
 
