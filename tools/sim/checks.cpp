@@ -376,7 +376,9 @@ private:
 
   static bool hook_is_due(const model::step& hook, const engine::run_spec& run,
                           model::run_status result) {
-    if (result == model::run_status::stopped || (run.partial && run.start_steps.empty()))
+    // A restart with no step to run has hooks only if it changes the result of the instance.
+    if (result == model::run_status::stopped
+        || (run.start_steps.empty() && run.baseline_status == result))
       return false;
     return (result == model::run_status::succeeded) == (hook.runs_on == model::run_result::success);
   }
