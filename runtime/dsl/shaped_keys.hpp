@@ -28,6 +28,7 @@ enum class member_home : std::uint8_t {
 
 /// A key that Maestro's DSL takes for a param. It is a key only if its value has the right shape,
 /// so documents that use the name for something else keep their meaning.
+// NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding): one small table, ordered for reading
 struct shaped_key {
   std::string_view name{};
   key_scope scope = key_scope::workflow;

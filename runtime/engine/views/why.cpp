@@ -58,7 +58,7 @@ reason ended_run(const run_view& view, const std::vector<step_state>& attempts) 
   auto steps = failed_steps_text(view, attempts);
   auto outside = view.state.ended_by.empty() ? ended_from_outside(view.state.timeline)
                                              : view.state.ended_by;
-  out.message = with_detail(std::move(out.message), outside.empty() ? steps : outside);
+  out.message = with_detail(out.message, outside.empty() ? steps : outside);
   return out;
 }
 
