@@ -7,6 +7,14 @@
 
 namespace tutti::storage {
 
+space_reclaimer::space_reclaimer(rocks_db& at, const rocks_options& options)
+  : at_(at),
+    options_(options) {
+  // The last process may have ended between an erasure and its compaction.
+  if (space_is_scarce())
+    add_erased(1);
+}
+
 space_reclaimer::~space_reclaimer() {
   if (!thread_.joinable())
     return;
@@ -27,8 +35,11 @@ void space_reclaimer::on_written(const std::vector<shard_write>& parts) {
       if (op.what != row_op::kind::put
           && options_.lasting_tables.find(op.key[0]) != std::string::npos)
         ++count;
-  if (count == 0)
-    return;
+  if (count != 0)
+    add_erased(count);
+}
+
+void space_reclaimer::add_erased(std::uint64_t count) {
   const std::lock_guard guard{mutex_};
   erased_ += count;
   if (!thread_.joinable())

@@ -14,7 +14,7 @@ namespace tutti::storage {
 class space_reclaimer {
 public:
   /// Both arguments outlive the reclaimer.
-  space_reclaimer(rocks_db& at, const rocks_options& options) : at_(at), options_(options) {}
+  space_reclaimer(rocks_db& at, const rocks_options& options);
 
   space_reclaimer(const space_reclaimer&) = delete;
   space_reclaimer& operator=(const space_reclaimer&) = delete;
@@ -24,6 +24,7 @@ public:
   void on_written(const std::vector<shard_write>& parts);
 
 private:
+  void add_erased(std::uint64_t count);
   void run();
   bool pause(std::unique_lock<std::mutex>& lock, std::chrono::steady_clock::duration span);
   bool space_is_scarce() const;

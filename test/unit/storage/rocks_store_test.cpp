@@ -552,6 +552,12 @@ TEST_CASE("rows that were replaced or dropped give their space back without furt
   SUBCASE("dropped") {
     must_ok(sut.store->drop(1));
   }
+  SUBCASE("erased before a restart on a full disk") {
+    for (auto i = 0; i < 30; ++i)
+      must_ok(sut.store->write({rows(1, {erase_row(name_of(i))})}, true));
+    sut.options.scarce_bytes = std::numeric_limits<std::uint64_t>::max();
+    sut.reopen();
+  }
   SUBCASE("erased row by row") {
     sut.options.lasting_tables = name_of(0).substr(0, 1);
     sut.reopen();
