@@ -1,7 +1,7 @@
 """Fixtures that start real nodes. TUTTI_BIN names the folder of the programs."""
 
 import pytest
-from harness import Node
+from harness import Cluster, Node
 
 
 @pytest.fixture(scope="module")
@@ -23,4 +23,26 @@ def start_node(tmp_path_factory):
 
     yield start
     for started in nodes:
+        started.stop()
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    """Three nodes with four shards, shared by the tests of a file."""
+    started = Cluster(tmp_path_factory.mktemp("cluster"))
+    yield started
+    started.stop()
+
+
+@pytest.fixture
+def start_cluster(tmp_path_factory):
+    """`start_cluster("--option", "value", size=3)` starts a cluster that ends with the test."""
+    clusters = []
+
+    def start(*options, **more):
+        clusters.append(Cluster(tmp_path_factory.mktemp("cluster"), *options, **more))
+        return clusters[-1]
+
+    yield start
+    for started in clusters:
         started.stop()

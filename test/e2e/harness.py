@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import signal
+import socket
 import subprocess
 import time
 
@@ -37,6 +38,7 @@ class Answer:
 class Node:
     def __init__(self, folder, *options):
         self.folder = folder
+        self.options = options
         self.data = folder / "data"
         self.log = folder / "log"
         with self.log.open("a") as log:
@@ -98,3 +100,58 @@ class Node:
     def run(self, yaml, *words, code=0):
         """Pushes, starts, and waits for the end."""
         return self.tutti("run", self.file(yaml), *words, code=code)
+
+
+def free_address():
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        return f"127.0.0.1:{probe.getsockname()[1]}"
+
+
+class Cluster(list):
+    """A list of nodes that have joined each other. `make_node(folder, *options)` starts one."""
+
+    def __init__(self, folder, *options, size=3, make_node=Node):
+        super().__init__()
+        self.folder = folder
+        self.options = options if "--shards" in options else ("--shards", 4, *options)
+        self.make_node = make_node
+        self.first_link = free_address()
+        try:
+            for _ in range(size):
+                self.add()
+            self.wait_until_whole()
+        except BaseException:
+            self.stop()
+            raise
+
+    def add(self, *options):
+        folder = self.folder / f"node{len(self) + 1}"
+        folder.mkdir()
+        link = ("--listen", self.first_link)
+        if self:
+            token = eventually(lambda: self[0].call("POST", "/cluster/tokens").json.get("token"))
+            link = ("--listen", free_address(), "--join", self.first_link, "--token", token)
+        self.append(self.make_node(folder, *self.options, *link, *options))
+        return self[-1]
+
+    def wait_until_whole(self):
+        def is_whole(node):
+            seen = node.call("GET", "/cluster").json
+            shards = seen.get("shards")
+            return (shards and len(seen["nodes"]) == len(self) and shards["whole"] == shards["total"]
+                    and not shards["moving"] and node.call("GET", "/readyz", base="").status == 200)
+
+        eventually(lambda: all(map(is_whole, self)), PATIENCE)
+
+    def restart(self, index, how=signal.SIGKILL):
+        """Ends a node, unless it has ended, and starts it again. Its HTTP port changes."""
+        self[index].stop(how)
+        self[index] = self.make_node(self[index].folder, *self[index].options)
+        return self[index]
+
+    def stop(self):
+        for node in self:
+            node.process.kill()
+        for node in self:
+            node.stop()
