@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/access/access_deps.hpp"
 #include "actors/http/message.hpp"
 #include "actors/http/server.hpp"
 #include "runtime/engine/messages/message.hpp"
@@ -21,6 +22,7 @@
 namespace tutti::actors {
 
 class activity_meter;
+class record_store;
 
 } // namespace tutti::actors
 
@@ -96,6 +98,8 @@ struct api_deps {
   /// For the event stream and the history of metrics; both may be null.
   std::shared_ptr<change_feed> changes{};
   std::shared_ptr<actors::activity_meter> activity{};
+  std::shared_ptr<actors::record_store> records{};
+  access_deps rights{};
 };
 
 class route_table;

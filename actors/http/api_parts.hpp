@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/access/checks.hpp"
 #include "actors/http/api.hpp"
 #include "actors/http/params.hpp"
 #include "actors/http/routes.hpp"
@@ -78,7 +79,7 @@ std::function<void(response)> behind_triggers(const api_deps& deps, std::string 
 
 /// Answers a read. `view` gets its parameters from the reader; what it gives after the reader has
 /// refused one is not used.
-void add_read(route_table& to, std::string pattern,
+void add_read(route_table& to, need needs, std::string pattern,
               std::function<engine::views::json_result(param_reader&)> view);
 
 /// The instance named by a path.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/access/need.hpp"
 #include "actors/http/message.hpp"
 #include "actors/http/server.hpp"
 
@@ -27,6 +28,8 @@ struct route {
   bool needs_user = false;
   /// What the answers are, for the check of `Accept`. Empty: no check.
   std::string produces = "application/json";
+  /// Set by `route_table::add`.
+  need needs{};
 };
 
 /// Finds the route of a request, or the answer to a request that has none. A literal segment
@@ -35,7 +38,7 @@ struct route {
 class route_table {
 public:
   /// @pre the pattern starts with `/`, and no other route has its method and shape
-  void add(route one);
+  void add(need needs, route one);
 
   /// Lets `wrap` replace the handlers of the routes that have been added.
   void wrap_handlers(const std::function<handler(const route&)>& wrap);

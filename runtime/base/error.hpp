@@ -35,6 +35,10 @@ enum class ec : std::uint8_t {
   internal = 12,
   /// The disk has no bytes or inodes left; nothing was written. Other nodes get `unavailable`.
   disk_full = 13,
+  /// The caller has not logged in.
+  unauthorized = 14,
+  /// The caller lacks a right.
+  forbidden = 15,
 };
 
 /// The name of a code, as in the API's `status` member.
