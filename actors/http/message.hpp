@@ -1,5 +1,8 @@
 #pragma once
 
+#include "runtime/access/identity.hpp"
+
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -10,6 +13,19 @@ namespace tutti::http {
 
 /// Names and values in the order of their appearance. A name may repeat.
 using name_values = std::vector<std::pair<std::string, std::string>>;
+
+/// What a connection shows of its client.
+struct peer_facts {
+  /// An IP address, or `local` for a Unix socket.
+  std::string address{};
+  bool tls = false;
+  /// Of the process at the other end of a Unix socket.
+  std::optional<std::uint32_t> uid{};
+  /// Common name, organizations and end (ms since the epoch) of a verified client certificate.
+  std::string certificate_user{};
+  std::vector<std::string> certificate_groups{};
+  std::int64_t certificate_end = 0;
+};
 
 /// One request as the server read it. All decoded texts are valid UTF-8, except the body.
 struct request {
@@ -40,6 +56,14 @@ struct request {
   std::string accept_encoding{}; ///< in lower case
   std::string if_none_match{};
   std::string last_event_id{};
+  /// Headers with credentials; empty when absent.
+  std::string authorization{};
+  std::string cookie{};
+  /// Those of `server_options::kept_headers`, with names in lower case.
+  name_values headers{};
+  peer_facts peer{};
+  /// Set by whoever has verified the credentials, before the request is routed.
+  access::identity caller{};
 };
 
 /// Which limit of the server a request counts against.

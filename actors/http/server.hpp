@@ -73,6 +73,15 @@ struct server_options {
   std::string address = "127.0.0.1";
   /// 0: any free port.
   std::uint16_t port = 8080;
+  /// If set, the server listens on this Unix socket instead, which only its own user may open.
+  std::string unix_socket{};
+  /// PEM files, read again when they change. With the first two the server speaks TLS only; with
+  /// the third it asks clients for certificates of these authorities.
+  std::string tls_cert{};
+  std::string tls_key{};
+  std::string tls_client_ca{};
+  /// Headers to keep in `request::headers`, in lower case.
+  std::vector<std::string> kept_headers{};
   /// Names by which clients reach it; see `site_guard`.
   std::vector<std::string> allowed_hosts;
   unsigned threads = 1;
@@ -119,6 +128,9 @@ struct server_stats {
   /// Handlers that threw, and requests whose responder was dropped.
   std::uint64_t unanswered_total = 0;
 };
+
+/// Whether only this machine reaches the address that a server with these options listens on.
+result<bool> listens_on_loopback(const server_options& options);
 
 /// An HTTP/1.1 server with its own threads. Refuses what is over a limit in the shape of
 /// the API's errors.

@@ -62,6 +62,51 @@ lines server_lines() {
   };
 }
 
+lines login_lines() {
+  return {
+    choice<self>("login", &self::login, {"auto", "required", "none"},
+                 "'required': callers must log in. 'none': all who reach the API may do "
+                 "everything. 'auto': required if a way to log in is set or a login was required "
+                 "before; see docs/operate/login.md."),
+    text<self>("speak-for-others", &self::speak_for_others, 10'000,
+               "Users, separated by commas, who may name another user in the header 'user'."),
+    duration<self>(
+      "session-lifetime", &self::session_lifetime_ms, {second, 90 * day},
+      "How long a login in a browser, or by 'tutti login' with OpenID Connect, lasts."),
+    path<self>("tls-cert", &self::tls_cert,
+               "PEM file with the certificate chain of the API, which then speaks TLS only. Read "
+               "again when it changes."),
+    path<self>("tls-key", &self::tls_key, "PEM file with the key of tls-cert."),
+    path<self>("tls-client-ca", &self::tls_client_ca,
+               "PEM file with the authorities whose client certificates log in: CN is the user, "
+               "each O a group."),
+    text<self>("oidc-issuer", &self::oidc_issuer, 1000, "URL of an OpenID Connect issuer."),
+    text<self>("oidc-client-id", &self::oidc_client_id, 1000, "Tutti's client id at the issuer."),
+    path<self>("oidc-client-secret-file", &self::oidc_client_secret_file,
+               "File with the secret of that client; empty for a public client."),
+    text<self>("oidc-audience", &self::oidc_audience, 2000,
+               "Audiences accepted in tokens beside the client id, separated by commas."),
+    text<self>("oidc-scopes", &self::oidc_scopes, 1000,
+               "Scopes that a login asks for, separated by blanks."),
+    text<self>("oidc-user-claim", &self::oidc_user_claim, 200,
+               "Claim with the name of the user. Take one that users cannot choose themselves."),
+    text<self>("oidc-groups-claim", &self::oidc_groups_claim, 200,
+               "Claim with the groups of the user; 'a.b' is a nested one."),
+    path<self>(
+      "oidc-ca-file", &self::oidc_ca_file,
+      "PEM file with the authority of the issuer's certificate; empty: those of the system."),
+    duration<self>("oidc-clock-skew", &self::oidc_clock_skew_ms, {0, hour},
+                   "By how much the clock of the issuer may differ from that of the node."),
+    text<self>("trusted-proxies", &self::trusted_proxies, 10'000,
+               "Proxies whose header names the user, separated by commas: addresses, networks such "
+               "as 10.1.0.0/24, or 'cert:NAME' for a client certificate."),
+    text<self>("proxy-user-header", &self::proxy_user_header, 100,
+               "Header in which a trusted proxy names the user."),
+    text<self>("proxy-groups-header", &self::proxy_groups_header, 100,
+               "Header in which a trusted proxy lists the groups; empty: none is believed."),
+  };
+}
+
 lines engine_lines() {
   return {
     integer("shards", &self::shards, {1, 1024},
@@ -345,6 +390,7 @@ const std::vector<option<node_options>>& node_table() {
     lines all = top_lines();
     add_section(all, "log", log_lines());
     add_section(all, "server", server_lines());
+    add_section(all, "auth", login_lines());
     add_section(all, "engine", engine_lines());
     add_section(all, "process", process_lines());
     add_section(all, "http-steps", http_step_lines());
@@ -361,6 +407,8 @@ status validate(const node_options& options) {
     return error{ec::bad_request,
                  "data is not set: name the folder with --data DIR, TUTTI_DATA=DIR or 'data' in "
                  "the file of --config"};
+  if (auto ok = validate_login(options); !ok)
+    return ok;
   auto is_place = [](const std::string& text) {
     auto where = read_endpoint(text);
     return where && where->port != 0;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "config/options/login_options.hpp"
 #include "config/options/memory_plan.hpp"
 #include "config/options/option.hpp"
 #include "runtime/base/limits.hpp"
@@ -17,7 +18,7 @@ std::int64_t memory_of_machine();
 
 /// What an operator can set for one node, the program `tuttid`. Components get their own
 /// small struct from it, never the whole.
-struct node_options : workflow_limits {
+struct node_options : workflow_limits, login_options {
   std::string data;
   endpoint http{"127.0.0.1", 8080};
   std::string config;
