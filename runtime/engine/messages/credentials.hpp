@@ -1,0 +1,25 @@
+#pragma once
+
+#include "runtime/model/secret.hpp"
+
+#include <string>
+
+namespace tutti::engine {
+
+/// On whose behalf a job runs, and which secrets it names. It holds no values. Sent between nodes.
+struct credential_order {
+  std::string workflow_id{}; ///< that has the definition
+  std::string owner{};
+  model::secret_references secrets{};
+
+  bool operator==(const credential_order&) const = default;
+
+  template <class self = credential_order>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "workflow_id", &self::workflow_id), field(2, "owner", &self::owner),
+                      field(3, "secrets", &self::secrets));
+  }
+};
+
+} // namespace tutti::engine

@@ -1,0 +1,78 @@
+#include "runtime/model/secret.hpp"
+
+#include "runtime/base/text.hpp"
+#include "runtime/model/definition.hpp"
+#include "runtime/model/enum_text.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace tutti::model {
+
+namespace {
+
+constexpr std::array<std::string_view, 2> secret_form_names{"VARIABLE", "FILE"};
+
+bool is_name_with(std::string_view name, std::string_view marks) {
+  return !name.empty() && name.size() <= secret_name_max
+         && std::all_of(name.begin(), name.end(), [&](char c) {
+              return is_digit(c) || (lower(c) >= 'a' && lower(c) <= 'z')
+                     || marks.find(c) != std::string_view::npos;
+            });
+}
+
+std::string reference_flaw(const std::string& name, const secret_reference& x, bool is_header) {
+  if (is_header && !is_name_with(name, "-_"))
+    return "the name of a header has letters, digits, '-' and '_'";
+  if (is_header && x.as)
+    return "an HTTP step gets secrets as headers; leave out 'as'";
+  if (!is_header && (!is_name_with(name, "_") || is_digit(name[0])))
+    return "the name of a variable has letters, digits and '_', and no digit first";
+  if (!is_header && (name.starts_with("TUTTI_") || name.starts_with("MAESTRO_")))
+    return "variables that begin with TUTTI_ or MAESTRO_ are reserved";
+  if (x.prefix && x.prefix->size() > secret_name_max)
+    return "a prefix has at most " + std::to_string(secret_name_max) + " bytes";
+  return secret_name_flaw(x.secret);
+}
+
+} // namespace
+
+std::string_view to_string(secret_form x) {
+  return name_in(secret_form_names, x);
+}
+
+std::optional<secret_form> parse_secret_form(std::string_view any_case) {
+  return find_any_case<secret_form>(secret_form_names, any_case);
+}
+
+std::string secret_name_flaw(std::string_view name) {
+  const auto parts = "/" + std::string{name} + "/";
+  if (is_name_with(name, "-_./") && parts.find("//") == std::string::npos
+      && parts.find("/.") == std::string::npos)
+    return {};
+  return "the name of a secret is like db/password: at most " + std::to_string(secret_name_max)
+         + " letters, digits, '-', '_' and '.', in parts between '/' that do not begin with '.'";
+}
+
+std::vector<std::string> secret_flaws(const step& x) {
+  if (!x.secrets || x.secrets->empty())
+    return {};
+  const auto place = "step [" + std::string{x.id} + "], secrets";
+  if (x.type == step_type::noop || x.type == step_type::sleep)
+    return {place + ": a " + std::string{to_string(x.type)} + " step runs nothing that takes them"};
+  if (x.secrets->size() > secrets_per_step_max)
+    return {place + ": at most " + std::to_string(secrets_per_step_max) + " are allowed"};
+  std::vector<std::string> out;
+  for (const auto& [name, reference] : *x.secrets)
+    if (const auto flaw = reference_flaw(name, reference, x.type == step_type::http); !flaw.empty())
+      out.emplace_back(place).append(".").append(name).append(": ").append(flaw);
+  return out;
+}
+
+bool names_secrets(const std::vector<step>& steps) {
+  return std::any_of(steps.begin(), steps.end(), [](const step& x) {
+    return x.secrets || (x.steps && names_secrets(*x.steps));
+  });
+}
+
+} // namespace tutti::model

@@ -1,0 +1,57 @@
+#pragma once
+
+#include "runtime/base/ordered_map.hpp"
+#include "runtime/model/fields.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+/// How a step names secrets. References are members of the definition and never params, so nothing
+/// that a run is given can make one.
+namespace tutti::model {
+
+struct step;
+
+inline constexpr std::size_t secret_name_max = 200;
+inline constexpr std::size_t secrets_per_step_max = 32;
+
+/// Stored: append only.
+enum class secret_form : std::uint8_t {
+  variable = 0,
+  file = 1, ///< the variable holds the path
+};
+
+std::string_view to_string(secret_form x);
+std::optional<secret_form> parse_secret_form(std::string_view any_case);
+
+struct secret_reference {
+  std::string secret{};
+  std::optional<secret_form> as{};
+  std::optional<std::string> prefix{}; ///< put before the value, such as `Bearer `
+
+  bool operator==(const secret_reference&) const = default;
+
+  template <class self = secret_reference>
+  static constexpr auto fields() {
+    return field_list(field(1, "secret", &self::secret), field(2, "as", &self::as),
+                      field(3, "prefix", &self::prefix));
+  }
+};
+
+/// By the name of the variable; in an HTTP step, of the header.
+using secret_references = ordered_map<secret_reference>;
+
+/// What is wrong with the name of a secret; empty if nothing is.
+std::string secret_name_flaw(std::string_view name);
+
+/// What is wrong with the `secrets` of a step, a sentence each.
+std::vector<std::string> secret_flaws(const step& x);
+
+/// Whether any of the steps, or of those in their loops, names a secret.
+bool names_secrets(const std::vector<step>& steps);
+
+} // namespace tutti::model
