@@ -1,7 +1,5 @@
 #include "actors/run/activity_meter.hpp"
 
-#include "runtime/engine/metrics/state.hpp"
-
 #include <algorithm>
 
 namespace tutti::actors {
@@ -21,6 +19,21 @@ void activity_meter::count_start(const engine::run_spec& spec, engine::time_ms n
   fresh_.delays.resize(bounds.size() + 1);
   ++fresh_.delays[static_cast<std::size_t>(bucket)];
   fresh_.delay_max_ms = std::max(fresh_.delay_max_ms, delay);
+  auto& total = timed ? totals_.timed_starts : totals_.other_starts;
+  ++total.buckets[static_cast<std::size_t>(bucket)];
+  total.sum_ms += static_cast<double>(delay);
+}
+
+void activity_meter::count_ends(const end_counts& ends) {
+  const std::lock_guard guard{lock_};
+  auto& total = totals_.ends;
+  std::ranges::transform(total.attempts, ends.attempts, total.attempts.begin(), std::plus{});
+  std::ranges::transform(total.runs, ends.runs, total.runs.begin(), std::plus{});
+}
+
+activity_totals activity_meter::totals() {
+  const std::lock_guard guard{lock_};
+  return totals_;
 }
 
 std::vector<engine::node_sample> activity_meter::sample(engine::time_ms now) {

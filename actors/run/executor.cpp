@@ -70,7 +70,7 @@ void executor::on_work(const wire::work& x) {
                [&](const engine::end_remote&) { pass_on(); },
              },
              *x.what);
-  deps_.slots->set_waiting(queue_.size());
+  deps_.slots->set_waiting(queue_.size(), queue_.oldest_time());
 }
 
 void executor::on_launch(launch_order what) {
@@ -205,6 +205,7 @@ void executor::place(launch_order what) {
   if (!why.empty())
     tell(what.step, unfit_job(what.job.step_uuid, {ec::bad_request, why}, deps_.now()));
   else if (queue_.size() < deps_.queue_max && queue_.bytes() < deps_.queue_max_bytes)
+    what.queue_time = deps_.now();
     queue_.push(std::move(what));
   else
     send_back(what);
@@ -277,7 +278,7 @@ void executor::start_waiting() {
       queue_.put_back(std::move(*next));
       break;
     }
-  deps_.slots->set_waiting(queue_.size());
+  deps_.slots->set_waiting(queue_.size(), queue_.oldest_time());
 }
 
 // -- jobs -----------------------------------------------------------------------------------------

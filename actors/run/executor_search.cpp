@@ -285,7 +285,7 @@ void executor::on_look_around() {
     doubt_queue();
   else if (++looks_ % looks_per_word == 0)
     deps_.runner->keep_alive();
-  deps_.slots->set_waiting(queue_.size());
+  deps_.slots->set_waiting(queue_.size(), queue_.oldest_time());
   look_later();
 }
 

@@ -16,12 +16,18 @@ public:
   void take(const std::string& step_uuid, const engine::entity_id& step);
   void free(const std::string& step_uuid);
 
-  void set_waiting(std::size_t count) { waiting_ = count; }
+  void set_waiting(std::size_t count, engine::time_ms since) {
+    waiting_ = count;
+    waiting_since_ = since;
+  }
 
   std::size_t taken() const;
 
   /// Jobs in the queue of the executor.
   std::size_t waiting() const { return waiting_; }
+
+  /// When the oldest of them came; 0 if there is none.
+  engine::time_ms waiting_since() const { return waiting_since_; }
 
   /// "4 of 4 process slots are taken by wild/1/a, ...".
   std::string describe(std::size_t total) const;
@@ -30,6 +36,7 @@ private:
   mutable std::mutex mutex_;
   std::unordered_map<std::string, engine::entity_id> holders_; ///< guarded by `mutex_`
   std::atomic<std::size_t> waiting_{0};
+  std::atomic<engine::time_ms> waiting_since_{0};
 };
 
 } // namespace tutti::actors

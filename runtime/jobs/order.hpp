@@ -13,6 +13,7 @@ struct launch_order {
   engine::entity_id step;
   engine::launch_job job;
   std::uint64_t term = 0;
+  engine::time_ms queue_time = 0; ///< when it began to wait at this node; not sent
 
   template <class self = launch_order>
   static constexpr auto fields() {

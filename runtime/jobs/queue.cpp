@@ -23,6 +23,14 @@ const launch_order* queue::find(const std::string& uuid) const {
   return at == positions_.end() ? nullptr : &at->second.in_lane->what;
 }
 
+engine::time_ms queue::oldest_time() const {
+  engine::time_ms oldest = 0;
+  for (const auto& lane : lanes_)
+    if (const auto time = lane.second.front().what.queue_time; oldest == 0 || time < oldest)
+      oldest = time;
+  return oldest;
+}
+
 void queue::push(launch_order what) {
   insert({++last_number_, std::move(what)}, false);
 }

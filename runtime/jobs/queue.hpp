@@ -26,6 +26,9 @@ public:
 
   bool empty() const { return positions_.empty(); }
 
+  /// The earliest `queue_time`; 0 if nobody waits.
+  engine::time_ms oldest_time() const;
+
   bool contains(const std::string& uuid) const { return positions_.contains(uuid); }
 
   /// Absent if it does not wait here.

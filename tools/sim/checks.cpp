@@ -55,6 +55,7 @@ public:
     for (shard_no shard = 0; shard < shards_; ++shard) {
       empty(shard, 'M', "message pending");
       empty(shard, 'X', "job outside");
+      empty(shard, '6', "count of live steps");
       empty(shard, 'G', "answer");
       empty(shard, 'b', "attempt at a breakpoint");
       empty(shard, 'T', "timer");

@@ -343,6 +343,14 @@ struct row_change {
   std::optional<std::string> value; ///< none = erase
 };
 
+/// What a decision adds to the counts by status.
+struct status_changes {
+  std::optional<model::step_status> step_left;
+  std::optional<model::step_status> step_entered; ///< never one in which a step has ended
+  std::optional<model::step_status> attempt_ended;
+  std::vector<model::run_status> runs_ended;
+};
+
 struct outcome {
   TUTTI_DECLARE_VALUE(outcome);
 
@@ -362,6 +370,7 @@ struct outcome {
   bool not_yet = false;
   /// Nothing more will happen here soon: the entity may leave memory at once.
   bool at_rest = false;
+  status_changes statuses;
 };
 
 // -- surroundings ---------------------------------------------------------------------------------

@@ -1,6 +1,8 @@
 #include "runtime/engine/step/processor.hpp"
 
 #include "runtime/engine/machine/processor.hpp"
+#include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/metrics/step_counts.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/build.hpp"
@@ -90,12 +92,25 @@ void step_processor::check_invariants() const {
   invariant(!x.loop || !x.repeat, "a step is not both a foreach and a while");
 }
 
+void step_processor::count_status() {
+  const auto now = mem_.state.state.status;
+  if (counted_before_)
+    out_.statuses.step_left = status_before_;
+  // An older leader would end the step without taking it off the count.
+  mem_.state.counted = is_live(now) && (counted_before_ || all_speak(retention_protocol, ctx_));
+  if (mem_.state.counted)
+    out_.statuses.step_entered = now;
+  if (is_terminal(now) && (!is_terminal(status_before_) || mem_.state.attempt != attempt_before_))
+    out_.statuses.attempt_ended = now;
+}
+
 status step_processor::finish() {
   if (const auto& failure = broken_ ? broken_ : failed_lookup_)
     return *failure;
   if (!changed_)
     return unit{};
   check_invariants();
+  count_status();
   const auto& state = mem_.state;
   write_row(rows::step(mem_.id, state.attempt), state);
   if (params_changed_ && mem_.params)

@@ -20,6 +20,8 @@ public:
     : processor(ctx),
       mem_(memory),
       attempt_before_(memory.state.attempt),
+      status_before_(memory.state.state.status),
+      counted_before_(memory.state.counted),
       external_before_(memory.state.external) {}
 
   void on(const start_step& x);
@@ -55,6 +57,7 @@ private:
   /// A param of a completed step, or null. The pointer is good until the next call.
   const model::param* find_upstream(std::string_view step_id, std::string_view name) const;
   void check_invariants() const;
+  void count_status();
 
   // -- the way of an attempt (attempt.cpp) --------------------------------------------------------
 
@@ -180,6 +183,8 @@ private:
 
   step_memory& mem_;
   std::int64_t attempt_before_;
+  model::step_status status_before_;
+  bool counted_before_;
   bool external_before_;
   bool changed_ = false;
   bool params_changed_ = false;

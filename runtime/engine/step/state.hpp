@@ -287,6 +287,8 @@ struct step_state {
   std::optional<model::artifact_map> artifacts; ///< that its job reported
   std::optional<model::process_usage> process;
   model::param_map hook_params;                 ///< as in `start_step`
+  /// It is among the live steps of its shard (table 6).
+  bool counted = false;
 
   bool operator==(const step_state&) const;
 
@@ -311,6 +313,7 @@ struct step_state {
       field(44, "outputs", &self::outputs), field(45, "permits", &self::permits),
       field(46, "http", &self::http), field(47, "pod", &self::pod),
       field(50, "artifacts", &self::artifacts), field(60, "process", &self::process),
+      field(61, "counted", &self::counted),
       field(70, "hook_params", &self::hook_params));
   }
 };

@@ -1,0 +1,44 @@
+#include "runtime/engine/metrics/step_counts.hpp"
+
+#include "runtime/engine/messages/address.hpp"
+#include "runtime/model/stored.hpp"
+
+#include <algorithm>
+#include <vector>
+
+namespace tutti::engine {
+
+namespace {
+
+/// Stored: append members only.
+struct live_steps_row {
+  std::vector<std::int64_t> by_status;
+
+  template <class Self = live_steps_row>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "by_status", &Self::by_status));
+  }
+};
+
+} // namespace
+
+bool is_live(model::step_status x) {
+  return x != model::step_status::not_created && (!is_terminal(x) || is_retryable(x));
+}
+
+std::string encode_live_steps(const step_counts& counts) {
+  return model::encode(live_steps_row{{counts.begin(), counts.end()}});
+}
+
+result<step_counts> read_live_steps(const row_reader& reader) {
+  const auto bytes = reader.get(live_steps_key);
+  if (!bytes)
+    return bytes.error();
+  step_counts out{};
+  if (*bytes)
+    if (const auto row = model::decode<live_steps_row>(**bytes))
+      std::copy_n(row->by_status.begin(), std::min(out.size(), row->by_status.size()), out.begin());
+  return out;
+}
+
+} // namespace tutti::engine
