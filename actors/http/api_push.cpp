@@ -2,6 +2,7 @@
 #include "actors/http/errors.hpp"
 #include "actors/routes/definition_advice.hpp"
 #include "actors/routes/editor.hpp"
+#include "runtime/base/md5.hpp"
 #include "runtime/dsl/changes.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/params/timed_evaluator.hpp"
@@ -140,6 +141,8 @@ void push(submission& sent, push_verdict verdict) {
   const auto warnings = dsl::dropped_triggers(sent.stored, pushed);
   const auto hints = placed_sentences(definition_hints(nullptr, sent.hints, {}, *deps.language));
   engine::push_definition order{std::move(sent.body), {}};
+  if (const auto* id = find_value(sent.asked.query, "request_id"); id && !id->empty())
+    order.request_id = md5_hex(*id);
   order.author.name = sent.asked.user;
   auto entity = engine::workflow_entity(order.request.workflow.id);
   auto then = behind_triggers(deps, order.request.workflow.id, to);

@@ -4,6 +4,7 @@
 #include "actors/journal/shard_book.hpp"
 #include "actors/journal/shard_clock.hpp"
 #include "actors/journal/shard_keeper.hpp"
+#include "runtime/engine/index/change_log.hpp"
 #include "runtime/engine/rows/rows.hpp"
 
 #include <caf/typed_event_based_actor.hpp>
@@ -276,6 +277,7 @@ private:
   std::optional<std::string> first_held_trigger_;
 
   shard_book book_;
+  engine::change_log_writer change_log_;
   shard_clock clock_;
   std::uint64_t tick_generation_ = 0;
   engine::time_ms tick_due_ = 0;

@@ -112,6 +112,7 @@ void shard_keeper::take(slot& who, wire::commit& x) {
     ++who.commits_seen;
     if (reads_own_rows(who.id.kind))
       open_.commits.emplace_back(x.slot, who.commits_seen);
+    change_log_.extend(who.id.kind, todo.rows);
     for (auto& row : todo.rows)
       open_.rows.push_back(row.value ? storage::put_row(std::move(row.key), std::move(*row.value))
                                      : storage::erase_row(std::move(row.key)));

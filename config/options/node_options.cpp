@@ -244,6 +244,8 @@ lines cluster_lines() {
     text("listen", &self::listen, 300,
          "IP:PORT where other nodes reach this one. With it the node begins a cluster, or joins "
          "one; a data folder remembers it. Empty: the node is alone."),
+    text("service-listen", &self::service_listen, 300,
+         "IP:PORT where services connect with the client library, by mutual TLS. Empty: nowhere."),
     text("join", &self::join, 300,
          "HOST:PORT where a member of the cluster listens for nodes; needed once, with 'token'."),
     text("token", &self::token, 200, "What lets this node join; 'tutti node token' makes one."),

@@ -78,6 +78,8 @@ struct node_options : workflow_limits, login_options {
   std::int64_t node_id = 1;
   /// `HOST:PORT` of the links to other nodes; empty: this node is alone, or as it was before.
   std::string listen;
+  /// `IP:PORT` of the links of services; empty: none.
+  std::string service_listen{};
   /// `HOST:PORT` of the links of a member.
   std::string join;
   std::string token;

@@ -1,5 +1,6 @@
 #include "runtime/engine/census/processor.hpp"
 
+#include "runtime/engine/index/change_log.hpp"
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
@@ -25,6 +26,12 @@ status census_processor::on(const resume_entity&) {
 
 status census_processor::on(const timer_fired& x) {
   return x.due == mem_.state.due ? walk() : status{unit{}};
+}
+
+status census_processor::on(const open_change_log&) {
+  write_bytes(rows::run_change(0), {});
+  out_.answer = workflow_acted{};
+  return walk_if_outdated();
 }
 
 status census_processor::walk_if_outdated() {

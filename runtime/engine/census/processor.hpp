@@ -14,6 +14,7 @@ public:
   status on(const count_workflow& x);
   status on(const resume_entity& x);
   status on(const timer_fired& x);
+  status on(const open_change_log& x);
   status finish();
 
 private:

@@ -38,6 +38,8 @@ std::string_view to_string(stop_kind x) {
 }
 
 bool repeatable(const message& x) {
+  if (auto* order = std::get_if<push_definition>(&x))
+    return !order->request_id.empty();
   if (auto* order = std::get_if<start_run>(&x))
     return !order->uuid.empty();
   if (auto* order = std::get_if<restart_instance>(&x))
@@ -73,7 +75,8 @@ std::string_view name_of(const message& x) {
     "pod_update",           "put_output_data",   "ask_output_data",     "output_data_told",
     "pause_workflow",       "set_schedule",      "start_scheduled",     "scheduled_started",
     "purge_runs",           "runs_purged",       "ask_parent",          "release_child",
-    "count_workflow",       "save_samples"};
+    "count_workflow",       "save_samples",
+    "open_change_log"};
   return names[x.index()];
 }
 

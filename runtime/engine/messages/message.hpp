@@ -33,11 +33,13 @@ namespace tutti::engine {
 struct push_definition {
   model::workflow_create_request request;
   model::user author;
+  std::string request_id{}; ///< a push that repeats one changes nothing; may be empty
 
   template <class self = push_definition>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "request", &self::request), field(2, "author", &self::author));
+    return field_list(field(1, "request", &self::request), field(2, "author", &self::author),
+                      field(30, "request_id", &self::request_id));
   }
 };
 
@@ -675,6 +677,16 @@ struct cluster_order {
   }
 };
 
+/// Tells the census of a shard that the changes of runs have a subscriber from now on.
+struct open_change_log {
+  std::uint64_t unused = 0;
+
+  template <class self = open_change_log>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "unused", &self::unused));
+  }
+};
+
 // Stored: append alternatives only.
 using message = std::variant<
   push_definition, start_run, restart_instance, admit_restart, change_activation, stop_workflow,
@@ -690,7 +702,8 @@ using message = std::variant<
   ask_permits, permits_given, return_permits, change_tag_permit, http_answered, pod_update,
   put_output_data, ask_output_data, output_data_told, pause_workflow, set_schedule, start_scheduled,
   scheduled_started, purge_runs, runs_purged, ask_parent, release_child, count_workflow,
-  save_samples>;
+  save_samples,
+  open_change_log>;
 
 using message_ptr = std::shared_ptr<const message>;
 

@@ -77,6 +77,8 @@ std::uint64_t protocol_of(const message& x) {
   auto* push = std::get_if<push_definition>(&x);
   if (!push)
     return 1;
+  if (!push->request_id.empty())
+    return 3;
   auto& definition = push->request.workflow;
   return definition.time_triggers || definition.signal_triggers || has_newer_parts(definition.steps)
            ? 2

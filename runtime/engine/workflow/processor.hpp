@@ -110,6 +110,7 @@ private:
 
   // push.cpp, properties.cpp
   model::properties_snapshot merged(const push_definition& x) const;
+  status push(const push_definition& x);
   void store_version(const model::workflow_version& version);
   void activate(std::int64_t version, const std::string& by);
   std::string activation_text(std::int64_t previous, std::int64_t next) const;

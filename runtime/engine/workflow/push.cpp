@@ -36,7 +36,37 @@ model::properties_snapshot workflow_processor::merged(const push_definition& x) 
   return next;
 }
 
+/// A repeated request is answered with the version that it made, whatever was pushed since.
 status workflow_processor::on(const push_definition& x) {
+  const auto& state = mem_.state;
+  if (x.request_id.empty() || state.deletion)
+    return push(x);
+  // The suffix keeps it apart from the request ids of runs. The value is the key of the version.
+  const auto key = rows::request(x.request.workflow.id, x.request_id) + "V";
+  const auto known = ctx_.rows->get(key);
+  if (!known)
+    return known.error();
+  if (!*known) {
+    auto ok = push(x);
+    if (ok && !out_.refusal)
+      write_bytes(key, rows::version(state.workflow_id, state.latest_version));
+    return ok;
+  }
+  auto version = read_row<model::workflow_version>(**known);
+  if (!version)
+    return version.error();
+  if (!*version)
+    return error{ec::corrupt, "the version of push [" + x.request_id + "] has no row"};
+  const auto number = (*version)->metadata.workflow_version_id;
+  const auto active = number == state.active_version;
+  const auto is_default = active || (state.active_version == 0 && number == state.latest_version);
+  out_.answer = pushed{state.snapshot,      std::move(**version), active,
+                       is_default,          state.activate_time,  state.activated_by,
+                       state.internal_id,   state.modify_time};
+  return unit{};
+}
+
+status workflow_processor::push(const push_definition& x) {
   auto& state = mem_.state;
   auto& id = x.request.workflow.id;
   if (state.deletion)

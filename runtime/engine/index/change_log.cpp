@@ -1,0 +1,93 @@
+#include "runtime/engine/index/change_log.hpp"
+
+#include "runtime/engine/index/state.hpp"
+#include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/rows/row_key.hpp"
+
+#include <algorithm>
+
+namespace tutti::engine {
+
+namespace {
+
+/// Old runs that are being indexed get a row in Y too, but their summary stays as it is.
+bool changes_status(const row_change& row, const std::vector<row_change>& beside) {
+  if (!row.value)
+    return false;
+  if (!row.key.starts_with('Y'))
+    return row.key.starts_with('A') || row.key.starts_with('Q');
+  const auto summary = "S" + row.key.substr(rows::ended_prefix_size + sizeof(time_ms));
+  return std::ranges::any_of(beside, [&](const auto& x) { return x.key == summary && x.value; });
+}
+
+std::optional<logged_change> parse_change(std::uint64_t seq, std::string_view value) {
+  using model::run_status;
+  if (!value.starts_with('Y')) {
+    if (auto run = rows::parse_run_key(value))
+      return logged_change{seq, std::move(*run),
+                           value.starts_with('A') ? run_status::in_progress : run_status::created};
+  } else if (auto ended = rows::parse_ended_key(value)) {
+    return logged_change{seq, std::move(ended->run), ended->status};
+  }
+  return std::nullopt;
+}
+
+} // namespace
+
+std::string rows::run_change(std::uint64_t seq) {
+  return key_builder{'5'}.number(seq).key;
+}
+
+result<std::optional<std::uint64_t>> last_change(const row_reader& reader) {
+  // Without this row, a scan from the end would step over what the table before has erased.
+  const auto open = reader.get(rows::run_change(0));
+  if (!open)
+    return open.error();
+  std::optional<std::uint64_t> last;
+  if (!*open)
+    return last;
+  const auto ok = reader.scan_back("5", "6", [&](std::string_view key, std::string_view) {
+    last = rows::read_number(key, 1);
+    return false;
+  });
+  if (!ok)
+    return ok.error();
+  return last;
+}
+
+status scan_changes(const row_reader& reader, std::uint64_t seq,
+                    const std::function<bool(logged_change)>& visit) {
+  status parsed = unit{};
+  const auto scanned = reader.scan(rows::run_change(seq + 1), "6", [&](auto key, auto value) {
+    auto change = parse_change(rows::read_number(key, 1), value);
+    if (!change)
+      parsed = corrupt_row(key, {ec::corrupt, "it names no run"});
+    return change && visit(std::move(*change));
+  });
+  return scanned ? parsed : scanned;
+}
+
+status change_log_writer::load(const row_reader& reader) {
+  const auto last = last_change(reader);
+  if (!last)
+    return last.error();
+  last_ = *last;
+  return unit{};
+}
+
+void change_log_writer::extend(entity_kind by, std::vector<row_change>& written) {
+  if (!last_ && by == entity_kind::census
+      && std::ranges::count(written, rows::run_change(0), &row_change::key) > 0)
+    last_ = 0;
+  if (!last_ || by != entity_kind::workflow)
+    return;
+  for (std::size_t i = 0, count = written.size(); i < count; ++i) {
+    if (!changes_status(written[i], written))
+      continue;
+    written.push_back({rows::run_change(++*last_), written[i].key});
+    if (*last_ > changes_kept)
+      written.push_back({rows::run_change(*last_ - changes_kept), std::nullopt});
+  }
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,51 @@
+#pragma once
+
+#include "runtime/engine/messages/outcome.hpp"
+#include "runtime/engine/rows/rows.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+/// The change log of a shard numbers the changes of status of its workflows' runs, so that a
+/// subscriber can go on at any node. A shard has none until somebody subscribes.
+namespace tutti::engine {
+
+/// Part of the format: each new entry erases the one that is so much older.
+inline constexpr std::uint64_t changes_kept = 50'000;
+
+namespace rows {
+
+/// 5: the key in Q, A or Y that the change wrote. Entry 0 is empty and says that the log is open.
+std::string run_change(std::uint64_t seq);
+
+} // namespace rows
+
+struct logged_change {
+  std::uint64_t seq = 0;
+  rows::run_key run{};
+  model::run_status status = model::run_status::created;
+};
+
+/// The number of the newest entry; none while the log is not open.
+result<std::optional<std::uint64_t>> last_change(const row_reader& reader);
+
+/// Visits the entries behind `seq` in order, until `visit` returns false.
+status scan_changes(const row_reader& reader, std::uint64_t seq,
+                    const std::function<bool(logged_change)>& visit);
+
+/// Belongs to the leader of a shard, which shows it all outcomes in their order.
+class change_log_writer {
+public:
+  status load(const row_reader& reader);
+
+  /// Appends the entries that follow from the rows of one outcome.
+  void extend(entity_kind by, std::vector<row_change>& written);
+
+private:
+  std::optional<std::uint64_t> last_;
+};
+
+} // namespace tutti::engine
