@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/journal/decision_recorder.hpp"
 #include "actors/journal/recovery_queue.hpp"
 #include "actors/journal/shard_book.hpp"
 #include "actors/journal/shard_clock.hpp"
@@ -21,8 +22,8 @@
 
 /// The actor that `spawn_shard_keeper` makes; only its own files include this. By topic:
 /// `shard_keeper.cpp` (leadership, deliveries), `keeper_batches.cpp`, `keeper_letters.cpp`,
-/// `keeper_admission.cpp` (back pressure), `keeper_retries.cpp` and `keeper_timers.cpp` (timers,
-/// idleness).
+/// `keeper_admission.cpp` (back pressure), `keeper_retries.cpp`, `keeper_reports.cpp` and
+/// `keeper_timers.cpp` (timers, idleness).
 namespace tutti::actors::keeper {
 
 namespace rows = engine::rows;
@@ -51,6 +52,7 @@ struct tracked {
   int tries = 0;           ///< in a row at which its entity asked for it again
   int failures = 0;        ///< of any kind
   int times_set_aside = 0; ///< failures after which its entity went on without it
+  engine::time_ms delivered = 0;
 };
 
 struct slot {
@@ -65,6 +67,8 @@ struct slot {
   std::uint64_t commits_seen = 0;
   std::uint64_t commits_applied = 0;
   engine::time_ms used = 0;
+  engine::time_ms spawned = 0;
+  std::uint64_t handled = 0;
   std::list<std::uint64_t>::iterator place;
 };
 
@@ -83,6 +87,7 @@ struct batch {
   int lingerings = 0;       ///< pauses that it has begun, to wait for entities
   std::size_t admitted = 0; ///< outcomes of due work
   std::size_t bytes = 0; ///< of its rows, with those that its messages may still become
+  caf::actor_clock::time_point closed{};
 
   bool says_nothing() const { return letters.empty() && work.empty() && replies.empty(); }
 };
@@ -116,6 +121,7 @@ public:
     return {
       [this](const wire::begin&) { send(deps_.log, wire::campaign{deps_.shard}, self_handle()); },
       [this](wire::request& x) { on_request(x); },
+      [this](const wire::inspect_keeper& x) { x.done(report(*x.query)); },
       [this](wire::commit& x) { on_commit(x); },
       [this](const wire::deciding_slowly& x) { on_deciding_slowly(x); },
       [this](const wire::retry_due& x) { on_retry_due(x); },
@@ -239,6 +245,10 @@ private:
   void plan_tick();
   void on_sweep();
 
+  // -- reports ----------------------------------------------------------------------------------
+
+  keeper_report report(const keeper_query& query);
+
   keeper_deps deps_;
   std::shared_ptr<const entity_deps> entity_deps_;
   bool serving_ = false;
@@ -277,6 +287,7 @@ private:
   std::optional<std::string> first_held_trigger_;
 
   shard_book book_;
+  decision_recorder recorder_;
   engine::change_log_writer change_log_;
   shard_clock clock_;
   std::uint64_t tick_generation_ = 0;

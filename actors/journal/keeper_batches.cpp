@@ -49,6 +49,9 @@ void shard_keeper::on_commit(wire::commit& x) {
   auto t = underway_.find(x.number);
   if (t == underway_.end())
     return;
+  ++who.handled;
+  if (recorder_.wants(x))
+    recorder_.record(t->second.letter, x, t->second.delivered, deps_.entity.now());
   if (t->second.from == origin::letter) {
     --who.letters;
     if (who.held_by == 0)
@@ -267,6 +270,7 @@ void shard_keeper::close_batch() {
   // What a run of quick steps changes again and again goes to all disks once.
   storage::keep_last_changes(open_.rows);
   open_.number = ++last_batch_;
+  open_.closed = clock().now();
   ++deps_.counters->proposals;
   deps_.counters->rows += open_.rows.size();
   backlog_bytes_ += open_.bytes;
@@ -294,6 +298,8 @@ void shard_keeper::on_committed(const wire::committed& x) {
     backlog_bytes_ -= first.bytes;
     deps_.counters->backlog_bytes -= first.bytes;
     applied_batch_ = first.number;
+    deps_.counters->commit_times.observe(
+      static_cast<std::uint64_t>((clock().now() - first.closed) / std::chrono::microseconds{1}));
     release(first);
   }
   propose_closed();

@@ -1,6 +1,7 @@
 #include "actors/journal/log_writer.hpp"
 
 #include "actors/journal/disk_writer.hpp"
+#include "actors/journal/replica_report.hpp"
 #include "runtime/base/log.hpp"
 
 #include <caf/send.hpp>
@@ -91,6 +92,7 @@ public:
         groups_->move(x.what);
         want_flush();
       },
+      [this](const wire::inspect_log& x) { x.done(report()); },
       [this](const wire::flush&) { on_flush(); },
       [this](const wire::disk_done& x) {
         take(x);
@@ -115,6 +117,13 @@ public:
   }
 
 private:
+  log_report report() {
+    log_report out{.mailbox = mailbox().size()};
+    for (const auto& [shard, keeper] : keepers_)
+      out.replicas.push_back(report_replica(shard, groups_->find(shard)));
+    return out;
+  }
+
   // -- what the groups tell -----------------------------------------------------------------------
 
   template <class Message>
@@ -299,6 +308,8 @@ private:
 
   void take(const wire::disk_done& x) {
     deps_.counters->write_us += x.took_us;
+    if (x.written && !x.install)
+      deps_.counters->sync_times.observe(x.took_us);
     deps_.counters->bytes += x.row_bytes;
     deps_.counters->commits += x.written && !x.failure ? 1 : 0;
     // What was behind a round that failed fails too, or has nothing to do with it.

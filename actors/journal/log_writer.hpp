@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/journal/node_groups.hpp"
+#include "actors/run/duration_histogram.hpp"
 #include "actors/wire/shard_messages.hpp"
 #include "storage/journal/node_store.hpp"
 
@@ -19,6 +20,7 @@ struct log_counters {
   std::atomic<std::uint64_t> bytes{0};    ///< of rows
   std::atomic<std::uint64_t> write_us{0}; ///< time spent in the store
   std::atomic<std::uint64_t> failures{0};
+  duration_histogram sync_times; ///< of the writes to the store
 };
 
 /// Who waits for the disk.

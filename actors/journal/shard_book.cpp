@@ -174,6 +174,14 @@ result<std::size_t> shard_book::take_next(engine::shard_no to, std::size_t windo
   return bytes;
 }
 
+std::vector<outbox_report> shard_book::outboxes() const {
+  std::vector<outbox_report> all;
+  for (const auto& [to, box] : out_)
+    if (box.last > 0)
+      all.push_back({to, box.last, box.confirmed, box.sent.size()});
+  return all;
+}
+
 void shard_book::rewind(engine::shard_no to) {
   if (auto i = out_.find(to); i != out_.end()) {
     i->second.sent.clear();

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/journal/reports.hpp"
 #include "actors/wire/shard_messages.hpp"
 #include "runtime/engine/rows/row_reader.hpp"
 #include "runtime/engine/rows/rows.hpp"
@@ -66,6 +67,8 @@ public:
 
   /// What is not confirmed counts as not sent.
   void rewind(engine::shard_no to);
+
+  std::vector<outbox_report> outboxes() const;
 
   // -- receiver -----------------------------------------------------------------------------------
 

@@ -209,6 +209,8 @@ public:
   /// Null if the node is no member.
   const raft::member* member(raft::node_no node) const;
 
+  const std::vector<raft::member>& members() const { return members_; }
+
   /// The members as the leader sees them, without the load.
   result<cluster::shard_view> look();
 

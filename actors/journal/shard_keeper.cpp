@@ -134,6 +134,8 @@ void shard_keeper::deliver(envelope letter, origin from, std::uint64_t client,
 void shard_keeper::hand(std::uint64_t number, tracked& what) {
   auto& to = slot_of(what.letter.to);
   ++to.unhandled;
+  if (what.delivered == 0)
+    what.delivered = to.used;
   if (what.from == origin::letter) {
     ++to.letters;
     if (to.held_by == 0)
@@ -167,7 +169,7 @@ slot& shard_keeper::slot_of(const entity_id& id) {
   auto number = ++last_slot_;
   auto& fresh = slots_[number];
   fresh.id = id;
-  fresh.used = now;
+  fresh.used = fresh.spawned = now;
   fresh.handle = spawn_entity(system(), entity_deps_, id, epoch_, number, self_handle());
   recent_.push_front(number);
   fresh.place = recent_.begin();

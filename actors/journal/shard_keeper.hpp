@@ -2,6 +2,7 @@
 
 #include "actors/journal/node_resources.hpp"
 #include "actors/run/activity_meter.hpp"
+#include "actors/run/duration_histogram.hpp"
 #include "actors/run/entity.hpp"
 #include "actors/wire/shard_messages.hpp"
 #include "runtime/base/limits.hpp"
@@ -56,6 +57,7 @@ struct keeper_counters {
   /// The work in progress now, in messages; see `shard_keeper::publish_load`.
   std::atomic<std::int64_t> load{0};
   std::atomic<std::size_t> backlog_bytes{0};
+  duration_histogram commit_times; ///< from the closing of a batch until it is committed
   std::shared_ptr<activity_meter> activity = std::make_shared<activity_meter>();
 };
 

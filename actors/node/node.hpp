@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/journal/inspector.hpp"
 #include "actors/journal/log_writer.hpp"
 #include "actors/journal/shard_keeper.hpp"
 #include "actors/node/clock_watch.hpp"
@@ -94,6 +95,11 @@ public:
   disk_usage used_disk() const { return disk_meter_.read(options_.data, *store_, shards_); }
 
   const node_counters& counters() const { return counters_; }
+
+  inspector inspect() const { return {*map_, log_}; }
+
+  /// Hands a shard that is led here to another voter, soon or not at all. Any thread.
+  void transfer_lead(engine::shard_no shard, std::uint64_t to) const;
 
   /// Its number in a cluster.
   std::uint64_t id() const { return groups_.node; }

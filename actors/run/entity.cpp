@@ -50,7 +50,9 @@ struct mind {
   /// A decision during which a read failed is void: its rule may have taken the row for absent, or
   /// blamed the user's expression.
   result<outcome> ask(const wire::deliver& x, const params::expression_evaluator* language) {
-    auto todo = load_and_decide(x, language);
+    const auto now = deps.now();
+    auto todo = load_and_decide(x, now, language);
+    decide_ms += deps.now() - now;
     auto failed = own.take_failure();
     read_failed = failed.has_value();
     if (failed)
@@ -64,10 +66,11 @@ struct mind {
   own_rows own;
   std::optional<typename Kind::memory> memory;
   bool read_failed = false; ///< in the last decision
+  engine::time_ms decide_ms = 0; ///< since the keeper was last answered
 
 private:
   /// Exceptions end here: a rule that throws is a bug that must not take the node down.
-  result<outcome> load_and_decide(const wire::deliver& x,
+  result<outcome> load_and_decide(const wire::deliver& x, engine::time_ms now,
                                   const params::expression_evaluator* language) {
     try {
       if (!memory) {
@@ -76,7 +79,7 @@ private:
           return ask_nobody(*x.what, loaded.error());
         memory = std::move(*loaded);
       }
-      surroundings around{deps.now(), deps.make_uuid, deps.options.get(), &own, x.client, language};
+      surroundings around{now, deps.make_uuid, deps.options.get(), &own, x.client, language};
       if (deps.protocol)
         around.protocol = &deps.protocol;
       return Kind::ask(*memory, *x.what, around);
@@ -345,12 +348,14 @@ private:
     send(keeper_, std::move(answer));
   }
 
-  wire::commit answer_to(const wire::deliver& x) const {
+  wire::commit answer_to(const wire::deliver& x) {
     wire::commit out;
     out.epoch = epoch_;
     out.slot = slot_;
     out.number = x.number;
     out.client = x.client;
+    if (mind_)
+      out.decide_ms = std::exchange(mind_->decide_ms, 0);
     return out;
   }
 

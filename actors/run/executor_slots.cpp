@@ -14,6 +14,11 @@ void slot_table::free(const std::string& step_uuid) {
   holders_.erase(step_uuid);
 }
 
+std::unordered_map<std::string, engine::entity_id> slot_table::holders() const {
+  const std::lock_guard guard{mutex_};
+  return holders_;
+}
+
 std::size_t slot_table::taken() const {
   const std::scoped_lock guard{mutex_};
   return holders_.size();

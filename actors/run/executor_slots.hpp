@@ -23,6 +23,9 @@ public:
 
   std::size_t taken() const;
 
+  /// The steps, by the uuid of their attempt.
+  std::unordered_map<std::string, engine::entity_id> holders() const;
+
   /// Jobs in the queue of the executor.
   std::size_t waiting() const { return waiting_; }
 

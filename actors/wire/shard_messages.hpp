@@ -20,6 +20,14 @@
 #include <utility>
 #include <vector>
 
+namespace tutti::actors {
+
+struct keeper_query;
+struct keeper_report;
+struct log_report;
+
+} // namespace tutti::actors
+
 /// What crosses a mailbox inside a node. These messages never leave the process: they hold shared,
 /// immutable content by pointer. What travels between shards also exists as stored bytes
 /// (`engine::envelope`), which is the form for other nodes.
@@ -52,6 +60,7 @@ struct commit {
   bool keeps_order = false;
   /// Nothing was decided. Without `again` the entity goes on with its other messages.
   std::optional<error> failure;
+  engine::time_ms decide_ms = 0; ///< for loading and deciding
 };
 
 /// An entity has taken a message to the slow lane: nothing will come of it soon.
@@ -331,6 +340,17 @@ struct job_order {
   std::string step_uuid;
 };
 
+/// Asks a keeper about itself. `done` is called once, on its thread.
+struct inspect_keeper {
+  std::shared_ptr<const actors::keeper_query> query;
+  std::function<void(actors::keeper_report&&)> done;
+};
+
+/// The same for the log writer.
+struct inspect_log {
+  std::function<void(actors::log_report&&)> done;
+};
+
 // -- to oneself -----------------------------------------------------------------------------------
 
 /// INTERNAL: close the open batch. Queues behind what already waits, so batches grow under load.
@@ -447,6 +467,8 @@ using shard_keeper_actor = caf::typed_actor<
   caf::reacts_to<begin>,
   // A client or executor wants something of an entity of this shard.
   caf::reacts_to<request>,
+  // An operator looks.
+  caf::reacts_to<inspect_keeper>,
   // An entity decided, or will need long for that.
   caf::reacts_to<commit>, caf::reacts_to<deciding_slowly>,
   // INTERNAL
@@ -471,7 +493,7 @@ using log_actor = caf::typed_actor<
   caf::reacts_to<peer_seen>, caf::reacts_to<leads_told>,
   // Reads, and the care for replicas.
   caf::reacts_to<read_barrier>, caf::reacts_to<index_asked>, caf::reacts_to<index_told>,
-  caf::reacts_to<survey>, caf::reacts_to<member_move>,
+  caf::reacts_to<survey>, caf::reacts_to<member_move>, caf::reacts_to<inspect_log>,
   // INTERNAL: write what has gathered.
   caf::reacts_to<flush>,
   // INTERNAL: the disk answers.
@@ -520,6 +542,8 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::again)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::post_check)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::read_barrier)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::survey)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::inspect_keeper)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::inspect_log)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::member_move)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::node_silent)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::job_asked)

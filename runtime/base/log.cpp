@@ -1,17 +1,23 @@
 #include "runtime/base/log.hpp"
 
+#include <atomic>
+
 namespace tutti::log {
 
 namespace {
 
 sink current = nullptr;
-level least_level = level::info;
+std::atomic<level> least_level{level::info};
 
 } // namespace
 
 void set_sink(sink where, level least) {
   current = where;
   least_level = least;
+}
+
+level exchange_level(level least) {
+  return least_level.exchange(least);
 }
 
 bool enabled(level at) {

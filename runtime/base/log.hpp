@@ -24,6 +24,9 @@ using sink = void (*)(level, std::string_view event, fields what);
 /// Called once at start, before there are threads.
 void set_sink(sink where, level least);
 
+/// Changes the least level that is written, and gives the one before. Any thread.
+level exchange_level(level least);
+
 void write(level at, std::string_view event, fields what);
 
 /// Whether lines of a level go anywhere: asked before fields are made on a hot path.

@@ -5,6 +5,7 @@
 #include "storage/journal/shard_snapshot.hpp"
 #include "storage/journal/shard_write.hpp"
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -115,6 +116,17 @@ public:
   }
 
   virtual store_stats stats() const = 0;
+
+  /// Figures of the storage engine, by name.
+  virtual std::vector<std::pair<std::string, std::uint64_t>> properties() const { return {}; }
+
+  /// Gives the space of erased rows back now. Blocks until that is done or `cancelled` is set.
+  virtual status compact(std::atomic<bool>& /*cancelled*/) const { return unit{}; }
+
+  /// Makes the new folder a store with all that is written now. Writes go on meanwhile.
+  virtual status checkpoint(const std::string& /*folder*/) const {
+    return error{ec::unprocessable, "this store has no files"};
+  }
 };
 
 } // namespace tutti::storage

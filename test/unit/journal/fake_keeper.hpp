@@ -38,6 +38,7 @@ inline wire::shard_keeper_actor::behavior_type fake_keeper(wire::shard_keeper_ac
     [](const wire::flush&) {},
     [](const wire::tick&) {},
     [](const wire::sweep&) {},
+    [](const wire::inspect_keeper&) {},
     [](const wire::post_check&) {},
   };
 }
