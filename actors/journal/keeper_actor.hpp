@@ -5,6 +5,7 @@
 #include "actors/journal/shard_book.hpp"
 #include "actors/journal/shard_clock.hpp"
 #include "actors/journal/shard_keeper.hpp"
+#include "actors/run/status_tally.hpp"
 #include "runtime/engine/index/change_log.hpp"
 #include "runtime/engine/rows/rows.hpp"
 
@@ -287,6 +288,7 @@ private:
   std::optional<std::string> first_held_trigger_;
 
   shard_book book_;
+  status_tally tally_;
   decision_recorder recorder_;
   engine::change_log_writer change_log_;
   shard_clock clock_;

@@ -111,6 +111,7 @@ void shard_keeper::settle(std::uint64_t number) {
 void shard_keeper::take(slot& who, wire::commit& x) {
   auto& todo = x.todo;
   ++open_.outcomes;
+  tally_.add(todo.statuses);
   if (!todo.rows.empty()) {
     ++who.commits_seen;
     if (reads_own_rows(who.id.kind))
@@ -270,6 +271,7 @@ void shard_keeper::close_batch() {
   // What a run of quick steps changes again and again goes to all disks once.
   storage::keep_last_changes(open_.rows);
   open_.number = ++last_batch_;
+  tally_.close_batch(open_.number, open_.rows);
   open_.closed = clock().now();
   ++deps_.counters->proposals;
   deps_.counters->rows += open_.rows.size();
@@ -300,6 +302,7 @@ void shard_keeper::on_committed(const wire::committed& x) {
     applied_batch_ = first.number;
     deps_.counters->commit_times.observe(
       static_cast<std::uint64_t>((clock().now() - first.closed) / std::chrono::microseconds{1}));
+    tally_.on_committed(first.number, *deps_.counters->activity);
     release(first);
   }
   propose_closed();

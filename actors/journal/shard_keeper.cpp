@@ -29,7 +29,8 @@ void shard_keeper::recover() {
   auto timers = deps_.sabotage.forget_timers ? status{unit{}} : clock_.load(disk);
   auto waiting = recovery_.load(disk);
   auto changes = change_log_.load(disk);
-  for (auto* ok : {&letters, &timers, &waiting, &changes})
+  auto counts = tally_.load(disk);
+  for (auto* ok : {&counts, &letters, &timers, &waiting, &changes})
     if (!*ok) {
       log::error("shard-not-readable",
                  {{"shard", std::to_string(deps_.shard)}, {"why", ok->error().message}});
