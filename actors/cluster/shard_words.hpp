@@ -298,13 +298,15 @@ struct room_told {
   std::uint64_t slots_used = 0;
   std::int64_t memory_mb = 0;
   std::int64_t memory_used_mb = 0;
+  std::vector<std::string> features{}; ///< see `model::node_feature`
 
   template <class self = room_told>
   static constexpr auto fields() {
     return field_list(model::field(1, "open", &self::open), model::field(2, "slots", &self::slots),
                       model::field(3, "slots_used", &self::slots_used),
                       model::field(4, "memory_mb", &self::memory_mb),
-                      model::field(5, "memory_used_mb", &self::memory_used_mb));
+                      model::field(5, "memory_used_mb", &self::memory_used_mb),
+                      model::field(6, "features", &self::features));
   }
 };
 

@@ -41,6 +41,7 @@ namespace tutti::actors {
 class cluster_part;
 struct data_folder;
 struct executor_deps;
+class node_isolation;
 
 /// For tests: changes how the store is opened, for example to a disk with faults.
 using store_tuner = std::function<void(storage::rocks_options&)>;
@@ -158,6 +159,7 @@ private:
   std::shared_ptr<resource_watch> resources_;
   std::shared_ptr<storage::node_store> store_;
   std::shared_ptr<worker::process_runner> runner_;
+  std::shared_ptr<const node_isolation> isolation_;
   std::shared_ptr<worker::run_cleaner> cleaner_;
   std::shared_ptr<slot_table> slots_ = std::make_shared<slot_table>();
   std::shared_ptr<remote::http_caller> caller_;

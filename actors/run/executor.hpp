@@ -86,6 +86,9 @@ struct executor_deps {
   /// Both may be null where jobs leave no files, or nothing runs outside.
   std::shared_ptr<worker::job_cleaner> cleaner{};
   std::shared_ptr<remote_jobs> remote{};
+  /// Nothing: the job runs on the bare host. An error refuses it. May be null.
+  std::function<result<std::optional<worker::sandbox_plan>>(const model::job_isolation&)>
+    plan_sandbox{};
   std::int64_t grace_ms = 10'000;
   /// Jobs that wait for a free place; over it jobs are refused and offered again by their steps.
   std::size_t queue_max = 10'000;

@@ -1,6 +1,9 @@
 #pragma once
 
+#include "actors/worker/sandbox_plan.hpp"
+
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -35,6 +38,18 @@ struct job_limits {
   std::int64_t umask = 077;
 };
 
+/// What reaches a job through memory only.
+struct job_secrets {
+  /// Name and value; they beat `job_spec::env`.
+  std::vector<std::pair<std::string, std::string>> variables{};
+  /// Name of the variable that gets the file's path, and the content.
+  std::vector<std::pair<std::string, std::string>> files{};
+  /// Values that are masked in logs and outputs.
+  std::vector<std::string> masked{};
+
+  bool empty() const { return variables.empty() && files.empty() && masked.empty(); }
+};
+
 /// One attempt of a step, as a local process.
 struct job_spec {
   /// New for each attempt; letters, digits, '-', '_' and '.', at most 64.
@@ -56,6 +71,8 @@ struct job_spec {
   job_limits limits{};
   /// It was ordered before, so it may be among the attempts that were put away.
   bool repeated = false;
+  std::optional<sandbox_plan> sandbox{};
+  job_secrets secrets{};
 };
 
 struct job_result {

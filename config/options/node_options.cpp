@@ -396,6 +396,7 @@ const std::vector<option<node_options>>& node_table() {
     add_section(all, "engine", engine_lines());
     add_section(all, "process", process_lines());
     add_section(all, "http-steps", http_step_lines());
+    add_section(all, "isolation", isolation_lines());
     add_section(all, "kubernetes", kubernetes_lines());
     add_section(all, "cluster", cluster_lines());
     add_section(all, "storage", storage_lines());

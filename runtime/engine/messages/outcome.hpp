@@ -4,6 +4,7 @@
 #include "runtime/base/value_members.hpp"
 #include "runtime/engine/messages/message.hpp"
 #include "runtime/engine/rows/row_reader.hpp"
+#include "runtime/model/job_isolation.hpp"
 #include "runtime/model/job_needs.hpp"
 #include "runtime/model/responses.hpp"
 
@@ -25,6 +26,8 @@ class expression_evaluator;
 
 /// What follows from a decision, beside the facts: all of it values, none of it done here.
 namespace tutti::engine {
+
+struct run_as_policy;
 
 /// Arms or disarms a timer of the deciding entity. A timer is a row; its due time is its key, so
 /// disarming needs the time it was armed for.
@@ -56,6 +59,7 @@ struct launch_job {
   /// Params that `params_json` lacks as yet: a few bytes here, megabytes as text. Not sent; see
   /// `all_params_json`.
   ordered_map<model::int_seq> long_ranges;
+  model::job_isolation isolation{};
 
   template <class self = launch_job>
   static constexpr auto fields() {
@@ -65,7 +69,7 @@ struct launch_job {
       model::field(5, "interpreter", &self::interpreter), model::field(6, "env", &self::env),
       model::field(7, "params_json", &self::params_json),
       model::field(8, "working_dir", &self::working_dir), model::field(9, "again", &self::again),
-      model::field(10, "needs", &self::needs));
+      model::field(10, "needs", &self::needs), model::field(11, "isolation", &self::isolation));
   }
 };
 
@@ -398,6 +402,8 @@ struct engine_options : workflow_limits {
   bool notebook_ignore_image = false;
   /// What the operator has set for the params of all workflows; may be null.
   std::shared_ptr<const params::operator_defaults> default_params{};
+  /// Null unless this node isolates all steps, or has rules for their users.
+  std::shared_ptr<const run_as_policy> run_as{};
 };
 
 /// What a decision may ask: the time, fresh uuids, limits, rows, the language of expressions with

@@ -76,6 +76,8 @@ struct run_properties {
   std::optional<std::vector<model::tag>> tags;
   /// `runs_at_a_time` when the run was made; 0 = not known.
   std::int64_t runs_max = 0;
+  /// For steps that name no account. From the definition, so that no start can change it.
+  std::string run_as{};
 
   bool operator==(const run_properties&) const = default;
 
@@ -85,7 +87,8 @@ struct run_properties {
     return field_list(field(1, "create_time", &self::create_time), field(2, "owner", &self::owner),
                       field(6, "alerting", &self::alerting),
                       field(4, "step_concurrency", &self::step_concurrency),
-                      field(5, "tags", &self::tags), field(7, "runs_max", &self::runs_max));
+                      field(5, "tags", &self::tags), field(7, "runs_max", &self::runs_max),
+                      field(20, "run_as", &self::run_as));
   }
 
   static constexpr auto retired_fields() { return field_list(model::retired(3, &adopt_alerting)); }

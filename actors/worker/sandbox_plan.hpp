@@ -1,0 +1,48 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace tutti::worker {
+
+/// Where a job in a sandbox or container sees its own files.
+inline constexpr char sandbox_folder[] = "/step";
+
+/// A file or folder of the host that a job sees.
+struct sandbox_mount {
+  std::string source{}; ///< has no symbolic link in it
+  std::string target{};
+  bool writable = false;
+};
+
+/// A bound on all processes of a job together.
+struct cgroup_limit {
+  std::string controller{}; ///< `memory`, `cpu` or `pids`
+  std::int64_t value = 0;   ///< MB, thousandths of a core, or processes
+  std::string parent{};     ///< folder of the group below which the job gets its own
+  bool v2 = true;
+};
+
+/// How a supervisor isolates a job: decided by the daemon, part of spec.json. Append only.
+struct sandbox_plan {
+  /// Negative: those of the supervisor, which is not root then.
+  std::int64_t uid = -1;
+  std::int64_t gid = -1;
+  std::vector<std::int64_t> groups{};
+  /// For USER and HOME; may be empty.
+  std::string user{};
+  std::string home{};
+  bool network = true;
+  /// Outer ones come first.
+  std::vector<sandbox_mount> mounts{};
+  /// Paths within the targets of `mounts` that are covered.
+  std::vector<std::string> hidden{};
+  std::vector<cgroup_limit> limits{};
+  /// Not empty: `podman` makes the sandbox, from this image.
+  std::string image{};
+  std::string podman{};
+  std::vector<std::string> podman_env{};
+};
+
+} // namespace tutti::worker
