@@ -201,11 +201,11 @@ void executor::start_job(launch_order what) {
 void executor::place(launch_order what) {
   if (queue_.is_free_for(what.job.needs) && place_now(what))
     return;
+  what.queue_time = deps_.now();
   auto why = jobs::why_nowhere(what.job.needs, room(), rooms_abroad());
   if (!why.empty())
     tell(what.step, unfit_job(what.job.step_uuid, {ec::bad_request, why}, deps_.now()));
   else if (queue_.size() < deps_.queue_max && queue_.bytes() < deps_.queue_max_bytes)
-    what.queue_time = deps_.now();
     queue_.push(std::move(what));
   else
     send_back(what);
