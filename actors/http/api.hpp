@@ -19,9 +19,18 @@
 #include <optional>
 #include <string>
 
+namespace tutti::engine {
+
+class credential_source;
+
+} // namespace tutti::engine
+
 namespace tutti::actors {
 
 class activity_meter;
+class audit_log;
+class secret_store;
+class step_tokens;
 class record_store;
 
 } // namespace tutti::actors
@@ -100,6 +109,11 @@ struct api_deps {
   std::shared_ptr<actors::activity_meter> activity{};
   std::shared_ptr<actors::record_store> records{};
   access_deps rights{};
+  /// All four are null in tests of other routes.
+  std::shared_ptr<engine::credential_source> credentials{};
+  std::shared_ptr<actors::secret_store> secrets{};
+  std::shared_ptr<actors::step_tokens> step_tokens{};
+  std::shared_ptr<actors::audit_log> audit{};
 };
 
 class route_table;

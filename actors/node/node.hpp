@@ -39,6 +39,7 @@ struct rocks_options;
 namespace tutti::actors {
 
 class cluster_part;
+class credential_part;
 struct data_folder;
 struct executor_deps;
 class node_isolation;
@@ -121,6 +122,8 @@ public:
     return default_params_;
   }
 
+  const std::shared_ptr<credential_part>& credentials() const { return credentials_; }
+
   /// Null on a node that is alone.
   cluster_part* cluster() const { return cluster_.get(); }
 
@@ -163,6 +166,7 @@ private:
   std::shared_ptr<worker::run_cleaner> cleaner_;
   std::shared_ptr<slot_table> slots_ = std::make_shared<slot_table>();
   std::shared_ptr<remote::http_caller> caller_;
+  std::shared_ptr<credential_part> credentials_;
   std::shared_ptr<shard_map> map_;
   // Its handlers use the actors: it ends before the system does.
   std::unique_ptr<cluster_part> cluster_;

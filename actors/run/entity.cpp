@@ -65,7 +65,7 @@ struct mind {
   const entity_id id;
   own_rows own;
   std::optional<typename Kind::memory> memory;
-  bool read_failed = false; ///< in the last decision
+  bool read_failed = false;      ///< in the last decision
   engine::time_ms decide_ms = 0; ///< since the keeper was last answered
 
 private:
@@ -365,12 +365,12 @@ private:
   std::optional<mind<Kind>> mind_; ///< or `thought_` has it
   std::uint64_t commits_ = 0;
   std::shared_ptr<thought<Kind>> thought_;
-  std::list<wire::deliver> held_;  ///< wait behind `thought_` or `awaited_`
-  std::uint64_t awaited_ = 0;      ///< the delivery that must come again first; 0 = none
-  bool slow_ = false;              ///< it goes to the slow lane then
-  int failures_ = 0;               ///< of that delivery
-  std::optional<error> refusal_;   ///< for clients, once it has failed too often
-  bool ahead_of_rows_ = false;     ///< something was decided that may not be applied yet
+  std::list<wire::deliver> held_; ///< wait behind `thought_` or `awaited_`
+  std::uint64_t awaited_ = 0;     ///< the delivery that must come again first; 0 = none
+  bool slow_ = false;             ///< it goes to the slow lane then
+  int failures_ = 0;              ///< of that delivery
+  std::optional<error> refusal_;  ///< for clients, once it has failed too often
+  bool ahead_of_rows_ = false;    ///< something was decided that may not be applied yet
 };
 
 } // namespace
@@ -406,6 +406,8 @@ wire::entity_actor spawn_entity(caf::actor_system& system,
       return system.spawn<entity<permits_kind>, caf::lazy_init>(deps, id, epoch, slot, keeper);
     case engine::entity_kind::metrics:
       return system.spawn<entity<metrics_kind>, caf::lazy_init>(deps, id, epoch, slot, keeper);
+    case engine::entity_kind::audit:
+      return system.spawn<entity<audit_kind>, caf::lazy_init>(deps, id, epoch, slot, keeper);
     case engine::entity_kind::output_data:
       return system.spawn<entity<output_data_kind>, caf::lazy_init>(deps, id, epoch, slot, keeper);
     case engine::entity_kind::loop_part:

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/audit/entity.hpp"
 #include "runtime/engine/breakpoint/entity.hpp"
 #include "runtime/engine/census/entity.hpp"
 #include "runtime/engine/loop/entity.hpp"
@@ -43,6 +44,7 @@ struct stored_kind : plain_rules {
   }
 };
 
+using audit_kind = stored_kind<engine::audit_memory, engine::load_audit>;
 using breakpoints_kind = stored_kind<engine::breakpoints_memory, engine::load_breakpoints>;
 using loop_part_kind = stored_kind<engine::loop_part_memory, engine::load_loop_part>;
 using metrics_kind = stored_kind<engine::metrics_memory, engine::load_metrics>;

@@ -107,6 +107,25 @@ lines login_lines() {
   };
 }
 
+lines security_lines() {
+  return {
+    path("secret-key-file", &self::secret_key_file,
+         "File with the keys that seal secrets, the same on all nodes. Empty: the systemd "
+         "credential 'secret-key'; see docs/guide/secrets.md."),
+    duration("step-token-lifetime", &self::step_token_lifetime_ms, {second, day},
+             "How long other systems accept the token of a step. Tutti does while the step runs."),
+    text("step-server", &self::step_server, 1000,
+         "URL at which steps reach the API, their $TUTTI_SERVER. Empty: the address of this node."),
+    choice<self>("audit", &self::audit, {"auto", "all", "off"},
+                 "What the audit log keeps. 'auto': all changes and refusals behind a login, else "
+                 "only administration and secrets."),
+    duration("audit-retention", &self::audit_retention_ms, {0, 3650 * day},
+             "Entries of the audit log are removed after this time; 0s sets no limit."),
+    bytes("audit-max-bytes", &self::audit_max_bytes, {64 * kb, 1024 * gb},
+          "Size of the audit log; beyond it the oldest entries are removed."),
+  };
+}
+
 lines engine_lines() {
   return {
     integer("shards", &self::shards, {1, 1024},
@@ -393,6 +412,7 @@ const std::vector<option<node_options>>& node_table() {
     add_section(all, "log", log_lines());
     add_section(all, "server", server_lines());
     add_section(all, "auth", login_lines());
+    add_section(all, "security", security_lines());
     add_section(all, "engine", engine_lines());
     add_section(all, "process", process_lines());
     add_section(all, "http-steps", http_step_lines());

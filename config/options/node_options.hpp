@@ -23,6 +23,13 @@ struct node_options : workflow_limits, isolation_options, login_options {
   std::string data;
   endpoint http{"127.0.0.1", 8080};
   std::string config;
+  std::string secret_key_file{};
+  std::int64_t step_token_lifetime_ms = 900'000;
+  std::string step_server{};
+  /// `auto`, `all` or `off`.
+  std::string audit = "auto";
+  std::int64_t audit_retention_ms = 365LL * 86'400'000;
+  std::int64_t audit_max_bytes = 1LL << 30;
 
   std::string log_level = "info";
   std::string log_file;

@@ -1,3 +1,4 @@
+#include "runtime/engine/audit/entity.hpp"
 #include "runtime/engine/breakpoint/entity.hpp"
 #include "runtime/engine/census/entity.hpp"
 #include "runtime/engine/loop/entity.hpp"
@@ -42,10 +43,11 @@ constexpr bool inboxes_cover(std::type_identity<std::variant<Messages...>>) {
   return (is_in_an_inbox<Messages, Inboxes...>() && ...);
 }
 
-static_assert(inboxes_cover<breakpoint_inbox, census_inbox, loop_inbox, membership_inbox,
-                            metrics_inbox, output_data_inbox, permit_inbox, purge_inbox, run_inbox,
-                            schedule_inbox, signal_inbox, step_inbox, template_inbox, trigger_inbox,
-                            workflow_inbox>(std::type_identity<message>{}));
+static_assert(
+  inboxes_cover<audit_inbox, breakpoint_inbox, census_inbox, loop_inbox, membership_inbox,
+                metrics_inbox, output_data_inbox, permit_inbox, purge_inbox, run_inbox,
+                schedule_inbox, signal_inbox, step_inbox, template_inbox, trigger_inbox,
+                workflow_inbox>(std::type_identity<message>{}));
 
 } // namespace
 

@@ -5,6 +5,7 @@
 #include "runtime/model/kept_form.hpp"
 #include "runtime/model/param.hpp"
 #include "runtime/model/retention.hpp"
+#include "runtime/model/secret.hpp"
 #include "runtime/model/signal_definition.hpp"
 #include "runtime/model/time_trigger.hpp"
 
@@ -214,6 +215,7 @@ struct step {
   std::optional<parsable_long> max_failures;
   /// Makes the step a hook: it runs after all others if the run has this result.
   std::optional<run_result> runs_on;
+  std::optional<secret_references> secrets{};
 
   bool operator==(const step&) const = default;
 
@@ -231,7 +233,7 @@ struct step {
       field(18, "concurrency", &self::concurrency),
       field(19, "strict_ordering", &self::strict_ordering),
       field(70, "max_failures", &self::max_failures), field(71, "runs_on", &self::runs_on),
-      field(20, "condition", &self::condition),
+      field(90, "secrets", &self::secrets), field(20, "condition", &self::condition),
       field(22, "signal_dependencies", &self::signal_dependencies),
       field(23, "signal_outputs", &self::signal_outputs), field(15, "params", &self::params),
       field(21, "steps", &self::steps));

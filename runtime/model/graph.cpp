@@ -200,6 +200,8 @@ flaw steps_flaw(const workflow& x, const limits& bounds) {
     return found;
   if (auto found = hook_flaw(x.steps, false))
     return found;
+  if (auto found = secrets_flaw(x.steps); !found.empty())
+    return found;
   return wrong_predecessors(x.steps);
 }
 

@@ -35,6 +35,19 @@ std::string reference_flaw(const std::string& name, const secret_reference& x, b
   return secret_name_flaw(x.secret);
 }
 
+std::string own_secrets_flaw(const step& x) {
+  if (!x.secrets || x.secrets->empty())
+    return {};
+  if (x.type == step_type::noop || x.type == step_type::sleep)
+    return "a " + std::string{to_string(x.type)} + " step runs nothing that takes them";
+  if (x.secrets->size() > secrets_per_step_max)
+    return "at most " + std::to_string(secrets_per_step_max) + " are allowed";
+  for (const auto& [name, reference] : *x.secrets)
+    if (const auto why = reference_flaw(name, reference, x.type == step_type::http); !why.empty())
+      return std::string{name}.append(": ").append(why);
+  return {};
+}
+
 } // namespace
 
 std::string_view to_string(secret_form x) {
@@ -54,25 +67,14 @@ std::string secret_name_flaw(std::string_view name) {
          + " letters, digits, '-', '_' and '.', in parts between '/' that do not begin with '.'";
 }
 
-std::vector<std::string> secret_flaws(const step& x) {
-  if (!x.secrets || x.secrets->empty())
-    return {};
-  const auto place = "step [" + std::string{x.id} + "], secrets";
-  if (x.type == step_type::noop || x.type == step_type::sleep)
-    return {place + ": a " + std::string{to_string(x.type)} + " step runs nothing that takes them"};
-  if (x.secrets->size() > secrets_per_step_max)
-    return {place + ": at most " + std::to_string(secrets_per_step_max) + " are allowed"};
-  std::vector<std::string> out;
-  for (const auto& [name, reference] : *x.secrets)
-    if (const auto flaw = reference_flaw(name, reference, x.type == step_type::http); !flaw.empty())
-      out.emplace_back(place).append(".").append(name).append(": ").append(flaw);
-  return out;
-}
-
-bool names_secrets(const std::vector<step>& steps) {
-  return std::any_of(steps.begin(), steps.end(), [](const step& x) {
-    return x.secrets || (x.steps && names_secrets(*x.steps));
-  });
+std::string secrets_flaw(const std::vector<step>& steps) {
+  for (const auto& x : steps) {
+    if (auto inner = x.steps ? secrets_flaw(*x.steps) : std::string{}; !inner.empty())
+      return inner;
+    if (const auto own = own_secrets_flaw(x); !own.empty())
+      return "[workflow step definitions] step [" + x.id + "] has wrong secrets: " + own;
+  }
+  return {};
 }
 
 } // namespace tutti::model

@@ -48,10 +48,7 @@ using secret_references = ordered_map<secret_reference>;
 /// What is wrong with the name of a secret; empty if nothing is.
 std::string secret_name_flaw(std::string_view name);
 
-/// What is wrong with the `secrets` of a step, a sentence each.
-std::vector<std::string> secret_flaws(const step& x);
-
-/// Whether any of the steps, or of those in their loops, names a secret.
-bool names_secrets(const std::vector<step>& steps);
+/// The first mistake in the `secrets` of the steps, also within loops; empty if there is none.
+std::string secrets_flaw(const std::vector<step>& steps);
 
 } // namespace tutti::model

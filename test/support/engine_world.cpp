@@ -1,5 +1,6 @@
 #include "test/support/engine_world.hpp"
 
+#include "runtime/engine/audit/entity.hpp"
 #include "runtime/engine/breakpoint/entity.hpp"
 #include "runtime/engine/census/entity.hpp"
 #include "runtime/engine/loop/entity.hpp"
@@ -120,6 +121,8 @@ result<engine_world::memory> engine_world::load(const engine::envelope& letter) 
       return wrap(engine::load_permits(letter.to, rows));
     case engine::entity_kind::metrics:
       return wrap(engine::load_metrics(letter.to, rows));
+    case engine::entity_kind::audit:
+      return wrap(engine::load_audit(letter.to, rows));
     case engine::entity_kind::output_data:
       return wrap(engine::load_output_data(letter.to, rows));
     case engine::entity_kind::step:

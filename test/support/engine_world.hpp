@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/audit/state.hpp"
 #include "runtime/engine/breakpoint/state.hpp"
 #include "runtime/engine/census/state.hpp"
 #include "runtime/engine/loop/state.hpp"
@@ -195,7 +196,8 @@ private:
                    engine::loop_part_memory, engine::purge_memory, engine::schedule_memory,
                    engine::census_memory, engine::cluster_memory, engine::template_memory,
                    engine::breakpoints_memory, engine::signal_memory, engine::triggers_memory,
-                   engine::output_data_memory, engine::permits_memory, engine::metrics_memory>;
+                   engine::output_data_memory, engine::permits_memory, engine::metrics_memory,
+                   engine::audit_memory>;
 
   struct letter_of {
     engine::envelope letter;

@@ -18,9 +18,6 @@ struct step_memory;
 
 credential_order credentials_of(const step_memory& memory);
 
-/// Refuses a step with secrets whose program or address was replaced by who started the run.
-status check_secret_use(const step_memory& memory);
-
 /// Begins the message of a job that got no credentials for a reason that a retry does not mend.
 inline constexpr std::string_view secret_refusal = "The step cannot have the secret ";
 

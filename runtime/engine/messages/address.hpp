@@ -42,6 +42,8 @@ enum class entity_kind : std::uint8_t {
   census = 41,
   /// The history of what the nodes count; the only one of its kind.
   metrics = 50,
+  /// The audit log; the only one of its kind.
+  audit = 72,
 };
 
 /// Iterations are placed in contiguous chunks of this size. On disk for ever: a bit of a 64-bit

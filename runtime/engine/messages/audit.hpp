@@ -18,7 +18,6 @@ struct audit_entry {
   std::string method{};
   std::string path{};
   std::string right{};
-  std::string target{}; ///< the workflow, secret or other thing that the right was checked for
   std::int64_t status = 0;
   std::string detail{};
   std::string credential{}; ///< names the token or certificate
@@ -30,9 +29,8 @@ struct audit_entry {
                       field(3, "login", &self::login), field(4, "via", &self::via),
                       field(5, "from", &self::from), field(6, "method", &self::method),
                       field(7, "path", &self::path), field(8, "right", &self::right),
-                      field(9, "target", &self::target), field(10, "status", &self::status),
-                      field(11, "detail", &self::detail),
-                      field(12, "credential", &self::credential));
+                      field(9, "status", &self::status), field(10, "detail", &self::detail),
+                      field(11, "credential", &self::credential));
   }
 };
 

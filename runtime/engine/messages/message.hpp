@@ -3,6 +3,7 @@
 #include "runtime/base/value_members.hpp"
 #include "runtime/cluster/membership.hpp"
 #include "runtime/engine/messages/action.hpp"
+#include "runtime/engine/messages/audit.hpp"
 #include "runtime/engine/messages/breakpoint.hpp"
 #include "runtime/engine/messages/metrics.hpp"
 #include "runtime/engine/messages/permit.hpp"
@@ -702,8 +703,7 @@ using message = std::variant<
   ask_permits, permits_given, return_permits, change_tag_permit, http_answered, pod_update,
   put_output_data, ask_output_data, output_data_told, pause_workflow, set_schedule, start_scheduled,
   scheduled_started, purge_runs, runs_purged, ask_parent, release_child, count_workflow,
-  save_samples,
-  open_change_log>;
+  save_samples, open_change_log, append_audit>;
 
 using message_ptr = std::shared_ptr<const message>;
 

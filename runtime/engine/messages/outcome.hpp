@@ -2,6 +2,7 @@
 
 #include "runtime/base/limits.hpp"
 #include "runtime/base/value_members.hpp"
+#include "runtime/engine/messages/credentials.hpp"
 #include "runtime/engine/messages/message.hpp"
 #include "runtime/engine/rows/row_reader.hpp"
 #include "runtime/model/job_isolation.hpp"
@@ -60,6 +61,7 @@ struct launch_job {
   /// `all_params_json`.
   ordered_map<model::int_seq> long_ranges;
   model::job_isolation isolation{};
+  credential_order credentials{};
 
   template <class self = launch_job>
   static constexpr auto fields() {
@@ -69,7 +71,8 @@ struct launch_job {
       model::field(5, "interpreter", &self::interpreter), model::field(6, "env", &self::env),
       model::field(7, "params_json", &self::params_json),
       model::field(8, "working_dir", &self::working_dir), model::field(9, "again", &self::again),
-      model::field(10, "needs", &self::needs), model::field(11, "isolation", &self::isolation));
+      model::field(10, "needs", &self::needs), model::field(11, "isolation", &self::isolation),
+      model::field(40, "credentials", &self::credentials));
   }
 };
 
@@ -96,6 +99,7 @@ struct call_http {
   std::string url;
   ordered_map<std::string> headers;
   std::string body;
+  credential_order credentials{};
 };
 
 /// Orders a pod; `pod_update` comes back. Safe to repeat: the name belongs to the attempt.
@@ -104,6 +108,7 @@ struct run_pod {
   std::string name;
   std::string manifest_json;
   bool created = false; ///< it was there: where it is not found it is gone, and never made again
+  credential_order credentials{};
 };
 
 /// Nobody waits any more for the call or the pod of an attempt.

@@ -21,11 +21,12 @@ bool has_newer_parts(const std::vector<model::step>& steps) {
 
 bool has_failure_rules(const std::vector<model::step>& steps) {
   return std::any_of(steps.begin(), steps.end(), [](const auto& x) {
-    return x.runs_on || x.max_failures || (x.steps && has_failure_rules(*x.steps));
+    return x.runs_on || x.secrets || x.max_failures || (x.steps && has_failure_rules(*x.steps));
   });
 }
 
-/// Older nodes would run a hook at the start, stop a loop early, or restart with the old version.
+/// Older nodes would run a hook at the start, drop secrets, stop a loop early, or restart with the
+/// old version.
 bool needs_newer_runs(const message& x) {
   const auto* push = std::get_if<push_definition>(&x);
   const auto* restart = std::get_if<restart_instance>(&x);

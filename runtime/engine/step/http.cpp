@@ -1,4 +1,6 @@
 #include "runtime/engine/job/http.hpp"
+
+#include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/step/processor.hpp"
 
 #include <algorithm>
@@ -57,7 +59,7 @@ void step_processor::order_call() {
                                       request->method.value_or("GET"),
                                       std::move(request->url).value_or(""),
                                       std::move(request->headers).value_or(model::string_map{}),
-                                      std::move(request->body).value_or("")});
+                                      std::move(request->body).value_or(""), credentials_of(mem_)});
 }
 
 /// The time for another call has come, or a call was under way when the shard changed hands.

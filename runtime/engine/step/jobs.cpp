@@ -1,3 +1,4 @@
+#include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/job/process_spec.hpp"
 #include "runtime/engine/job/variables.hpp"
 #include "runtime/engine/step/processor.hpp"
@@ -22,8 +23,8 @@ constexpr std::int32_t command_not_found = 127;
 /// Supervisors of all releases tell the cause only as text.
 bool is_definition_mistake(std::string_view why) {
   const auto has = [&](std::string_view part) { return why.find(part) != std::string_view::npos; };
-  if (has("must be absolute") || has("NUL") || has("neither a script nor a program")
-      || has("has no interpreter"))
+  if (why.starts_with(secret_refusal) || has("must be absolute") || has("NUL")
+      || has("neither a script nor a program") || has("has no interpreter"))
     return true;
   const auto causes = {"No such file", "Not a directory",   "Is a directory", "Permission denied",
                        "too long",     "Exec format error", "Too many levels"};
@@ -53,6 +54,7 @@ void step_processor::send_launch(bool again) {
       return fail_at_once(unset_variable_note(name));
     note(model::log_level::warn, unset_variable_note(name));
   }
+  job->credentials = credentials_of(mem_);
   job->again = again;
   job->find_only = mem_.state.state.status != step_status::starting || mem_.state.ending;
   out_.effects.emplace_back(std::move(*job));

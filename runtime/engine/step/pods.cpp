@@ -1,3 +1,4 @@
+#include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/job/notebook.hpp"
 #include "runtime/engine/job/pod.hpp"
 #include "runtime/engine/step/processor.hpp"
@@ -39,6 +40,7 @@ void step_processor::order_pod() {
   if (!order)
     return internal_failure(order.error());
   mem_.state.pod->name = order->name;
+  order->credentials = credentials_of(mem_);
   changed_ = true;
   out_.effects.emplace_back(std::move(*order));
   out_.at_rest = true;
@@ -123,6 +125,8 @@ void step_processor::on_pod_lost(const pod_update& x) {
     ask_uploads(true);
   if (mem_.state.ending)
     return end_as_asked();
+  if (x.message.starts_with(secret_refusal))
+    return fail_at_once(x.message);
   fail(step_status::platform_failed, x.message.empty() ? "Its pod was deleted" : x.message);
 }
 

@@ -33,6 +33,7 @@ constexpr std::string_view step_order[] = {"id",
                                            "tags",
                                            "timeout",
                                            "runs_on",
+                                           "secrets",
                                            "signal_dependencies",
                                            "signal_outputs",
                                            "params"};

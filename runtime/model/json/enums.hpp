@@ -39,6 +39,7 @@ TUTTI_JSON_ENUM(predefined_schedule, parse_predefined_schedule);
 TUTTI_JSON_ENUM(run_policy, parse_run_policy);
 TUTTI_JSON_ENUM(run_rule, parse_run_rule);
 TUTTI_JSON_ENUM(run_status, parse_run_status);
+TUTTI_JSON_ENUM(secret_form, parse_secret_form);
 TUTTI_JSON_ENUM(signal_match_status, parse_signal_match_status);
 TUTTI_JSON_ENUM(signal_operator, parse_signal_operator);
 TUTTI_JSON_ENUM(step_instance_action, parse_step_instance_action);

@@ -1,0 +1,14 @@
+#pragma once
+
+#include "runtime/engine/audit/state.hpp"
+#include "runtime/engine/messages/outcome.hpp"
+
+#include <variant>
+
+namespace tutti::engine {
+
+using audit_inbox = std::variant<append_audit>;
+
+result<outcome> decide(audit_memory& memory, const message& what, const surroundings& ctx);
+
+} // namespace tutti::engine
