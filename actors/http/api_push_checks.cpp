@@ -35,6 +35,7 @@ private:
     switch (x.type) {
       case model::step_type::noop:
       case model::step_type::sleep:
+      case model::step_type::worker:
       case model::step_type::foreach:
       case model::step_type::subworkflow:
         break;

@@ -316,12 +316,20 @@ void shard_keeper::on_not_committed(const wire::not_committed& x) {
 }
 
 void shard_keeper::release_words(batch& gone) {
+  // Jobs go before replies, so that the response to a worker's result can carry the next job.
+  std::vector<engine::worker_order> orders;
+  for (auto& [who, what] : gone.work)
+    if (auto* order = std::get_if<engine::worker_order>(&what))
+      orders.push_back(std::move(*order));
+  if (!orders.empty() && deps_.broker)
+    deps_.broker->carry_out(std::move(orders));
   for (auto& x : gone.replies)
     send(deps_.gateway, std::move(x));
   gone.replies.clear();
   for (auto& [who, what] : gone.work)
-    send(deps_.executor,
-         wire::work{who, std::make_shared<const engine::effect>(std::move(what)), epoch_});
+    if (!std::holds_alternative<engine::worker_order>(what))
+      send(deps_.executor,
+           wire::work{who, std::make_shared<const engine::effect>(std::move(what)), epoch_});
   gone.work.clear();
 }
 

@@ -66,6 +66,8 @@ void shard_keeper::recover() {
 void shard_keeper::stop_serving(const error& why) {
   if (serving_)
     --deps_.counters->serving;
+  if (serving_ && deps_.broker)
+    deps_.broker->drop_shard(deps_.shard);
   serving_ = false;
   why_not_ = why.message;
   error answer{ec::unavailable, why.message};

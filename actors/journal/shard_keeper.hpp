@@ -5,6 +5,7 @@
 #include "actors/run/duration_histogram.hpp"
 #include "actors/run/entity.hpp"
 #include "actors/wire/shard_messages.hpp"
+#include "actors/wire/worker_orders.hpp"
 #include "runtime/base/limits.hpp"
 
 #include <caf/actor_system.hpp>
@@ -96,6 +97,8 @@ struct keeper_deps {
   keeper_limits limits;
   std::shared_ptr<keeper_counters> counters;
   keeper_sabotage sabotage;
+  /// Null where no worker can connect.
+  std::shared_ptr<wire::worker_orders> broker{};
 };
 
 /// Spawns the keeper of a shard: the one order of everything that happens in it.

@@ -1,5 +1,6 @@
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
+#include "runtime/engine/views/worker.hpp"
 
 #include <algorithm>
 #include <array>
@@ -57,9 +58,27 @@ result<log_request> read_log_request(const deps_ptr& deps, param_reader& read) {
                      .with_times = read.flag("times", false)};
 }
 
+/// Workers have one stream, which counts as stdout.
+result<log_text> read_worker_log(const log_request& x,
+                                 const engine::views::attempt_brief& attempt) {
+  if (x.of_stderr)
+    return log_text{.text = {}, .offset = x.offset, .next_offset = x.offset};
+  auto piece = engine::views::worker_log(x.deps->rows, attempt, x.offset, x.limit);
+  if (!piece)
+    return piece.error();
+  const auto next = x.offset + std::ssize(piece->text);
+  return log_text{.text = std::move(piece->text),
+                  .offset = x.offset,
+                  .next_offset = next,
+                  .size = *attempt.worker_log_bytes,
+                  .time_marks = std::move(piece->time_marks)};
+}
+
 /// A log that may still come is empty.
-result<log_text> read_log_piece(const log_request& x, const std::string& step_uuid) {
-  auto piece = x.deps->node->read_log(step_uuid, x.of_stderr, x.offset, x.limit);
+result<log_text> read_log_piece(const log_request& x, const engine::views::attempt_brief& attempt) {
+  if (attempt.worker_log_bytes)
+    return read_worker_log(x, attempt);
+  auto piece = x.deps->node->read_log(attempt.step_uuid, x.of_stderr, x.offset, x.limit);
   if (piece || piece.error().code != ec::not_found)
     return piece;
   auto none = engine::views::why_no_log(x.deps->rows, x.name, x.step_id, x.attempt);
@@ -124,7 +143,7 @@ boost::json::value log_json(log_text piece, bool over, bool with_times) {
 void answer_log(log_request x, const responder& to) {
   // The status comes first, so that all that an ended attempt wrote is there.
   const auto attempt = engine::views::attempt(x.deps->rows, x.name, x.step_id, x.attempt);
-  auto piece = attempt ? read_log_piece(x, attempt->step_uuid) : attempt.error();
+  auto piece = attempt ? read_log_piece(x, *attempt) : attempt.error();
   if (!piece)
     return to(to_response(piece.error()));
   const auto over = model::is_terminal(attempt->status);
@@ -206,7 +225,7 @@ engine::views::json_result search_log(const deps_ptr& deps, param_reader& read) 
   bool more = true;
   for (int i = 0; more && i < searched_pieces_max && search.matches.size() < search.count_max;
        ++i) {
-    auto piece = read_log_piece(*x, attempt->step_uuid);
+    auto piece = read_log_piece(*x, *attempt);
     if (!piece)
       return piece.error();
     const auto size = piece->size;

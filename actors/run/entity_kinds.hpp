@@ -104,6 +104,10 @@ struct step_kind : plain_rules {
       return mem;
     }
     auto loaded = engine::load_step(id, order ? order->run : nullptr, rows);
+    // A worker may name any step, also one that has not begun or is not in the definition.
+    if (std::holds_alternative<engine::worker_report>(first)
+        && (loaded ? loaded->state.attempt == 0 : loaded.error().code == ec::corrupt))
+      return error{ec::not_found, "step " + to_string(id) + " has no job"};
     // A step may be asked before its run has come to the rows.
     if (!loaded && loaded.error().code == ec::not_found
         && std::holds_alternative<engine::ask_values>(first))

@@ -3,6 +3,7 @@
 #include "runtime/dsl/json_members.hpp"
 #include "runtime/dsl/keys.hpp"
 #include "runtime/dsl/near_keys.hpp"
+#include "runtime/model/worker_type.hpp"
 
 #include <span>
 
@@ -221,8 +222,9 @@ private:
     }
   }
 
-  /// A type that is no step type names a job template, whose step type counts. Clients that know
-  /// no `Shell` steps may have a template of that name, and mean it.
+  /// A type that is no step type names a job template, whose step type counts, or else a type for
+  /// workers. Clients that know no `Shell` or `Worker` steps may have a template of that name, and
+  /// mean it.
   void finish_job() {
     if (!type_ || type_->value.kind == node_kind::null)
       return missing("type", "a step type or a job template");
@@ -240,11 +242,17 @@ private:
     }
     auto version = version_.value_or("default");
     if (in_.find_template
-        && (!found || (*found == step_type::shell && !item_.value.find("sub_type"))))
+        && (!found
+            || ((*found == step_type::shell || *found == step_type::worker)
+                && !item_.value.find("sub_type"))))
       if (auto of_template = in_.find_template(*type, version)) {
         found = of_template;
-        x_.step.sub_type = std::move(*type);
+        x_.step.sub_type = *type;
       }
+    if (!found && !version_ && model::reads_as_worker_type(*type)) {
+      found = step_type::worker;
+      x_.step.sub_type = *type;
+    }
     if (found)
       x_.step.type = *found;
     else

@@ -11,7 +11,8 @@ using name = std::string_view;
 constexpr std::array type_names{name{"NoOp"},        name{"Sleep"},      name{"Titus"},
                                 name{"Notebook"},    name{"Kubernetes"}, name{"Http"},
                                 name{"Join"},        name{"foreach"},    name{"while"},
-                                name{"subworkflow"}, name{"template"},   name{"Shell"}};
+                                name{"subworkflow"}, name{"template"},   name{"Shell"},
+                                name{"Worker"}};
 
 constexpr std::array kind_names{name{"step"}, name{"subworkflow"}, name{"foreach"}, name{"while"},
                                 name{"template"}};

@@ -33,6 +33,7 @@ enum class step_type : std::uint8_t {
   subworkflow = 9,
   template_ = 10,
   shell = 11, ///< ours: a local process
+  worker = 12, ///< ours: a service does the job; `sub_type` says which
 };
 
 /// Of a step that names no type. No such step is stored: a push refuses it.

@@ -5,6 +5,7 @@
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/signal_flaws.hpp"
+#include "runtime/model/worker_type.hpp"
 
 #include <algorithm>
 #include <array>
@@ -186,6 +187,10 @@ flaw type_flaw(const step& x) {
   if (x.type == no_step_type)
     return "may not be null";
   switch (x.type) {
+    case step_type::worker:
+      if (const auto why = worker_type_flaw(x.sub_type.value_or("")); !why.empty())
+        return "[step definition] a Worker step names its type in sub_type; " + why;
+      return std::nullopt;
     case step_type::foreach:
     case step_type::while_:
     case step_type::subworkflow:
@@ -347,6 +352,8 @@ std::vector<std::string> violations(const job_template_create_request& x, const 
   auto& definition = *x.definition;
   out.add("definition.jobType", reference_id_flaw(definition.job_type));
   out.add("definition.stepType", !definition.step_type, "may not be null");
+  out.add("definition.stepType", definition.step_type == step_type::worker,
+          "may not be Worker: such steps take no job template");
   out.add("definition.version", reference_id_flaw(definition.version));
   check_description(out, "definition.description", definition.description);
   check_tags(out, "definition.tags", definition.tags);

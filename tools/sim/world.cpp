@@ -234,6 +234,7 @@ private:
                  },
                  [&](const engine::forget_job& o) { jobs_[o.step_uuid].forgotten = true; },
                  [&](const engine::erase_job&) {},
+                 [&](const engine::worker_order&) {},
                  [&](const engine::call_http& o) { on_call(x.step, o); },
                  [&](const engine::run_pod& o) { pods_.on_order(x.step, o); },
                  [&](const engine::end_remote& o) {

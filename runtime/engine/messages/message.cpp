@@ -50,7 +50,7 @@ bool repeatable(const message& x) {
          || std::holds_alternative<change_activation>(x) || std::holds_alternative<await_end>(x)
          || std::holds_alternative<unblock_runs>(x) || std::holds_alternative<put_job_template>(x)
          || std::holds_alternative<announce_signal>(x) || std::holds_alternative<await_triggers>(x)
-         || std::holds_alternative<change_tag_permit>(x)
+         || std::holds_alternative<change_tag_permit>(x) || std::holds_alternative<worker_report>(x)
          || std::holds_alternative<pause_workflow>(x) || std::holds_alternative<append_audit>(x);
 }
 
@@ -75,7 +75,8 @@ std::string_view name_of(const message& x) {
     "pod_update",           "put_output_data",   "ask_output_data",     "output_data_told",
     "pause_workflow",       "set_schedule",      "start_scheduled",     "scheduled_started",
     "purge_runs",           "runs_purged",       "ask_parent",          "release_child",
-    "count_workflow",       "save_samples",      "open_change_log",     "append_audit"};
+    "count_workflow",       "save_samples",      "open_change_log",     "append_audit",
+    "worker_report"};
   return names[x.index()];
 }
 

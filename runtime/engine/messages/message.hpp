@@ -12,6 +12,7 @@
 #include "runtime/engine/messages/schedule.hpp"
 #include "runtime/engine/messages/signal.hpp"
 #include "runtime/engine/messages/template.hpp"
+#include "runtime/engine/messages/worker.hpp"
 #include "runtime/engine/messages/workflow.hpp"
 #include "runtime/engine/run/spec.hpp"
 #include "runtime/model/definition.hpp"
@@ -703,7 +704,7 @@ using message = std::variant<
   ask_permits, permits_given, return_permits, change_tag_permit, http_answered, pod_update,
   put_output_data, ask_output_data, output_data_told, pause_workflow, set_schedule, start_scheduled,
   scheduled_started, purge_runs, runs_purged, ask_parent, release_child, count_workflow,
-  save_samples, open_change_log, append_audit>;
+  save_samples, open_change_log, append_audit, worker_report>;
 
 using message_ptr = std::shared_ptr<const message>;
 

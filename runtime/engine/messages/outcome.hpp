@@ -119,8 +119,8 @@ struct end_remote {
 };
 
 /// Leaves the shard, so it waits for the commit.
-using effect
-  = std::variant<launch_job, terminate_job, forget_job, erase_job, call_http, run_pod, end_remote>;
+using effect = std::variant<launch_job, terminate_job, forget_job, erase_job, call_http, run_pod,
+                            end_remote, worker_order>;
 
 // -- answers to clients ---------------------------------------------------------------------------
 
@@ -341,10 +341,11 @@ struct output_data_stored {
 };
 
 // Sent between nodes: append members and alternatives only.
-using answer = std::variant<pushed, started, workflow_acted, instance_acted, properties_changed,
-                            template_stored, templates_removed, cluster_changed, step_acted,
-                            breakpoint_added, breakpoint_removed, announced, triggers_ready,
-                            signals_bypassed, tag_permit_changed, output_data_stored>;
+using answer
+  = std::variant<pushed, started, workflow_acted, instance_acted, properties_changed,
+                 template_stored, templates_removed, cluster_changed, step_acted, breakpoint_added,
+                 breakpoint_removed, announced, triggers_ready, signals_bypassed,
+                 tag_permit_changed, output_data_stored, worker_receipt>;
 
 /// A change of a row, by full key (see rows.hpp).
 struct row_change {

@@ -25,6 +25,12 @@ bool has_failure_rules(const std::vector<model::step>& steps) {
   });
 }
 
+bool has_worker_steps(const std::vector<model::step>& steps) {
+  return std::any_of(steps.begin(), steps.end(), [](const auto& x) {
+    return x.type == model::step_type::worker || (x.steps && has_worker_steps(*x.steps));
+  });
+}
+
 /// Older nodes would run a hook at the start, drop secrets, stop a loop early, or restart with the
 /// old version.
 bool needs_newer_runs(const message& x) {
@@ -81,6 +87,8 @@ std::uint64_t protocol_of(const message& x) {
   if (!push->request_id.empty())
     return 3;
   auto& definition = push->request.workflow;
+  if (has_worker_steps(definition.steps))
+    return 3;
   return definition.time_triggers || definition.signal_triggers || has_newer_parts(definition.steps)
            ? 2
            : 1;

@@ -12,9 +12,9 @@ namespace {
 
 /// Tables whose keys begin with a workflow id and an instance. The state goes first, so that a run
 /// is either whole or absent to its readers.
-constexpr std::string_view tables_of_runs = "ispGI";
+constexpr std::string_view tables_of_runs = "ispGkI";
 /// Tables whose keys begin with an inline id. Loops go last: they tell whose an iteration is.
-constexpr std::string_view tables_of_iterations = "ispGICL";
+constexpr std::string_view tables_of_iterations = "ispGkICL";
 
 std::array<std::string, 2> inline_prefixes(char table, std::int64_t internal_id) {
   return {table + model::foreach_prefix(internal_id), table + model::while_prefix(internal_id)};
@@ -36,7 +36,7 @@ std::vector<key_range> ranges_of_workflow(const std::string& workflow_id,
         out.push_back(rows::range_of_prefix(std::move(prefix)));
     }
   };
-  by_inline_id_too("spGiICDL");
+  by_inline_id_too("spGkiICDL");
   by_workflow_id("USVHEhFR2");
   return out;
 }

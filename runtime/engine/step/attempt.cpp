@@ -148,6 +148,9 @@ void step_processor::begin_work() {
     case model::step_type::http:
       begin_calls();
       break;
+    case model::step_type::worker:
+      begin_worker_job();
+      break;
     case model::step_type::foreach:
       begin_foreach();
       break;
@@ -191,6 +194,13 @@ void step_processor::begin_sleep() {
 
 void step_processor::set_timer(timer_kind kind, time_ms due) {
   arm(kind, due, mem_.state.attempt);
+}
+
+void step_processor::wake_after(std::int64_t pause_ms) {
+  clear_timer(timer_kind::sleep, mem_.state.wake_due);
+  changed_ = true;
+  mem_.state.wake_due = ctx_.now + pause_ms;
+  set_timer(timer_kind::sleep, mem_.state.wake_due);
 }
 
 /// Where a timeout was asked for; steps that wait for a timer or for children have no other.
@@ -238,14 +248,16 @@ void step_processor::on(const timer_fired& x) {
   }
 }
 
-/// The timer `sleep` ends three kinds of wait: a sleep step, the pause between two HTTP calls, and
-/// the pause after the executor had no capacity for a job.
+/// The timer `sleep` ends four kinds of wait: a sleep step, the pause between two HTTP calls,
+/// a worker's lease, and the pause after the executor had no capacity for a job.
 void step_processor::on_wake() {
   const auto current = mem_.state.state.status;
   if (current != step_status::running && current != step_status::starting)
     return;
   mem_.state.wake_due = 0;
-  if (current == step_status::starting) {
+  if (mem_.state.worker) {
+    on_worker_timer();
+  } else if (current == step_status::starting) {
     changed_ = true;
     order_job_again();
   } else if (mem_.state.http) {
@@ -274,6 +286,11 @@ void step_processor::begin_next_attempt(step_status failure) {
   next.matched = std::move(mem_.state.matched);
   next.retry = mem_.state.retry;
   next.default_retry = false;
+  if (const auto& job = mem_.state.worker)
+    next.worker = {.fence = job->fence,
+                   .external_id = failure == step_status::succeeded ? "" : job->external_id,
+                   .settled_fence = job->settled_fence,
+                   .settled_as = job->settled_as};
   count_retry(next.retry, failure);
   mem_.state = std::move(next);
   mem_.params = nullptr;

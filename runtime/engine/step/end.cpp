@@ -238,6 +238,8 @@ void step_processor::end_as_asked() {
 void step_processor::end_outside() {
   if (mem_.state.pod)
     remove_pod();
+  else if (mem_.state.worker)
+    stop_worker_job();
   else
     end_job();
 }

@@ -82,10 +82,7 @@ void step_processor::fail_call(const error& why) {
 }
 
 void step_processor::call_after(std::int64_t pause_ms) {
-  clear_timer(timer_kind::sleep, mem_.state.wake_due);
-  changed_ = true;
-  mem_.state.wake_due = ctx_.now + pause_ms;
-  set_timer(timer_kind::sleep, mem_.state.wake_due);
+  wake_after(pause_ms);
   out_.at_rest = true;
 }
 

@@ -170,6 +170,8 @@ void step_processor::on(const resume_entity&) {
     return resume_pod();
   if (mem_.state.http)
     return resume_call();
+  if (mem_.state.worker)
+    return resume_worker_job();
   // Under a leader of an earlier release, the timeout was armed with the order and not at the
   // start.
   const auto waits = mem_.state.state.status == step_status::starting;

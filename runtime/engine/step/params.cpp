@@ -29,7 +29,8 @@ bool step_processor::evaluate_params() {
   auto& definition = mem_.definition();
   auto& questions = mem_.state.questions;
   auto in = scope();
-  if ((definition.params && !definition.params->empty()) || definition.sub_type || in.run_params
+  const auto has_template = definition.sub_type && definition.type != model::step_type::worker;
+  if ((definition.params && !definition.params->empty()) || has_template || in.run_params
       || in.restart_params || changes_steps(in.default_params, definition.type)) {
     step_functions host{mem_, ctx_, true};
     in.host = &host;
@@ -52,7 +53,7 @@ bool step_processor::evaluate_params() {
     mem_.state.has_params = !mem_.params->empty();
     params_changed_ = mem_.state.has_params;
   }
-  if (definition.sub_type)
+  if (has_template)
     mem_.state.template_tags = template_tags(scope());
   note_gaps();
   forget_answers();

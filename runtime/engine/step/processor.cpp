@@ -137,6 +137,12 @@ std::optional<outcome> decide_without_step(const entity_id& id, const message& w
   if (std::holds_alternative<child_news>(what) || std::holds_alternative<values_told>(what)
       || std::holds_alternative<iterations_ended>(what))
     return outcome{};
+  if (std::holds_alternative<worker_report>(what)) {
+    outcome out;
+    out.answer = worker_receipt{report_verdict::refused, "there is no such job"};
+    out.at_rest = true;
+    return out;
+  }
   if (auto* given = std::get_if<permits_given>(&what)) {
     outcome out;
     send(out, permits_entity(), return_permits{{id, given->attempt}});

@@ -43,6 +43,7 @@ public:
   void on(const signal_announced& x);
   void on(const bypass_signals& x);
   void on(const permits_given& x);
+  void on(const worker_report& x);
 
   status finish();
 
@@ -73,6 +74,7 @@ private:
   void begin_work();
   void begin_sleep();
   void on_wake();
+  void wake_after(std::int64_t pause_ms);
   void begin_next_attempt(model::step_status failure);
   void start_next_attempt(model::step_status failure);
   void set_timer(timer_kind kind, time_ms due);
@@ -140,6 +142,19 @@ private:
   void end_call_wait();
   void judge_answer(const http_answered& x);
   void drop_call();
+
+  // -- jobs for workers (worker.cpp) --------------------------------------------------------------
+
+  void begin_worker_job();
+  void offer_job();
+  void tell_broker(worker_order::kind_type kind);
+  void void_fence();
+  void renew_lease(const worker_report& x);
+  void record_report(const worker_report& x);
+  void settle_job(const worker_report& x);
+  void on_worker_timer();
+  void resume_worker_job();
+  void stop_worker_job();
 
   // -- children (children.cpp) --------------------------------------------------------------------
 

@@ -289,6 +289,7 @@ struct step_state {
   model::param_map hook_params;                 ///< as in `start_step`
   /// It is among the live steps of its shard (table 6).
   bool counted = false;
+  std::optional<worker_state> worker;
 
   bool operator==(const step_state&) const;
 
@@ -313,8 +314,8 @@ struct step_state {
       field(44, "outputs", &self::outputs), field(45, "permits", &self::permits),
       field(46, "http", &self::http), field(47, "pod", &self::pod),
       field(50, "artifacts", &self::artifacts), field(60, "process", &self::process),
-      field(61, "counted", &self::counted),
-      field(70, "hook_params", &self::hook_params));
+      field(61, "counted", &self::counted), field(70, "hook_params", &self::hook_params),
+      field(61, "worker", &self::worker));
   }
 };
 

@@ -2,6 +2,7 @@
 #include "runtime/engine/run/trace_context.hpp"
 #include "runtime/engine/step/retry.hpp"
 #include "runtime/engine/views/rows.hpp"
+#include "runtime/engine/views/worker.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/fields.hpp"
@@ -267,6 +268,8 @@ result<json::object> step_json(const shard_reader& from, const run_view& view, s
   if (attempt.timeout_ms != 0)
     out["timeout_in_millis"] = attempt.timeout_ms;
   out["runtime_state"] = model::to_json(attempt.state);
+  if (attempt.worker)
+    out["worker"] = worker_json(*attempt.worker);
   if (attempt.process)
     out["process"] = process_json(*attempt.process);
   if (attempt.dependencies)
@@ -431,7 +434,8 @@ result<attempt_brief> attempt(const shard_reader& from, const run_name& name,
     return state.error();
   if (state->attempt == 0)
     return unknown_attempt(run, step_id, number);
-  return attempt_brief{state->step_uuid, state->state.status};
+  return attempt_brief{state->step_uuid, state->state.status, step_of(run, step_id), state->attempt,
+                       state->worker ? std::optional{state->worker->log_bytes} : std::nullopt};
 }
 
 no_log why_no_log(const shard_reader& from, const run_name& name, const std::string& step_id,
@@ -465,7 +469,8 @@ no_log why_no_log(const shard_reader& from, const run_name& name, const std::str
             {ec::not_found, out + ": its output is that of the pod [" + state->pod->name
                               + "], which 'kubectl logs' prints; the last lines are in the "
                                 "artifact maestro_kubernetes"}};
-  if (type != model::step_type::shell && type != model::step_type::notebook)
+  if (type != model::step_type::shell && type != model::step_type::notebook
+      && type != model::step_type::worker)
     return {false, {ec::not_found, out + ": it has no process and no logs"}};
   auto over = model::is_terminal(state->state.status);
   return {!over,

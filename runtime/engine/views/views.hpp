@@ -27,6 +27,9 @@ namespace tutti::engine {
 struct shard_reader {
   std::function<const row_reader&(shard_no)> rows;
   shard_no shards = 1;
+  /// Why no worker takes a job with these labels, which rows do not know. May be absent.
+  std::function<std::string(const std::string& type, const std::vector<std::string>& labels)>
+    describe_workers{};
 
   const row_reader& of(const entity_id& id) const { return rows(shard_of(id, shards)); }
 };
@@ -175,6 +178,9 @@ json_result run_steps(const shard_reader& from, const run_name& name);
 struct attempt_brief {
   std::string step_uuid;
   model::step_status status = model::step_status::not_created;
+  entity_id step{};
+  std::int64_t number = 0;
+  std::optional<std::int64_t> worker_log_bytes{}; ///< set if the log is in rows
 };
 
 /// Enough of an attempt to find its log; 0 = the latest.

@@ -4,6 +4,7 @@
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/step/retry.hpp"
 #include "runtime/engine/views/why.hpp"
+#include "runtime/engine/views/worker.hpp"
 
 #include <algorithm>
 
@@ -84,6 +85,8 @@ public:
 
 private:
   static bool is_held_up(const reason& x, const step_state& attempt) {
+    if (x.waits_for == "worker")
+      return attempt.worker->holder.empty();
     if (x.waits_for == "process")
       return attempt.wake_due != 0 || attempt.state.status == step_status::starting;
     return attempt.attempt != 0 && x.waits_for != "nothing" && x.waits_for != "timer";
@@ -253,6 +256,10 @@ private:
       out.waits_for = "iterations";
       out.message = loop_text(*attempt.loop);
       add_waits(out, *attempt.loop);
+    } else if (attempt.worker) {
+      out.waits_for = "worker";
+      out.message = worker_text(from_, view_.steps()[at].sub_type.value_or(""), attempt);
+      out.until = attempt.wake_due;
     } else if (attempt.pod) {
       out.waits_for = "pod";
       out.message = pod_text(*attempt.pod);

@@ -1,5 +1,6 @@
 #include "runtime/model/enum_text.hpp"
 #include "runtime/model/json/codec.hpp"
+#include "runtime/model/worker_type.hpp"
 
 #include <algorithm>
 #include <span>
@@ -110,9 +111,19 @@ bool read_step_body(json_reader& in, const json_place& at, const json::value& x,
   if (!members)
     return in.expected(at, "an object", x);
   out.type = type_of(out.kind);
+  const auto* type = members->if_contains("type");
+  const auto for_worker = out.kind == step_kind::step && type && type->is_string()
+                          && reads_as_worker_type(type->get_string())
+                          && absent(*members, "sub_type");
   for (const auto& member : *members)
-    if (!read_step_member(in, json_place{at, key_of(member)}, key_of(member), member.value(), out))
+    if (!(for_worker && &member.value() == type)
+        && !read_step_member(in, json_place{at, key_of(member)}, key_of(member), member.value(),
+                             out))
       return false;
+  if (for_worker) {
+    out.type = step_type::worker;
+    out.sub_type = plain_text(*type);
+  }
   return true;
 }
 

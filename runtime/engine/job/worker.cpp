@@ -1,0 +1,143 @@
+#include "runtime/engine/job/worker.hpp"
+
+#include "runtime/engine/job/credentials.hpp"
+#include "runtime/engine/rows/row_key.hpp"
+#include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/run/earlier_runs.hpp"
+#include "runtime/model/json.hpp"
+#include "runtime/params/coerce.hpp"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+#include <array>
+
+namespace tutti::engine {
+
+namespace {
+
+constexpr std::string_view worker_labels_param = "worker_labels";
+
+/// False if a range is too long to be written out.
+bool add_worker_params(boost::json::object& to, const model::param_map& from) {
+  for (const auto& [name, param] : from) {
+    if (!param.evaluated_result)
+      continue;
+    const auto* range = param.evaluated_result->as<model::int_seq>();
+    if (range && range->size() > worker_params_max_bytes / 2)
+      return false;
+    to[name] = model::to_json(*param.evaluated_result);
+  }
+  return true;
+}
+
+} // namespace
+
+result<std::vector<std::string>> worker_labels_of(const step_memory& memory) {
+  std::vector<std::string> out;
+  const auto* param = memory.params ? memory.params->find(worker_labels_param) : nullptr;
+  if (!param || !param->evaluated_result)
+    return out;
+  const auto& given = *param->evaluated_result;
+  if (const auto* list = given.as<std::vector<std::string>>()) {
+    out = *list;
+  } else if (const auto* word = given.as<std::string>()) {
+    out.push_back(*word);
+  } else if (const auto* texts = given.as<model::string_map>()) {
+    for (const auto& [name, value] : *texts)
+      out.emplace_back(name).append("=").append(value);
+  } else if (const auto* mixed = given.as<model::value_map>()) {
+    for (const auto& [name, value] : *mixed)
+      out.emplace_back(name).append("=").append(params::to_text(value));
+  } else {
+    return bad_request("worker_labels must be a map or a list of texts, found "
+                       + std::string{params::type_name(given)});
+  }
+  std::erase(out, "");
+  std::sort(out.begin(), out.end());
+  out.erase(std::unique(out.begin(), out.end()), out.end());
+  if (out.size() > worker_labels_max || std::any_of(out.begin(), out.end(), [](const auto& x) {
+        return x.size() > worker_name_max;
+      }))
+    return bad_request("worker_labels may have " + std::to_string(worker_labels_max) + " labels of "
+                       + std::to_string(worker_name_max) + " bytes at most");
+  return out;
+}
+
+result<worker_job> make_worker_job(const step_memory& memory) {
+  boost::json::object all;
+  const auto whole = add_worker_params(all, memory.run->params())
+                     && (!memory.params || add_worker_params(all, *memory.params));
+  auto text = model::to_text(boost::json::value(std::move(all)));
+  if (!whole || text.size() > worker_params_max_bytes)
+    return error{ec::too_large, "No worker can get the job: its params have more than "
+                                  + std::to_string(worker_params_max_bytes) + " bytes as JSON"};
+  const auto& state = memory.state;
+  return worker_job{.step = memory.id,
+                    .fence = state.worker->fence,
+                    .attempt = state.attempt,
+                    .step_uuid = state.step_uuid,
+                    .params_json = std::move(text),
+                    .external_id = state.worker->external_id,
+                    .credentials = credentials_of(memory)};
+}
+
+result<worker_job> load_worker_job(const entity_id& step, std::int64_t fence,
+                                   const row_reader& reader) {
+  const auto memory = load_step(step, nullptr, reader);
+  if (!memory)
+    return memory.error();
+  const auto& state = memory->state;
+  if (!state.external || !state.worker || state.worker->fence != fence)
+    return error{ec::not_found, "job " + job_name(step) + " is not on offer any more"};
+  return make_worker_job(*memory);
+}
+
+result<std::string> earlier_external_id(const entity_id& step, const row_reader& reader) {
+  constexpr int runs_max = 100;
+  auto earlier = step;
+  for (int i = 0; i < runs_max; ++i) {
+    const auto run_id = previous_run_id(earlier, reader);
+    if (!run_id)
+      return run_id.error();
+    if (*run_id == 0)
+      break;
+    earlier.run_id = *run_id;
+    const auto attempt = load_latest_attempt(earlier, reader);
+    if (!attempt)
+      return attempt.error();
+    if (attempt->state.status == model::step_status::succeeded)
+      break;
+    if (attempt->worker)
+      return attempt->worker->external_id;
+  }
+  return std::string{};
+}
+
+std::string job_name(const entity_id& step) {
+  return step.workflow_id + '/' + std::to_string(step.instance_id) + '/'
+         + std::to_string(step.run_id) + '/' + step.step_id;
+}
+
+std::optional<entity_id> parse_job_name(std::string_view name) {
+  if (std::count(name.begin(), name.end(), '/') != 3 || name.find('\0') != std::string_view::npos)
+    return std::nullopt;
+  std::array<std::string, 3> parts;
+  for (auto& part : parts) {
+    part = name.substr(0, name.find('/'));
+    name.remove_prefix(part.size() + 1);
+  }
+  const auto instance_id = params::parse_long(parts[1]).value_or(0);
+  const auto run_id = params::parse_long(parts[2]).value_or(0);
+  if (parts[0].empty() || instance_id < 1 || run_id < 1 || name.empty())
+    return std::nullopt;
+  return step_entity(std::move(parts[0]), instance_id, run_id, std::string{name});
+}
+
+std::string worker_log_key(const entity_id& step, std::int64_t attempt, std::int64_t end) {
+  rows::key_builder out{'k'};
+  out.key.append(rows::step(step, attempt), 1);
+  return out.number(end).key;
+}
+
+} // namespace tutti::engine

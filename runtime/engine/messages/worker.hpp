@@ -1,0 +1,148 @@
+#pragma once
+
+#include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/credentials.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+/// What steps and the brokers of workers say to each other. Stored or sent: append only.
+namespace tutti::engine {
+
+/// One offer of a step's job. It goes to at most one worker.
+struct worker_job {
+  entity_id step{};
+  std::int64_t fence = 0;
+  std::int64_t attempt = 0;
+  std::string step_uuid{};
+  std::string params_json{};
+  std::string external_id{};
+  credential_order credentials{};
+
+  template <class Self = worker_job>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "step", &Self::step), field(2, "fence", &Self::fence),
+                      field(3, "attempt", &Self::attempt), field(4, "step_uuid", &Self::step_uuid),
+                      field(5, "params_json", &Self::params_json),
+                      field(6, "external_id", &Self::external_id),
+                      field(7, "credentials", &Self::credentials));
+  }
+};
+
+/// An effect for the broker of the node that leads the step.
+struct worker_order {
+  enum class kind_type : std::uint8_t {
+    offer,
+    withdraw, ///< the fence is void
+    revoke,   ///< the same, and some node may count the job against a worker's capacity
+    stop,     ///< whoever has the job is to give it up
+  };
+
+  kind_type kind = kind_type::offer;
+  std::string type{};
+  worker_job job{}; ///< only an offer has more than step and fence
+  std::vector<std::string> labels{};
+  time_ms since = 0; ///< older jobs go first
+};
+
+enum class report_status : std::uint8_t {
+  running = 0,
+  succeeded = 1,
+  user_failed = 2,
+  platform_failed = 3,
+  fatally_failed = 4,
+  released = 5,
+  taken = 6,    ///< of a broker: it has handed the job out
+  deferred = 7, ///< of a broker: its queue is full
+};
+
+/// To a step, which answers with a `worker_receipt`. Safe to repeat.
+struct worker_report {
+  std::string type{};
+  std::int64_t fence = 0;
+  report_status status = report_status::running;
+  std::string worker{};
+  std::int64_t lease_ms = 0;
+  std::int64_t held_ms = 0; ///< since the hand-out; 0 if that is not known
+  /// It holds no values of secrets. A step with secrets takes no other report.
+  bool masked = false;
+  std::int64_t seq = 0;
+  std::optional<std::int64_t> progress_permille{};
+  std::optional<std::string> external_id{};
+  std::string message{};
+  std::string log{};
+  std::string outputs_json{};
+  std::string artifacts_json{};
+
+  template <class Self = worker_report>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "type", &Self::type), field(2, "fence", &Self::fence),
+                      field(3, "status", &Self::status), field(4, "worker", &Self::worker),
+                      field(5, "lease_ms", &Self::lease_ms), field(6, "held_ms", &Self::held_ms),
+                      field(7, "masked", &Self::masked), field(8, "seq", &Self::seq),
+                      field(9, "progress_permille", &Self::progress_permille),
+                      field(10, "external_id", &Self::external_id),
+                      field(11, "message", &Self::message), field(12, "log", &Self::log),
+                      field(13, "outputs_json", &Self::outputs_json),
+                      field(14, "artifacts_json", &Self::artifacts_json));
+  }
+};
+
+enum class report_verdict : std::uint8_t {
+  accepted = 0,
+  stop = 1,
+  refused = 2,
+  retry = 3,
+  mask_first = 4, ///< never reaches a worker
+};
+
+struct worker_receipt {
+  report_verdict verdict = report_verdict::accepted;
+  std::string message{};
+  credential_order credentials{}; ///< with `mask_first`
+
+  template <class Self = worker_receipt>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "verdict", &Self::verdict), field(2, "message", &Self::message),
+                      field(3, "credentials", &Self::credentials));
+  }
+};
+
+/// The part of an attempt's row that concerns workers. The first four members outlast the attempt.
+struct worker_state {
+  std::int64_t fence = 0;
+  std::string external_id{};
+  /// The last end that was accepted, so that its repetition is accepted too.
+  std::int64_t settled_fence = 0;
+  report_status settled_as = report_status::running;
+  std::vector<std::string> labels{};
+  std::string holder{}; ///< empty until the step hears who has the fence
+  std::int64_t lease_ms = 0;
+  std::int64_t expired_count = 0;
+  std::int64_t seq = 0;
+  std::optional<std::int64_t> progress_permille{};
+  std::string message{};
+  std::int64_t log_bytes = 0;
+
+  bool operator==(const worker_state&) const = default;
+
+  template <class Self = worker_state>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "fence", &Self::fence), field(2, "external_id", &Self::external_id),
+                      field(3, "settled_fence", &Self::settled_fence),
+                      field(4, "settled_as", &Self::settled_as), field(5, "labels", &Self::labels),
+                      field(6, "holder", &Self::holder), field(7, "lease_ms", &Self::lease_ms),
+                      field(8, "expired_count", &Self::expired_count), field(9, "seq", &Self::seq),
+                      field(10, "progress_permille", &Self::progress_permille),
+                      field(11, "message", &Self::message),
+                      field(12, "log_bytes", &Self::log_bytes));
+  }
+};
+
+} // namespace tutti::engine
