@@ -43,6 +43,8 @@ struct cluster_seat {
   std::uint64_t protocol = 1;
   /// The cluster has taken this node out; the folder is of no use to it any more.
   bool removed = false;
+  /// Another member has required a login. Only a start with `--login none` takes it back.
+  bool login_required = false;
 
   bool operator==(const cluster_seat&) const = default;
 
@@ -57,7 +59,8 @@ struct cluster_seat {
       model::field(9, "members", &self::members), model::field(10, "founder", &self::founder),
       model::field(11, "members_term", &self::members_term),
       model::field(12, "members_count", &self::members_count),
-      model::field(13, "protocol", &self::protocol), model::field(14, "removed", &self::removed));
+      model::field(13, "protocol", &self::protocol), model::field(14, "removed", &self::removed),
+      model::field(15, "login_required", &self::login_required));
   }
 };
 

@@ -46,6 +46,8 @@ api::api(api_deps deps) {
   add_event_routes(*table, shared);
   add_node_routes(*table, shared);
   add_cluster_routes(*table, shared);
+  for (const auto& add_routes : shared->more_routes)
+    add_routes(*table);
   session_ = shared->read_session;
   resolve_instances(*table, shared);
   routes_ = std::move(table);

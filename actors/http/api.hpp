@@ -38,6 +38,7 @@ class record_store;
 namespace tutti::http {
 
 class change_feed;
+class route_table;
 
 /// A piece of a step's log.
 struct log_text {
@@ -107,6 +108,8 @@ struct api_deps {
   /// For the event stream and the history of metrics; both may be null.
   std::shared_ptr<change_feed> changes{};
   std::shared_ptr<actors::activity_meter> activity{};
+  /// Each adds the routes of a part that the API does not know.
+  std::vector<std::function<void(route_table&)>> more_routes{};
   std::shared_ptr<actors::record_store> records{};
   access_deps rights{};
   /// All four are null in tests of other routes.
@@ -115,8 +118,6 @@ struct api_deps {
   std::shared_ptr<actors::step_tokens> step_tokens{};
   std::shared_ptr<actors::audit_log> audit{};
 };
-
-class route_table;
 
 /// The REST API of a node: routes to views and commands. A handler for the server; copies share
 /// their routes, and answers that are still to come keep what they need alive.

@@ -176,7 +176,13 @@ void responder::operator()(response answer) const {
 
 responder responder::adding(std::function<void(response&)> what) const {
   auto out = *this;
-  out.add_ = std::move(what);
+  if (add_)
+    out.add_ = [first = std::move(what), then = add_](response& x) {
+      first(x);
+      then(x);
+    };
+  else
+    out.add_ = std::move(what);
   return out;
 }
 

@@ -24,6 +24,11 @@ std::vector<link::member_address> addresses_of(const engine::cluster_changed& me
   return out;
 }
 
+bool any_requires_login(const engine::cluster_changed& members) {
+  return std::any_of(members.nodes.begin(), members.nodes.end(),
+                     [](const cluster::node_record& x) { return x.login_required; });
+}
+
 } // namespace
 
 void cluster_part::ask(cluster::membership_command what,
@@ -113,6 +118,18 @@ void cluster_part::use_protocol(std::uint64_t fresh) {
   log::info("protocol-raised", {{"protocol", std::to_string(fresh)}});
 }
 
+/// @pre `lock_` is held
+void cluster_part::follow_login(const engine::cluster_changed& members) {
+  const auto required = options_.login != "none"
+                        && (seat_.login_required || any_requires_login(members));
+  if (std::exchange(seat_.login_required, required) != required)
+    keep_seat();
+  if (required && !login_required_.exchange(true))
+    log::warning("login-required-by-cluster",
+                 {{"what", "another member requires a login, so this node does, too; restart it "
+                           "with the same options of login"}});
+}
+
 /// `first_hand`: from the entity itself, not from another node.
 void cluster_part::on_members(const engine::cluster_changed& members, bool first_hand) {
   // Of others' words only those count that say how new they are.
@@ -129,6 +146,7 @@ void cluster_part::on_members(const engine::cluster_changed& members, bool first
     if (stopped_)
       return;
     members_ = fresh;
+    follow_login(fresh);
     members_changed_.notify_all();
     if (addresses != seat_.members) {
       seat_.members = addresses;
@@ -155,6 +173,7 @@ cluster::node_record cluster_part::own_record() const {
   out.node = seat_.node;
   out.address = seat_.address;
   out.http = http_;
+  out.login_required = login_required_;
   out.labels = config::labels_of(options_);
   out.protocol_min = host_->speaks().min;
   out.protocol_max = host_->speaks().max;
@@ -239,6 +258,7 @@ void cluster_part::on_join(const link::join_request& asked, link::join_reply ans
     yes.node = made->node;
     yes.members = addresses_of(*made);
     yes.shards = shards_;
+    yes.login_required = login_required_ || any_requires_login(*made);
     yes.protocol = made->whole.protocol;
     if (!made->whole.authority_certificate.empty()) {
       const auto now = host_->wall_ms() / ms_per_s;

@@ -18,6 +18,7 @@
 
 #include <boost/json/object.hpp>
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
@@ -87,6 +88,10 @@ public:
 
   /// What the cluster uses, as far as this node has heard.
   std::uint64_t protocol() const override;
+
+  /// Turns true when this node hears that another member requires a login, unless it was told to be
+  /// open.
+  bool login_required() const { return login_required_; }
 
   cluster_rows& rows() { return *rows_; }
 
@@ -166,6 +171,7 @@ private:
   void on_job_frame(cluster::node_no from, shard_word kind, std::string_view payload);
   void ask(cluster::membership_command what, std::function<void(result<engine::answer>)> done);
   void on_members(const engine::cluster_changed& members, bool first_hand);
+  void follow_login(const engine::cluster_changed& members);
   void say_hello();
   void keep_seat(std::function<void()> then = {});
   void use_protocol(std::uint64_t fresh);
@@ -177,6 +183,7 @@ private:
   boost::json::object described(const std::vector<surveyed_node>& seen) const;
 
   config::node_options options_;
+  std::atomic<bool> login_required_{config::asks_for_login(options_)};
   engine::shard_no shards_;
   std::shared_ptr<node_host> host_;
   const node_load* load_ = nullptr;

@@ -142,6 +142,8 @@ status node::open(const store_tuner& tune) {
   if (!seat)
     return seat.error();
   if (*seat) {
+    if ((*seat)->login_required && options_.login == "auto")
+      options_.login = "required";
     options_.shards = (*seat)->shards;
     options_.node_id = static_cast<std::int64_t>((*seat)->node);
   }

@@ -52,7 +52,8 @@ struct node_record {
   std::int64_t joined_ms = 0;
   std::uint64_t protocol_min = 1;
   std::uint64_t protocol_max = 1;
-  std::string version; ///< of its program
+  std::string version;         ///< of its program
+  bool login_required = false; ///< at its API
 
   bool operator==(const node_record&) const = default;
 
@@ -64,7 +65,8 @@ struct node_record {
       model::field(5, "mode", &self::mode), model::field(6, "joined_ms", &self::joined_ms),
       model::field(7, "protocol_min", &self::protocol_min),
       model::field(8, "protocol_max", &self::protocol_max),
-      model::field(9, "version", &self::version));
+      model::field(9, "version", &self::version),
+      model::field(10, "login_required", &self::login_required));
   }
 };
 
