@@ -48,6 +48,8 @@ find_package(yaml-cpp REQUIRED)
 find_package(tomlplusplus REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(CAF REQUIRED)
+# Its CMake package would ask for the HTTP server of the other components.
+find_library(PROMETHEUS_CORE prometheus-cpp-core REQUIRED)
 
 include(TuttiTargets)
 include(TuttiEmbed)
@@ -59,6 +61,7 @@ add_subdirectory(config)
 add_subdirectory(web)
 add_subdirectory(actors)
 add_subdirectory(tools)
+add_subdirectory(packaging)
 
 include(CTest)
 if(BUILD_TESTING)

@@ -1,10 +1,10 @@
 file(GLOB actors_sources CONFIGURE_DEPENDS wire/*.cpp run/*.cpp journal/*.cpp worker/*.cpp
-  auth/*.cpp net/*.cpp http/*.cpp routes/*.cpp link/*.cpp cluster/*.cpp node/*.cpp client/*.cpp remote/*.cpp)
+  auth/*.cpp net/*.cpp http/*.cpp routes/*.cpp link/*.cpp cluster/*.cpp node/*.cpp node/metrics/*.cpp client/*.cpp remote/*.cpp)
 tutti_embed(openapi_files ${CMAKE_CURRENT_SOURCE_DIR}/routes/openapi)
 tutti_library(tutti_actors
   SOURCES ${actors_sources}
   USES tutti_engine tutti_storage tutti_config CAF::core CAF::io Boost::url spdlog::spdlog
-    PkgConfig::cjose
+    PkgConfig::cjose ${PROMETHEUS_CORE}
     OpenSSL::SSL OpenSSL::Crypto CURL::libcurl ZLIB::ZLIB tutti_web_files tutti_openapi_files
   # A third of the time of a file that knows actors.
   PRECOMPILE <actors/wire/shard_messages.hpp> <caf/actor_system.hpp> <caf/send.hpp>

@@ -38,6 +38,7 @@ class record_store;
 namespace tutti::http {
 
 class change_feed;
+class request_meter;
 class route_table;
 
 /// A piece of a step's log.
@@ -108,6 +109,9 @@ struct api_deps {
   /// For the event stream and the history of metrics; both may be null.
   std::shared_ptr<change_feed> changes{};
   std::shared_ptr<actors::activity_meter> activity{};
+  /// For `GET /metrics`; both may be null.
+  std::function<std::string()> scrape{};
+  request_meter* requests = nullptr;
   /// Each adds the routes of a part that the API does not know.
   std::vector<std::function<void(route_table&)>> more_routes{};
   std::shared_ptr<actors::record_store> records{};

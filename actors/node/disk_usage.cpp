@@ -59,6 +59,10 @@ folder_size estimate_size(const std::filesystem::path& entry, usage_clock::time_
 
 } // namespace
 
+folder_size store_size(const std::filesystem::path& data) {
+  return estimate_size(data / "store" / "", usage_clock::now() + std::chrono::milliseconds{100});
+}
+
 disk_usage disk_usage_meter::read(const std::filesystem::path& data,
                                   const storage::node_store& store, engine::shard_no shards) {
   constexpr std::chrono::milliseconds time_each{100};
@@ -76,7 +80,7 @@ disk_usage disk_usage_meter::read(const std::filesystem::path& data,
   };
   const auto running = size_of("runs");
   const auto ended = size_of("ended");
-  disk_usage now{.store = size_of("store"),
+  disk_usage now{.store = store_size(data),
                  .step_logs = {.bytes = running.bytes + ended.bytes,
                                .inodes = running.inodes + ended.inodes},
                  .workflows = largest_workflows(store, shards, workflows_max,

@@ -19,6 +19,9 @@ struct disk_usage {
   std::vector<workflow_size> workflows;
 };
 
+/// Of the store alone, which has few files.
+folder_size store_size(const std::filesystem::path& data);
+
 /// Measures on demand, and repeats its last result for so long that measuring takes no more than a
 /// fiftieth of one thread. Any thread.
 class disk_usage_meter {

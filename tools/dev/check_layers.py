@@ -60,6 +60,7 @@ HOME = {
     "date": ["runtime/zones"],
     "doctest": ["test"],
     "openssl": ["actors/auth", "actors/net", "actors/client", "tools/bench/load", "actors/link", "test"],
+    "prometheus": ["actors/node/metrics"],
     "rocksdb": ["storage/rocks", "test"],
     "spdlog": ["actors/node"],
     "toml": ["config/load"],

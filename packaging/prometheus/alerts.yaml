@@ -1,0 +1,107 @@
+# Alert rules for Prometheus. They expect one scrape job for each cluster, with a name that begins with "tutti".
+groups:
+  - name: tutti
+    rules:
+      - alert: TuttiNodeDown
+        expr: up{job=~"tutti.*"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: A node cannot be scraped.
+          description: "Check the service, and the token that Prometheus sends."
+      - alert: TuttiNodeNotReady
+        expr: tutti_ready == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: A node takes no work.
+          description: "GET /readyz gives the reason."
+      - alert: TuttiShardsWithoutLeader
+        expr: sum by (job) (tutti_shards_led) < max by (job) (tutti_shards)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Some shards have no leader, so their runs stand still.
+          description: "Run 'tutti cluster status'."
+      - alert: TuttiPeerUnreachable
+        expr: tutti_peers{state="down"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A node has no link to another one.
+          description: "Run 'tutti cluster status'."
+      - alert: TuttiSchedulesLate
+        expr: >-
+          sum by (job) (increase(tutti_scheduling_delay_seconds_count{trigger="time"}[10m]))
+          - sum by (job) (increase(tutti_scheduling_delay_seconds_bucket{trigger="time", le=~"60|60[.]0"}[10m])) > 0.5
+        labels: {severity: warning}
+        annotations:
+          summary: Scheduled runs started more than a minute late.
+          description: "Look for an outage or for overload at their planned time."
+      - alert: TuttiTimersOverdue
+        expr: tutti_timer_delay_seconds > 60
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Schedules, retries and timeouts are more than a minute behind.
+          description: "Look for overload or a full disk with 'tutti node'."
+      - alert: TuttiJobsWaitLong
+        expr: max by (job, queue) (tutti_queue_oldest_age_seconds{queue=~"processes|workers"}) > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A job has waited for a place for more than 15 minutes.
+          description: "Add process slots or workers."
+      - alert: TuttiNoWorker
+        expr: sum by (job, step_type) (tutti_worker_jobs_waiting) > 0 unless sum by (job, step_type) (tutti_workers) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Jobs wait, and no worker for their type is connected.
+          description: "Start a worker, or correct the type in the definition."
+      - alert: TuttiMessageStuck
+        expr: tutti_queue_oldest_age_seconds{queue="messages"} > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: An entity does not handle a message.
+          description: "Search the log for message-not-handled."
+      - alert: TuttiSlowDisk
+        expr: histogram_quantile(0.99, rate(tutti_sync_duration_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Synced writes take more than half a second.
+          description: "Check the disk of the data folder."
+      - alert: TuttiDiskFillsUp
+        expr: >-
+          tutti_disk_free_bytes < 2 * tutti_disk_reserve_bytes
+          or predict_linear(tutti_disk_free_bytes[1h], 4 * 3600) < tutti_disk_reserve_bytes
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk is nearly full, or will be within four hours.
+          description: "'tutti node' shows what takes the space."
+      - alert: TuttiMemoryHigh
+        expr: process_resident_memory_bytes / tutti_memory_limit_bytes > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: A node uses more than 80 % of its memory.
+          description: "Add memory or nodes."
+      - alert: TuttiServerErrors
+        expr: >-
+          sum by (job) (rate(tutti_http_requests_total{code=~"5..", route=~"/api/.*"}[5m]))
+          / sum by (job) (rate(tutti_http_requests_total{route=~"/api/.*"}[5m])) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: More than 5 % of the requests to the API fail.
+          description: "Read the logs of the nodes."
+      - alert: TuttiMetricsIncomplete
+        expr: tutti_scrape_complete == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Some gauges are too low, so other alerts may stay silent.
+          description: "The node is overloaded, or has more queues than a scrape reads."

@@ -1,0 +1,137 @@
+# For `promtool test rules`. Each alert fires for the job tutti-bad, and not for tutti-good.
+rule_files: [alerts.yaml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="tutti-bad", instance="a"}', values: '0x70'}
+      - {series: 'up{job="tutti-good", instance="a"}', values: '1x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiNodeDown", job="tutti-bad", instance="a"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_ready{job="tutti-bad", instance="a"}', values: '0x70'}
+      - {series: 'tutti_ready{job="tutti-good", instance="a"}', values: '1x59 0x10'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiNodeNotReady", job="tutti-bad", instance="a"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_shards{job="tutti-bad", instance="a"}', values: '64x70'}
+      - {series: 'tutti_shards_led{job="tutti-bad", instance="a"}', values: '21x70'}
+      - {series: 'tutti_shards_led{job="tutti-bad", instance="b"}', values: '21x70'}
+      - {series: 'tutti_shards{job="tutti-good", instance="a"}', values: '64x70'}
+      - {series: 'tutti_shards_led{job="tutti-good", instance="a"}', values: '32x70'}
+      - {series: 'tutti_shards_led{job="tutti-good", instance="b"}', values: '32x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiShardsWithoutLeader", job="tutti-bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_peers{job="tutti-bad", instance="a", state="down"}', values: '1x70'}
+      - {series: 'tutti_peers{job="tutti-good", instance="a", state="down"}', values: '0x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiPeerUnreachable", job="tutti-bad", instance="a", state="down"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_scheduling_delay_seconds_count{job="tutti-bad", instance="a", trigger="time"}', values: '0x55 1000x14'}
+      - {series: 'tutti_scheduling_delay_seconds_bucket{job="tutti-bad", instance="a", trigger="time", le="60"}', values: '0x55 999x14'}
+      - {series: 'tutti_scheduling_delay_seconds_count{job="tutti-good", instance="a", trigger="time"}', values: '0x55 1000x14'}
+      - {series: 'tutti_scheduling_delay_seconds_bucket{job="tutti-good", instance="a", trigger="time", le="60"}', values: '0x55 1000x14'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiSchedulesLate", job="tutti-bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_timer_delay_seconds{job="tutti-bad", instance="a"}', values: '0+60x70'}
+      - {series: 'tutti_timer_delay_seconds{job="tutti-good", instance="a"}', values: '5x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiTimersOverdue", job="tutti-bad", instance="a"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_queue_oldest_age_seconds{job="tutti-bad", instance="a", queue="processes"}', values: '0+60x70'}
+      - {series: 'tutti_queue_oldest_age_seconds{job="tutti-bad", instance="a", queue="runs"}', values: '5000x70'}
+      - {series: 'tutti_queue_oldest_age_seconds{job="tutti-good", instance="a", queue="processes"}', values: '30x70'}
+      - {series: 'tutti_queue_oldest_age_seconds{job="tutti-good", instance="a", queue="runs"}', values: '5000x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiJobsWaitLong", job="tutti-bad", queue="processes"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_worker_jobs_waiting{job="tutti-bad", instance="a", step_type="enrich"}', values: '3x70'}
+      - {series: 'tutti_workers{job="tutti-bad", instance="a", step_type="enrich"}', values: '0x70'}
+      - {series: 'tutti_workers{job="tutti-bad", instance="b", step_type="enrich"}', values: '0x70'}
+      - {series: 'tutti_worker_jobs_waiting{job="tutti-good", instance="a", step_type="enrich"}', values: '3x70'}
+      - {series: 'tutti_workers{job="tutti-good", instance="a", step_type="enrich"}', values: '0x70'}
+      - {series: 'tutti_workers{job="tutti-good", instance="b", step_type="enrich"}', values: '1x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiNoWorker", job="tutti-bad", step_type="enrich"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_queue_oldest_age_seconds{job="tutti-bad", instance="a", queue="messages"}', values: '0+60x70'}
+      - {series: 'tutti_queue_oldest_age_seconds{job="tutti-good", instance="a", queue="messages"}', values: '1x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiMessageStuck", job="tutti-bad", instance="a", queue="messages"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_sync_duration_seconds_bucket{job="tutti-bad", instance="a", le="0.5"}', values: '0+90x70'}
+      - {series: 'tutti_sync_duration_seconds_bucket{job="tutti-bad", instance="a", le="1"}', values: '0+100x70'}
+      - {series: 'tutti_sync_duration_seconds_bucket{job="tutti-bad", instance="a", le="+Inf"}', values: '0+100x70'}
+      - {series: 'tutti_sync_duration_seconds_bucket{job="tutti-good", instance="a", le="0.5"}', values: '0+100x70'}
+      - {series: 'tutti_sync_duration_seconds_bucket{job="tutti-good", instance="a", le="1"}', values: '0+100x70'}
+      - {series: 'tutti_sync_duration_seconds_bucket{job="tutti-good", instance="a", le="+Inf"}', values: '0+100x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiSlowDisk", job="tutti-bad", instance="a"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_disk_free_bytes{job="tutti-bad", instance="a"}', values: '9000-50x70'}
+      - {series: 'tutti_disk_reserve_bytes{job="tutti-bad", instance="a"}', values: '256x70'}
+      - {series: 'tutti_disk_free_bytes{job="tutti-good", instance="a"}', values: '9000-1x70'}
+      - {series: 'tutti_disk_reserve_bytes{job="tutti-good", instance="a"}', values: '256x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiDiskFillsUp", job="tutti-bad", instance="a"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'process_resident_memory_bytes{job="tutti-bad", instance="a"}', values: '90x70'}
+      - {series: 'tutti_memory_limit_bytes{job="tutti-bad", instance="a"}', values: '100x70'}
+      - {series: 'process_resident_memory_bytes{job="tutti-good", instance="a"}', values: '50x70'}
+      - {series: 'tutti_memory_limit_bytes{job="tutti-good", instance="a"}', values: '100x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiMemoryHigh", job="tutti-bad", instance="a"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_http_requests_total{job="tutti-bad", instance="a", code="503", route="/api/v3/runs"}', values: '0+10x70'}
+      - {series: 'tutti_http_requests_total{job="tutti-bad", instance="a", code="404", route="/api/v3/runs"}', values: '0+90x70'}
+      - {series: 'tutti_http_requests_total{job="tutti-good", instance="a", code="503", route="/api/v3/runs"}', values: '0+1x70'}
+      - {series: 'tutti_http_requests_total{job="tutti-good", instance="a", code="404", route="/api/v3/runs"}', values: '0+99x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiServerErrors", job="tutti-bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_scrape_complete{job="tutti-bad", instance="a"}', values: '0x70'}
+      - {series: 'tutti_scrape_complete{job="tutti-good", instance="a"}', values: '1x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiMetricsIncomplete", job="tutti-bad", instance="a"}', value: 1}]
