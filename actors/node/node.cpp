@@ -449,10 +449,6 @@ void node::ask(engine::entity_id to, engine::message_ptr what,
   caf::anon_send(gateway_, wire::ask{std::move(to), std::move(what), std::move(done), patience_ms});
 }
 
-void node::transfer_lead(engine::shard_no shard, std::uint64_t to) const {
-  caf::anon_send(log_, wire::member_move{::tutti::cluster::transfer_leader{shard, to}});
-}
-
 bool node::serving() const {
   const auto here = counters_.keepers->serving.load();
   return cluster_ ? cluster_->reaches_leaders(here) : here == shards_;

@@ -100,9 +100,6 @@ public:
 
   inspector inspect() const { return {*map_, log_}; }
 
-  /// Hands a shard that is led here to another voter, soon or not at all. Any thread.
-  void transfer_lead(engine::shard_no shard, std::uint64_t to) const;
-
   /// Its number in a cluster.
   std::uint64_t id() const { return groups_.node; }
 

@@ -20,6 +20,11 @@ level exchange_level(level least) {
   return least_level.exchange(least);
 }
 
+void always(std::string_view event, fields what) {
+  if (current)
+    current(level::info, event, what);
+}
+
 bool enabled(level at) {
   return current && at >= least_level;
 }

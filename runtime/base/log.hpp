@@ -29,6 +29,9 @@ level exchange_level(level least);
 
 void write(level at, std::string_view event, fields what);
 
+/// A line of level `info` that no setting suppresses: for what an operator did.
+void always(std::string_view event, fields what = {});
+
 /// Whether lines of a level go anywhere: asked before fields are made on a hot path.
 bool enabled(level at);
 

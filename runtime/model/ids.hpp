@@ -73,4 +73,12 @@ std::string while_prefix(std::int64_t internal_id);
 /// Whether it is the workflow of a loop body.
 bool is_inline_workflow_id(std::string_view workflow_id);
 
+struct inline_workflow_parts {
+  std::string_view prefix; ///< as `foreach_prefix` or `while_prefix` make it
+  std::int64_t outer_instance_id = 0;
+};
+
+/// Nothing if it is not the id of a loop body.
+std::optional<inline_workflow_parts> parse_inline_workflow_id(std::string_view workflow_id);
+
 } // namespace tutti::model
