@@ -1,5 +1,5 @@
 file(GLOB_RECURSE runtime_sources CONFIGURE_DEPENDS base/*.cpp model/*.cpp params/*.cpp dsl/*.cpp
-  cluster/*.cpp sel/*.cpp cron/*.cpp zones/*.cpp)
+  cluster/*.cpp sel/*.cpp cron/*.cpp zones/*.cpp access/*.cpp)
 file(GLOB_RECURSE engine_sources CONFIGURE_DEPENDS engine/*.cpp jobs/*.cpp)
 find_package(date REQUIRED)
 

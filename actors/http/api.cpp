@@ -1,5 +1,6 @@
 #include "actors/http/api.hpp"
 
+#include "actors/access/door.hpp"
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/routes/backfill.hpp"
@@ -46,9 +47,10 @@ api::api(api_deps deps) {
   add_event_routes(*table, shared);
   add_node_routes(*table, shared);
   add_cluster_routes(*table, shared);
+  add_grant_routes(*table, shared);
   for (const auto& add_routes : shared->more_routes)
     add_routes(*table);
-  session_ = shared->read_session;
+  deps_ = shared;
   resolve_instances(*table, shared);
   routes_ = std::move(table);
 }
@@ -64,8 +66,8 @@ void api::operator()(request asked, responder answer) const {
       x.headers.emplace_back("Age", std::to_string((*age_ms + 999) / 1000));
     });
   }
-  const auto session = session_ ? session_(age_ms) : nullptr;
-  (*routes_)(std::move(asked), std::move(answer));
+  const auto session = deps_->read_session ? deps_->read_session(age_ms) : nullptr;
+  serve_checked(*routes_, deps_, std::move(asked), std::move(answer));
 }
 
 // -- answers --------------------------------------------------------------------------------------
@@ -88,9 +90,10 @@ void reply(const responder& to, const json_result& what) {
   to(what ? json_response(*what) : to_response(what.error()));
 }
 
-void add_read(route_table& to, std::string pattern,
+void add_read(route_table& to, need needs, std::string pattern,
               std::function<json_result(param_reader&)> view) {
-  to.add({"GET", std::move(pattern), [view = std::move(view)](request asked, responder answer) {
+  to.add(needs,
+         {"GET", std::move(pattern), [view = std::move(view)](request asked, responder answer) {
             param_reader read{asked};
             auto out = view(read);
             if (read.refusal())

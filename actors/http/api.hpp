@@ -135,7 +135,7 @@ public:
 
 private:
   std::shared_ptr<const route_table> routes_;
-  std::function<std::shared_ptr<void>(std::shared_ptr<std::atomic<std::int64_t>>)> session_;
+  std::shared_ptr<const api_deps> deps_;
 };
 
 } // namespace tutti::http

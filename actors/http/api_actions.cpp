@@ -1,3 +1,4 @@
+#include "actors/access/workflow_checks.hpp"
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/base/overload.hpp"
@@ -175,6 +176,8 @@ void start(const api_deps& deps, const request& asked, const responder& to) {
   order.version = read.required_text("version");
   order.uuid = body->request_id ? *body->request_id : deps.make_uuid();
   order.request = std::move(*body);
+  if (auto ok = check_start_rights(asked, read.required_text("workflowId"), order); !ok)
+    return to(to_response(ok.error()));
   const auto with_ids = read.flag("existing_ids", false);
   if (read.refusal())
     return to(*read.refusal());
@@ -271,17 +274,20 @@ void pause(const api_deps& deps, bool paused, const request& asked, const respon
 } // namespace
 
 void add_action_routes(route_table& to, const deps_ptr& deps) {
-  auto add = [&](const char* method, std::string path, auto serve, body_kind kind) {
-    to.add({method, std::move(path),
-            [deps, serve](request asked, responder answer) { serve(*deps, asked, answer); }, kind,
-            true});
+  auto add = [&](need wanted, const char* method, std::string path, auto serve, body_kind kind) {
+    to.add(wanted, {method, std::move(path),
+                    [deps, serve](request asked, responder answer) { serve(*deps, asked, answer); },
+                    kind, true});
   };
-  add("POST", workflow_path + "/versions/{version}/actions/start", start, body_kind::json);
-  add("PUT", workflow_path + "/versions/{version}/actions/activate", activate, body_kind::any);
-  add("PUT", workflow_path + "/actions/deactivate", deactivate, body_kind::any);
+  add(needs::run_workflow.also_for_steps(), "POST",
+      workflow_path + "/versions/{version}/actions/start", start, body_kind::json);
+  add(needs::edit_workflow, "PUT", workflow_path + "/versions/{version}/actions/activate", activate,
+      body_kind::any);
+  add(needs::edit_workflow, "PUT", workflow_path + "/actions/deactivate", deactivate,
+      body_kind::any);
   for (auto paused : {true, false})
     add(
-      "PUT", workflow_path + (paused ? "/actions/pause" : "/actions/resume"),
+      needs::run_workflow, "PUT", workflow_path + (paused ? "/actions/pause" : "/actions/resume"),
       [paused](const api_deps& d, const request& asked, const responder& answer) {
         pause(d, paused, asked, answer);
       },
@@ -289,14 +295,14 @@ void add_action_routes(route_table& to, const deps_ptr& deps) {
   for (auto [word, kind] : {std::pair{"stop", stop_kind::stop}, {"kill", stop_kind::kill}}) {
     auto action = std::string{"/actions/"} + word;
     add(
-      "PUT", workflow_path + action,
+      needs::run_workflow, "PUT", workflow_path + action,
       [kind = kind](const api_deps& d, const request& asked, const responder& answer) {
         end_workflow(d, kind, asked, answer);
       },
       body_kind::any);
     for (auto with_run : {false, true})
       add(
-        "PUT", (with_run ? run_path : instance_path) + action,
+        needs::run_workflow, "PUT", (with_run ? run_path : instance_path) + action,
         [kind = kind, with_run](const api_deps& d, const request& asked, const responder& answer) {
           end_instance(d, kind, with_run, asked, answer);
         },

@@ -1,3 +1,4 @@
+#include "actors/access/workflow_checks.hpp"
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/engine/step/action.hpp"
@@ -30,6 +31,8 @@ void add(const api_deps& deps, const request& asked, const responder& to) {
     missing.emplace_back("stepId may not be null");
   if (!missing.empty())
     return to(to_response({ec::bad_request, validation_failure, std::move(missing)}));
+  if (auto ok = require_on_workflow(asked, access::role::run, body->workflow_id); !ok)
+    return to(to_response(ok.error()));
   if (body->workflow_version || body->workflow_instance_id || body->workflow_run
       || body->step_attempt_id)
     return to(to_response({ec::bad_request, "workflowVersion, workflowInstanceId, workflowRunId or "
@@ -75,31 +78,34 @@ void resume(const api_deps& deps, const request& asked, const responder& to) {
 } // namespace
 
 void add_breakpoint_routes(route_table& to, const deps_ptr& deps) {
-  auto add_change = [&](const char* method, std::string path, auto serve, body_kind kind) {
-    to.add({method, std::move(path),
-            [deps, serve](request asked, responder answer) { serve(*deps, asked, answer); }, kind,
-            true});
+  auto add_change = [&](need wanted, const char* method, std::string path, auto serve,
+                        body_kind kind) {
+    to.add(wanted, {method, std::move(path),
+                    [deps, serve](request asked, responder answer) { serve(*deps, asked, answer); },
+                    kind, true});
   };
-  add_change("POST", breakpoints_path, add, body_kind::json);
-  add_change("DELETE", breakpoints_path, remove_breakpoint, body_kind::any);
+  add_change(needs::in_handler(access::role::run, access::resource::workflow), "POST",
+             breakpoints_path, add, body_kind::json);
+  add_change(needs::run_workflow, "DELETE", breakpoints_path, remove_breakpoint, body_kind::any);
   // It has no body, and yet clients of the original must say that it is JSON.
-  add_change("PUT",
+  add_change(needs::run_workflow, "PUT",
              breakpoints_path
                + "/{workflowId}/instances/{workflowInstanceId}/runs/{workflowRunId}/steps/{stepId}"
                  "/attempts/{stepAttempt}/actions/resume",
              resume, body_kind::json);
-  add_read(to, breakpoints_path, [deps](param_reader& read) {
+  add_read(to, needs::view_workflow, breakpoints_path, [deps](param_reader& read) {
     // In this order: the first that is missing is named.
     auto workflow_id = read.required_text("workflowId");
     auto step_id = read.required_text("stepId");
     return views::breakpoints(deps->rows, workflow_id, step_id);
   });
-  add_read(to, breakpoints_path + "/paused-step-attempts", [deps](param_reader& read) {
-    // In this order: the first that is missing is named.
-    auto workflow_id = read.required_text("workflowId");
-    auto step_id = read.required_text("stepId");
-    return views::paused_attempts(deps->rows, workflow_id, step_id);
-  });
+  add_read(to, needs::view_workflow, breakpoints_path + "/paused-step-attempts",
+           [deps](param_reader& read) {
+             // In this order: the first that is missing is named.
+             auto workflow_id = read.required_text("workflowId");
+             auto step_id = read.required_text("stepId");
+             return views::paused_attempts(deps->rows, workflow_id, step_id);
+           });
 }
 
 } // namespace tutti::http

@@ -127,12 +127,16 @@ void set_cluster(const api_deps& deps, const request& asked, const responder& to
 } // namespace
 
 void add_cluster_routes(route_table& to, const deps_ptr& deps) {
-  to.add({"GET", cluster_path, [deps](request, responder answer) { describe(*deps, answer); }});
-  to.add({"POST", cluster_path + "/settings",
+  to.add(needs::view_cluster,
+         {"GET", cluster_path, [deps](request, responder answer) { describe(*deps, answer); }});
+  to.add(needs::admin_cluster,
+         {"POST", cluster_path + "/settings",
           [deps](request asked, responder answer) { set_cluster(*deps, asked, answer); }});
-  to.add({"POST", cluster_path + "/tokens",
+  to.add(needs::admin_cluster,
+         {"POST", cluster_path + "/tokens",
           [deps](request asked, responder answer) { make_token(*deps, asked, answer); }});
-  to.add({"POST", cluster_path + "/nodes/{node}/actions/{action}",
+  to.add(needs::admin_cluster,
+         {"POST", cluster_path + "/nodes/{node}/actions/{action}",
           [deps](request asked, responder answer) { set_mode(*deps, asked, answer); }});
 }
 

@@ -1,3 +1,4 @@
+#include "actors/access/permissions.hpp"
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
 
@@ -22,6 +23,7 @@ struct progress_stream {
   deps_ptr deps;
   views::run_name name;
   stream to;
+  std::function<bool()> allowed;
   std::string last{}; ///< what was sent, without the time of sending
   milliseconds quiet{0};
 };
@@ -59,7 +61,7 @@ bool send_progress(progress_stream& x) {
 }
 
 void go_on(std::shared_ptr<progress_stream> x) {
-  if (x->to.client_gone() || !send_progress(*x)) {
+  if (x->to.client_gone() || !x->allowed() || !send_progress(*x)) {
     x->to.close();
     return;
   }
@@ -80,8 +82,8 @@ void open_progress(const deps_ptr& deps, const request& asked, const responder& 
   if (!now)
     return reply(to, now);
   name->run_id = now->as_object().at("workflow_run_id").as_int64();
-  go_on(
-    std::make_shared<progress_stream>(progress_stream{deps, std::move(*name), to.open_stream()}));
+  go_on(std::make_shared<progress_stream>(
+    progress_stream{deps, std::move(*name), to.open_stream(), still_allowed(asked)}));
 }
 
 // -- reasons --------------------------------------------------------------------------------------
@@ -100,8 +102,10 @@ json_result why(const api_deps& deps, param_reader& read) {
   if (!name)
     return name.error();
   auto* step_id = read.text("stepId");
-  auto out = views::why(deps.rows, *name, step_id ? *step_id : std::string{});
-  if (out)
+  auto rows = deps.rows;
+  rows.visible = visibility_for(read.asked().rights);
+  auto out = views::why(rows, *name, step_id ? *step_id : std::string{});
+  if (out && !rows.visible)
     name_slot_holders(deps, out->as_object().at("reasons").as_array());
   return out;
 }
@@ -110,20 +114,22 @@ json_result why(const api_deps& deps, param_reader& read) {
 
 void add_insight_routes(route_table& to, const deps_ptr& deps) {
   const auto run = instance_path + "/runs/{workflowRun}";
-  add_read(to, run + "/progress", [deps](param_reader& read) -> json_result {
+  add_read(to, needs::view_workflow, run + "/progress", [deps](param_reader& read) -> json_result {
     auto name = run_of(read);
     if (!name)
       return name.error();
     return views::progress(deps->rows, *name, deps->now());
   });
-  to.add({"GET", run + "/progress/stream",
+  to.add(needs::view_workflow,
+         {"GET", run + "/progress/stream",
           [deps](request asked, responder answer) { open_progress(deps, asked, answer); },
           body_kind::any, false, "text/event-stream"});
-  add_read(to, workflow_path + "/why", [deps](param_reader& read) {
+  add_read(to, needs::view_workflow, workflow_path + "/why", [deps](param_reader& read) {
     return views::why_workflow(deps->rows, read.required_text("workflowId"));
   });
-  add_read(to, run + "/why", [deps](param_reader& read) { return why(*deps, read); });
-  add_read(to, run + "/steps/{stepId}/why",
+  add_read(to, needs::view_workflow, run + "/why",
+           [deps](param_reader& read) { return why(*deps, read); });
+  add_read(to, needs::view_workflow, run + "/steps/{stepId}/why",
            [deps](param_reader& read) { return why(*deps, read); });
 }
 

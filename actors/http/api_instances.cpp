@@ -120,20 +120,23 @@ void one_run(const deps_ptr& deps, const request& asked, const responder& to, bo
 } // namespace
 
 void add_instance_routes(route_table& to, const deps_ptr& deps) {
-  add_read(to, instance_path, [deps](param_reader& read) {
+  add_read(to, needs::view_workflow, instance_path, [deps](param_reader& read) {
     return views::instance(deps->rows, instance_name(read), {read.flag("enriched", true), true});
   });
-  add_read(to, instance_path + "/runs", [deps](param_reader& read) -> json_result {
-    auto name = instance_name(read);
-    auto page = page_of(read);
-    if (!page)
-      return page.error();
-    return views::runs(deps->rows, name.workflow_id, name.instance_id, *page);
-  });
-  to.add({"GET", instance_path + "/runs/{workflowRun}",
+  add_read(to, needs::view_workflow, instance_path + "/runs",
+           [deps](param_reader& read) -> json_result {
+             auto name = instance_name(read);
+             auto page = page_of(read);
+             if (!page)
+               return page.error();
+             return views::runs(deps->rows, name.workflow_id, name.instance_id, *page);
+           });
+  to.add(needs::view_workflow,
+         {"GET", instance_path + "/runs/{workflowRun}",
           [deps](request asked, responder answer) { one_run(deps, asked, answer, false); }});
   // Ours: the status alone, for those who wait for many runs.
-  to.add({"GET", instance_path + "/runs/{workflowRun}/status",
+  to.add(needs::view_workflow.also_for_steps(),
+         {"GET", instance_path + "/runs/{workflowRun}/status",
           [deps](request asked, responder answer) { one_run(deps, asked, answer, true); }});
 }
 

@@ -1,3 +1,4 @@
+#include "actors/access/workflow_checks.hpp"
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/model/enum_text.hpp"
@@ -63,6 +64,8 @@ void put(const api_deps& deps, const request& asked, const responder& to) {
   auto order = order_of(*std::move(body), job_id);
   if (!order)
     return to(to_response(order.error()));
+  if (auto ok = check_upload_rights(asked, order->workflow_id); !ok)
+    return to(to_response(ok.error()));
   deps.ask(engine::output_data_entity("Kubernetes", job_id),
            engine::make_message(*std::move(order)), [to](const result<engine::answer>& got) {
              to(got ? response{} : to_response(got.error()));
@@ -72,7 +75,8 @@ void put(const api_deps& deps, const request& asked, const responder& to) {
 } // namespace
 
 void add_output_data_routes(route_table& to, const deps_ptr& deps) {
-  to.add({"PUT", "/api/v3/output-data",
+  to.add(needs::in_handler(access::role::edit, access::resource::workflow).also_for_steps(),
+         {"PUT", "/api/v3/output-data",
           [deps](const request& asked, const responder& answer) { put(*deps, asked, answer); },
           body_kind::json});
 }

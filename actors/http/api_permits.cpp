@@ -60,17 +60,19 @@ void remove_limit(const api_deps& deps, const request& asked, const responder& t
 
 void add_permit_routes(route_table& to, const deps_ptr& deps) {
   const auto tag_path = permits_path + "/{tag}";
-  to.add({"POST", permits_path,
+  to.add(needs::edit_cluster,
+         {"POST", permits_path,
           [deps](request asked, responder answer) { put_limit(*deps, asked, answer); },
           body_kind::json, true});
   // A tag may have slashes, which a path cannot carry.
   for (const auto& path : {tag_path, permits_path})
-    to.add({"DELETE", path,
-            [deps](request asked, responder answer) { remove_limit(*deps, asked, answer); }});
-  add_read(to, tag_path, [deps](param_reader& read) {
+    to.add(needs::edit_cluster, {"DELETE", path, [deps](request asked, responder answer) {
+                                   remove_limit(*deps, asked, answer);
+                                 }});
+  add_read(to, needs::view_cluster, tag_path, [deps](param_reader& read) {
     return views::tag_permit(deps->rows, read.required_text("tag"));
   });
-  add_read(to, permits_path, [deps](param_reader& read) -> views::json_result {
+  add_read(to, needs::view_cluster, permits_path, [deps](param_reader& read) -> views::json_result {
     if (auto* tag = read.text("tag"))
       return views::tag_permit(deps->rows, *tag);
     auto first = list_size(read, 50);

@@ -1,3 +1,5 @@
+#include "actors/access/door.hpp"
+#include "actors/access/workflow_checks.hpp"
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/cron/push_checks.hpp"
@@ -22,6 +24,9 @@ void change_properties(const api_deps& deps, const request& asked, const respond
       return to(to_response({ec::bad_request, validation_failure, std::move(found)}));
   }
   auto id = read.required_text("workflowId");
+  if (body->properties)
+    if (auto ok = check_property_rights(asked, id, *body->properties); !ok)
+      return to(to_response(ok.error()));
   auto of_triggers = body->properties && body->properties->signal_trigger_disabled;
   engine::change_properties order{std::move(*body), {}};
   order.author.name = asked.user;
@@ -65,22 +70,25 @@ void remove_workflow(const api_deps& deps, const request& asked, const responder
   if (engine::is_inline(id))
     return to(to_response({ec::unprocessable, "Cannot delete an inline workflow [" + id
                                                 + "]; delete the workflow that it belongs to"}));
-  ask_for_event(deps, engine::workflow_entity(std::move(id)),
-                engine::make_message(engine::delete_workflow{asked.user}), 200, to);
+  ask_for_event(deps, engine::workflow_entity(id),
+                engine::make_message(engine::delete_workflow{asked.user}), 200,
+                erasing_grants(deps, id, to));
 }
 
 } // namespace
 
 void add_property_routes(route_table& to, const deps_ptr& deps) {
-  auto add = [&](const char* method, std::string path, auto serve, body_kind kind) {
-    to.add({method, std::move(path),
-            [deps, serve](request asked, responder answer) { serve(*deps, asked, answer); }, kind,
-            true});
+  auto add = [&](need wanted, const char* method, std::string path, auto serve, body_kind kind) {
+    to.add(wanted, {method, std::move(path),
+                    [deps, serve](request asked, responder answer) { serve(*deps, asked, answer); },
+                    kind, true});
   };
-  add("POST", workflow_path + "/properties", change_properties, body_kind::json);
-  add("POST", workflow_path + "/properties/tag", add_tag, body_kind::json);
-  add("DELETE", workflow_path + "/properties/tag/{workflowTagName}", remove_tag, body_kind::any);
-  add("DELETE", workflow_path, remove_workflow, body_kind::any);
+  add(needs::edit_workflow, "POST", workflow_path + "/properties", change_properties,
+      body_kind::json);
+  add(needs::edit_workflow, "POST", workflow_path + "/properties/tag", add_tag, body_kind::json);
+  add(needs::edit_workflow, "DELETE", workflow_path + "/properties/tag/{workflowTagName}",
+      remove_tag, body_kind::any);
+  add(needs::admin_workflow, "DELETE", workflow_path, remove_workflow, body_kind::any);
 }
 
 } // namespace tutti::http

@@ -1,3 +1,4 @@
+#include "actors/access/workflow_checks.hpp"
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/routes/definition_advice.hpp"
@@ -102,6 +103,8 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
     return then(*x, {.invalid = body.error(), .unfit = {}});
   x->readable = true;
   x->body = *std::move(body);
+  if (auto ok = check_push_rights(x->asked, x->body, x->asked.method != "POST"); !ok)
+    return x->to(to_response(ok.error()));
   if (x->details || x->asked.method == "POST") {
     auto stored = engine::views::workflow_definition(deps->rows, x->body.workflow.id, "default");
     if (stored)
@@ -225,7 +228,10 @@ void validate(submission& x, push_verdict verdict) {
 
 void add_push_routes(route_table& to, const deps_ptr& deps) {
   auto add = [&](const char* method, std::string path, body_kind kind, verdict_use then) {
-    to.add({method, std::move(path),
+    to.add(then == push
+             ? needs::in_handler(access::role::edit, access::resource::workflow)
+             : needs::in_handler(access::role::view, access::resource::workflow).unaudited(),
+           {method, std::move(path),
             [deps, then, kind](request asked, responder answer) {
               submit(deps, kind, std::move(asked), std::move(answer), then);
             },

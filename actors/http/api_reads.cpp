@@ -79,57 +79,62 @@ json_result up() {
 } // namespace
 
 void add_definition_routes(route_table& to, const deps_ptr& deps) {
-  add_read(to, workflow_path + "/versions/{version}", [deps](param_reader& read) {
-    return views::workflow_definition(deps->rows, read.required_text("workflowId"),
-                                      read.required_text("version"), read.flag("enriched", false),
-                                      deps->now(), deps->default_params.get());
-  });
-  add_read(to, workflow_path + "/versions/pagination",
+  add_read(to, needs::view_workflow, workflow_path + "/versions/{version}",
+           [deps](param_reader& read) {
+             return views::workflow_definition(deps->rows, read.required_text("workflowId"),
+                                               read.required_text("version"),
+                                               read.flag("enriched", false), deps->now(),
+                                               deps->default_params.get());
+           });
+  add_read(to, needs::view_workflow, workflow_path + "/versions/pagination",
            [deps](param_reader& read) { return list_versions(*deps, read); });
-  add_read(to, workflow_path + "/overview", [deps](param_reader& read) {
+  add_read(to, needs::view_workflow, workflow_path + "/overview", [deps](param_reader& read) {
     return views::overview(deps->rows, read.required_text("workflowId"));
   });
-  add_read(to, workflow_path + "/requests/{requestId}", [deps](param_reader& read) {
-    return views::run_of_request(deps->rows, read.required_text("workflowId"),
-                                 read.required_text("requestId"));
-  });
-  add_read(to, workflow_path + "/timeline", [deps](param_reader& read) {
+  add_read(to, needs::view_workflow.also_for_steps(), workflow_path + "/requests/{requestId}",
+           [deps](param_reader& read) {
+             return views::run_of_request(deps->rows, read.required_text("workflowId"),
+                                          read.required_text("requestId"));
+           });
+  add_read(to, needs::view_workflow, workflow_path + "/timeline", [deps](param_reader& read) {
     return views::workflow_timeline(deps->rows, read.required_text("workflowId"));
   });
-  add_read(to, workflow_path + "/properties-snapshot/{snapshotId}", [deps](param_reader& read) {
-    return views::snapshot(deps->rows, read.required_text("workflowId"),
-                           read.required_text("snapshotId"));
-  });
+  add_read(to, needs::view_workflow, workflow_path + "/properties-snapshot/{snapshotId}",
+           [deps](param_reader& read) {
+             return views::snapshot(deps->rows, read.required_text("workflowId"),
+                                    read.required_text("snapshotId"));
+           });
 }
 
 void add_step_routes(route_table& to, const deps_ptr& deps) {
-  add_read(to, workflows_path + "/instances/action-map",
+  add_read(to, needs::login, workflows_path + "/instances/action-map",
            [](param_reader&) { return model::parse_text(run_actions); });
-  add_read(to, workflows_path + "/steps/instances/action-map",
+  add_read(to, needs::login, workflows_path + "/steps/instances/action-map",
            [](param_reader&) { return json_result{step_action_map()}; });
-  add_read(to, instance_path + "/steps", [deps](param_reader& read) {
+  add_read(to, needs::view_workflow, instance_path + "/steps", [deps](param_reader& read) {
     auto name = instance_name(read);
     return views::latest_steps(deps->rows, name.workflow_id, name.instance_id);
   });
-  add_read(to, instance_path + "/steps/{stepId}", [deps](param_reader& read) {
+  add_read(to, needs::view_workflow, instance_path + "/steps/{stepId}", [deps](param_reader& read) {
     auto name = instance_name(read);
     return views::latest_step(deps->rows, name.workflow_id, name.instance_id,
                               read.required_text("stepId"), read.flag("enriched", true));
   });
-  add_read(to, run_path + "/steps",
+  add_read(to, needs::view_workflow, run_path + "/steps",
            [deps](param_reader& read) { return steps_of_run(*deps, read); });
-  add_read(to, attempt_path, [deps](param_reader& read) { return one_attempt(*deps, read); });
+  add_read(to, needs::view_workflow, attempt_path,
+           [deps](param_reader& read) { return one_attempt(*deps, read); });
 }
 
 void add_node_routes(route_table& to, const deps_ptr& deps) {
-  add_read(to, "/livez", [](param_reader&) { return up(); });
-  add_read(to, "/actuator/health", [](param_reader&) { return up(); });
-  add_read(to, "/readyz", [deps](param_reader&) -> json_result {
+  add_read(to, needs::nothing, "/livez", [](param_reader&) { return up(); });
+  add_read(to, needs::nothing, "/actuator/health", [](param_reader&) { return up(); });
+  add_read(to, needs::nothing, "/readyz", [deps](param_reader&) -> json_result {
     if (auto why = deps->node->not_ready())
       return *why;
     return up();
   });
-  add_read(to, "/api/v3/node",
+  add_read(to, needs::view_cluster, "/api/v3/node",
            [deps](param_reader&) { return json_result{json::value(deps->node->node_status())}; });
 }
 

@@ -1,3 +1,4 @@
+#include "actors/access/workflow_checks.hpp"
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/engine/views/restart_point.hpp"
@@ -69,6 +70,8 @@ void restart_instance(const api_deps& deps, const request& asked, const responde
     return to(to_response(point.error()));
   if (auto ok = take_version(*point, body->version); !ok)
     return to(to_response(ok.error()));
+  if (auto ok = check_restart_rights(asked, name, *point); !ok)
+    return to(to_response(ok.error()));
   sign(point->order, *body, asked, deps);
   ask(deps, entity_of(*point), engine::make_message(std::move(point->order)), to);
 }
@@ -113,6 +116,8 @@ void restart_step(const api_deps& deps, const request& asked, const responder& t
     return to(to_response(point.error()));
   if (auto ok = take_version(*point, body->version); !ok)
     return to(to_response(ok.error()));
+  if (auto ok = check_restart_rights(asked, name, *point); !ok)
+    return to(to_response(ok.error()));
   sign(point->order, *body, asked, deps);
   deps.ask(entity_of(*point), engine::make_message(std::move(point->order)),
            [to](result<engine::answer> got) {
@@ -128,7 +133,8 @@ void restart_step(const api_deps& deps, const request& asked, const responder& t
 
 void add_restart_routes(route_table& to, const deps_ptr& deps) {
   auto add = [&](std::string path, auto serve) {
-    to.add({"POST", std::move(path),
+    to.add(needs::run_workflow,
+           {"POST", std::move(path),
             [deps, serve](request asked, responder answer) { serve(*deps, asked, answer); },
             body_kind::json, true});
   };

@@ -53,6 +53,8 @@ void announce(const api_deps& deps, const request& asked, responder to) {
     return to(to_response(body.error()));
   if (auto flaw = model::name_flaw(body->name))
     return to(to_response({ec::bad_request, validation_failure, {"name " + *flaw}}));
+  if (auto ok = require(asked, {access::role::run, access::resource::signal, body->name}); !ok)
+    return to(to_response(ok.error()));
   if (auto size = std::ssize(asked.body); size > deps.limits.definition_max_bytes)
     return to(to_response({ec::bad_request, "signal [" + body->name + "] has "
                                               + std::to_string(size) + " bytes, more than "
@@ -146,20 +148,25 @@ std::function<void(response)> behind_triggers(const api_deps& deps, std::string 
 }
 
 void add_signal_routes(route_table& to, const deps_ptr& deps) {
-  to.add({"POST", signals_path,
+  to.add(needs::in_handler(access::role::run, access::resource::signal).also_for_steps(),
+         {"POST", signals_path,
           [deps](request asked, responder answer) { announce(*deps, asked, answer); },
           body_kind::json});
-  to.add({"GET", signals_path + "/{signalName}/instances/{seq}",
+  to.add(needs::named(access::role::view, access::resource::signal, "signalName").also_for_steps(),
+         {"GET", signals_path + "/{signalName}/instances/{seq}",
           [deps](request asked, responder answer) { read_one(*deps, asked, answer); }});
-  add_read(to, signals_path, [deps](param_reader& read) -> views::json_result {
-    auto name = read.required_text("name");
-    auto page = page_of(read);
-    return page ? views::signals(deps->rows, name, *page) : page.error();
-  });
-  add_read(to, workflow_path + "/signal-triggers", [deps](param_reader& read) {
-    return views::signal_triggers(deps->rows, read.required_text("workflowId"));
-  });
-  to.add({"PUT", instance_path + "/steps/{stepId}/actions/bypass",
+  add_read(to, needs::named(access::role::view, access::resource::signal, "name").also_for_steps(),
+           signals_path, [deps](param_reader& read) -> views::json_result {
+             auto name = read.required_text("name");
+             auto page = page_of(read);
+             return page ? views::signals(deps->rows, name, *page) : page.error();
+           });
+  add_read(to, needs::view_workflow, workflow_path + "/signal-triggers",
+           [deps](param_reader& read) {
+             return views::signal_triggers(deps->rows, read.required_text("workflowId"));
+           });
+  to.add(needs::run_workflow,
+         {"PUT", instance_path + "/steps/{stepId}/actions/bypass",
           [deps](request asked, responder answer) { bypass(*deps, asked, answer); }, body_kind::any,
           true});
 }

@@ -1,3 +1,4 @@
+#include "actors/access/workflow_checks.hpp"
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/engine/step/action.hpp"
@@ -102,6 +103,8 @@ void serve(const api_deps& deps, step_instance_action action, const request& ask
   auto point = views::find_skip_point(deps.rows, restart_of_step(name, order.step_id, body));
   if (!point)
     return to(to_response(point.error()));
+  if (auto ok = require_on_workflow(asked, access::role::run, point->run.workflow_id); !ok)
+    return to(to_response(ok.error()));
   if (point->order)
     return skip_by_restart(deps, std::move(*point), asked.user, to);
   order.run = std::move(point->run);
@@ -114,11 +117,11 @@ void add_step_action_routes(route_table& to, const deps_ptr& deps) {
   using enum step_instance_action;
   for (auto [word, action] :
        {std::pair{"stop", stop}, std::pair{"kill", kill}, std::pair{"skip", skip}})
-    to.add({"PUT", instance_path + "/steps/{stepId}/actions/" + word,
-            [deps, action = action](request asked, responder answer) {
-              serve(*deps, action, asked, answer);
-            },
-            body_kind::any, true});
+    to.add(needs::run_workflow, {"PUT", instance_path + "/steps/{stepId}/actions/" + word,
+                                 [deps, action = action](request asked, responder answer) {
+                                   serve(*deps, action, asked, answer);
+                                 },
+                                 body_kind::any, true});
 }
 
 } // namespace tutti::http

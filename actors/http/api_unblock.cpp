@@ -1,3 +1,4 @@
+#include "actors/access/workflow_checks.hpp"
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
 
@@ -79,6 +80,9 @@ void inline_id(const api_deps& deps, const request& asked, const responder& to) 
       return to(to_response(body_error(node.error())));
     nodes.push_back(std::move(*node));
   }
+  if (!nodes.empty())
+    if (auto ok = require_on_workflow(asked, access::role::view, nodes.front().workflow_id); !ok)
+      return to(to_response(ok.error()));
   auto id = views::inline_workflow_id(deps.rows, nodes);
   if (!id)
     return to(to_response(id.error()));
@@ -94,7 +98,8 @@ void inline_id(const api_deps& deps, const request& asked, const responder& to) 
 
 void add_unblock_routes(route_table& to, const deps_ptr& deps) {
   auto add = [&](std::string path, auto serve) {
-    to.add({"PUT", std::move(path),
+    to.add(needs::run_workflow,
+           {"PUT", std::move(path),
             [deps, serve](request asked, responder answer) { serve(*deps, asked, answer); },
             body_kind::any, true});
   };
@@ -104,13 +109,15 @@ void add_unblock_routes(route_table& to, const deps_ptr& deps) {
         [with_run](const api_deps& d, const request& asked, const responder& answer) {
           unblock_instance(d, with_run, asked, answer);
         });
-  add_read(to, instance_path + "/inline-path", [deps](param_reader& read) -> views::json_result {
-    auto name = instance_name(read);
-    if (read.refusal())
-      return error{ec::bad_request, "not used"};
-    return views::inline_path(deps->rows, name.workflow_id, name.instance_id);
-  });
-  to.add({"GET", workflows_path + "/instances/inline-workflow-id",
+  add_read(to, needs::view_workflow, instance_path + "/inline-path",
+           [deps](param_reader& read) -> views::json_result {
+             auto name = instance_name(read);
+             if (read.refusal())
+               return error{ec::bad_request, "not used"};
+             return views::inline_path(deps->rows, name.workflow_id, name.instance_id);
+           });
+  to.add(needs::in_handler(access::role::view, access::resource::workflow),
+         {"GET", workflows_path + "/instances/inline-workflow-id",
           [deps](request asked, responder answer) { inline_id(*deps, asked, answer); },
           body_kind::json, false, ""});
 }

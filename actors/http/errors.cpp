@@ -63,6 +63,10 @@ unsigned http_status(ec code) {
       return 200;
     case ec::bad_request:
       return 400;
+    case ec::unauthorized:
+      return 401;
+    case ec::forbidden:
+      return 403;
     case ec::not_found:
       return 404;
     case ec::conflict:

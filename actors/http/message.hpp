@@ -3,6 +3,7 @@
 #include "runtime/access/identity.hpp"
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -10,6 +11,8 @@
 #include <vector>
 
 namespace tutti::http {
+
+class permissions;
 
 /// Names and values in the order of their appearance. A name may repeat.
 using name_values = std::vector<std::pair<std::string, std::string>>;
@@ -64,6 +67,8 @@ struct request {
   peer_facts peer{};
   /// Set by whoever has verified the credentials, before the request is routed.
   access::identity caller{};
+  /// Set when the request is routed. Null where no login is needed.
+  std::shared_ptr<permissions> rights{};
 };
 
 /// Which limit of the server a request counts against.

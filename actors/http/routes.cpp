@@ -162,7 +162,8 @@ std::vector<const route*> route_table::all() const {
   return routes;
 }
 
-void route_table::add(route one) {
+void route_table::add(need needs, route one) {
+  one.needs = needs;
   auto segments = cut_pattern(one.pattern);
   const auto size = segments.size();
   if (by_size_.size() <= size)
@@ -207,14 +208,6 @@ std::variant<const route*, response> route_table::find(request& asked) const {
     return &one.what;
   }
   return allowed.empty() ? no_route(asked) : wrong_method(asked, std::move(allowed));
-}
-
-void route_table::operator()(request asked, responder answer) const {
-  auto found = find(asked);
-  if (auto* refused = std::get_if<response>(&found))
-    answer(std::move(*refused));
-  else
-    std::get<const route*>(found)->serve(std::move(asked), std::move(answer));
 }
 
 } // namespace tutti::http

@@ -46,9 +46,6 @@ public:
   /// Fills `path_vars` if there is a route. The route lives as long as the table.
   std::variant<const route*, response> find(request& asked) const;
 
-  /// Serves the request by its route, or answers why not.
-  void operator()(request asked, responder answer) const;
-
   /// All routes, ordered by pattern and method.
   std::vector<const route*> all() const;
 

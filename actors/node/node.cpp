@@ -1,5 +1,6 @@
 #include "actors/node/node.hpp"
 
+#include "actors/access/grants.hpp"
 #include "actors/node/cluster_part.hpp"
 #include "actors/node/data_folder.hpp"
 #include "actors/node/default_params.hpp"
@@ -219,6 +220,7 @@ status node::spawn() {
   if (cluster_)
     if (auto ok = open_links(); !ok)
       return ok;
+  open_records();
   for (engine::shard_no shard = 0; shard < shards_; ++shard)
     caf::anon_send(map_->keeper(shard), wire::begin{});
   watch_clock();
@@ -283,6 +285,11 @@ std::shared_ptr<const engine::engine_options> node::engine_options() const {
   auto limits = std::make_shared<engine::engine_options>();
   limits->set_limits(options_);
   limits->shards = shards_;
+  limits->login_required = [this] { return login_required(); };
+  limits->role_on_workflow = [records = records_](const auto& user, const auto& id,
+                                                  const auto& facts) {
+    return http::role_of_user(*records, user, id, facts);
+  };
   limits->retention = {.max_age_ms = options_.run_retention_ms == 0 ? model::forever_ms
                                                                     : options_.run_retention_ms,
                        .keep_failed_ms = options_.failed_run_retention_ms,
@@ -412,6 +419,7 @@ void node::start_caller(const executor_deps& work) {
 node::~node() {
   // No new work, then the ones that speak to others, then the log, then the system.
   clock_watch_.reset();
+  records_->close();
   if (cleaner_)
     cleaner_->stop();
   if (runner_)

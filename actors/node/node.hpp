@@ -10,6 +10,7 @@
 #include "actors/node/node_load.hpp"
 #include "actors/node/resource_watch.hpp"
 #include "actors/node/slow_threads.hpp"
+#include "actors/records/record_store.hpp"
 #include "actors/remote/http_caller.hpp"
 #include "actors/run/executor_slots.hpp"
 #include "actors/wire/shard_map.hpp"
@@ -121,6 +122,11 @@ public:
 
   const std::shared_ptr<credential_part>& credentials() const { return credentials_; }
 
+  const std::shared_ptr<record_store>& records() const { return records_; }
+
+  /// Whether callers must log in, and steps have only the rights of their owners. Any thread.
+  bool login_required() const;
+
   /// Null on a node that is alone.
   cluster_part* cluster() const { return cluster_.get(); }
 
@@ -141,6 +147,7 @@ private:
   std::shared_ptr<const engine::engine_options> engine_options() const;
   void start_keepers();
   status open_links();
+  void open_records();
   void watch_clock();
   /// Tells a step its news, whoever leads it by then.
   std::function<void(const engine::entity_id& step, engine::message_ptr news)>
@@ -150,6 +157,7 @@ private:
   void start_caller(const executor_deps& work);
 
   ::tutti::config::node_options options_;
+  std::shared_ptr<record_store> records_ = std::make_shared<record_store>();
   engine::shard_no shards_ = 0;
   std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
   group_settings groups_;

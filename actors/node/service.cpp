@@ -139,6 +139,8 @@ private:
     deps.default_params = node_->default_params();
     deps.limits.set_limits(options_);
     deps.node = this;
+    deps.rights.login_required = [this] { return node_->login_required(); };
+    deps.records = node_->records();
     deps.later = [this](std::chrono::milliseconds pause, std::function<void()> call) {
       if (!waiting_calls_)
         return later_(pause, std::move(call));

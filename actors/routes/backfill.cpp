@@ -1,5 +1,6 @@
 #include "actors/routes/backfill.hpp"
 
+#include "actors/access/workflow_checks.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/routes/named_values.hpp"
 #include "runtime/engine/views/backfill.hpp"
@@ -95,6 +96,8 @@ result<views::backfill_plan> read_backfill(const api_deps& deps, const request& 
     start.run_params = *read;
     if (auto found = model::violations(start, deps.limits); !found.empty())
       return error{ec::bad_request, validation_failure, std::move(found)};
+    if (auto ok = check_param_rights(asked, out.workflow_id, "default", *read); !ok)
+      return ok.error();
     out.run_params = std::move(*read);
   }
   return views::plan_backfill(deps.rows, std::move(out), deps.now());
@@ -122,8 +125,9 @@ void add_backfill_routes(route_table& to, const deps_ptr& deps) {
   const auto serve = [deps](const request& asked, const responder& answer) {
     serve_backfill(deps, asked, answer);
   };
-  to.add({"GET", workflow_path + "/backfill", serve});
-  to.add({"POST", workflow_path + "/actions/backfill", serve, body_kind::json, true});
+  to.add(needs::view_workflow, {"GET", workflow_path + "/backfill", serve});
+  to.add(needs::run_workflow,
+         {"POST", workflow_path + "/actions/backfill", serve, body_kind::json, true});
 }
 
 } // namespace tutti::http

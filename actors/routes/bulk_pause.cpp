@@ -1,3 +1,5 @@
+#include "actors/access/permissions.hpp"
+#include "actors/access/workflow_checks.hpp"
 #include "actors/routes/filters.hpp"
 #include "actors/routes/survey.hpp"
 
@@ -67,16 +69,22 @@ void pause_matching(const api_deps& deps, const request& asked, bool paused, con
   if (!all && query.filter == engine::views::survey::workflow_filter{} && query.statuses.empty()
       && !query.inactive)
     return reply(to, bad_request("no filter is given; name q, owner, tag or status, or all=true"));
-  auto page = engine::views::survey::match_workflows(deps.rows, query);
+  auto rows = deps.rows;
+  rows.visible = visibility_for(asked.rights);
+  auto page = engine::views::survey::match_workflows(rows, query);
+  if (const auto failure = asked.rights ? asked.rights->failure() : std::nullopt)
+    page = *failure;
   if (!page)
     return reply(to, page.error());
   const auto work = std::make_shared<bulk_pause>(std::move(*page), paused, dry_run, to);
   const auto& found = work->page.found;
-  if (dry_run || found.empty())
+  if (found.empty())
     return work->respond();
   const auto order = engine::make_message(engine::pause_workflow{paused, asked.user});
   for (std::size_t i = 0; i < found.size(); ++i)
-    if (found[i].paused == paused)
+    if (const auto ok = require_on_workflow(asked, access::role::run, found[i].id); !ok)
+      work->settle(i, ok.error().message);
+    else if (dry_run || found[i].paused == paused)
       work->settle(i);
     else
       deps.ask(engine::workflow_entity(found[i].id), order,
@@ -89,7 +97,8 @@ void pause_matching(const api_deps& deps, const request& asked, bool paused, con
 
 void add_bulk_pause_routes(route_table& to, const deps_ptr& deps) {
   for (const bool paused : {true, false})
-    to.add({"PUT", workflows_path + (paused ? "/actions/pause" : "/actions/resume"),
+    to.add(need{need::check::filter, access::role::run, access::resource::workflow},
+           {"PUT", workflows_path + (paused ? "/actions/pause" : "/actions/resume"),
             [deps, paused](const request& asked, const responder& answer) {
               pause_matching(*deps, asked, paused, answer);
             },

@@ -58,8 +58,9 @@ json::value take_labelled_number(std::string_view& text, std::string_view head) 
 } // namespace
 
 void add_editor_routes(route_table& to, const deps_ptr& deps) {
-  add_read(to, "/api/v3/schemas/workflow", [](param_reader&) { return dsl::json_schema(); });
-  add_read(to, workflow_path + "/versions/{version}/yaml",
+  add_read(to, needs::login, "/api/v3/schemas/workflow",
+           [](param_reader&) { return dsl::json_schema(); });
+  add_read(to, needs::view_workflow, workflow_path + "/versions/{version}/yaml",
            [deps](param_reader& read) { return version_as_yaml(*deps, read); });
 }
 

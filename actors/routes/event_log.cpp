@@ -19,17 +19,25 @@ stream_event::item run_item(const engine::views::run_name& run, model::run_statu
   return {.list = "runs", .workflow_id = run.workflow_id, .json = boost::json::serialize(out)};
 }
 
+bool is_visible(const stream_event::item& x, const engine::visibility& visible) {
+  return x.list == "signals" ? visible(access::resource::signal, x.signal)
+                             : visible(access::resource::workflow, x.workflow_id);
+}
+
 } // namespace
 
-std::string event_data(const stream_event& event, const std::string& workflow_id) {
+std::string event_data(const stream_event& event, const std::string& workflow_id,
+                       const engine::visibility& visible) {
   constexpr std::size_t bytes_max = 9500;
   using lists = std::map<std::string_view, std::string>;
   auto named = event.topic == "changed" ? lists{{"workflows", ""}, {"signals", ""}}
                                         : lists{{"runs", ""}};
-  auto count = workflow_id.empty() ? event.unnamed : 0;
+  auto count = workflow_id.empty() && !visible ? event.unnamed : 0;
   std::size_t bytes = 0;
   for (const auto& x : event.items) {
     if (!workflow_id.empty() && x.workflow_id != workflow_id)
+      continue;
+    if (visible && !is_visible(x, visible))
       continue;
     ++count;
     bytes += x.json.size() + 1;
@@ -65,7 +73,8 @@ void event_log::append(const applied_changes& changes, engine::time_ms since,
   for (const auto& id : changes.workflows)
     changed.items.push_back({"workflows", id, boost::json::serialize(boost::json::string{id})});
   for (const auto& name : changes.signals)
-    changed.items.push_back({"signals", {}, boost::json::serialize(boost::json::string{name})});
+    changed.items.push_back(
+      {"signals", {}, boost::json::serialize(boost::json::string{name}), name});
   for (auto* event : {&begun, &progress, &ended, &changed})
     if (!event->items.empty() || event->partial)
       push(std::move(*event));

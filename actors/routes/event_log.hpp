@@ -21,6 +21,7 @@ struct stream_event {
     std::string_view list; ///< `runs`, `workflows` or `signals`
     std::string workflow_id;
     std::string json;
+    std::string signal{};
   };
 
   std::string_view topic;
@@ -33,7 +34,8 @@ struct stream_event {
 
 /// The data of an event, under 10 KB; empty if it does not concern `workflow_id`, which may be
 /// empty for all.
-std::string event_data(const stream_event& event, const std::string& workflow_id);
+std::string event_data(const stream_event& event, const std::string& workflow_id,
+                       const engine::visibility& visible = {});
 
 /// The recent events of a node, numbered from 1. Not thread-safe.
 class event_log {

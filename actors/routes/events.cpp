@@ -1,3 +1,5 @@
+#include "actors/access/permissions.hpp"
+#include "actors/access/workflow_checks.hpp"
 #include "actors/routes/event_log.hpp"
 #include "actors/routes/filters.hpp"
 #include "actors/routes/survey.hpp"
@@ -35,13 +37,16 @@ struct event_client {
   stream to;
   std::vector<std::string> topics;
   std::string workflow_id;
+  std::shared_ptr<permissions> rights;
   std::uint64_t seq = 0; ///< of the last event that it was offered
 
   /// The number of bytes sent.
   std::size_t offer(const stream_event& event, const std::string& id) const {
     if (!topics.empty() && std::ranges::count(topics, event.topic) == 0)
       return 0;
-    const auto data = event_data(event, workflow_id);
+    const auto data = event_data(event, workflow_id, visibility_for(rights));
+    if (rights && rights->failure())
+      return 0;
     return !data.empty() && to.send_event(event.topic, data, id) ? data.size() : 0;
   }
 };
@@ -152,6 +157,8 @@ private:
   void serve(event_client& client) const {
     // A client that catches up must not overrun the buffer of its connection.
     constexpr std::size_t bytes_max = 200'000;
+    if (client.rights && !client.rights->still_holds())
+      return client.to.close();
     if (!log_.reaches(client.seq)) {
       client.seq = log_.last_seq();
       client.to.send_event("reset", "{}", id_text(taken_at_, client.seq));
@@ -168,12 +175,14 @@ private:
   void on_tick() {
     if (--rest_ticks_ <= 0)
       collect();
+    const auto session = deps_->read_session ? deps_->read_session(nullptr) : nullptr;
     const std::lock_guard guard{lock_};
     ticks_ = (ticks_ + 1) % ping_ticks;
     for (auto& client : clients_)
       serve(client);
-    std::erase_if(clients_,
-                  [&](const auto& x) { return deps_->node->ending() || x.to.client_gone(); });
+    std::erase_if(clients_, [&](const auto& x) {
+      return deps_->node->ending() || x.to.client_gone() || (x.rights && !x.rights->still_holds());
+    });
     lonely_ticks_ = clients_.empty() ? lonely_ticks_ + 1 : 0;
     if (lonely_ticks_ < linger_ticks)
       return plan_tick();
@@ -210,12 +219,19 @@ void add_event_routes(route_table& to, const deps_ptr& deps) {
     const auto last_id = filters.text("last_event_id");
     if (const auto ok = filters.check(); !ok)
       return reply(answer, ok.error());
+    if (!workflow_id.empty())
+      if (auto ok = require_on_workflow(asked, access::role::view, workflow_id); !ok)
+        return reply(answer, ok.error());
     if (!deps->changes)
       return reply(answer, error{ec::unavailable, "this node has no event stream"});
-    hub->subscribe({.to = answer.open_stream(), .topics = topics, .workflow_id = workflow_id},
+    hub->subscribe({.to = answer.open_stream(),
+                    .topics = topics,
+                    .workflow_id = workflow_id,
+                    .rights = asked.rights},
                    asked.last_event_id.empty() ? last_id : asked.last_event_id);
   };
-  to.add({"GET", "/api/v3/events", std::move(open), body_kind::any, false, "text/event-stream"});
+  to.add(needs::filtered(access::resource::workflow),
+         {"GET", "/api/v3/events", std::move(open), body_kind::any, false, "text/event-stream"});
 }
 
 } // namespace tutti::http

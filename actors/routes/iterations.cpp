@@ -1,5 +1,6 @@
 #include "actors/routes/iterations.hpp"
 
+#include "actors/access/workflow_checks.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/routes/gzip.hpp"
 #include "actors/routes/named_values.hpp"
@@ -98,12 +99,13 @@ struct loop_stream {
   deps_ptr deps;
   iterations::feed changes;
   stream to;
+  std::function<bool()> allowed;
   int quiet_looks = 0;
 };
 
 void send_loop_events(const std::shared_ptr<loop_stream>& x) {
   const auto& deps = *x->deps;
-  if (x->to.client_gone() || deps.node->ending())
+  if (x->to.client_gone() || !x->allowed() || deps.node->ending())
     return x->to.close();
   const auto session = deps.read_session ? deps.read_session(nullptr) : nullptr;
   const auto events = x->changes.look(deps.rows, deps.now());
@@ -126,8 +128,11 @@ void open_loop_stream(const deps_ptr& deps, const request& asked, const responde
   const auto call = read_loop_call(*deps, asked, read, {});
   if (read.refusal() || !call)
     return to(read.refusal() ? *read.refusal() : to_response(call.error()));
-  send_loop_events(std::make_shared<loop_stream>(
-    loop_stream{.deps = deps, .changes = iterations::feed{call->loop}, .to = to.open_stream()}));
+  send_loop_events(
+    std::make_shared<loop_stream>(loop_stream{.deps = deps,
+                                              .changes = iterations::feed{call->loop},
+                                              .to = to.open_stream(),
+                                              .allowed = still_allowed(asked)}));
 }
 
 // -- restart --------------------------------------------------------------------------------------
@@ -183,6 +188,8 @@ void restart_iterations(const api_deps& deps, const request& asked, const respon
   if (const auto version = call->given.text("version"); !version.empty())
     if (auto chosen = views::choose_version(*point, version); !chosen)
       return to(to_response(chosen.error()));
+  if (auto ok = check_restart_rights(asked, call->run, *point); !ok)
+    return to(to_response(ok.error()));
   point->order.caller = asked.user;
   point->order.uuid = deps.make_uuid();
   point->order.request_time = deps.now();
@@ -204,7 +211,8 @@ void restart_iterations(const api_deps& deps, const request& asked, const respon
 void add_iteration_routes(route_table& to, const deps_ptr& deps) {
   const auto loop = instance_path + "/runs/{workflowRun}/steps/{stepId}";
   const auto add_view = [&](const char* path, decltype(&loop_list) view) {
-    to.add({"GET", loop + path, [deps, view](const request& asked, const responder& answer) {
+    to.add(needs::view_workflow,
+           {"GET", loop + path, [deps, view](const request& asked, const responder& answer) {
               param_reader read{asked};
               const auto out = view(*deps, asked, read);
               if (read.refusal() || !out)
@@ -216,16 +224,16 @@ void add_iteration_routes(route_table& to, const deps_ptr& deps) {
   add_view("/iterations/status", loop_statuses);
   add_view("/iterations/durations", loop_durations);
   add_view("/failures", loop_failures);
-  to.add({"GET", loop + "/iterations/stream",
-          [deps](const request& asked, const responder& answer) {
-            open_loop_stream(deps, asked, answer);
-          },
-          body_kind::any, false, "text/event-stream"});
-  to.add({"POST", loop + "/actions/restart",
-          [deps](const request& asked, const responder& answer) {
-            restart_iterations(*deps, asked, answer);
-          },
-          body_kind::any, true});
+  to.add(needs::view_workflow, {"GET", loop + "/iterations/stream",
+                                [deps](const request& asked, const responder& answer) {
+                                  open_loop_stream(deps, asked, answer);
+                                },
+                                body_kind::any, false, "text/event-stream"});
+  to.add(needs::run_workflow, {"POST", loop + "/actions/restart",
+                               [deps](const request& asked, const responder& answer) {
+                                 restart_iterations(*deps, asked, answer);
+                               },
+                               body_kind::any, true});
 }
 
 } // namespace tutti::http

@@ -37,19 +37,20 @@ engine::views::json_result flattened_page(const api_deps& deps, const request& a
 void add_flatten_routes(route_table& to, const deps_ptr& deps) {
   const std::string step = "/api/v3/views/flatten/workflows/{workflowId}/instances/"
                            "{workflowInstanceId}/runs/{workflowRunId}/steps/{stepId}";
-  to.add({"GET", step, [deps](const request& asked, const responder& answer) {
-            param_reader read{asked};
-            const auto page = flattened_page(*deps, asked, read);
-            if (read.refusal())
-              return answer(*read.refusal());
-            reply(answer, page);
-          }});
-  add_read(to, step + "/iterations/{iterationId}", [deps](param_reader& read) {
-    return engine::iterations::flat_iteration(deps->rows, flattened_run(read),
-                                              read.required_text("stepId"),
-                                              read.required_text("iterationId"));
-  });
-  add_read(to, step + "/summary", [deps](param_reader& read) {
+  to.add(needs::view_workflow, {"GET", step, [deps](const request& asked, const responder& answer) {
+                                  param_reader read{asked};
+                                  const auto page = flattened_page(*deps, asked, read);
+                                  if (read.refusal())
+                                    return answer(*read.refusal());
+                                  reply(answer, page);
+                                }});
+  add_read(to, needs::view_workflow, step + "/iterations/{iterationId}",
+           [deps](param_reader& read) {
+             return engine::iterations::flat_iteration(deps->rows, flattened_run(read),
+                                                       read.required_text("stepId"),
+                                                       read.required_text("iterationId"));
+           });
+  add_read(to, needs::view_workflow, step + "/summary", [deps](param_reader& read) {
     return engine::iterations::flat_summary(deps->rows, flattened_run(read),
                                             read.required_text("stepId"),
                                             {.status_count = read.flag("statusCount", false),

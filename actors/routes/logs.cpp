@@ -242,7 +242,8 @@ engine::views::json_result search_log(const deps_ptr& deps, param_reader& read) 
 void add_log_routes(route_table& to, const deps_ptr& deps) {
   const auto logs = instance_path
                     + "/runs/{workflowRun}/steps/{stepId}/attempts/{stepAttempt}/logs";
-  to.add({.method = "GET",
+  to.add(needs::view_workflow,
+         {.method = "GET",
           .pattern = logs,
           .serve = [deps](const request& asked, const responder& answer) {
             param_reader read{asked};
@@ -251,7 +252,8 @@ void add_log_routes(route_table& to, const deps_ptr& deps) {
               return answer(read.refusal() ? *read.refusal() : to_response(x.error()));
             answer_log(std::move(*x), answer);
           }});
-  add_read(to, logs + "/matches", [deps](param_reader& read) { return search_log(deps, read); });
+  add_read(to, needs::view_workflow, logs + "/matches",
+           [deps](param_reader& read) { return search_log(deps, read); });
 }
 
 } // namespace tutti::http

@@ -1,5 +1,6 @@
 #include "actors/routes/openapi.hpp"
 
+#include "actors/access/door.hpp"
 #include "runtime/base/embedded_file.hpp"
 
 #include <boost/json.hpp>
@@ -35,7 +36,7 @@ boost::json::object openapi_ref(const std::string& component) {
   return {{"$ref", "#/components/" + component}};
 }
 
-/// Adds what the table knows: the parameters of the path, the header `user`, and errors.
+/// Adds what the table knows: the parameters of the path, the header `user`, the right, errors.
 void complete_operation(boost::json::object& operation, const route& what) {
   boost::json::array parameters;
   const auto& path = what.pattern;
@@ -47,6 +48,9 @@ void complete_operation(boost::json::object& operation, const route& what) {
   if (const auto* described = operation["parameters"].if_array())
     parameters.insert(parameters.end(), described->begin(), described->end());
   operation["parameters"] = std::move(parameters);
+  operation["x-right"] = need_text(what.needs);
+  if (what.needs.how == need::check::nothing)
+    operation["security"].emplace_array();
   for (const auto* range : {"4XX", "5XX"})
     openapi_object(operation["responses"])[range] = openapi_ref("responses/Error");
 }
@@ -87,7 +91,7 @@ void add_openapi_routes(route_table& to) {
     answer(cache->answer);
   };
   for (const auto* path : {"/api/v3/openapi.json", "/openapi.json"})
-    to.add({.method = "GET", .pattern = path, .serve = serve});
+    to.add(needs::login, {.method = "GET", .pattern = path, .serve = serve});
 }
 
 } // namespace tutti::http

@@ -1,5 +1,6 @@
 #include "actors/routes/survey.hpp"
 
+#include "actors/access/permissions.hpp"
 #include "actors/routes/filters.hpp"
 #include "actors/run/activity_meter.hpp"
 #include "runtime/base/text.hpp"
@@ -23,6 +24,7 @@ struct survey_call {
   const api_deps& deps;
   param_reader& params;
   filter_reader filters;
+  engine::shard_reader rows = deps.rows;
 
   /// Clients of these lists know the message about a bad size.
   status check_old_list() {
@@ -48,15 +50,15 @@ survey::query run_query(filter_reader& filters, std::int64_t first, std::int64_t
 json_result survey_runs(survey_call& call) {
   const auto asked = run_query(call.filters, 50);
   const auto ok = call.filters.check();
-  return ok ? survey::find_runs(call.deps.rows, asked) : ok.error();
+  return ok ? survey::find_runs(call.rows, asked) : ok.error();
 }
 
 json_result survey_late(survey_call& call) {
   auto asked = run_query(call.filters, 50, survey_day_ms);
   asked.late_by_ms = std::max(call.filters.duration("by", 0), engine::late_start_ms);
   const auto ok = call.filters.check();
-  auto page = ok ? survey::find_runs(call.deps.rows, asked) : ok.error();
-  if (!page)
+  auto page = ok ? survey::find_runs(call.rows, asked) : ok.error();
+  if (!page || call.rows.visible)
     return page;
   // Rows do not know who has the process slots.
   for (auto& run : page->at("elements").as_array())
@@ -69,12 +71,12 @@ json_result survey_active(survey_call& call) {
   auto asked = run_query(call.filters, 100);
   if (const auto ok = call.check_old_list(); !ok)
     return ok.error();
-  if (!filters_runs(asked))
-    return engine::views::active_runs(call.deps.rows, static_cast<std::int64_t>(asked.first),
+  if (!filters_runs(asked) && !call.rows.visible)
+    return engine::views::active_runs(call.rows, static_cast<std::int64_t>(asked.first),
                                       asked.cursor);
   if (asked.statuses.empty())
     asked.statuses = {model::run_status::in_progress, model::run_status::created};
-  return survey::find_runs(call.deps.rows, asked);
+  return survey::find_runs(call.rows, asked);
 }
 
 json_result survey_instances(survey_call& call) {
@@ -88,8 +90,8 @@ json_result survey_instances(survey_call& call) {
   call.filters.add_times(asked);
   if (const auto ok = call.filters.check_leniently(); !ok)
     return ok.error();
-  return filters_runs(asked) ? survey::find_instances(call.deps.rows, id, *page, aggregated, asked)
-                             : engine::views::instances(call.deps.rows, id, *page, aggregated);
+  return filters_runs(asked) ? survey::find_instances(call.rows, id, *page, aggregated, asked)
+                             : engine::views::instances(call.rows, id, *page, aggregated);
 }
 
 json_result survey_workflows(survey_call& call) {
@@ -98,28 +100,28 @@ json_result survey_workflows(survey_call& call) {
   asked.cursor = call.filters.text("cursor");
   const auto runs = static_cast<std::size_t>(call.filters.number("runs", 20, 0, 20));
   const auto ok = call.check_old_list();
-  return ok ? survey::find_workflows(call.deps.rows, asked, runs) : ok.error();
+  return ok ? survey::find_workflows(call.rows, asked, runs) : ok.error();
 }
 
 json_result survey_attention(survey_call& call) {
   auto asked = call.filters.workflows();
   asked.since = call.filters.time("since", asked.now - survey_day_ms);
   const auto ok = call.filters.check();
-  return ok ? survey::attention(call.deps.rows, asked) : ok.error();
+  return ok ? survey::attention(call.rows, asked) : ok.error();
 }
 
 json_result survey_starts(survey_call& call) {
   auto asked = call.filters.workflows();
   asked.until = call.filters.time("until", asked.now + survey_day_ms, true);
   const auto ok = call.filters.check();
-  return ok ? survey::starts(call.deps.rows, asked) : ok.error();
+  return ok ? survey::starts(call.rows, asked) : ok.error();
 }
 
 json_result survey_grid(survey_call& call) {
   const auto runs = static_cast<std::size_t>(call.filters.number("runs", 40, 1, 200));
   const auto before = call.filters.number("cursor", survey_number_max, 1, survey_number_max);
   const auto ok = call.filters.check();
-  return ok ? survey::grid(call.deps.rows, call.params.required_text("workflowId"), runs, before)
+  return ok ? survey::grid(call.rows, call.params.required_text("workflowId"), runs, before)
             : ok.error();
 }
 
@@ -130,7 +132,7 @@ json_result survey_lineage(survey_call& call) {
   const auto hops = call.filters.number("hops", 2, 1, 6);
   const auto event = call.filters.number("event", 0, 1, survey_number_max);
   const auto ok = call.filters.check();
-  return ok ? survey::lineage(call.deps.rows, focus, hops, event) : ok.error();
+  return ok ? survey::lineage(call.rows, focus, hops, event) : ok.error();
 }
 
 json_result survey_signals(survey_call& call) {
@@ -139,7 +141,7 @@ json_result survey_signals(survey_call& call) {
   asked.first = static_cast<std::size_t>(call.filters.number("first", 50, 1, 200));
   asked.cursor = call.filters.text("cursor");
   const auto ok = call.filters.check();
-  return ok ? survey::signal_names(call.deps.rows, asked) : ok.error();
+  return ok ? survey::signal_names(call.rows, asked) : ok.error();
 }
 
 json_result survey_history(survey_call& call) {
@@ -162,7 +164,7 @@ json_result survey_history(survey_call& call) {
   asked.node = static_cast<std::uint64_t>(filters.number("node", 0, 1, survey_number_max));
   if (const auto ok = filters.check(); !ok)
     return ok.error();
-  return survey::metric_history(call.deps.rows, asked,
+  return survey::metric_history(call.rows, asked,
                                 call.deps.activity ? call.deps.activity->sample(now)
                                                    : std::vector<engine::node_sample>{});
 }
@@ -170,23 +172,29 @@ json_result survey_history(survey_call& call) {
 } // namespace
 
 void add_survey_routes(route_table& to, const deps_ptr& deps) {
-  const auto add = [&](std::string path, json_result (*view)(survey_call&)) {
-    add_read(to, std::move(path), [deps, view](param_reader& params) {
+  const auto add = [&](need wanted, std::string path, json_result (*view)(survey_call&)) {
+    add_read(to, wanted, std::move(path), [deps, view](param_reader& params) {
       survey_call call{*deps, params, {params.asked(), deps->now()}};
-      return view(call);
+      const auto& rights = params.asked().rights;
+      call.rows.visible = visibility_for(rights);
+      auto out = view(call);
+      if (const auto failure = rights ? rights->failure() : std::nullopt)
+        out = *failure;
+      return out;
     });
   };
-  add("/api/v3/runs", survey_runs);
-  add("/api/v3/late", survey_late);
-  add("/api/v3/instances", survey_active);
-  add("/api/v3/attention", survey_attention);
-  add("/api/v3/starts", survey_starts);
-  add("/api/v3/lineage", survey_lineage);
-  add("/api/v3/signal-names", survey_signals);
-  add("/api/v3/metrics/history", survey_history);
-  add(workflows_path, survey_workflows);
-  add(workflow_path + "/instances", survey_instances);
-  add(workflow_path + "/grid", survey_grid);
+  constexpr auto each = needs::filtered(access::resource::workflow);
+  add(each, "/api/v3/runs", survey_runs);
+  add(each, "/api/v3/late", survey_late);
+  add(each, "/api/v3/instances", survey_active);
+  add(each, "/api/v3/attention", survey_attention);
+  add(each, "/api/v3/starts", survey_starts);
+  add(each, "/api/v3/lineage", survey_lineage);
+  add(needs::filtered(access::resource::signal), "/api/v3/signal-names", survey_signals);
+  add(needs::view_metrics, "/api/v3/metrics/history", survey_history);
+  add(each, workflows_path, survey_workflows);
+  add(needs::view_workflow, workflow_path + "/instances", survey_instances);
+  add(needs::view_workflow, workflow_path + "/grid", survey_grid);
 }
 
 } // namespace tutti::http

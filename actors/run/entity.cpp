@@ -404,6 +404,8 @@ wire::entity_actor spawn_entity(caf::actor_system& system,
       return system.spawn<entity<census_kind>, caf::lazy_init>(deps, id, epoch, slot, keeper);
     case engine::entity_kind::permits:
       return system.spawn<entity<permits_kind>, caf::lazy_init>(deps, id, epoch, slot, keeper);
+    case engine::entity_kind::records:
+      return system.spawn<entity<records_kind>, caf::lazy_init>(deps, id, epoch, slot, keeper);
     case engine::entity_kind::metrics:
       return system.spawn<entity<metrics_kind>, caf::lazy_init>(deps, id, epoch, slot, keeper);
     case engine::entity_kind::audit:

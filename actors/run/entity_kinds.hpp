@@ -9,6 +9,7 @@
 #include "runtime/engine/output_data/entity.hpp"
 #include "runtime/engine/permit/entity.hpp"
 #include "runtime/engine/purge/entity.hpp"
+#include "runtime/engine/record/entity.hpp"
 #include "runtime/engine/run/entity.hpp"
 #include "runtime/engine/schedule/entity.hpp"
 #include "runtime/engine/signal/entity.hpp"
@@ -51,6 +52,7 @@ using metrics_kind = stored_kind<engine::metrics_memory, engine::load_metrics>;
 using output_data_kind = stored_kind<engine::output_data_memory, engine::load_output_data>;
 using permits_kind = stored_kind<engine::permits_memory, engine::load_permits>;
 using purge_kind = stored_kind<engine::purge_memory, engine::load_purge>;
+using records_kind = stored_kind<engine::records_memory, engine::load_records>;
 using census_kind = stored_kind<engine::census_memory, engine::load_census>;
 using schedule_kind = stored_kind<engine::schedule_memory, engine::load_schedule>;
 using signal_kind = stored_kind<engine::signal_memory, engine::load_signal>;

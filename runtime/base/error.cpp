@@ -8,6 +8,10 @@ std::string_view to_string(ec code) {
       return "OK";
     case ec::bad_request:
       return "BAD_REQUEST";
+    case ec::unauthorized:
+      return "UNAUTHORIZED";
+    case ec::forbidden:
+      return "FORBIDDEN";
     case ec::not_found:
       return "NOT_FOUND";
     case ec::conflict:

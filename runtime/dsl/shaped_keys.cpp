@@ -53,6 +53,16 @@ bool has_members_of(const node& x) {
   return x.kind == node_kind::map && (x.entries.empty() || has_only_keys(x, names));
 }
 
+/// One known list is enough: a misspelt second one must be an error, not turn all into a param.
+bool is_access_control(const node& x) {
+  auto known = x.kind == node_kind::map && x.entries.empty();
+  model::for_each_field<model::access_control>([&](const auto& field) {
+    const auto* list = x.find(field.name);
+    known = known || (list && list->value.kind == node_kind::list);
+  });
+  return known;
+}
+
 bool has_edges(const node& x) {
   return x.find("successors") || x.find("predecessors");
 }
@@ -139,6 +149,12 @@ constexpr shaped_key all_shaped_keys[] = {
    .help = "How long ended runs are kept",
    .example = "{max_age: 30d}",
    .schema = "{$ref: '#/definitions/retention'}"},
+  {.name = "access_control",
+   .fits = is_access_control,
+   .home = member_home::properties,
+   .help = "Who may view, run, edit or admin the workflow, beside its owner",
+   .example = R"({view: [everyone], run: ["group:sales"]})",
+   .schema = "{type: object}"},
   {.name = "time_triggers",
    .fits = is_list_of_maps,
    .read = read_time_triggers,

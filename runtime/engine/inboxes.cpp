@@ -7,6 +7,7 @@
 #include "runtime/engine/output_data/entity.hpp"
 #include "runtime/engine/permit/entity.hpp"
 #include "runtime/engine/purge/entity.hpp"
+#include "runtime/engine/record/entity.hpp"
 #include "runtime/engine/run/entity.hpp"
 #include "runtime/engine/schedule/entity.hpp"
 #include "runtime/engine/signal/entity.hpp"
@@ -45,8 +46,8 @@ constexpr bool inboxes_cover(std::type_identity<std::variant<Messages...>>) {
 
 static_assert(
   inboxes_cover<audit_inbox, breakpoint_inbox, census_inbox, loop_inbox, membership_inbox,
-                metrics_inbox, output_data_inbox, permit_inbox, purge_inbox, run_inbox,
-                schedule_inbox, signal_inbox, step_inbox, template_inbox, trigger_inbox,
+                metrics_inbox, output_data_inbox, permit_inbox, purge_inbox, record_inbox,
+                run_inbox, schedule_inbox, signal_inbox, step_inbox, template_inbox, trigger_inbox,
                 workflow_inbox>(std::type_identity<message>{}));
 
 } // namespace

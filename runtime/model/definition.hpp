@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/base/value_members.hpp"
+#include "runtime/model/access_control.hpp"
 #include "runtime/model/alerting.hpp"
 #include "runtime/model/kept_form.hpp"
 #include "runtime/model/param.hpp"
@@ -32,7 +33,7 @@ enum class step_type : std::uint8_t {
   while_ = 8,
   subworkflow = 9,
   template_ = 10,
-  shell = 11, ///< ours: a local process
+  shell = 11,  ///< ours: a local process
   worker = 12, ///< ours: a service does the job; `sub_type` says which
 };
 
@@ -332,12 +333,14 @@ struct properties {
   /// The time of day by which a run should have ended: `11:00` or `11:00 Europe/Berlin`.
   std::optional<std::string> due;
   std::optional<model::retention> retention;
+  std::optional<model::access_control> access_control{};
 
   bool operator==(const properties&) const = default;
 
   template <class self = properties>
   static constexpr auto fields() {
     return field_list(field(1, "owner", &self::owner),
+                      field(70, "access_control", &self::access_control),
                       field(2, "run_strategy", &self::run_strategy),
                       field(3, "step_concurrency", &self::step_concurrency),
                       field(10, "alerting", &self::alerting),

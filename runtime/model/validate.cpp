@@ -102,6 +102,8 @@ void check_properties(findings& out, const std::string& path, const properties& 
                                                        *x.step_concurrency, out.bounds()));
   for (const auto& text : retention_flaws(x.retention.value_or(retention{})))
     out.add(path + "retention", flaw{text});
+  for (const auto& text : access_control_flaws(x.access_control.value_or(access_control{})))
+    out.add(path + "access_control", flaw{text});
   if (x.alerting && x.alerting->tct)
     out.add(path + "alerting.tct", !has_one_time(*x.alerting->tct),
             "[TCT definition] is invalid, one and only one time field has to be set");

@@ -9,6 +9,7 @@
 #include "runtime/engine/output_data/entity.hpp"
 #include "runtime/engine/permit/entity.hpp"
 #include "runtime/engine/purge/entity.hpp"
+#include "runtime/engine/record/entity.hpp"
 #include "runtime/engine/run/entity.hpp"
 #include "runtime/engine/schedule/entity.hpp"
 #include "runtime/engine/signal/entity.hpp"
@@ -119,6 +120,8 @@ result<engine_world::memory> engine_world::load(const engine::envelope& letter) 
       return wrap(engine::load_breakpoints(letter.to, rows));
     case engine::entity_kind::permits:
       return wrap(engine::load_permits(letter.to, rows));
+    case engine::entity_kind::records:
+      return wrap(engine::load_records(letter.to, rows));
     case engine::entity_kind::metrics:
       return wrap(engine::load_metrics(letter.to, rows));
     case engine::entity_kind::audit:

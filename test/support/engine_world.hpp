@@ -9,6 +9,7 @@
 #include "runtime/engine/output_data/state.hpp"
 #include "runtime/engine/permit/state.hpp"
 #include "runtime/engine/purge/state.hpp"
+#include "runtime/engine/record/state.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/run/state.hpp"
 #include "runtime/engine/signal/state.hpp"
@@ -197,7 +198,7 @@ private:
                    engine::census_memory, engine::cluster_memory, engine::template_memory,
                    engine::breakpoints_memory, engine::signal_memory, engine::triggers_memory,
                    engine::output_data_memory, engine::permits_memory, engine::metrics_memory,
-                   engine::audit_memory>;
+                   engine::records_memory, engine::audit_memory>;
 
   struct letter_of {
     engine::envelope letter;

@@ -14,6 +14,8 @@ exit_code exit_code_of_error(ec code) {
     case ec::disk_full:
       return exit_code::unreachable;
     case ec::bad_request:
+    case ec::unauthorized:
+    case ec::forbidden:
     case ec::not_found:
     case ec::conflict:
     case ec::precondition_failed:

@@ -3,6 +3,7 @@
 #include "config/options/nearest.hpp"
 #include "tools/ctl/verbs/iterations.hpp"
 #include "tools/ctl/verbs/on_call.hpp"
+#include "tools/ctl/verbs/role.hpp"
 
 #include <algorithm>
 
@@ -509,7 +510,7 @@ exit_code act(const verb& x, const std::vector<std::string>& texts, surroundings
 const std::vector<verb>& verb_table() {
   static const std::vector<verb> table = [] {
     auto all = running_verbs();
-    for (const auto& part : {looking_verbs(), on_call_verbs(), acting_verbs()})
+    for (const auto& part : {looking_verbs(), on_call_verbs(), acting_verbs(), role_verbs()})
       all.insert(all.end(), part.begin(), part.end());
     all.insert(all.end(), {errors_entry(), backfill_entry()});
     for (auto& x : all)

@@ -131,7 +131,7 @@ std::uint64_t mix(std::uint64_t x) {
 } // namespace
 
 shard_no shard_of(const entity_id& id, shard_no shards) {
-  if (id.kind == entity_kind::cluster)
+  if (id.kind == entity_kind::cluster || id.kind == entity_kind::records)
     return 0;
   if (id.kind == entity_kind::job_template && id.instance_id != 0)
     return static_cast<shard_no>((id.instance_id - 1) % shards);

@@ -44,6 +44,8 @@ enum class entity_kind : std::uint8_t {
   metrics = 50,
   /// The audit log; the only one of its kind.
   audit = 72,
+  /// The record store; the only one of its kind, in shard 0.
+  records = 70,
 };
 
 /// Iterations are placed in contiguous chunks of this size. On disk for ever: a bit of a 64-bit

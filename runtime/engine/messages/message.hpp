@@ -7,6 +7,7 @@
 #include "runtime/engine/messages/breakpoint.hpp"
 #include "runtime/engine/messages/metrics.hpp"
 #include "runtime/engine/messages/permit.hpp"
+#include "runtime/engine/messages/record.hpp"
 #include "runtime/engine/messages/remote.hpp"
 #include "runtime/engine/messages/retention.hpp"
 #include "runtime/engine/messages/schedule.hpp"
@@ -59,6 +60,8 @@ struct child_order {
   std::string shown_owner;
   std::string first_timezone; ///< the same
   std::optional<run_signals> signals;
+  /// Whose rights the step has; set only behind a login.
+  std::optional<std::string> parent_owner{};
 
   template <class self = child_order>
   static constexpr auto fields() {
@@ -70,7 +73,8 @@ struct child_order {
                       field(6, "shown_workflow_id", &self::shown_workflow_id),
                       field(7, "shown_owner", &self::shown_owner),
                       field(8, "first_timezone", &self::first_timezone),
-                      field(10, "signals", &self::signals));
+                      field(10, "signals", &self::signals),
+                      field(70, "parent_owner", &self::parent_owner));
   }
 };
 
@@ -153,11 +157,13 @@ struct admit_restart {
   run_spec spec;
   /// Who waits for the answer: a number of the gateway (0 = nobody).
   std::uint64_t client = 0;
+  std::optional<std::string> parent_owner{}; ///< of its `child_order`
 
   template <class self = admit_restart>
   static constexpr auto fields() {
     return field_list(model::field(1, "spec", &self::spec),
-                      model::field(2, "client", &self::client));
+                      model::field(2, "client", &self::client),
+                      model::field(70, "parent_owner", &self::parent_owner));
   }
 };
 
@@ -704,7 +710,7 @@ using message = std::variant<
   ask_permits, permits_given, return_permits, change_tag_permit, http_answered, pod_update,
   put_output_data, ask_output_data, output_data_told, pause_workflow, set_schedule, start_scheduled,
   scheduled_started, purge_runs, runs_purged, ask_parent, release_child, count_workflow,
-  save_samples, open_change_log, append_audit, worker_report>;
+  save_samples, open_change_log, append_audit, worker_report, change_records>;
 
 using message_ptr = std::shared_ptr<const message>;
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/access/right.hpp"
 #include "runtime/base/limits.hpp"
 #include "runtime/base/value_members.hpp"
 #include "runtime/engine/messages/credentials.hpp"
@@ -16,6 +17,12 @@
 #include <string>
 #include <variant>
 #include <vector>
+
+namespace tutti::access {
+
+struct workflow_facts;
+
+} // namespace tutti::access
 
 namespace tutti::params {
 
@@ -410,6 +417,13 @@ struct engine_options : workflow_limits {
   std::shared_ptr<const params::operator_defaults> default_params{};
   /// Null unless this node isolates all steps, or has rules for their users.
   std::shared_ptr<const run_as_policy> run_as{};
+  /// Both are null, or neither is. The second fails while the grants cannot be read.
+  std::function<bool()> login_required{};
+  std::function<result<access::role>(const std::string& user, const std::string& workflow_id,
+                                     const access::workflow_facts&)>
+    role_on_workflow{};
+
+  bool checks_rights() const { return login_required && login_required(); }
 };
 
 /// What a decision may ask: the time, fresh uuids, limits, rows, the language of expressions with

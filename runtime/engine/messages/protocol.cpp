@@ -43,7 +43,8 @@ bool needs_newer_runs(const message& x) {
 bool sets_newer_properties(const message& x) {
   auto sets = [](const auto* order) {
     return order && order->request.properties
-           && (order->request.properties->retention || order->request.properties->due);
+           && (order->request.properties->retention || order->request.properties->due
+               || order->request.properties->access_control);
   };
   return sets(std::get_if<push_definition>(&x)) || sets(std::get_if<change_properties>(&x));
 }

@@ -100,12 +100,15 @@ struct ask_output_data {
   entity_id step;
   std::string step_uuid;
   bool forget = false;
+  /// Behind a login: data that was uploaded for another workflow than this does not count.
+  std::string workflow_id{};
 
   template <class self = ask_output_data>
   static constexpr auto fields() {
     return field_list(model::field(1, "step", &self::step),
                       model::field(2, "step_uuid", &self::step_uuid),
-                      model::field(3, "forget", &self::forget));
+                      model::field(3, "forget", &self::forget),
+                      model::field(70, "workflow_id", &self::workflow_id));
   }
 };
 

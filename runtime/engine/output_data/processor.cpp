@@ -35,7 +35,9 @@ public:
     if (!x.forget) {
       output_data_told response;
       response.step_uuid = x.step_uuid;
-      if (mem_.state)
+      if (mem_.state
+          && (x.workflow_id.empty() || mem_.state->workflow_id.empty()
+              || mem_.state->workflow_id == x.workflow_id))
         response.what = mem_.state->what;
       send(x.step, std::move(response));
     }

@@ -100,6 +100,18 @@ void take_order(run_spec& spec, const child_order& order) {
     spec.signals = order.signals;
 }
 
+/// A parent of another owner gives inputs only at the start, where its rights for them are checked.
+void keep_checked_inputs(run_spec& spec, const run_spec& previous,
+                         const restart_instance& request) {
+  const auto& owner = spec.properties.owner;
+  if (!request.child || request.child->parent_owner.value_or(owner) == owner)
+    return;
+  spec.run_params = {};
+  spec.shown_workflow_id = previous.shown_workflow_id;
+  spec.shown_owner = previous.shown_owner;
+  spec.signals = previous.signals;
+}
+
 /// What params of the workflow may ask for: unique ids, the environment, and the params of the
 /// trigger, not those of its signals (spec 06 §4.7).
 class workflow_functions {
@@ -238,6 +250,7 @@ result<run_spec> build_restart(const run_context& previous, const std::vector<ca
     spec.initiator = request.initiator;
   }
   spec.run_params = request.run_params;
+  keep_checked_inputs(spec, previous.spec, request);
   spec.timeout_ms = 0;
   spec.explicit_timeout = false;
   spec.partial = false;

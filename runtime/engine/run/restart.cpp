@@ -103,7 +103,8 @@ status run_processor::on(const restart_instance& x) {
   auto next = build_restart(*mem_.run, view, mem_.state.status, x, ctx_);
   if (!next)
     return refuse(next.error());
-  send(workflow_entity(mem_.id.workflow_id), admit_restart{std::move(*next), client});
+  send(workflow_entity(mem_.id.workflow_id),
+       admit_restart{std::move(*next), client, x.child ? x.child->parent_owner : std::nullopt});
   out_.at_rest = true;
   return unit{};
 }

@@ -133,4 +133,10 @@ result<run_ptr> load_run(const entity_id& run, const row_reader& reader) {
   return load_context(*spec, reader);
 }
 
+std::string pushed_workflow_of(std::string workflow_id, const model::initiator& by) {
+  for (auto at = by.ancestors.rbegin(); at != by.ancestors.rend() && is_inline(workflow_id); ++at)
+    workflow_id = at->workflow_id;
+  return workflow_id;
+}
+
 } // namespace tutti::engine

@@ -369,4 +369,7 @@ struct known_step {
 /// Those with parameters, or all of them where a definition asks for more.
 using step_params = std::vector<known_step>;
 
+/// The closest workflow, from this one upwards, that is no loop body.
+std::string pushed_workflow_of(std::string workflow_id, const model::initiator& by);
+
 } // namespace tutti::engine

@@ -133,7 +133,10 @@ void step_processor::on_pod_lost(const pod_update& x) {
 /// With `forget` nobody wants to know.
 void step_processor::ask_uploads(bool forget) {
   send(output_data_entity(pod_job_type, mem_.state.pod->name),
-       ask_output_data{mem_.id, mem_.state.step_uuid, forget});
+       ask_output_data{mem_.id, mem_.state.step_uuid, forget,
+                       ctx_.options->checks_rights()
+                         ? pushed_workflow_of(mem_.id.workflow_id, mem_.run->initiator())
+                         : ""});
 }
 
 /// What the pod has printed comes after what the job uploaded, and wins.

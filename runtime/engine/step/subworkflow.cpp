@@ -176,6 +176,8 @@ result<child_state> order_subworkflow(const step_memory& mem, const surroundings
                              explicit_params, around.options->default_params.get());
   params.erase("template_version");
   auto order = order_of(mem, explicit_params, replacement);
+  if (around.options->checks_rights())
+    order.parent_owner = mem.run->properties().owner;
   child_state child;
   child.request = order.request;
   child.workflow_id = to->workflow_id;

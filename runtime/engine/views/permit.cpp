@@ -116,7 +116,7 @@ std::string permits_text(const shard_reader& from, const entity_id& step, std::i
   auto limit = *use ? (*use)->limit().value_or(0) : 0;
   auto out = "at most " + steps(limit, "step", "steps") + " with tag [" + tag
              + "] may run at a time";
-  if (!holders->empty())
+  if (!holders->empty() && !from.visible)
     out += "; now " + *holders;
   return out + "; " + *ahead;
 }

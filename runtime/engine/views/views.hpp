@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/access/right.hpp"
 #include "runtime/engine/messages/address.hpp"
 #include "runtime/engine/rows/row_reader.hpp"
 #include "runtime/engine/run/signals.hpp"
@@ -23,10 +24,24 @@ struct operator_defaults;
 
 namespace tutti::engine {
 
+/// Whether the caller may view a workflow or signal.
+using visibility = std::function<bool(access::resource, const std::string& name)>;
+
 /// Where reads go: the applied rows of every shard.
 struct shard_reader {
   std::function<const row_reader&(shard_no)> rows;
   shard_no shards = 1;
+  /// For views over many workflows. Null: all may be shown.
+  visibility visible{};
+
+  bool shows_workflow(const std::string& id) const {
+    return !visible || visible(access::resource::workflow, id);
+  }
+
+  bool shows_signal(const std::string& name) const {
+    return !visible || visible(access::resource::signal, name);
+  }
+
   /// Why no worker takes a job with these labels, which rows do not know. May be absent.
   std::function<std::string(const std::string& type, const std::vector<std::string>& labels)>
     describe_workers{};

@@ -80,6 +80,9 @@ private:
 
   // start.cpp
   status start(const start_run& x, arrival order);
+  status start_for_parent(const start_run& x);
+  result<access::role> role_of_parent(const std::string& parent_owner) const;
+  status check_restart_rights(const admit_restart& x, const run_summary& previous) const;
   status admit(run_spec spec, const model::initiator& by, arrival order);
   status admit_failed(run_spec spec, const model::initiator& by, const error& why);
   void answer_started(const run_spec& spec, start_status how, const model::initiator& by);

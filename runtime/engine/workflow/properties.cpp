@@ -27,6 +27,7 @@ model::properties updated(model::properties now,
   if (request.properties) {
     auto& given = *request.properties;
     keep(now.owner, given.owner);
+    keep(now.access_control, given.access_control);
     keep(now.run_strategy, given.run_strategy);
     keep(now.step_concurrency, given.step_concurrency);
     keep(now.alerting, given.alerting);

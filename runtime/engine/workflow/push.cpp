@@ -20,6 +20,7 @@ model::properties_snapshot workflow_processor::merged(const push_definition& x) 
       old = fresh;
   };
   keep(props.owner, given.owner);
+  keep(props.access_control, given.access_control);
   keep(props.alerting_disabled, given.alerting_disabled);
   keep(props.signal_trigger_disabled, given.signal_trigger_disabled);
   keep(props.time_trigger_disabled, given.time_trigger_disabled);
@@ -60,9 +61,9 @@ status workflow_processor::on(const push_definition& x) {
   const auto number = (*version)->metadata.workflow_version_id;
   const auto active = number == state.active_version;
   const auto is_default = active || (state.active_version == 0 && number == state.latest_version);
-  out_.answer = pushed{state.snapshot,      std::move(**version), active,
-                       is_default,          state.activate_time,  state.activated_by,
-                       state.internal_id,   state.modify_time};
+  out_.answer = pushed{state.snapshot,    std::move(**version), active,
+                       is_default,        state.activate_time,  state.activated_by,
+                       state.internal_id, state.modify_time};
   return unit{};
 }
 

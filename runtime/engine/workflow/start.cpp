@@ -16,6 +16,8 @@ status workflow_processor::on(const start_run& x) {
   mem_.in_demand = true;
   if (const auto version = resolve(x.version); version && copies_are_going(*version))
     return postpone();
+  if (x.child && x.child->parent_owner && ctx_.options->role_on_workflow)
+    return start_for_parent(x);
   return start(x, arrival::latest);
 }
 
@@ -130,6 +132,8 @@ status workflow_processor::on(const admit_restart& x) {
                                    + std::to_string(x.spec.instance_id) + "]: it has the run ["
                                    + std::to_string((*latest)->second)
                                    + "] by now; please try again"});
+  if (auto ok = ctx_.options->checks_rights() ? check_restart_rights(x, **summary) : unit{}; !ok)
+    return ok.error().code == ec::unavailable ? postpone() : refuse(ok.error());
   auto spec = x.spec;
   spec.run_id = (*latest)->second + 1;
   if (copies_are_going(spec.version_id))

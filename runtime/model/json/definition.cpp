@@ -363,25 +363,7 @@ bool read_json(json_reader& in, const json_place& at, const json::value& x, work
 }
 
 bool read_json(json_reader& in, const json_place& at, const json::value& x, properties& out) {
-  const auto* members = x.if_object();
-  if (!members)
-    return in.expected(at, "an object", x);
-  for (const auto& member : *members) {
-    auto name = key_of(member);
-    json_place here{at, name};
-    auto done = read_member(in, here, name, member.value(), out);
-    if (done == member_result::failed)
-      return false;
-    if (done == member_result::read)
-      continue;
-    // There is no kind of access control that could be read.
-    if (name == "access_control" && !in.rules.skip_unknown) {
-      if (!member.value().is_null())
-        return in.expected(here, "null", member.value());
-    } else if (!in.unknown(here, member_names<properties>()))
-      return false;
-  }
-  return true;
+  return read_members(in, at, x, out);
 }
 
 json::value write_json(const properties_snapshot& x) {

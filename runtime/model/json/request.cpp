@@ -55,7 +55,6 @@ bool read_flat_property(json_reader& in, const json_place& at, const json::key_v
   auto name = key_of(member);
   auto names = member_names<properties>();
   std::erase(names, std::string_view{"tags"});
-  names.push_back("access_control");
   if (std::find(names.begin(), names.end(), name) == names.end())
     return in.unknown(json_place{at, name}, names);
   flat[member.key()] = member.value();

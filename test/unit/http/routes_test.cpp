@@ -12,7 +12,7 @@ http::route_table make_table() {
   http::route_table table;
   const auto add = [&](const char* method, const char* pattern,
                        http::body_kind body = http::body_kind::any, bool user = false) {
-    table.add({method, pattern, {}, body, user});
+    table.add(http::needs::nothing, {method, pattern, {}, body, user});
   };
   add("POST", "/api/v3/workflows", http::body_kind::json, true);
   add("POST", "/api/v3/workflows/yaml", http::body_kind::yaml);
@@ -21,8 +21,9 @@ http::route_table make_table() {
   add("DELETE", "/api/v3/workflows/{workflowId}");
   add("GET", "/api/v3/workflows/instances/action-map");
   add("PUT", "/api/v3/workflows/{workflowId}/instances");
-  table.add({"GET", "/events", {}, http::body_kind::any, false, "text/event-stream"});
-  table.add({"GET", "/metrics", {}, http::body_kind::any, false, ""});
+  table.add(http::needs::nothing,
+            {"GET", "/events", {}, http::body_kind::any, false, "text/event-stream"});
+  table.add(http::needs::nothing, {"GET", "/metrics", {}, http::body_kind::any, false, ""});
   add("GET", "/");
   return table;
 }
@@ -176,13 +177,17 @@ TEST_CASE("an encoded slash in a segment gets 400") {
 
 TEST_CASE("the table serves a server") {
   http::route_table table;
-  table.add({"GET", "/hello/{name}", [](http::request asked, http::responder answer) {
+  table.add(http::needs::nothing,
+            {"GET", "/hello/{name}", [](http::request asked, http::responder answer) {
                answer({200, "text/plain", *http::find_value(asked.path_vars, "name"), {}, {}});
              }});
   http::server_options options;
   options.port = 0;
   auto server = http::server::start(options, [&](http::request asked, http::responder answer) {
-    table(std::move(asked), answer);
+    const auto found = table.find(asked);
+    if (const auto* refusal = std::get_if<http::response>(&found))
+      return answer(*refusal);
+    std::get<const http::route*>(found)->serve(std::move(asked), answer);
   });
   REQUIRE(server);
   test::raw_client client{(*server)->port()};

@@ -173,8 +173,8 @@ TEST_CASE("duplicate workflow tags and unknown tag namespaces are refused") {
 
 TEST_CASE("access control must be absent or null") {
   CHECK(parse_json<properties>(R"({"access_control":null})"));
-  CHECK(again<properties>(R"({"access_control":{}})")
-        == "access_control: expected null, found an object");
+  CHECK(parse_json<properties>(R"({"access_control":{"view":["ana"]}})"));
+  CHECK_FALSE(parse_json<properties>(R"({"access_control":{"read":["ana"]}})"));
 }
 
 TEST_CASE("a snapshot has its properties flat") {

@@ -134,7 +134,7 @@ private:
   }
 
   bool add_node(const lineage_node& node, std::int64_t depth) {
-    if (node_ids_.contains(node.id()))
+    if (node_ids_.contains(node.id()) || (node.is_signal && !read_.from.shows_signal(node.name)))
       return false;
     if (nodes_.size() == nodes_max) {
       incomplete_ = true;
@@ -254,6 +254,8 @@ json_result lineage(const shard_reader& from, const std::string& focus, std::int
   const auto exists = [&](const lineage_node& x) {
     if (!x.is_signal)
       return read.entry(x.name) != nullptr;
+    if (!from.shows_signal(x.name))
+      return false;
     return read.row<signal_state>(signal_entity(x.name), rows::signal(x.name))
            || !graph.edges_of(x).empty();
   };

@@ -7,6 +7,8 @@
 namespace tutti::engine::views::survey {
 
 std::optional<workflow_state> reader::workflow(const std::string& id) {
+  if (!from.shows_workflow(id))
+    return std::nullopt;
   auto state = row<workflow_state>(workflow_entity(id), rows::workflow(id));
   if (state && state->latest_version == 0)
     state.reset();
@@ -23,6 +25,8 @@ std::optional<model::workflow> reader::definition(const workflow_state& state) {
 }
 
 const catalog_entry* reader::entry(const std::string& id) {
+  if (!from.shows_workflow(id))
+    return nullptr;
   const auto [at, fresh] = entries_.try_emplace(id);
   auto& found = at->second;
   if (fresh)

@@ -179,6 +179,8 @@ json_result find_runs(const shard_reader& from, const query& asked) {
   auto more = false;
   for (const char table : tables.substr(tables.find(at->table)))
     more = more || !search.walk(table, std::exchange(at->suffix, {}));
+  if (from.visible && !more)
+    search.cursor.clear();
   return read.finish(page_of(std::move(search.elements), search.cursor, more));
 }
 

@@ -34,6 +34,9 @@ json::object event_json(reader& read, const model::signal_instance& event) {
                                {text_in(*x, "workflow_id"), number_in(*x, "workflow_instance_id"),
                                 number_in(*x, "workflow_run_id")},
                                text_in(*x, "step_id"));
+  if (const auto* place = out.if_contains("source");
+      place && !read.from.shows_workflow(text_in(place->as_object(), "workflow_id")))
+    out.erase("source");
   return out;
 }
 
@@ -95,7 +98,8 @@ json::array signal_waiters(reader& read, const std::string& name) {
         .append(model::json_text(*wanted.value));
     auto one = step_place(read, {who.workflow_id, who.instance_id, who.run_id}, who.step_id);
     one["conditions"] = text(conditions);
-    out.push_back(std::move(one));
+    if (read.from.shows_workflow(text_in(one, "workflow_id")))
+      out.push_back(std::move(one));
   }
   return out;
 }
@@ -144,17 +148,23 @@ json_result signal_names(const shard_reader& from, const query& asked) {
   json::array elements;
   page_budget budget;
   std::string cursor;
+  const auto page = [&](bool more) {
+    if (from.visible && (!elements.empty() || !more))
+      cursor = elements.empty() ? "" : text_in(elements.back().as_object(), "name");
+    return read.finish(page_of(std::move(elements), cursor, more));
+  };
   while (const auto at = scan.next()) {
     scan.skip_id(*at);
     const auto name = at->id();
-    if (name != cursor && lower(name).find(lower(asked.filter.part)) != std::string::npos) {
+    if (name != cursor && lower(name).find(lower(asked.filter.part)) != std::string::npos
+        && from.shows_signal(name)) {
       if (elements.size() == asked.first || budget.full())
-        return read.finish(page_of(std::move(elements), cursor, true));
+        return page(true);
       budget.add(elements.emplace_back(signal_json(read, name)));
     }
     cursor = name;
   }
-  return read.finish(page_of(std::move(elements), cursor, scan.more()));
+  return page(scan.more());
 }
 
 } // namespace tutti::engine::views::survey

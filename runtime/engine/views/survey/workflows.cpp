@@ -105,13 +105,17 @@ result<workflow_page> match_workflows(const shard_reader& from, const query& ask
     }
     out.cursor = id;
   }
+  // The cursor names a hidden workflow only if the page cannot move on otherwise.
+  if (from.visible && (!out.found.empty() || !scan.more()))
+    out.cursor = out.found.empty() ? "" : out.found.back().id;
   out.more = out.more || scan.more();
   return read.finish(std::move(out));
 }
 
 json_result find_workflows(const shard_reader& from, const query& asked, std::size_t run_count) {
   reader read{from};
-  const auto all = asked.filter == workflow_filter{} && asked.statuses.empty() && !asked.inactive;
+  const auto all = asked.filter == workflow_filter{} && asked.statuses.empty() && !asked.inactive
+                   && !from.visible;
   auto page = all ? workflows(from, static_cast<std::int64_t>(asked.first), asked.cursor)
                   : filtered_list(read, asked);
   if (!page)

@@ -1,0 +1,125 @@
+#include "actors/access/grants.hpp"
+
+#include "actors/access/checks.hpp"
+#include "runtime/model/stored.hpp"
+
+#include <algorithm>
+
+namespace tutti::http {
+
+namespace {
+
+constexpr char known_users_table[] = "users";
+
+bool subject_holds(const actors::record_table& grants, const std::string& subject,
+                   const access::right& wanted, const access::workflow_facts& facts) {
+  using access::resource;
+  for (const auto on : {resource::cluster, resource::name_space, wanted.on}) {
+    // Grants on workflows are many, and only one of them can match.
+    const auto exact = on == resource::workflow;
+    const auto prefix = grant_key(subject, {wanted.level, on, exact ? wanted.name : ""});
+    for (auto at = grants.lower_bound(prefix);
+         at != grants.end() && (exact ? at->first == prefix : at->first.starts_with(prefix)); ++at)
+      if (access::gives(grant_of(at->second), wanted, facts))
+        return true;
+  }
+  return false;
+}
+
+} // namespace
+
+std::string grant_key(const std::string& subject, const access::right& scope) {
+  return subject + '\t' + access::scope_text(scope);
+}
+
+std::string grant_value(const access::grant& x) {
+  return static_cast<char>(x.level) + model::encode(x);
+}
+
+access::grant grant_of(const engine::record& stored) {
+  if (stored.value.empty())
+    return {};
+  auto out = model::decode<access::grant>(std::string_view{stored.value}.substr(1));
+  return out ? std::move(*out) : access::grant{};
+}
+
+bool holds(const actors::record_table& grants, const access::identity& who,
+           const access::right& wanted, const access::workflow_facts& facts) {
+  if (who.admin || (facts.internal_id != 0 && access::role_by_workflow(who, facts) >= wanted.level))
+    return true;
+  return std::ranges::any_of(access::subjects_of(who), [&](const std::string& subject) {
+    return subject_holds(grants, subject, wanted, facts);
+  });
+}
+
+error refusal_for(const actors::record_table& grants, const std::string& user,
+                  const access::demand& missing, const access::workflow_facts& facts) {
+  constexpr std::size_t givers_max = 4;
+  std::vector<std::string> givers;
+  const auto add = [&](const std::string& giver) {
+    if (givers.size() < givers_max && std::ranges::count(givers, giver) == 0)
+      givers.push_back(giver);
+  };
+  if (!facts.owner.empty())
+    add("its owner [" + facts.owner + "]");
+  std::ranges::for_each(facts.control.admin, add);
+  for (auto at = grants.begin(); at != grants.end() && givers.size() < givers_max; ++at)
+    if (at->second.value.starts_with(static_cast<char>(access::role::admin)))
+      if (const auto x = grant_of(at->second); access::gives(x, missing.wanted, facts))
+        add(x.subject);
+  return access::missing_right(user, missing, givers);
+}
+
+result<access::identity> absent_user(actors::record_store& records, const std::string& user) {
+  const auto known = records.get(known_users_table, user);
+  if (!known)
+    return known.error();
+  if (!*known)
+    return access::identity{.user = user};
+  return model::decode<access::identity>((*known)->value);
+}
+
+std::vector<engine::record_change> remember_user(actors::record_store& records,
+                                                 const access::identity& who, bool replace) {
+  const auto is_bare = who.groups.empty() && !who.admin;
+  // Neither a step nor a service knows the groups of the user that it acts for.
+  if (who.step || !who.via.empty() || who.method == access::login_method::local_socket
+      || (is_bare && !replace))
+    return {};
+  const auto known = records.get(known_users_table, who.user);
+  if (!known || (*known ? !replace : is_bare))
+    return {};
+  access::identity kept{.user = who.user, .groups = who.groups, .admin = who.admin};
+  std::ranges::sort(kept.groups);
+  auto value = model::encode(kept);
+  if (*known && (*known)->value == value)
+    return {};
+  return {{.table = known_users_table, .key = who.user, .value = std::move(value)}};
+}
+
+status require_of_user(actors::record_store& records, const std::string& user,
+                       const access::right& wanted) {
+  const auto who = absent_user(records, user);
+  const auto grants = who ? records.table(grants_table) : who.error();
+  if (!grants)
+    return grants.error();
+  if (holds(**grants, *who, wanted))
+    return unit{};
+  return refusal_for(**grants, user, {wanted, {}});
+}
+
+result<access::role> role_of_user(actors::record_store& records, const std::string& user,
+                                  const std::string& workflow_id,
+                                  const access::workflow_facts& facts) {
+  using access::role;
+  const auto who = absent_user(records, user);
+  const auto grants = who ? records.table(grants_table) : who.error();
+  if (!grants)
+    return grants.error();
+  for (const auto level : {role::admin, role::edit, role::run, role::view})
+    if (holds(**grants, *who, {level, access::resource::workflow, workflow_id}, facts))
+      return level;
+  return role::none;
+}
+
+} // namespace tutti::http

@@ -1,0 +1,190 @@
+#include "actors/access/workflow_checks.hpp"
+
+#include "actors/access/checks.hpp"
+#include "actors/access/grants.hpp"
+#include "actors/access/permissions.hpp"
+#include "runtime/access/run_params.hpp"
+#include "runtime/base/text.hpp"
+#include "runtime/engine/views/rows.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <set>
+
+namespace tutti::http {
+
+namespace {
+
+status require_edit(const request& asked, const std::string& id, std::string purpose) {
+  return asked.rights->require(
+    {{access::role::edit, access::resource::workflow, id}, std::move(purpose)});
+}
+
+/// An empty definition if there is no such version.
+result<model::workflow> definition_named(const api_deps& deps, const std::string& id,
+                                         const std::string& version) {
+  const auto state = engine::views::read_workflow(deps.rows, id);
+  if (!state)
+    return state.error();
+  if (!*state || (*state)->latest_version == 0)
+    return model::workflow{};
+  const auto active = (*state)->active_version;
+  auto number = active == 0 || lower(version) == "latest" ? (*state)->latest_version : active;
+  std::from_chars(version.data(), version.data() + version.size(), number);
+  auto found = engine::views::read_version(deps.rows, id, number);
+  if (!found)
+    return found.error();
+  return *found ? std::move((*found)->workflow) : model::workflow{};
+}
+
+/// What the latest version does with signals was allowed when it was pushed.
+status check_signal_rights(const request& asked, const model::workflow& definition) {
+  const auto wanted = access::signal_rights(definition);
+  if (wanted.empty())
+    return unit{};
+  const auto before = definition_named(asked.rights->deps(), definition.id, "latest");
+  if (!before)
+    return before.error();
+  std::set<std::string> allowed;
+  for (const auto& x : access::signal_rights(*before))
+    allowed.insert(to_string(x));
+  for (const auto& x : wanted)
+    if (allowed.insert(to_string(x)).second)
+      if (auto ok = asked.rights->require({x, "push a definition that uses this signal"}); !ok)
+        return ok;
+  return unit{};
+}
+
+status check_demands(const request& asked, const std::string& id,
+                     const access::workflow_facts& facts, const model::properties& given) {
+  for (auto& x : access::property_demands(asked.caller, id, facts, given))
+    if (auto ok = asked.rights->require(std::move(x)); !ok)
+      return ok;
+  // The owner's groups must be on record before a step acts with them.
+  if ((given.owner ? access::facts_from(0, given).owner : facts.owner) != asked.caller.user)
+    return unit{};
+  auto& records = *asked.rights->deps().records;
+  if (auto changes = remember_user(records, asked.caller, true); !changes.empty())
+    if (const auto written = records.write_and_wait(std::move(changes)); !written)
+      return written.error();
+  return unit{};
+}
+
+bool sets_step_params(const model::restart_config& x) {
+  return x.step_restart_params
+         && std::any_of(x.step_restart_params->begin(), x.step_restart_params->end(),
+                        [](const auto& step) { return !step.second.empty(); });
+}
+
+} // namespace
+
+status require_on_workflow(const request& asked, access::role level, const std::string& id) {
+  return require(asked, {level, access::resource::workflow, id});
+}
+
+status check_push_rights(const request& asked, model::workflow_create_request& body, bool dry) {
+  if (!asked.rights)
+    return unit{};
+  const std::string id = body.workflow.id;
+  if (auto ok = require_on_workflow(asked, dry ? access::role::view : access::role::edit, id); !ok)
+    return ok;
+  const auto facts = read_access_facts(asked.rights->deps(), id);
+  if (!facts)
+    return facts.error();
+  if (facts->internal_id == 0) {
+    auto& properties = body.properties ? *body.properties : body.properties.emplace();
+    if (!properties.owner)
+      properties.owner = model::user{asked.caller.user, {}, false};
+  }
+  if (dry)
+    return unit{};
+  if (auto ok = check_signal_rights(asked, body.workflow); !ok)
+    return ok;
+  return check_demands(asked, id, *facts, body.properties.value_or(model::properties{}));
+}
+
+status check_property_rights(const request& asked, const std::string& workflow_id,
+                             const model::properties& given) {
+  if (!asked.rights)
+    return unit{};
+  const auto facts = read_access_facts(asked.rights->deps(), workflow_id);
+  return facts ? check_demands(asked, workflow_id, *facts, given) : facts.error();
+}
+
+status check_param_rights(const request& asked, const std::string& workflow_id,
+                          const std::string& version, const model::param_map& given) {
+  if (!asked.rights || given.empty()
+      || may(asked, {access::role::edit, access::resource::workflow, workflow_id}))
+    return unit{};
+  const auto& deps = asked.rights->deps();
+  const auto facts = read_access_facts(deps, workflow_id);
+  const auto definition = facts ? definition_named(deps, workflow_id, version) : facts.error();
+  if (!definition)
+    return definition.error();
+  const auto purpose = access::params_beyond_run(*definition, facts->control, given);
+  return purpose ? require_edit(asked, workflow_id, *purpose) : unit{};
+}
+
+status check_start_rights(const request& asked, const std::string& workflow_id,
+                          const engine::start_run& order) {
+  if (!asked.rights)
+    return unit{};
+  const auto& body = order.request;
+  const auto& by = body.initiator;
+  // Rights of iterations and uploads follow the ancestors of a run.
+  if (!by.ancestors.empty())
+    return bad_request("initiator.ancestors is for steps that start runs; leave it out");
+  if (by.signal_id_map)
+    for (const auto& x : *by.signal_id_map)
+      if (auto ok = require(asked, {access::role::view, access::resource::signal, x.first}); !ok)
+        return ok;
+  if (by.type != model::initiator_type::manual || by.params || by.timezone)
+    return require_edit(asked, workflow_id, "start a run in the name of a trigger");
+  return body.run_params ? check_param_rights(asked, workflow_id, order.version, *body.run_params)
+                         : unit{};
+}
+
+status check_restart_rights(const request& asked, const engine::views::run_name& named,
+                            const engine::views::restart_point& point) {
+  if (!asked.rights)
+    return unit{};
+  if (auto ok = asked.rights->require(
+        {{access::role::run, access::resource::workflow, point.run.workflow_id},
+         "restart a run that one of its steps has started"});
+      !ok)
+    return ok;
+  const auto config = point.order.restart.value_or(model::restart_config{});
+  const auto given = config.restart_params.value_or(point.order.run_params);
+  if (given.empty() && !sets_step_params(config))
+    return unit{};
+  const auto& deps = asked.rights->deps();
+  const auto id = pushed_workflow_id(deps, named.workflow_id);
+  const auto facts = id ? read_access_facts(deps, *id) : id.error();
+  const auto view = facts ? engine::views::read_run(deps.rows, named) : facts.error();
+  if (!view)
+    return view.error();
+  if (const auto& owner = view->run->properties().owner; owner != facts->owner)
+    return asked.rights->require({{access::role::admin, access::resource::cluster},
+                                  "set params of a run of the former owner [" + owner + "]"});
+  if (sets_step_params(config) || *id != named.workflow_id)
+    return require_edit(asked, *id, "set params of a step or an iteration");
+  if (point.order.version)
+    return require_edit(asked, *id, "set params together with another version");
+  return check_param_rights(asked, *id, std::to_string(view->run->spec.version_id), given);
+}
+
+status check_upload_rights(const request& asked, std::string& workflow_id) {
+  if (!asked.rights)
+    return unit{};
+  auto id = pushed_workflow_id(asked.rights->deps(),
+                               asked.caller.step ? asked.caller.step->workflow_id : workflow_id);
+  if (!id)
+    return id.error();
+  workflow_id = std::move(*id);
+  if (workflow_id.empty())
+    return asked.rights->require({{access::role::edit, access::resource::cluster},
+                                  "upload output data without a workflow_id"});
+  return require_on_workflow(asked, access::role::edit, workflow_id);
+}
+
+} // namespace tutti::http

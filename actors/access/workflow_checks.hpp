@@ -1,0 +1,32 @@
+#pragma once
+
+#include "actors/http/message.hpp"
+#include "runtime/engine/views/restart_point.hpp"
+
+#include <string>
+
+/// The rights that depend on what a request has in its body. All pass where no login is needed.
+namespace tutti::http {
+
+status require_on_workflow(const request& asked, access::role level, const std::string& id);
+
+/// A first version without an owner gets the caller. `dry`: it is only validated.
+status check_push_rights(const request& asked, model::workflow_create_request& body, bool dry);
+
+status check_property_rights(const request& asked, const std::string& workflow_id,
+                             const model::properties& given);
+
+status check_param_rights(const request& asked, const std::string& workflow_id,
+                          const std::string& version, const model::param_map& given);
+
+status check_start_rights(const request& asked, const std::string& workflow_id,
+                          const engine::start_run& order);
+
+/// A restart of `named` begins at `point`, which may be a run of another workflow above it.
+status check_restart_rights(const request& asked, const engine::views::run_name& named,
+                            const engine::views::restart_point& point);
+
+/// Sets the workflow whose steps alone will get the data.
+status check_upload_rights(const request& asked, std::string& workflow_id);
+
+} // namespace tutti::http

@@ -1,0 +1,142 @@
+#include "runtime/access/rules.hpp"
+
+#include <algorithm>
+
+namespace tutti::access {
+
+namespace {
+
+/// A name that is computed when the step runs can be any name with its literal beginning.
+right signal_right(role level, const std::string& name) {
+  const auto reference = name.find('$');
+  return {level, resource::signal,
+          reference == std::string::npos ? name : name.substr(0, reference) + "*"};
+}
+
+void add_signal_rights(std::vector<right>& out, const std::vector<model::step>& steps) {
+  for (const auto& step : steps) {
+    if (step.signal_outputs)
+      for (const auto& x : *step.signal_outputs)
+        out.push_back(signal_right(role::run, x.name));
+    if (step.signal_dependencies)
+      for (const auto& x : *step.signal_dependencies)
+        out.push_back(signal_right(role::view, x.name));
+    if (step.steps)
+      add_signal_rights(out, *step.steps);
+  }
+}
+
+/// Commands in messages get pasted into shells.
+std::string shell_word(const std::string& text) {
+  constexpr std::string_view safe
+    = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.:/@-";
+  if (text.find_first_not_of(safe) == std::string::npos)
+    return text;
+  std::string out = "'";
+  for (const auto c : text)
+    out += c == '\'' ? std::string{"'\\''"} : std::string(1, c);
+  return out + "'";
+}
+
+} // namespace
+
+workflow_facts facts_from(std::int64_t internal_id, const model::properties& properties) {
+  workflow_facts out{internal_id, {}, properties.access_control.value_or(model::access_control{})};
+  if (properties.owner)
+    out.owner = properties.owner->name;
+  return out;
+}
+
+std::vector<std::string> subjects_of(const identity& who) {
+  std::vector<std::string> out{"user:" + who.user};
+  for (const auto& group : who.groups)
+    out.push_back("group:" + group);
+  out.emplace_back("everyone");
+  return out;
+}
+
+bool gives(const grant& held, const right& wanted, const workflow_facts& facts) {
+  if (held.level < wanted.level)
+    return false;
+  const std::string_view name = held.name;
+  switch (held.on) {
+    case resource::cluster:
+      // Secrets, and the jobs that workers get, show more than running a workflow does.
+      return held.level == role::admin
+             || (wanted.on != resource::secret && wanted.on != resource::step_type);
+    case resource::name_space:
+      return (wanted.on == resource::name_space || wanted.on == resource::workflow
+              || wanted.on == resource::signal)
+             && wanted.name.starts_with(name);
+    case resource::workflow:
+      return wanted.on == held.on && wanted.name == name
+             && (held.internal_id == 0 || held.internal_id == facts.internal_id);
+    default:
+      return wanted.on == held.on
+             && (name.ends_with('*') ? wanted.name.starts_with(name.substr(0, name.size() - 1))
+                                     : wanted.name == name);
+  }
+}
+
+role role_by_workflow(const identity& who, const workflow_facts& facts) {
+  if (!who.user.empty() && who.user == facts.owner)
+    return role::admin;
+  const auto subjects = subjects_of(who);
+  const auto names_caller = [&](const std::vector<std::string>& entries) {
+    return std::ranges::any_of(entries, [&](const std::string& x) {
+      return std::ranges::count(subjects, model::canonical_subject(x).value_or("")) > 0;
+    });
+  };
+  if (names_caller(facts.control.admin))
+    return role::admin;
+  if (names_caller(facts.control.edit))
+    return role::edit;
+  if (names_caller(facts.control.run))
+    return role::run;
+  return names_caller(facts.control.view) ? role::view : role::none;
+}
+
+std::vector<demand> property_demands(const identity& who, const std::string& workflow_id,
+                                     const workflow_facts& now, const model::properties& given) {
+  const right administer{role::admin, resource::workflow, workflow_id};
+  const auto exists = now.internal_id != 0;
+  const auto next = facts_from(now.internal_id, given);
+  std::vector<demand> out;
+  if (given.owner && (!exists || next.owner != now.owner)) {
+    if (next.owner != who.user)
+      out.push_back({{role::admin, resource::cluster},
+                     "name [" + next.owner + "] as the owner, because steps run as the owner"});
+    else if (exists)
+      out.push_back({administer, "take it over from its owner [" + now.owner + "]"});
+  }
+  if (exists && given.access_control && next.control != now.control)
+    out.push_back({administer, "change access_control"});
+  return out;
+}
+
+std::vector<right> signal_rights(const model::workflow& definition) {
+  std::vector<right> out;
+  add_signal_rights(out, definition.steps);
+  if (definition.signal_triggers)
+    for (const auto& trigger : *definition.signal_triggers)
+      if (trigger.definitions)
+        for (const auto& x : *trigger.definitions)
+          out.push_back(signal_right(role::view, x.first));
+  return out;
+}
+
+error missing_right(const std::string& user, const demand& missing,
+                    const std::vector<std::string>& givers) {
+  const auto& wanted = missing.wanted;
+  auto text = "user [" + user + "] lacks the right [" + to_string(wanted) + "]";
+  if (!missing.purpose.empty())
+    text += ", which is needed to " + missing.purpose;
+  text += "; ";
+  for (const auto& giver : givers)
+    text.append(giver).append(&giver == &givers.back() ? " or " : ", ");
+  return {ec::forbidden, text + "an admin of the cluster can give it: tutti role grant "
+                           + std::string{to_string(wanted.level)} + " " + shell_word("user:" + user)
+                           + " --on " + shell_word(scope_text(wanted))};
+}
+
+} // namespace tutti::access

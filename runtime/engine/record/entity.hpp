@@ -1,0 +1,14 @@
+#pragma once
+
+#include "runtime/engine/messages/outcome.hpp"
+#include "runtime/engine/record/state.hpp"
+
+#include <variant>
+
+namespace tutti::engine {
+
+using record_inbox = std::variant<change_records>;
+
+result<outcome> decide(records_memory& memory, const message& what, const surroundings& ctx);
+
+} // namespace tutti::engine

@@ -1,0 +1,80 @@
+#include "runtime/access/rules.hpp"
+#include "runtime/access/run_params.hpp"
+#include "runtime/engine/workflow/processor.hpp"
+
+/// Behind a login, a step starts a workflow with the rights of its own workflow's owner.
+namespace tutti::engine {
+
+namespace {
+
+error parent_lacks(const std::string& parent_owner, const workflow_state& child, access::role level,
+                   std::string purpose) {
+  const auto owner = access::facts_from(child.internal_id, child.snapshot.properties).owner;
+  auto why = access::missing_right(
+    parent_owner, {{level, access::resource::workflow, child.workflow_id}, std::move(purpose)},
+    {"its owner [" + owner + "]"});
+  // The step fails as it does for any other order that it must not give.
+  why.code = ec::bad_request;
+  return why;
+}
+
+} // namespace
+
+result<access::role> workflow_processor::role_of_parent(const std::string& parent_owner) const {
+  const auto& state = mem_.state;
+  const auto facts = access::facts_from(state.internal_id, state.snapshot.properties);
+  if (parent_owner == facts.owner)
+    return access::role::admin;
+  return ctx_.options->role_on_workflow(parent_owner, state.workflow_id, facts);
+}
+
+status workflow_processor::start_for_parent(const start_run& x) {
+  const auto& state = mem_.state;
+  const auto& user = *x.child->parent_owner;
+  const auto version = resolve(x.version);
+  if (state.latest_version == 0 || !version)
+    return start(x, arrival::latest);
+  const auto level = role_of_parent(user);
+  if (!level)
+    return postpone();
+  if (*level >= access::role::edit)
+    return start(x, arrival::latest);
+  if (*level < access::role::run)
+    return refuse(parent_lacks(user, state, access::role::run, "start it as a subworkflow"));
+  const auto definition = definition_of(*version);
+  if (!definition)
+    return definition.error();
+  const auto& workflow = (*definition)->workflow;
+  const auto control = state.snapshot.properties.access_control.value_or(model::access_control{});
+  // A parent hands on all its params unasked, so those that the child lacks are no mistake.
+  auto order = x;
+  auto& kept = order.request.run_params.emplace();
+  for (const auto& [name, value] : x.request.run_params.value_or(model::param_map{}))
+    if (access::takes_param(workflow, control, name))
+      kept.append(name, value);
+  if (auto purpose = access::params_beyond_run(workflow, control, kept))
+    return refuse(parent_lacks(user, state, access::role::edit, std::move(*purpose)));
+  order.child->shown_workflow_id.clear();
+  order.child->shown_owner.clear();
+  order.child->signals.reset();
+  return start(order, arrival::latest);
+}
+
+status workflow_processor::check_restart_rights(const admit_restart& x,
+                                                const run_summary& previous) const {
+  const auto& state = mem_.state;
+  const auto owner = access::facts_from(state.internal_id, state.snapshot.properties).owner;
+  if (x.spec.properties.owner != owner && x.spec.version_id != previous.version_id)
+    return bad_request("the instance runs as the former owner [" + x.spec.properties.owner
+                       + "], so it cannot be restarted with another version; start a new one");
+  if (!x.parent_owner)
+    return unit{};
+  const auto level = role_of_parent(*x.parent_owner);
+  if (!level)
+    return level.error();
+  if (*level < access::role::run)
+    return parent_lacks(*x.parent_owner, state, access::role::run, "restart it as a subworkflow");
+  return unit{};
+}
+
+} // namespace tutti::engine

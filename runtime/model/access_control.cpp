@@ -1,0 +1,49 @@
+#include "runtime/model/access_control.hpp"
+
+#include "runtime/base/text.hpp"
+#include "runtime/model/ids.hpp"
+
+#include <algorithm>
+
+namespace tutti::model {
+
+std::optional<std::string> canonical_subject(std::string_view text) {
+  text = trimmed(text);
+  if (lower(text) == "everyone")
+    return "everyone";
+  const auto colon = text.find(':');
+  const auto bare = colon == std::string_view::npos;
+  const auto kind = bare ? "user" : lower(text.substr(0, colon));
+  const auto name = bare ? text : trimmed(text.substr(colon + 1));
+  if ((kind != "user" && kind != "group") || name.empty() || name == "*"
+      || name.size() > name_length_max
+      || std::ranges::any_of(name, [](unsigned char c) { return c < ' ' || c == 0x7F; }))
+    return std::nullopt;
+  return kind + ":" + std::string{name};
+}
+
+std::string subject_flaw(std::string_view text) {
+  return "found [" + std::string{text.substr(0, name_length_max)}
+         + "], expected user:NAME, group:NAME or everyone";
+}
+
+std::vector<std::string> access_control_flaws(const access_control& x) {
+  constexpr std::size_t entries_max = 100;
+  std::vector<std::string> out;
+  for_each_field<access_control>([&](const auto& list) {
+    const auto place = std::string{list.name} + ": ";
+    const auto& entries = x.*(list.member);
+    if (entries.size() > entries_max)
+      return out.push_back(place + "more than " + std::to_string(entries_max) + " entries");
+    for (const auto& entry : entries)
+      if (&entries != &x.open_params) {
+        if (!canonical_subject(entry))
+          out.push_back(place + subject_flaw(entry));
+      } else if (const auto wrong = reference_id_flaw(entry)) {
+        out.push_back(place + *wrong);
+      }
+  });
+  return out;
+}
+
+} // namespace tutti::model
