@@ -8,6 +8,7 @@
 #include "actors/routes/openapi.hpp"
 #include "actors/routes/survey.hpp"
 #include "actors/routes/web_files.hpp"
+#include "actors/routes/workers/routes.hpp"
 
 #include <charconv>
 #include <limits>
@@ -33,6 +34,7 @@ api::api(api_deps deps) {
   add_signal_routes(*table, shared);
   add_output_data_routes(*table, shared);
   add_permit_routes(*table, shared);
+  add_worker_routes(*table, shared);
   add_instance_routes(*table, shared);
   add_step_routes(*table, shared);
   add_insight_routes(*table, shared);

@@ -28,6 +28,7 @@ class credential_source;
 namespace tutti::actors {
 
 class activity_meter;
+class job_broker;
 class audit_log;
 class secret_store;
 class step_tokens;
@@ -110,6 +111,8 @@ struct api_deps {
   /// For the event stream and the history of metrics; both may be null.
   std::shared_ptr<change_feed> changes{};
   std::shared_ptr<actors::activity_meter> activity{};
+  /// Null where no worker can connect.
+  std::shared_ptr<actors::job_broker> broker{};
   /// For `GET /metrics`; both may be null.
   std::function<std::string()> scrape{};
   request_meter* requests = nullptr;

@@ -3,6 +3,7 @@
 #include "actors/http/errors.hpp"
 #include "actors/routes/definition_advice.hpp"
 #include "actors/routes/editor.hpp"
+#include "actors/routes/workers/routes.hpp"
 #include "runtime/base/md5.hpp"
 #include "runtime/dsl/changes.hpp"
 #include "runtime/dsl/dsl.hpp"
@@ -22,14 +23,21 @@ namespace {
 result<workflow_create_request> from_yaml(const api_deps& deps, const request& asked,
                                           std::vector<dsl::mistake>& hints) {
   auto find = engine::views::templates_of(deps.rows);
-  return dsl::read_workflow(
+  // A template that cannot be read must not pass for a type of workers.
+  std::optional<error> unreadable;
+  auto read = dsl::read_workflow(
     asked.body,
     [&](std::string_view job_type, std::string_view version) {
       auto found = find(job_type, version);
+      if (!found)
+        unreadable = found.error();
       return found && *found && (*found)->definition ? (*found)->definition->step_type
                                                      : std::optional<model::step_type>{};
     },
     &hints);
+  if (unreadable)
+    return *unreadable;
+  return read;
 }
 
 /// `WorkflowCreateResponse`.
@@ -141,7 +149,9 @@ void push(submission& sent, push_verdict verdict) {
   if (sent.if_changed && !pushed.is_null() && dsl::repeats_version(sent.stored, pushed))
     return to(
       json_response(json::object{{"workflow_definition", sent.stored}, {"unchanged", true}}));
-  const auto warnings = dsl::dropped_triggers(sent.stored, pushed);
+  auto warnings = dsl::dropped_triggers(sent.stored, pushed);
+  const auto unserved = unserved_types(deps, sent.body.workflow);
+  warnings.insert(warnings.end(), unserved.begin(), unserved.end());
   const auto hints = placed_sentences(definition_hints(nullptr, sent.hints, {}, *deps.language));
   engine::push_definition order{std::move(sent.body), {}};
   if (const auto* id = find_value(sent.asked.query, "request_id"); id && !id->empty())

@@ -2,9 +2,17 @@
 
 namespace tutti::http {
 
+namespace {
+
+bool is_worker_poll(const request& asked) {
+  return asked.path.starts_with("/api/v3/workers/");
+}
+
+} // namespace
+
 request_class class_of(const request& asked) {
   if (asked.method != "GET" && asked.method != "HEAD")
-    return request_class::ordinary;
+    return is_worker_poll(asked) ? request_class::waiting : request_class::ordinary;
   const std::string_view path = asked.path;
   if (path == "/livez" || path == "/readyz" || path == "/actuator/health")
     return request_class::health;
@@ -19,7 +27,8 @@ bool is_quick(const request& asked) {
   constexpr std::size_t body_max = std::size_t{8} << 10U;
   if (asked.method == "POST")
     return asked.body.size() <= body_max
-           && (asked.path.ends_with("/actions/start") || asked.path == "/api/v3/signals");
+           && (asked.path.ends_with("/actions/start") || asked.path == "/api/v3/signals"
+               || is_worker_poll(asked));
   // /api/v3/workflows/W/instances/I/runs/R/status
   const auto& parts = asked.segments;
   return parts.size() == 9 && parts[6] == "runs" && parts[8] == "status";

@@ -31,6 +31,8 @@
 
 namespace tutti::actors {
 
+class job_broker;
+
 /// What a node has to do with other nodes, as one part: links, pictures, the care for replicas,
 /// reads of what others lead. Wires, and decides nothing. Any thread, unless said otherwise.
 class cluster_part final : log_peers, gateway_peers, keeper_peers, job_peers, link_listener {
@@ -48,6 +50,8 @@ public:
   void wire_up(gateway_deps& gateway);
   void wire_up(keeper_deps& keeper);
   void wire_up(executor_deps& work);
+
+  void wire_up(std::shared_ptr<job_broker> broker) { broker_ = std::move(broker); }
 
   /// Speaks to the others from now on.
   struct surroundings {
@@ -191,6 +195,7 @@ private:
   std::shared_ptr<caretaker> care_;
   std::shared_ptr<cluster_rows> rows_;
   std::shared_ptr<cluster_logs> logs_;
+  std::shared_ptr<job_broker> broker_;
 
   mutable std::mutex lock_; ///< guards what follows
   cluster_seat seat_;

@@ -1,3 +1,4 @@
+#include "actors/broker/job_broker.hpp"
 #include "actors/node/cluster_part.hpp"
 #include "runtime/base/log.hpp"
 
@@ -88,6 +89,8 @@ void cluster_part::on_other(cluster::node_no from, link::frame_kind kind,
            || word == shard_word::job_order || word == shard_word::job_offer
            || word == shard_word::room)
     on_job_frame(from, word, payload);
+  else if (kind == broker_frame_kind && broker_)
+    broker_->on_frame(from, payload);
   else
     rows_->on_frame(from, kind, payload);
 }

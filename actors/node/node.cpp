@@ -1,6 +1,7 @@
 #include "actors/node/node.hpp"
 
 #include "actors/access/grants.hpp"
+#include "actors/broker/job_broker.hpp"
 #include "actors/node/cluster_part.hpp"
 #include "actors/node/data_folder.hpp"
 #include "actors/node/default_params.hpp"
@@ -216,6 +217,7 @@ status node::spawn() {
   start_log_writer();
   start_gateway();
   start_executor();
+  start_broker();
   start_keepers();
   if (cluster_)
     if (auto ok = open_links(); !ok)
@@ -321,6 +323,7 @@ void node::start_keepers() {
       deps.entity.limit = outcome_limit_of(store_, shard);
     deps.log = log_;
     deps.executor = executor_;
+    deps.broker = broker_;
     deps.gateway = gateway_;
     deps.peer = keeper_finder(map_);
     deps.limits.active_max
@@ -417,6 +420,8 @@ void node::start_caller(const executor_deps& work) {
 }
 
 node::~node() {
+  if (broker_)
+    broker_->stop();
   // No new work, then the ones that speak to others, then the log, then the system.
   clock_watch_.reset();
   records_->close();

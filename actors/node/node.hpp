@@ -40,6 +40,7 @@ struct rocks_options;
 namespace tutti::actors {
 
 class cluster_part;
+class job_broker;
 class credential_part;
 struct data_folder;
 struct executor_deps;
@@ -110,6 +111,8 @@ public:
 
   worker::process_runner& runner() const { return *runner_; }
 
+  const std::shared_ptr<job_broker>& broker() const { return broker_; }
+
   const slot_table& slots() const { return *slots_; }
 
   /// For requests whose expressions take long. Drops all work when the node ends.
@@ -144,6 +147,7 @@ private:
   void start_log_writer();
   void start_gateway();
   void start_executor();
+  void start_broker();
   std::shared_ptr<const engine::engine_options> engine_options() const;
   void start_keepers();
   status open_links();
@@ -172,6 +176,7 @@ private:
   std::shared_ptr<slot_table> slots_ = std::make_shared<slot_table>();
   std::shared_ptr<remote::http_caller> caller_;
   std::shared_ptr<credential_part> credentials_;
+  std::shared_ptr<job_broker> broker_;
   std::shared_ptr<shard_map> map_;
   // Its handlers use the actors: it ends before the system does.
   std::unique_ptr<cluster_part> cluster_;

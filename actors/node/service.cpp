@@ -1,5 +1,6 @@
 #include "actors/node/service.hpp"
 
+#include "actors/broker/job_broker.hpp"
 #include "actors/http/api.hpp"
 #include "actors/http/request_cost.hpp"
 #include "actors/http/server.hpp"
@@ -73,6 +74,9 @@ public:
   }
 
   ~node_service() override {
+    // Its responses use the server and `later_`.
+    if (node_)
+      node_->broker()->stop();
     // Threads of the server may wait for other nodes.
     if (node_ && node_->cluster())
       node_->cluster()->stop_reads();
@@ -89,6 +93,7 @@ public:
 
   void drain() override {
     draining_ = true;
+    node_->broker()->drain();
     samples_->flush();
     constexpr auto hand_over_patience = std::chrono::milliseconds{3'000};
     if (auto* cluster = node_->cluster())
@@ -128,6 +133,10 @@ private:
         return *rows_[shard];
       };
     deps.changes = changes_;
+    deps.broker = node_->broker();
+    deps.rows.describe_workers = [this](const auto& type, const auto& labels) {
+      return jobs::why_no_worker(node_->broker()->counts(), type, labels);
+    };
     deps.activity = node_->counters().keepers->activity;
     deps.now = wall_ms;
     deps.make_uuid = [] {

@@ -116,6 +116,7 @@ exit_code resume_verb(const invocation& call);
 exit_code pause_verb(const invocation& call);
 exit_code signal_verb(const invocation& call);
 exit_code permits_verb(const invocation& call);
+exit_code workers_verb(const invocation& call);
 exit_code node_verb(const invocation& call);
 exit_code cluster_verb(const invocation& call);
 exit_code demo_verb(const invocation& call);

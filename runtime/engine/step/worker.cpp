@@ -19,6 +19,8 @@ constexpr std::int64_t claim_grace_ms = 3000;
 constexpr std::int64_t deferred_pause_ms = 15'000;
 /// A job that kills its workers must not go round for ever.
 constexpr std::int64_t expired_leases_max = 5;
+/// A message is cut only here, after it was masked.
+constexpr std::size_t worker_message_max = 2000;
 
 /// The receipt for a report that changes nothing.
 std::optional<worker_receipt> screen_report(const step_memory& mem, const worker_report& x) {
@@ -141,7 +143,7 @@ void step_processor::record_report(const worker_report& x) {
   if (x.progress_permille)
     job.progress_permille = x.progress_permille;
   if (!x.message.empty())
-    job.message = x.message;
+    job.message = x.message.substr(0, worker_message_max);
   if (x.external_id)
     job.external_id = *x.external_id;
   if (x.log.empty() || job.log_bytes > worker_log_max_bytes)
@@ -161,8 +163,8 @@ void step_processor::settle_job(const worker_report& x) {
   if (!x.artifacts_json.empty())
     take_artifacts("{\"artifacts\":" + x.artifacts_json + "}");
   const auto failure = [&] {
-    return "Worker [" + x.worker + "] reports a failure" + (x.message.empty() ? "" : ": ")
-           + x.message;
+    return "The job of worker [" + x.worker + "] has failed" + (x.message.empty() ? "" : ": ")
+           + x.message.substr(0, worker_message_max);
   };
   if (mem_.state.ending) {
     end_as_asked();

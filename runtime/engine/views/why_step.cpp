@@ -216,6 +216,9 @@ private:
                      + " not ended yet";
     else if (auto below = wait_below(attempt))
       out.message += below->message;
+    else if (attempt.worker)
+      out.message += "worker [" + attempt.worker->holder
+                     + "] has until the end of its lease to stop";
     else if (attempt.pod)
       out.message += attempt.pod->message.empty() ? "its pod is being deleted"
                                                   : "its pod waits: " + attempt.pod->message;

@@ -51,4 +51,14 @@ struct broker_counts {
   std::uint64_t refused_total = 0;
 };
 
+/// A worker that several nodes know counts once, where it has most jobs.
+void add_counts(std::vector<step_type_counts>& sorted, const step_type_counts& part);
+
+/// Null if no worker in the cluster serves the type.
+const step_type_counts* find_served(const broker_counts& counts, const std::string& type);
+
+/// Why a job with these sorted labels still waits.
+std::string why_no_worker(const broker_counts& counts, const std::string& type,
+                          const std::vector<std::string>& labels);
+
 } // namespace tutti::jobs

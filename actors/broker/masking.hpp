@@ -1,0 +1,11 @@
+#pragma once
+
+#include "runtime/base/masker.hpp"
+#include "runtime/engine/messages/worker.hpp"
+
+namespace tutti::actors {
+
+/// Replaces the values of secrets in all that a worker says. Its JSON stays well-formed.
+void mask_report(engine::worker_report& report, const masker& secrets);
+
+} // namespace tutti::actors

@@ -1,0 +1,36 @@
+#include "actors/broker/broker_actor.hpp"
+#include "actors/node/cluster_part.hpp"
+#include "actors/node/credential_part.hpp"
+#include "actors/node/node.hpp"
+#include "actors/run/shard_rows.hpp"
+#include "runtime/engine/job/worker.hpp"
+
+namespace tutti::actors {
+
+void node::start_broker() {
+  broker_deps deps;
+  deps.setup.node = id();
+  deps.setup.shards = shards_;
+  deps.setup.load = [this](const jobs::job_ticket& x) {
+    return engine::load_worker_job(x.step, x.fence,
+                                   shard_rows{store_, engine::shard_of(x.step, shards_)});
+  };
+  deps.wall_now = wall_ms;
+  deps.ask = [this](auto to, auto what, auto done) {
+    ask(std::move(to), std::move(what), std::move(done));
+  };
+  deps.credentials = credentials_;
+  if (cluster_)
+    deps.send = [this](std::uint64_t to, std::string_view payload) {
+      constexpr std::uint64_t broker_protocol = 3;
+      if (to != 0)
+        cluster_->links().send(to, link::lane::normal, broker_frame_kind, payload);
+      else if (cluster_->protocol() >= broker_protocol)
+        cluster_->links().send_all(static_cast<shard_word>(broker_frame_kind), payload);
+    };
+  broker_ = spawn_broker(*system_, std::move(deps));
+  if (cluster_)
+    cluster_->wire_up(broker_);
+}
+
+} // namespace tutti::actors

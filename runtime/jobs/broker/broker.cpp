@@ -1,0 +1,175 @@
+#include "runtime/jobs/broker/broker.hpp"
+
+#include <algorithm>
+
+/// The broker's dealings with steps and with time.
+namespace tutti::jobs {
+
+using engine::report_status;
+
+void broker::carry_out(std::vector<engine::worker_order> orders) {
+  using enum engine::worker_order::kind_type;
+  std::set<std::string> offered;
+  for (auto& order : orders) {
+    if (order.kind == offer && queue_.has_room(order)) {
+      offered.insert(order.type);
+      queue_.push(std::move(order));
+      continue;
+    }
+    const job_ticket ticket{std::move(order.job.step), order.job.fence};
+    const auto waited = queue_.remove(ticket.step);
+    forget_owed(ticket);
+    if (order.kind == offer) {
+      owe({.type = order.type}, ticket, report_status::deferred);
+    } else if (!waited && order.kind != withdraw) {
+      const auto kind = order.kind == stop ? broker_frame::kind_type::stop
+                                           : broker_frame::kind_type::revoke;
+      broadcast(kind, order.type, ticket);
+      tell_holder(kind, order.type, ticket);
+    }
+  }
+  for (const auto& name : offered) {
+    auto& type = types_[name];
+    for (auto i = type.polls.begin(); i != type.polls.end() && queue_.has_any(name);)
+      serve(*i++);
+    if (queue_.has_any(name) && !std::exchange(type.announced, true))
+      broadcast(broker_frame::kind_type::available, name);
+  }
+}
+
+std::vector<engine::worker_job> broker::take_jobs(const worker_demand& who, std::int64_t count) {
+  std::vector<engine::worker_job> out;
+  for (std::size_t bytes = 0; std::ssize(out) < count && bytes < setup_.limits.batch_bytes;) {
+    auto next = queue_.pop(who);
+    if (!next)
+      break;
+    auto job = next->job ? result<engine::worker_job>{std::move(*next->job)}
+                         : setup_.load(next->ticket);
+    owe(who, next->ticket, job ? report_status::taken : report_status::deferred);
+    if (!job)
+      continue;
+    bytes += job->params_json.size();
+    out.push_back(std::move(*job));
+  }
+  return out;
+}
+
+/// A step whose offer has left the queue has no timer, so the broker must tell it what happened.
+engine::worker_report& broker::owe(const worker_demand& who, const job_ticket& ticket,
+                                   report_status what) {
+  const auto [at, is_new] = owed_.emplace(ticket, owed_report{});
+  auto& owed = at->second;
+  if (!is_new)
+    owed_schedule_.erase(owed.due);
+  owed.what = {.type = who.type,
+               .fence = ticket.fence,
+               .status = what,
+               .worker = who.worker,
+               .lease_ms = who.lease_ms,
+               .masked = true};
+  owed.since = now_;
+  const auto pause_ms = what == report_status::taken ? setup_.limits.claim_after_ms : 0;
+  owed.due = owed_schedule_.emplace(now_ + pause_ms, &at->first);
+  return owed.what;
+}
+
+void broker::forget_owed(const job_ticket& ticket) {
+  if (const auto node = owed_.extract(ticket))
+    owed_schedule_.erase(node.mapped().due);
+}
+
+void broker::confirm(const job_ticket& ticket, report_status answered) {
+  if (const auto at = owed_.find(ticket); at != owed_.end() && at->second.what.status == answered)
+    forget_owed(ticket);
+}
+
+void broker::send_due_reports() {
+  constexpr std::int64_t pause_min_ms = 1000;
+  constexpr std::int64_t pause_max_ms = 10'000;
+  while (!owed_schedule_.empty() && owed_schedule_.begin()->first <= now_) {
+    const auto* ticket = owed_schedule_.begin()->second;
+    auto& owed = owed_.at(*ticket);
+    owed.what.held_ms = now_ - owed.since;
+    out_.reports.push_back({ticket->step, owed.what});
+    owed_schedule_.erase(owed.due);
+    owed.due = owed_schedule_.emplace(
+      now_ + std::clamp(owed.what.held_ms, pause_min_ms, pause_max_ms), ticket);
+  }
+}
+
+void broker::advance(engine::time_ms now, engine::time_ms wall_now) {
+  now_ = now;
+  wall_now_ = wall_now;
+  while (!poll_deadlines_.empty() && poll_deadlines_.begin()->first <= now_) {
+    const auto number = poll_deadlines_.begin()->second;
+    auto& late = polls_.at(number);
+    // A node that has not answered is left alone until it speaks again.
+    late.type->stocked.erase(late.asked_node);
+    end_asking(late);
+    serve(number);
+  }
+  send_due_reports();
+  if (next_sweep_ <= now_)
+    sweep();
+}
+
+std::optional<engine::time_ms> broker::next_due() const {
+  if (types_.empty() && owed_.empty() && peers_.empty())
+    return std::nullopt;
+  auto due = next_sweep_;
+  if (!poll_deadlines_.empty())
+    due = std::min(due, poll_deadlines_.begin()->first);
+  return owed_schedule_.empty() ? due : std::min(due, owed_schedule_.begin()->first);
+}
+
+/// Forgets silent nodes and workers, frees the places of expired jobs, and sends the status.
+void broker::sweep() {
+  const auto& limits = setup_.limits;
+  next_sweep_ = now_ + limits.sweep_ms;
+  std::erase_if(peers_,
+                [&](const auto& x) { return x.second.heard + limits.peer_silence_max_ms < now_; });
+  for (auto& [name, type] : types_) {
+    for (auto& [worker_name, worker] : type.workers)
+      totals_.expired_total += std::erase_if(worker.held,
+                                             [&](const auto& x) { return x.second.until <= now_; });
+    worker_count_ -= std::erase_if(type.workers, [&](const auto& x) {
+      return x.second.polls.empty() && x.second.held.empty()
+             && x.second.seen + limits.linger_ms < now_;
+    });
+    std::erase_if(type.stocked, [&](const auto& x) { return !peers_.contains(x.first); });
+    type.announced = false;
+    serve_all(type.polls);
+  }
+  std::erase_if(types_, [&](const auto& x) {
+    return x.second.workers.empty() && x.second.stocked.empty() && !queue_.has_any(x.first);
+  });
+  auto own = own_counts();
+  if (std::exchange(status_sent_, !own.empty()) || !own.empty())
+    out_.frames.emplace_back(0, broker_frame{.counts = std::move(own)});
+}
+
+std::vector<step_type_counts> broker::own_counts() const {
+  auto out = queue_.counts(wall_now_);
+  for (const auto& [name, type] : types_) {
+    step_type_counts part{.type = name};
+    part.workers.reserve(type.workers.size());
+    for (const auto& [worker_name, worker] : type.workers)
+      part.workers.push_back({worker_name, setup_.node, worker.last.capacity,
+                              std::ssize(worker.held), worker.last.labels});
+    if (!part.workers.empty())
+      add_counts(out, part);
+  }
+  return out;
+}
+
+broker_counts broker::counts() const {
+  auto out = totals_;
+  out.here = own_counts();
+  out.cluster = out.here;
+  for (const auto& [node, peer] : peers_)
+    for (const auto& part : peer.counts)
+      add_counts(out.cluster, part);
+  return out;
+}
+
+} // namespace tutti::jobs

@@ -1,0 +1,90 @@
+#include "runtime/jobs/broker/broker.hpp"
+
+/// The broker's dealings with other nodes. A job stays where its step is led until a worker has a
+/// place for it.
+namespace tutti::jobs {
+
+void broker::on_frame(std::uint64_t from, broker_frame frame) {
+  using kind = broker_frame::kind_type;
+  peers_[from].heard = now_;
+  switch (frame.kind) {
+    case kind::status:
+      return on_status(from, std::move(frame.counts));
+    case kind::available:
+      return on_available(from, frame.demand.type);
+    case kind::take:
+      return on_take(from, std::move(frame));
+    case kind::grant:
+      return on_grant(from, std::move(frame));
+    case kind::revoke:
+    case kind::stop:
+      return tell_holder(frame.kind, frame.demand.type, frame.ticket);
+  }
+}
+
+void broker::broadcast(broker_frame::kind_type kind, const std::string& type, job_ticket ticket) {
+  out_.frames.emplace_back(
+    0, broker_frame{.kind = kind, .demand = {.type = type}, .ticket = std::move(ticket)});
+}
+
+void broker::on_status(std::uint64_t from, std::vector<step_type_counts> counts) {
+  for (auto& [name, type] : types_)
+    type.stocked.erase(from);
+  for (const auto& one : counts)
+    if (one.waiting > 0)
+      on_available(from, one.type);
+  peers_[from].counts = std::move(counts);
+}
+
+void broker::on_available(std::uint64_t from, const std::string& type) {
+  auto& state = types_[type];
+  state.stocked[from] = ++last_mark_;
+  serve_all(state.polls);
+}
+
+void broker::ask_peer(std::uint64_t number, std::uint64_t node, std::int64_t count) {
+  auto& asked = polls_.at(number);
+  asked.asked_node = node;
+  asked.asked_count = count;
+  asked.worker->reserved += count;
+  set_due(number, asked, now_ + setup_.limits.grant_patience_ms);
+  broker_frame frame{.kind = broker_frame::kind_type::take,
+                     .number = number,
+                     .demand = asked.demand};
+  frame.demand.take = count;
+  out_.frames.emplace_back(node, std::move(frame));
+}
+
+void broker::on_take(std::uint64_t from, broker_frame frame) {
+  frame.kind = broker_frame::kind_type::grant;
+  frame.jobs = take_jobs(frame.demand, frame.demand.take);
+  frame.more = queue_.has_for(frame.demand);
+  if (!frame.more)
+    types_[frame.demand.type].announced = false;
+  out_.frames.emplace_back(from, std::move(frame));
+}
+
+void broker::on_grant(std::uint64_t from, broker_frame frame) {
+  const auto at = polls_.find(frame.number);
+  const auto awaited = at != polls_.end() && at->second.asked_node == from
+                       && at->second.demand.type == frame.demand.type
+                       && at->second.demand.worker == frame.demand.worker
+                       && at->second.asked_count >= std::ssize(frame.jobs);
+  // This node reports the hand-out too, in case the other one dies.
+  for (const auto& job : frame.jobs)
+    owe(frame.demand, {job.step, job.fence},
+        awaited ? engine::report_status::taken : engine::report_status::released);
+  if (!awaited)
+    return;
+  auto& asked = at->second;
+  auto& worker = *asked.worker;
+  end_asking(asked);
+  if (const auto mark = asked.type->stocked.find(from);
+      !frame.more && mark != asked.type->stocked.end())
+    worker.drained[from] = mark->second;
+  if (!frame.jobs.empty())
+    answer(frame.number, std::move(frame.jobs));
+  serve_all(worker.polls);
+}
+
+} // namespace tutti::jobs

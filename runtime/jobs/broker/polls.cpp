@@ -1,0 +1,201 @@
+#include "runtime/engine/job/worker.hpp"
+#include "runtime/jobs/broker/broker.hpp"
+
+#include <algorithm>
+
+/// The broker's dealings with the workers of its own node.
+namespace tutti::jobs {
+
+using engine::report_status;
+using engine::report_verdict;
+
+status broker::admit(const worker_demand& who) {
+  if (worker_count_ >= setup_.limits.workers_max && !types_[who.type].workers.contains(who.worker))
+    return error{ec::overloaded,
+                 "this node has " + std::to_string(worker_count_) + " workers, the most it takes"};
+  auto& worker = session_of(who);
+  if (worker.last.labels != who.labels)
+    worker.drained.clear();
+  worker.last = who;
+  return unit{};
+}
+
+broker::session& broker::session_of(const worker_demand& who) {
+  auto& workers = types_[who.type].workers;
+  auto at = workers.find(who.worker);
+  if (at == workers.end()) {
+    at = workers.emplace(who.worker, session{.last = who}).first;
+    ++worker_count_;
+  }
+  at->second.seen = now_;
+  return at->second;
+}
+
+bool broker::screen(const worker_demand& who, step_report& report) {
+  auto& what = report.what;
+  what.type = who.type;
+  what.worker = who.worker;
+  what.lease_ms = who.lease_ms;
+  auto& held = session_of(who).held;
+  job_ticket ticket{report.step, what.fence};
+  auto at = held.find(ticket);
+  if (at == held.end()) {
+    if (what.status != report_status::running || std::ssize(held) >= who.capacity)
+      return true;
+    at = held.emplace(std::move(ticket), held_job{}).first;
+  }
+  auto& job = at->second;
+  job.until = now_ + who.lease_ms;
+  what.held_ms = now_ - job.handed_at.value_or(now_);
+  const auto says_more = what.status != report_status::running || what.progress_permille
+                         || what.external_id || !what.message.empty() || !what.log.empty();
+  return says_more || job.stopping || job.quiet_until <= now_;
+}
+
+void broker::settle(const worker_demand& who, const job_ticket& ticket, report_status reported,
+                    report_verdict verdict) {
+  if (verdict == report_verdict::retry)
+    return;
+  if (verdict == report_verdict::refused)
+    ++totals_.refused_total;
+  else
+    confirm(ticket, report_status::taken);
+  auto& held = session_of(who).held;
+  const auto at = held.find(ticket);
+  if (reported == report_status::running && verdict != report_verdict::refused) {
+    if (at != held.end() && verdict == report_verdict::accepted)
+      at->second.quiet_until = at->second.until - who.lease_ms
+                               + engine::lease_slack_ms(who.lease_ms);
+    return;
+  }
+  if (at == held.end() || !at->second.handed_at)
+    broadcast(broker_frame::kind_type::revoke, who.type, ticket);
+  if (at != held.end())
+    held.erase(at);
+}
+
+std::optional<masker>* broker::masker_of(const worker_demand& who, const job_ticket& ticket) {
+  auto& held = session_of(who).held;
+  const auto at = held.find(ticket);
+  return at == held.end() ? nullptr : &at->second.mask;
+}
+
+void broker::give_back(const worker_demand& who, const job_ticket& ticket, report_status as,
+                       std::string why) {
+  owe(who, ticket, as).message = std::move(why);
+  session_of(who).held.erase(ticket);
+}
+
+void broker::poll(std::uint64_t number, const worker_demand& who) {
+  auto& worker = session_of(who);
+  auto& type = types_[who.type];
+  polls_.emplace(
+    number,
+    open_poll{.demand = who, .type = &type, .worker = &worker, .wait_until = now_ + who.wait_ms});
+  type.polls.insert(number);
+  worker.polls.insert(number);
+  serve(number);
+  // Its reports may have freed places for another request of the worker.
+  serve_all(worker.polls);
+}
+
+void broker::serve_all(const std::set<std::uint64_t>& numbers) {
+  for (auto i = numbers.begin(); i != numbers.end();)
+    serve(*i++);
+}
+
+/// Answers the poll, asks another node for it, or lets it wait. Ends no other poll.
+void broker::serve(std::uint64_t number) {
+  auto& asked = polls_.at(number);
+  auto& worker = *asked.worker;
+  if (asked.asked_node != 0)
+    return;
+  const auto count = std::min(asked.demand.take,
+                              worker.last.capacity - std::ssize(worker.held) - worker.reserved);
+  while (const auto source = count > 0 ? next_source(asked) : 0) {
+    worker.last_source = source;
+    if (source != setup_.node)
+      return ask_peer(number, source, count);
+    if (auto jobs = take_jobs(asked.demand, count); !jobs.empty())
+      return answer(number, std::move(jobs));
+  }
+  if (!worker.held.empty())
+    asked.wait_until = std::min(asked.wait_until, now_ + asked.demand.lease_ms / 3);
+  if (asked.wait_until <= now_ || !worker.untold_stops.empty())
+    answer(number, {});
+  else
+    set_due(number, asked, asked.wait_until);
+}
+
+/// The next node in turn that may have jobs for the worker; 0 if none has.
+std::uint64_t broker::next_source(const open_poll& asked) const {
+  const auto& worker = *asked.worker;
+  const auto turn = [&](std::uint64_t node) { return std::pair{node <= worker.last_source, node}; };
+  auto best = queue_.has_for(asked.demand) ? setup_.node : 0;
+  // A node that speaks and never answers must not keep a poll open.
+  if (now_ >= asked.wait_until + setup_.limits.grant_patience_ms)
+    return best;
+  for (const auto& [node, mark] : asked.type->stocked) {
+    const auto drained = worker.drained.find(node);
+    if ((drained == worker.drained.end() || drained->second != mark)
+        && (best == 0 || turn(node) < turn(best)))
+      best = node;
+  }
+  return best;
+}
+
+void broker::set_due(std::uint64_t number, open_poll& asked, engine::time_ms due) {
+  if (asked.due == due)
+    return;
+  poll_deadlines_.erase({std::exchange(asked.due, due), number});
+  poll_deadlines_.emplace(due, number);
+}
+
+void broker::end_asking(open_poll& asked) {
+  asked.worker->reserved -= std::exchange(asked.asked_count, 0);
+  asked.asked_node = 0;
+}
+
+void broker::answer(std::uint64_t number, std::vector<engine::worker_job> jobs) {
+  const auto node = polls_.extract(number);
+  auto& asked = node.mapped();
+  auto& worker = *asked.worker;
+  end_asking(asked);
+  poll_deadlines_.erase({asked.due, number});
+  asked.type->polls.erase(number);
+  worker.polls.erase(number);
+  worker.seen = now_;
+  for (const auto& job : jobs)
+    worker.held.insert_or_assign(
+      {job.step, job.fence}, held_job{.handed_at = now_, .until = now_ + asked.demand.lease_ms});
+  totals_.handed_out_total += jobs.size();
+  auto stop = std::exchange(worker.untold_stops, {});
+  std::erase_if(stop, [&](const auto& x) { return !worker.held.contains(x); });
+  out_.answers.push_back({number, std::move(jobs), std::move(stop)});
+}
+
+void broker::cancel(std::uint64_t number) {
+  if (polls_.contains(number))
+    answer(number, {});
+}
+
+void broker::tell_holder(broker_frame::kind_type kind, const std::string& type,
+                         const job_ticket& ticket) {
+  const auto found = types_.find(type);
+  if (found == types_.end())
+    return;
+  for (auto& [name, worker] : found->second.workers) {
+    const auto at = worker.held.find(ticket);
+    if (at == worker.held.end())
+      continue;
+    if (kind == broker_frame::kind_type::revoke) {
+      totals_.expired_total += at->second.until <= now_ ? 1U : 0U;
+      worker.held.erase(at);
+    } else if (!std::exchange(at->second.stopping, true)) {
+      worker.untold_stops.push_back(ticket);
+    }
+    serve_all(worker.polls);
+  }
+}
+
+} // namespace tutti::jobs
