@@ -1,6 +1,7 @@
 #include "actors/http/api.hpp"
 
 #include "actors/access/door.hpp"
+#include "actors/audit/audit_routes.hpp"
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/routes/backfill.hpp"
@@ -9,6 +10,7 @@
 #include "actors/routes/survey.hpp"
 #include "actors/routes/web_files.hpp"
 #include "actors/routes/workers/routes.hpp"
+#include "actors/secrets/secret_routes.hpp"
 
 #include <charconv>
 #include <limits>
@@ -49,6 +51,8 @@ api::api(api_deps deps) {
   add_event_routes(*table, shared);
   add_node_routes(*table, shared);
   add_cluster_routes(*table, shared);
+  add_secret_routes(*table, shared);
+  add_audit_routes(*table, shared);
   add_grant_routes(*table, shared);
   for (const auto& add_routes : shared->more_routes)
     add_routes(*table);

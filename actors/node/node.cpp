@@ -3,6 +3,7 @@
 #include "actors/access/grants.hpp"
 #include "actors/broker/job_broker.hpp"
 #include "actors/node/cluster_part.hpp"
+#include "actors/node/credential_part.hpp"
 #include "actors/node/data_folder.hpp"
 #include "actors/node/default_params.hpp"
 #include "actors/node/kubernetes_place.hpp"
@@ -11,6 +12,7 @@
 #include "actors/node/version.hpp"
 #include "actors/node/workflow_sizes.hpp"
 #include "actors/remote/pods.hpp"
+#include "actors/run/credential_runner.hpp"
 #include "actors/run/executor.hpp"
 #include "actors/run/gateway.hpp"
 #include "actors/run/job_words.hpp"
@@ -212,6 +214,10 @@ status node::open_runner(const data_folder& folder) {
 }
 
 status node::spawn() {
+  auto part = credential_part::make(*this, options_);
+  if (!part)
+    return part.error();
+  credentials_ = std::move(*part);
   system_.emplace(system_config_);
   map_ = std::make_shared<shard_map>(shards_);
   start_log_writer();
@@ -261,7 +267,11 @@ void node::start_gateway() {
 
 void node::start_executor() {
   executor_deps work;
-  work.runner = runner_;
+  work.credentials = std::make_shared<credential_runner>(
+    runner_, credentials_, [this](const std::string& uuid, const worker::job_event& event) {
+      caf::anon_send(executor_, wire::job_news{to_update(uuid, event, wall_ms())});
+    });
+  work.runner = work.credentials;
   work.shards = shards_;
   work.peer = keeper_finder(map_);
   work.now = wall_ms;
@@ -398,6 +408,7 @@ void node::start_pods(const executor_deps& work) {
   deps.client = std::make_shared<remote::http_client>(limits);
   deps.log_reads_max = limits.streams_max - 1;
   deps.tell = tell;
+  deps.credentials = credentials_;
   if (work.peers)
     deps.leads = std::bind_front(&job_peers::leads, work.peers);
   deps.now = wall_ms;
@@ -406,6 +417,7 @@ void node::start_pods(const executor_deps& work) {
 
 void node::start_caller(const executor_deps& work) {
   remote::caller_options calls;
+  calls.credentials = credentials_;
   calls.hosts = ::tutti::config::http_step_hosts_of(options_);
   calls.connect_timeout_ms = options_.http_step_connect_timeout_ms;
   calls.timeout_ms = options_.http_step_timeout_ms;
@@ -420,6 +432,8 @@ void node::start_caller(const executor_deps& work) {
 }
 
 node::~node() {
+  if (credentials_)
+    credentials_->stop();
   if (broker_)
     broker_->stop();
   // No new work, then the ones that speak to others, then the log, then the system.

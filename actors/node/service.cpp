@@ -6,6 +6,7 @@
 #include "actors/http/server.hpp"
 #include "actors/node/call_pool.hpp"
 #include "actors/node/cluster_part.hpp"
+#include "actors/node/credential_part.hpp"
 #include "actors/node/later.hpp"
 #include "actors/node/node_status.hpp"
 #include "actors/node/request_threads.hpp"
@@ -67,6 +68,7 @@ public:
     if (!listening)
       return listening.error();
     server_ = std::move(*listening);
+    node_->credentials()->set_port(server_->port());
     address_ = ::tutti::config::print_endpoint({options_.http.host, server_->port()});
     if (auto* cluster = node_->cluster())
       cluster->announce(address_);
@@ -148,6 +150,7 @@ private:
     deps.default_params = node_->default_params();
     deps.limits.set_limits(options_);
     deps.node = this;
+    node_->credentials()->wire_up(deps);
     deps.rights.login_required = [this] { return node_->login_required(); };
     deps.records = node_->records();
     deps.later = [this](std::chrono::milliseconds pause, std::function<void()> call) {

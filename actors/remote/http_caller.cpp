@@ -1,6 +1,7 @@
 #include "actors/remote/http_caller.hpp"
 
 #include "runtime/base/log.hpp"
+#include "runtime/base/text.hpp"
 
 #include <algorithm>
 #include <array>
@@ -127,13 +128,59 @@ result<http_request> http_caller::request_for(const engine::call_http& what) con
 
 void http_caller::call(const engine::entity_id& step, const engine::call_http& what,
                        std::uint64_t term) {
-  auto request = request_for(what);
-  if (!request)
-    return tell(step, news_of(what.step_uuid, what.call, request.error()));
-  request->owner = step.workflow_id;
+  if (what.credentials.secrets.empty())
+    return send(step, what, term, {});
+  {
+    const std::lock_guard guard{lock_};
+    resolving_[what.step_uuid] = what.call;
+  }
+  options_.credentials->resolve({.step = step, .order = what.credentials, .with_token = false},
+                                [this, step, what, term](const result<engine::credentials>& found) {
+                                  on_secrets(step, what, term, found);
+                                });
+}
+
+void http_caller::on_secrets(const engine::entity_id& step, engine::call_http what,
+                             std::uint64_t term, const result<engine::credentials>& found) {
+  // The next leader orders the call again.
+  const auto leads = options_.leads(step, term);
+  if (found && leads) {
+    for (const auto& secret : found->variables) {
+      const auto given = std::find_if(what.headers.begin(), what.headers.end(), [&](const auto& x) {
+        return lower(x.first) == lower(secret.first);
+      });
+      what.headers.set(given == what.headers.end() ? secret.first : given->first, secret.second);
+    }
+    return send(step, what, term, masker{found->masked});
+  }
   std::unique_lock guard{lock_};
-  if (!client_)
+  const auto is_wanted = is_still_wanted(what);
+  guard.unlock();
+  if (is_wanted && leads)
+    tell(step, news_of(what.step_uuid, what.call, found.error()));
+}
+
+bool http_caller::is_still_wanted(const engine::call_http& what) {
+  if (what.credentials.secrets.empty())
+    return true;
+  const auto i = resolving_.find(what.step_uuid);
+  if (i == resolving_.end() || i->second != what.call)
+    return false;
+  resolving_.erase(i);
+  return true;
+}
+
+void http_caller::send(const engine::entity_id& step, const engine::call_http& what,
+                       std::uint64_t term, const masker& masks) {
+  auto request = request_for(what);
+  std::unique_lock guard{lock_};
+  if (!is_still_wanted(what) || !client_)
     return;
+  if (!request) {
+    guard.unlock();
+    return tell(step, news_of(what.step_uuid, what.call, request.error()));
+  }
+  request->owner = step.workflow_id;
   if (auto known = answer_to(what)) {
     guard.unlock();
     return tell_(step, std::move(known));
@@ -158,7 +205,9 @@ void http_caller::call(const engine::entity_id& step, const engine::call_http& w
   // The answer waits for the lock, so the entry is complete when it is looked for.
   auto sent = client_->send(
     std::move(*request),
-    [this, step, uuid = what.step_uuid, call = what.call](result<http_response> answer) {
+    [this, step, uuid = what.step_uuid, call = what.call, masks](result<http_response> answer) {
+      if (answer && !masks.empty())
+        answer->body = masks.mask(answer->body);
       on_end(step, uuid, call, std::move(answer));
     },
     std::move(waits));
@@ -253,6 +302,7 @@ void http_caller::tell(const engine::entity_id& step, engine::http_answered news
 
 void http_caller::end(const std::string& step_uuid) {
   const std::lock_guard guard{lock_};
+  resolving_.erase(step_uuid);
   const auto i = calls_.find(step_uuid);
   if (i == calls_.end())
     return;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/remote/http_client.hpp"
+#include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/messages/outcome.hpp"
 
 #include <cstddef>
@@ -37,6 +38,8 @@ struct caller_options {
   /// Whether this node leads the step in that term, as far as it has heard.
   std::function<bool(const engine::entity_id& step, std::uint64_t term)> leads
     = [](const engine::entity_id&, std::uint64_t) { return true; };
+  /// For calls with secrets. It must stop before the caller ends.
+  std::shared_ptr<engine::credential_source> credentials{};
 };
 
 /// Carries out the calls of HTTP steps. An order that comes again is the same call, also a while
@@ -79,6 +82,12 @@ private:
     engine::message_ptr word;
   };
 
+  void on_secrets(const engine::entity_id& step, engine::call_http what, std::uint64_t term,
+                  const result<engine::credentials>& found);
+  void send(const engine::entity_id& step, const engine::call_http& what, std::uint64_t term,
+            const masker& masks);
+  /// False if the call was ended while its secrets were looked up. Under the lock.
+  bool is_still_wanted(const engine::call_http& what);
   void keep(told_answer x);
   engine::message_ptr answer_to(const engine::call_http& what) const;
   result<http_request> request_for(const engine::call_http& what) const;
@@ -93,8 +102,9 @@ private:
   const caller_options options_;
   const tell_fn tell_;
   std::mutex lock_;
-  std::map<std::string, under_way> calls_; ///< by the uuid of the attempt
-  std::deque<told_answer> told_;           ///< the newest ones, oldest first
+  std::map<std::string, under_way> calls_;        ///< by the uuid of the attempt
+  std::map<std::string, std::int64_t> resolving_; ///< calls that wait for their secrets
+  std::deque<told_answer> told_;                  ///< the newest ones, oldest first
   std::size_t told_bytes_ = 0;
   std::unique_ptr<http_client> client_; ///< null once stopped
 };

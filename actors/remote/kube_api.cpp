@@ -312,6 +312,17 @@ http_request watch_pods_request(const kube_place& at, const std::string& version
   return out;
 }
 
+http_request secret_request(const kube_place& at, const std::string& method,
+                            const std::string& name, std::string body) {
+  auto out = request_to(at, method,
+                        at.api + "/api/v1/namespaces/" + at.space + "/secrets"
+                          + (name.empty() ? "" : "/" + name));
+  if (!body.empty())
+    add_body(out, std::move(body),
+             method == "PATCH" ? "application/merge-patch+json" : "application/json");
+  return out;
+}
+
 http_request read_log_request(const kube_place& at, const std::string& name) {
   return request_to(at, "GET",
                     pods_url(at) + "/" + name + "/log?container=" + engine::pod_container

@@ -101,6 +101,9 @@ http_request release_pod_request(const kube_place& at, const std::string& name);
 /// `more` is that of the page before.
 http_request list_pods_request(const kube_place& at, const std::string& more);
 http_request watch_pods_request(const kube_place& at, const std::string& version);
+/// Without a name, to all Secrets. The body of a `PATCH` is a merge patch.
+http_request secret_request(const kube_place& at, const std::string& method,
+                            const std::string& name, std::string body = {});
 /// The end of the output; as a stream.
 http_request read_log_request(const kube_place& at, const std::string& name);
 

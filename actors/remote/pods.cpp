@@ -69,6 +69,8 @@ void pods::on_order(const wire::work& by, const engine::run_pod& order) {
     return;
   }
   x.name = order.name;
+  if (deps_.credentials && deps_.credentials->is_needed(order.credentials))
+    x.credentials = order.credentials;
   if (!order.created)
     x.manifest = order.manifest_json;
   go_on(i->first, x);
@@ -93,8 +95,11 @@ void pods::on_remove(const wire::work& by, const engine::end_remote& order) {
 
 void pods::on_forget(const engine::end_remote& order) {
   auto gone = pods_.extract(order.step_uuid);
+  if (gone)
+    remove_secret(order.step_uuid, gone.mapped());
+  // The pod stays for who wants to look at it; lists and watches have it no more.
   if (gone && !gone.mapped().uid.empty() && !gone.mapped().deleted)
-    release(gone.mapped().name, 1);
+    insist(release_pod_request(link_.place, gone.mapped().name), 1);
   if (pods_.empty())
     link_.later(idle_watch, [this] {
       if (pods_.empty())
@@ -102,13 +107,12 @@ void pods::on_forget(const engine::end_remote& order) {
     });
 }
 
-void pods::release(const std::string& name, int attempt) {
-  link_.send(release_pod_request(link_.place, name),
-             [this, name, attempt](const result<http_response>& answer) {
-               if (is_passing(answer) && attempt < tries_max)
-                 link_.later(pause_before(link_, attempt),
-                             [this, name, attempt] { release(name, attempt + 1); });
-             });
+void pods::insist(const http_request& what, int attempt) {
+  link_.send(what, [this, what, attempt](const result<http_response>& answer) {
+    if (is_passing(answer) && attempt < tries_max)
+      link_.later(pause_before(link_, attempt),
+                  [this, what, attempt] { insist(what, attempt + 1); });
+  });
 }
 
 // -- steps ----------------------------------------------------------------------------------------

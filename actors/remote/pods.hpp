@@ -2,6 +2,7 @@
 
 #include "actors/remote/pod_watch.hpp"
 #include "actors/wire/shard_messages.hpp"
+#include "runtime/engine/job/credentials.hpp"
 
 #include <caf/actor_system.hpp>
 
@@ -26,6 +27,8 @@ struct pods_deps {
   std::chrono::milliseconds pause_max{60'000};
   /// Logs that are read at a time. Fewer than the client has streams, so that the watch finds one.
   std::size_t log_reads_max = http_limits{}.streams_max - 1;
+  /// Null: pods get neither secrets nor a token.
+  std::shared_ptr<engine::credential_source> credentials{};
 };
 
 /// Spawns the actor that carries out `run_pod`, and `end_remote` for pods: it makes and deletes

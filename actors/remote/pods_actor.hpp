@@ -13,7 +13,8 @@
 #include <utility>
 
 /// The actor that `spawn_pods` makes; only its own files include this. By topic: `pods.cpp` (orders
-/// and reports), `pods_requests.cpp` (the life of one pod), `pods_logs.cpp` (logs of ended pods).
+/// and reports), `pods_requests.cpp` (the life of one pod), `pods_logs.cpp` (logs of ended pods),
+/// `pods_secrets.cpp`.
 namespace tutti::remote::pod_actor {
 
 using phase = engine::pod_update::phase_type;
@@ -64,6 +65,8 @@ struct awaited_pod {
   std::string refusal; ///< of the order, until it is known whether the pod is there all the same
   std::string told;    ///< the last reason to wait
   std::optional<engine::pod_update> end;
+  std::optional<engine::credential_order> credentials; ///< if it has a Secret, or gets one
+  bool secret_made = false;
 };
 
 class pods : public wire::pods_actor::base {
@@ -122,8 +125,19 @@ private:
   void on_remove(const wire::work& by, const engine::end_remote& order);
   /// The end is recorded.
   void on_forget(const engine::end_remote& order);
-  /// The pod stays for who wants to look at it; lists and watches have it no more.
-  void release(const std::string& name, int attempt);
+  /// Repeats a request whose answer nobody needs, while the API has trouble.
+  void insist(const http_request& what, int attempt);
+
+  // -- the Secret of a pod ------------------------------------------------------------------------
+
+  void make_secret(const std::string& uuid, awaited_pod& x);
+  void on_secret_made(const std::string& uuid, awaited_pod& x, const result<http_response>& answer);
+  /// An earlier order may have made the pod.
+  void refuse_unless_made(const std::string& uuid, awaited_pod& x, std::string reason);
+  void bind_secret(const std::string& uuid, const awaited_pod& x);
+  void remove_secret(const std::string& uuid, const awaited_pod& x);
+  void request_masks(const pod_seen& now);
+  void on_masks(awaited_pod& x, const pod_seen& now, const result<http_response>& answer);
 
   // -- one pod ------------------------------------------------------------------------------------
 
@@ -143,7 +157,7 @@ private:
   /// Null if nobody waits for the log any more.
   awaited_pod* reader_of(const pod_seen& now);
   void read_next_logs();
-  void request_log(const pod_seen& now);
+  void request_log(const pod_seen& now, masker masks);
   void on_log_failed(awaited_pod& x, const pod_seen& now, const result<http_response>& answer);
   engine::pod_update end_of(const pod_seen& now) const;
   /// An outage that has cost the outputs fails the attempt. Where logs are forbidden or removed at

@@ -11,6 +11,8 @@ void pods::go_on(const std::string& uuid, awaited_pod& x) {
     ask(uuid, x, delete_pod_request(link_.place, x.name, x.uid), &pods::on_removed);
   else if (x.removing || x.manifest.empty())
     ask(uuid, x, get_pod_request(link_.place, x.name), &pods::on_looked);
+  else if (x.credentials && !x.secret_made)
+    make_secret(uuid, x);
   else
     ask(uuid, x, make_pod_request(link_.place, x.manifest), &pods::on_made);
 }
@@ -41,8 +43,7 @@ void pods::on_made(const std::string& uuid, awaited_pod& x, const result<http_re
   if (made)
     return take(uuid, x, *made);
   // Quotas are checked before names, so a repeated order may be refused while its pod runs.
-  x.refusal = "Kubernetes has refused its pod: " + why(answer);
-  ask(uuid, x, get_pod_request(link_.place, x.name), &pods::on_looked);
+  refuse_unless_made(uuid, x, "Kubernetes has refused its pod: " + why(answer));
 }
 
 void pods::on_looked(const std::string& uuid, awaited_pod& x, const result<http_response>& answer) {
@@ -90,6 +91,7 @@ void pods::take(const std::string& uuid, awaited_pod& x, const pod_seen& now) {
   if (x.uid.empty()) {
     x.since = watch_.list();
     x.uid = now.uid;
+    bind_secret(uuid, x);
     x.manifest = {};
     x.tries = 0;
     tell(x, news_of(uuid, phase::created));

@@ -1,3 +1,4 @@
+#include "actors/run/credential_runner.hpp"
 #include "actors/run/executor_actor.hpp"
 #include "actors/run/job_words.hpp"
 #include "runtime/base/log.hpp"
@@ -238,7 +239,10 @@ status executor::launch_here(const launch_order& what) {
     limits.lease_ms = deps_.lease_ms / 2;
   // Its first news may be here before this function ends.
   steps_[what.job.step_uuid] = what.step;
-  auto ok = deps_.runner->launch(spec_of(what.job, limits, deps_.grace_ms));
+  auto ok = deps_.credentials
+              ? deps_.credentials->launch_for(what.step, what.job.credentials,
+                                              spec_of(what.job, limits, deps_.grace_ms))
+              : deps_.runner->launch(spec_of(what.job, limits, deps_.grace_ms));
   if (!ok) {
     steps_.erase(what.job.step_uuid);
     // That this node stops is no failure of the job.

@@ -17,6 +17,8 @@
 
 namespace tutti::actors {
 
+class credential_runner;
+
 /// The other nodes of a cluster, as the executor needs them.
 class job_peers {
 public:
@@ -86,6 +88,8 @@ struct executor_deps {
   /// Both may be null where jobs leave no files, or nothing runs outside.
   std::shared_ptr<worker::job_cleaner> cleaner{};
   std::shared_ptr<remote_jobs> remote{};
+  /// The same object as `runner`; null where jobs get no credentials.
+  std::shared_ptr<credential_runner> credentials{};
   /// Nothing: the job runs on the bare host. An error refuses it. May be null.
   std::function<result<std::optional<worker::sandbox_plan>>(const model::job_isolation&)>
     plan_sandbox{};

@@ -3,6 +3,7 @@
 #include "runtime/dsl/json_members.hpp"
 #include "runtime/dsl/keys.hpp"
 #include "runtime/dsl/near_keys.hpp"
+#include "runtime/dsl/secrets.hpp"
 #include "runtime/model/worker_type.hpp"
 
 #include <span>
@@ -360,7 +361,9 @@ private:
 } // namespace
 
 job read_job(model::step_kind kind, const entry& item, const path& where, reading& in) {
-  return job_reader{kind, item, where, in}.read();
+  const auto gathered = kind == step_kind::step ? gather_secrets(item, where, in.out)
+                                                : std::nullopt;
+  return job_reader{kind, gathered ? *gathered : item, where, in}.read();
 }
 
 } // namespace tutti::dsl

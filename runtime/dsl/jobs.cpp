@@ -5,6 +5,7 @@
 #include "runtime/dsl/json_members.hpp"
 #include "runtime/dsl/keys.hpp"
 #include "runtime/dsl/near_keys.hpp"
+#include "runtime/dsl/secrets.hpp"
 #include "runtime/model/durations.hpp"
 #include "runtime/model/enum_text.hpp"
 #include "runtime/model/json.hpp"
@@ -164,6 +165,8 @@ std::optional<model::parsable_long> read_time(const entry& item, const path& whe
 
 void hint_at_key(const entry& item, const path& where, std::optional<model::step_kind> kind,
                  reading& in) {
+  if (hint_at_secret(item, where, in.out))
+    return;
   if (in.out.hints_full() || in.mentioned.contains(item.key.text))
     return;
   if (auto text = near_key_text(item.key.text, kind); !text.empty())

@@ -2,6 +2,7 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/dsl/hooks.hpp"
+#include "runtime/dsl/secrets.hpp"
 #include "runtime/dsl/yaml_json.hpp"
 
 #include <boost/json/value.hpp>
@@ -217,6 +218,14 @@ constexpr shaped_key all_shaped_keys[] = {
    .help = "How often the job is tried again, and after which pauses",
    .example = "{errors: 2, backoff: 30s}",
    .schema = "{$ref: '#/definitions/retry'}"},
+  {.name = "secrets",
+   .scope = key_scope::plain_job,
+   .fits = has_secret_references,
+   .help = "Secrets that the job gets, by the name of their variable or header",
+   .example = "{PGPASSWORD: {secret: db/password}}",
+   .schema = "{type: object, additionalProperties: {type: object, required: [secret], "
+             "additionalProperties: false, properties: {secret: {type: string}, prefix: {type: "
+             "string}, as: {enum: [variable, file, VARIABLE, FILE]}}}}"},
   {.name = "wait_for",
    .scope = key_scope::any_job,
    .fits = is_signal_map,

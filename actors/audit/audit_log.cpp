@@ -1,0 +1,159 @@
+#include "actors/audit/audit_log.hpp"
+
+#include "actors/auth/crypto.hpp"
+#include "runtime/base/log.hpp"
+#include "runtime/engine/audit/search.hpp"
+
+#include <utility>
+
+namespace tutti::actors {
+
+namespace {
+
+constexpr std::size_t audit_queue_bytes_max = std::size_t{64} << 20U;
+constexpr std::size_t audit_batch_bytes_max = std::size_t{256} << 10U;
+/// Between batches that are not full, so that a busy node pays few commits for its audit.
+constexpr std::chrono::milliseconds audit_pause{50};
+constexpr std::chrono::seconds audit_retry_pause{1};
+constexpr std::chrono::seconds audit_gap_pause{10};
+/// For each user, and for all without a login together: a flood must not push out the history.
+constexpr std::int64_t refusals_per_minute_max = 120;
+constexpr std::size_t refused_users_max = 1000;
+
+std::size_t audit_entry_bytes(const engine::audit_entry& x) {
+  return sizeof(x) + x.user.size() + x.via.size() + x.from.size() + x.path.size() + x.right.size()
+         + x.detail.size() + x.credential.size();
+}
+
+} // namespace
+
+audit_log::~audit_log() {
+  stop();
+}
+
+void audit_log::add(engine::audit_entry entry) {
+  entry.time = deps_.now();
+  const std::lock_guard guard{lock_};
+  if (stopping_)
+    return;
+  if (!thread_.joinable())
+    thread_ = std::thread{[this] { run(); }};
+  if (queue_.empty() || std::ssize(queue_) + 1 == engine::audit_batch_max)
+    changed_.notify_all();
+  if (engine::audit_outcome(entry) == "refused" && !admits_refusal(entry))
+    ++surplus_refusals_;
+  else if (queue_bytes_ >= audit_queue_bytes_max)
+    ++overflowed_;
+  else
+    enqueue(std::move(entry));
+}
+
+void audit_log::flush() {
+  std::unique_lock guard{lock_};
+  enqueue_gap();
+  const auto wanted = awaited_ = queued_;
+  changed_.notify_all();
+  changed_.wait_for(guard, std::chrono::seconds{3}, [&] { return stopping_ || stored_ >= wanted; });
+}
+
+void audit_log::stop() {
+  {
+    const std::lock_guard guard{lock_};
+    if (!std::exchange(stopping_, true) && stored_ < queued_)
+      log::warn("audit-entries-lost", {{"count", std::to_string(queued_ - stored_ + overflowed_)}});
+  }
+  changed_.notify_all();
+  if (thread_.joinable())
+    thread_.join();
+}
+
+bool audit_log::admits_refusal(const engine::audit_entry& entry) {
+  if (const auto minute = entry.time / 60'000; std::exchange(minute_, minute) != minute)
+    refusals_.clear();
+  return refusals_.size() < refused_users_max && ++refusals_[entry.user] <= refusals_per_minute_max;
+}
+
+void audit_log::enqueue(engine::audit_entry entry) {
+  ++queued_;
+  queue_bytes_ += audit_entry_bytes(entry);
+  queue_.push_back(std::move(entry));
+}
+
+void audit_log::enqueue_gap() {
+  if (queue_bytes_ >= audit_queue_bytes_max)
+    return;
+  const auto note = [&](std::int64_t& count, std::int64_t code, const char* what) {
+    if (count != 0)
+      enqueue({.time = deps_.now(),
+               .method = "GAP",
+               .status = code,
+               .detail = std::to_string(std::exchange(count, 0)) + what});
+  };
+  note(surplus_refusals_, 403, " more refusals were only counted");
+  note(overflowed_, 503, " entries were lost while the audit log could not be written");
+}
+
+void audit_log::run() {
+  std::unique_lock guard{lock_};
+  auto gap_due = std::chrono::steady_clock::now() + audit_gap_pause;
+  const auto has_work = [&] { return stopping_ || !queue_.empty(); };
+  while (!stopping_) {
+    changed_.wait(guard, [&] { return has_work() || surplus_refusals_ + overflowed_ != 0; });
+    changed_.wait_until(guard, gap_due, has_work);
+    if (const auto now = std::chrono::steady_clock::now(); now >= gap_due) {
+      enqueue_gap();
+      gap_due = now + audit_gap_pause;
+    }
+    if (queue_.empty())
+      continue;
+    const auto batch = take_batch();
+    const auto is_behind = !queue_.empty();
+    if (!store(batch, guard))
+      return;
+    stored_ += std::ssize(batch.entries);
+    changed_.notify_all();
+    changed_.wait_for(guard, audit_pause, [&] {
+      return stopping_ || is_behind || awaited_ > stored_
+             || std::ssize(queue_) >= engine::audit_batch_max;
+    });
+  }
+}
+
+engine::append_audit audit_log::take_batch() {
+  engine::append_audit out{
+    deps_.node, auth::random_hex(8), {}, deps_.retention_ms, deps_.max_bytes};
+  std::size_t bytes = 0;
+  while (!queue_.empty() && std::ssize(out.entries) < engine::audit_batch_max
+         && bytes < audit_batch_bytes_max) {
+    bytes += audit_entry_bytes(queue_.front());
+    out.entries.push_back(std::move(queue_.front()));
+    queue_.pop_front();
+  }
+  queue_bytes_ -= bytes;
+  return out;
+}
+
+/// Repeats until the batch is stored. False if the log stops first.
+bool audit_log::store(const engine::append_audit& batch, std::unique_lock<std::mutex>& guard) {
+  for (auto is_first = true; !stopping_; is_first = false) {
+    answer_.reset();
+    guard.unlock();
+    deps_.store(batch, [weak = weak_from_this()](status done) {
+      if (const auto self = weak.lock()) {
+        const std::lock_guard held{self->lock_};
+        self->answer_ = std::move(done);
+        self->changed_.notify_all();
+      }
+    });
+    guard.lock();
+    changed_.wait(guard, [&] { return stopping_ || answer_.has_value(); });
+    if (answer_ && answer_->has_value())
+      return true;
+    if (answer_ && is_first)
+      log::warn("audit-delayed", {{"why", answer_->error().message}});
+    changed_.wait_for(guard, audit_retry_pause, [&] { return stopping_; });
+  }
+  return false;
+}
+
+} // namespace tutti::actors

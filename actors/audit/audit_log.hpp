@@ -1,0 +1,73 @@
+#pragma once
+
+#include "runtime/base/error.hpp"
+#include "runtime/engine/messages/audit.hpp"
+
+#include <chrono>
+#include <condition_variable>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <thread>
+
+namespace tutti::actors {
+
+struct audit_deps {
+  /// Commits a batch. Calls back once, on any thread.
+  std::function<void(const engine::append_audit&, std::function<void(status)>)> store{};
+  std::function<engine::time_ms()> now{};
+  std::uint64_t node = 0;
+  std::int64_t retention_ms = 0;
+  std::int64_t max_bytes = 0;
+};
+
+/// Gathers the audit entries of a node, and stores them in batches from a thread that begins with
+/// the first entry. What has no room is counted in an entry of its own. Any thread may use it.
+class audit_log : public std::enable_shared_from_this<audit_log> {
+public:
+  explicit audit_log(audit_deps deps) : deps_(std::move(deps)) {}
+
+  audit_log(const audit_log&) = delete;
+  audit_log& operator=(const audit_log&) = delete;
+  ~audit_log();
+
+  /// Sets the time of the entry. Never waits.
+  void add(engine::audit_entry entry);
+
+  /// Waits until all that was added is stored, for three seconds at most.
+  void flush();
+
+  /// After it `store` is not called any more. From one thread.
+  void stop();
+
+  std::int64_t retention_ms() const { return deps_.retention_ms; }
+
+private:
+  bool admits_refusal(const engine::audit_entry& entry);
+  void enqueue(engine::audit_entry entry);
+  void enqueue_gap();
+  void run();
+  engine::append_audit take_batch();
+  bool store(const engine::append_audit& batch, std::unique_lock<std::mutex>& guard);
+
+  audit_deps deps_;
+  std::mutex lock_;
+  std::condition_variable changed_;
+  std::deque<engine::audit_entry> queue_;
+  std::size_t queue_bytes_ = 0;
+  std::int64_t queued_ = 0; ///< entries ever queued
+  std::int64_t stored_ = 0;
+  std::int64_t awaited_ = 0; ///< a flush waits for `stored_` to reach it
+  std::int64_t overflowed_ = 0;
+  std::int64_t surplus_refusals_ = 0;
+  std::int64_t minute_ = 0;
+  std::map<std::string, std::int64_t> refusals_; ///< in this minute, by user
+  std::optional<status> answer_;
+  bool stopping_ = false;
+  std::thread thread_;
+};
+
+} // namespace tutti::actors

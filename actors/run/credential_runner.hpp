@@ -1,0 +1,59 @@
+#pragma once
+
+#include "actors/worker/job_runner.hpp"
+#include "runtime/engine/job/credentials.hpp"
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+
+namespace tutti::actors {
+
+/// A runner that looks up the credentials of a job before it begins. To the executor a job that
+/// waits for them is launched: it is known, and can be terminated.
+class credential_runner final : public worker::job_runner,
+                                public std::enable_shared_from_this<credential_runner> {
+public:
+  /// Hears of the end of a job that never reached the inner runner. Must not wait.
+  using end_handler = std::function<void(const std::string& uuid, const worker::job_event&)>;
+
+  credential_runner(std::shared_ptr<worker::job_runner> inner,
+                    std::shared_ptr<engine::credential_source> source, end_handler on_end)
+    : inner_(std::move(inner)),
+      source_(std::move(source)),
+      on_end_(std::move(on_end)) {}
+
+  /// As `launch`, with the credentials of `order`.
+  status launch_for(const engine::entity_id& step, const engine::credential_order& order,
+                    worker::job_spec spec);
+
+  status launch(worker::job_spec spec) override { return inner_->launch(std::move(spec)); }
+
+  status attach(std::string step_uuid) override;
+  bool knows(const std::string& step_uuid) const override;
+  result<bool> has_record(const std::string& step_uuid) const override;
+  status terminate(const std::string& step_uuid, std::int64_t grace_ms) override;
+
+  void keep_alive() override { inner_->keep_alive(); }
+
+private:
+  struct waiting_job {
+    worker::job_spec spec;
+    std::chrono::steady_clock::time_point since;
+  };
+
+  bool is_waiting(const std::string& uuid) const;
+  void on_resolved(const std::string& uuid, result<engine::credentials> found);
+  status begin(waiting_job job, engine::credentials with);
+  void refuse(const std::string& uuid, std::string why) const;
+
+  std::shared_ptr<worker::job_runner> inner_;
+  std::shared_ptr<engine::credential_source> source_;
+  end_handler on_end_;
+  mutable std::mutex lock_;
+  std::map<std::string, waiting_job> waiting_; ///< each holds a process slot
+};
+
+} // namespace tutti::actors

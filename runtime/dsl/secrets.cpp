@@ -1,0 +1,79 @@
+#include "runtime/dsl/secrets.hpp"
+
+#include "runtime/model/definition.hpp"
+
+#include <algorithm>
+
+namespace tutti::dsl {
+
+namespace {
+
+bool is_secret_reference(const entry& x) {
+  const auto* name = x.value.find("secret");
+  return name && name->value.kind == node_kind::scalar;
+}
+
+/// The value of a key of a map; null if either is absent.
+template <class Node>
+Node* value_under(Node* map, std::string_view key) {
+  if (map)
+    for (auto& x : map->entries)
+      if (x.key.text == key)
+        return &x.value;
+  return nullptr;
+}
+
+/// The map of texts that a job of its type hands to what it runs.
+template <class Node>
+Node* handed_texts_of(Node& job) {
+  const auto* name = value_under(&job, "type");
+  const auto type = name ? model::parse_step_type(name->text) : std::nullopt;
+  if (type == model::step_type::http)
+    return value_under(value_under(&job, "http"), "headers");
+  if (type == model::step_type::kubernetes)
+    return value_under(value_under(&job, "kubernetes"), "env");
+  return type == model::step_type::shell || type == model::step_type::notebook
+           ? value_under(&job, "env")
+           : nullptr;
+}
+
+} // namespace
+
+bool has_secret_references(const node& x) {
+  return std::any_of(x.entries.begin(), x.entries.end(), is_secret_reference);
+}
+
+std::optional<entry> gather_secrets(const entry& job, const path& where, report& out) {
+  if (const auto* given = handed_texts_of(job.value); !given || !has_secret_references(*given))
+    return std::nullopt;
+  auto made = job;
+  if (!made.value.find("secrets")) {
+    auto& added = made.value.entries.emplace_back();
+    added.key = job.key;
+    added.key.text = "secrets";
+    added.value.kind = node_kind::map;
+    added.value.at = job.key.at;
+  }
+  auto* texts = handed_texts_of(made.value);
+  auto* secrets = value_under(&made.value, "secrets");
+  if (!texts || !secrets)
+    return std::nullopt;
+  for (const auto& x : texts->entries)
+    if (secrets->find(x.key.text))
+      out.add(x.key.at, where, quoted(x.key.text) + " is given twice, here and in secrets");
+    else if (is_secret_reference(x))
+      secrets->entries.push_back(x);
+  std::erase_if(texts->entries, is_secret_reference);
+  return made;
+}
+
+bool hint_at_secret(const entry& param, const path& where, report& out) {
+  if (param.key.text != "secret" && !is_secret_reference(param))
+    return false;
+  out.hint(param.key.at, path{where, param.key.text},
+           "this is an ordinary param; a job gets a stored secret by secrets: {NAME: {secret: "
+           "db/password}}");
+  return true;
+}
+
+} // namespace tutti::dsl
