@@ -24,6 +24,9 @@ status require(const request& asked, const access::right& wanted);
 /// For filters. False also if the answer cannot be read.
 bool may(const request& asked, const access::right& wanted);
 
+/// The same for who must tell a failed read from a denial.
+result<bool> allows(const request& asked, const access::right& wanted);
+
 /// For streams and long waits: the result says whether the credential is still good and the caller
 /// still has all that was required of the request. Never null; cheap enough for each event.
 std::function<bool()> still_allowed(const request& asked);

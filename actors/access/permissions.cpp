@@ -150,6 +150,10 @@ bool may(const request& asked, const access::right& wanted) {
   return !asked.rights || asked.rights->may(wanted);
 }
 
+result<bool> allows(const request& asked, const access::right& wanted) {
+  return asked.rights ? asked.rights->allows(wanted) : result<bool>{true};
+}
+
 std::function<bool()> still_allowed(const request& asked) {
   return [rights = asked.rights] { return !rights || rights->still_holds(); };
 }

@@ -55,6 +55,21 @@ status check_signal_rights(const request& asked, const model::workflow& definiti
   return unit{};
 }
 
+/// Who writes a step can read its secrets, so the owner's right to them is not enough.
+status check_secret_rights(const request& asked, const std::vector<model::step>& steps) {
+  for (const auto& step : steps) {
+    for (const auto& x : step.secrets.value_or(model::secret_references{}))
+      if (auto ok
+          = asked.rights->require({{access::role::run, access::resource::secret, x.second.secret},
+                                   "change steps of another owner that get this secret"});
+          !ok)
+        return ok;
+    if (auto ok = step.steps ? check_secret_rights(asked, *step.steps) : unit{}; !ok)
+      return ok;
+  }
+  return unit{};
+}
+
 status check_demands(const request& asked, const std::string& id,
                      const access::workflow_facts& facts, const model::properties& given) {
   for (auto& x : access::property_demands(asked.caller, id, facts, given))
@@ -100,6 +115,9 @@ status check_push_rights(const request& asked, model::workflow_create_request& b
     return unit{};
   if (auto ok = check_signal_rights(asked, body.workflow); !ok)
     return ok;
+  if (facts->internal_id != 0 && facts->owner != asked.caller.user)
+    if (auto ok = check_secret_rights(asked, body.workflow.steps); !ok)
+      return ok;
   return check_demands(asked, id, *facts, body.properties.value_or(model::properties{}));
 }
 

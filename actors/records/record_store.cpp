@@ -90,7 +90,7 @@ public:
       wanted_ = true;
       wake();
     }
-    if (!is_fresh() && !is_down(now)) {
+    if (!is_fresh() && !is_down(now) && std::this_thread::get_id() != thread_.get_id()) {
       renewed_.wait_for(guard, patience, [&] { return !open_ || is_fresh() || failed_at_ >= now; });
       if (!is_fresh())
         failed_at_ = clock::now();

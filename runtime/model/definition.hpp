@@ -1,7 +1,7 @@
 #pragma once
 
 #include "runtime/base/value_members.hpp"
-#include "runtime/model/access_control.hpp"
+#include "runtime/model/access/access_control.hpp"
 #include "runtime/model/alerting.hpp"
 #include "runtime/model/kept_form.hpp"
 #include "runtime/model/param.hpp"

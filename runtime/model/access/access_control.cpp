@@ -1,4 +1,4 @@
-#include "runtime/model/access_control.hpp"
+#include "runtime/model/access/access_control.hpp"
 
 #include "runtime/base/text.hpp"
 #include "runtime/model/ids.hpp"
