@@ -1,6 +1,8 @@
 #include "actors/client/http_client.hpp"
 
+#include "actors/client/client_tls.hpp"
 #include "actors/client/event_reader.hpp"
+#include "actors/net/unix_socket.hpp"
 
 #include <boost/asio/connect.hpp>
 #include <boost/asio/io_context.hpp>
@@ -12,6 +14,7 @@
 #include <boost/beast/http/read.hpp>
 #include <boost/beast/http/string_body.hpp>
 #include <boost/beast/http/write.hpp>
+#include <boost/beast/ssl/ssl_stream.hpp>
 
 #include <algorithm>
 #include <charconv>
@@ -37,6 +40,8 @@ struct base {
   std::string host;
   std::string port;
   std::string prefix;
+  std::string unix_socket;
+  bool tls = false;
 };
 
 error bad_base(std::string_view url, std::string_view why) {
@@ -45,18 +50,20 @@ error bad_base(std::string_view url, std::string_view why) {
 }
 
 result<base> parse_base(std::string_view url) {
-  constexpr std::string_view scheme = "http://";
-  if (!url.starts_with(scheme))
-    return bad_base(url, url.starts_with("https://") ? "TLS is not supported"
-                                                     : "it does not begin with http://");
+  if (constexpr std::string_view local = "unix:"; url.starts_with(local) && url != local)
+    return base{"localhost", "80", {}, std::string{url.substr(local.size())}, false};
   base parts;
+  parts.tls = url.starts_with("https://");
+  const std::string_view scheme = parts.tls ? "https://" : "http://";
+  if (!url.starts_with(scheme))
+    return bad_base(url, "it does not begin with http://");
   auto rest = url.substr(scheme.size());
   const auto slash = std::min(rest.find('/'), rest.size());
   parts.prefix = rest.substr(slash);
   while (parts.prefix.ends_with('/'))
     parts.prefix.pop_back();
   auto authority = rest.substr(0, slash);
-  parts.port = "80";
+  parts.port = parts.tls ? "443" : "80";
   // An IPv6 address has its own colons, within brackets.
   const auto bracket = authority.starts_with('[') ? authority.find(']') : 0;
   if (bracket == std::string_view::npos)
@@ -105,7 +112,10 @@ client_response to_response(wire_parser& parser) {
 
 class http_client::impl {
 public:
-  explicit impl(base to) : base_(std::move(to)), stream_(context_) {}
+  impl(base to, credentials login)
+    : base_(std::move(to)),
+      login_(std::move(login)),
+      stream_(context_) {}
 
   result<client_response> call(const wire_request& asked, clock::time_point until);
   result<client_response> read_events(const wire_request& asked, const on_event& take,
@@ -118,6 +128,9 @@ private:
   /// One try. `sent` tells if the server may have seen the request.
   result<client_response> exchange(const wire_request& asked, clock::time_point until, bool& sent);
   status connect(clock::time_point until);
+  status shake_hands(clock::time_point until);
+  error_code read_some(wire_parser& parser, clock::time_point until, const on_idle& idle = {});
+  error_code read_rest(wire_parser& parser, clock::time_point until);
   error_code send(const wire_request& asked, clock::time_point until);
   status take_events(wire_parser& parser, const on_event& take,
                      std::chrono::milliseconds silence_max, const on_idle& idle);
@@ -135,8 +148,12 @@ private:
   }
 
   base base_;
+  credentials login_;
   asio::io_context context_{1};
   beast::tcp_stream stream_;
+  std::optional<asio::ssl::context> trust_;
+  /// Above `stream_`, while that is connected to an `https` address.
+  std::optional<beast::ssl_stream<beast::tcp_stream&>> tls_;
   beast::flat_buffer buffer_;
   bool connected_ = false;
 };
@@ -176,11 +193,20 @@ error http_client::impl::why(const error_code& failure, std::string_view doing) 
 void http_client::impl::disconnect() {
   error_code ignored;
   stream_.socket().close(ignored);
+  tls_.reset();
   buffer_.clear();
   connected_ = false;
 }
 
 status http_client::impl::connect(clock::time_point until) {
+  if (!base_.unix_socket.empty()) {
+    const auto descriptor = net::connect_unix(base_.unix_socket);
+    if (!descriptor)
+      return descriptor.error();
+    stream_.socket().assign(tcp::v4(), *descriptor);
+    connected_ = true;
+    return unit{};
+  }
   tcp::resolver resolver{context_};
   error_code ec;
   // The system's resolver has time limits of its own.
@@ -195,7 +221,51 @@ status http_client::impl::connect(clock::time_point until) {
   }
   stream_.socket().set_option(tcp::no_delay{true}, ec);
   connected_ = true;
+  auto secured = base_.tls ? shake_hands(until) : status{unit{}};
+  if (!secured)
+    disconnect();
+  return secured;
+}
+
+status http_client::impl::shake_hands(clock::time_point until) {
+  if (!trust_) {
+    asio::ssl::context made{asio::ssl::context::tls_client};
+    if (auto ok = configure_tls(made.native_handle(), login_); !ok)
+      return ok;
+    trust_.emplace(std::move(made));
+  }
+  tls_.emplace(stream_, *trust_);
+  if (auto ok = expect_host(tls_->native_handle(), base_.host); !ok)
+    return ok;
+  const auto failure
+    = run(until, [&](auto done) { tls_->async_handshake(asio::ssl::stream_base::client, done); });
+  if (const auto verdict = SSL_get_verify_result(tls_->native_handle()); verdict != X509_V_OK)
+    return error{ec::unauthorized,
+                 "the certificate of " + place()
+                   + " is not trusted: " + X509_verify_cert_error_string(verdict)
+                   + "; its authority goes into TUTTI_CA_FILE or 'tutti login --ca-file'"};
+  if (failure)
+    return why(failure, "beginning TLS");
   return unit{};
+}
+
+error_code http_client::impl::read_some(wire_parser& parser, clock::time_point until,
+                                        const on_idle& idle) {
+  const auto start = [&](auto done) {
+    if (tls_)
+      beast::http::async_read_some(*tls_, buffer_, parser, done);
+    else
+      beast::http::async_read_some(stream_, buffer_, parser, done);
+  };
+  return run(until, start, idle);
+}
+
+error_code http_client::impl::read_rest(wire_parser& parser, clock::time_point until) {
+  parser.eager(true);
+  error_code failure;
+  while (!failure && !parser.is_done())
+    failure = read_some(parser, until);
+  return failure;
 }
 
 /// A kept connection on which something came unasked, most likely its end.
@@ -208,7 +278,12 @@ bool http_client::impl::is_stale() {
 }
 
 error_code http_client::impl::send(const wire_request& asked, clock::time_point until) {
-  return run(until, [&](auto done) { beast::http::async_write(stream_, asked, done); });
+  return run(until, [&](auto done) {
+    if (tls_)
+      beast::http::async_write(*tls_, asked, done);
+    else
+      beast::http::async_write(stream_, asked, done);
+  });
 }
 
 result<client_response> http_client::impl::exchange(const wire_request& asked,
@@ -224,9 +299,7 @@ result<client_response> http_client::impl::exchange(const wire_request& asked,
   parser.skip(asked.method() == beast::http::verb::head);
   // A server that refuses early may close before all is sent; its answer still counts.
   const auto unsent = send(asked, until);
-  auto ec = unsent == beast::error::timeout ? unsent : run(until, [&](auto done) {
-    beast::http::async_read(stream_, buffer_, parser, done);
-  });
+  auto ec = unsent == beast::error::timeout ? unsent : read_rest(parser, until);
   if (ec) {
     disconnect();
     return why(unsent ? unsent : ec, unsent ? "sending the request" : "waiting for the answer");
@@ -261,14 +334,14 @@ result<client_response> http_client::impl::read_events(const wire_request& asked
   }
   wire_parser parser;
   parser.body_limit(boost::none);
-  auto ec = run(clock::now() + silence_max,
-                [&](auto done) { beast::http::async_read_header(stream_, buffer_, parser, done); });
+  error_code ec;
+  while (!ec && !parser.is_header_done())
+    ec = read_some(parser, clock::now() + silence_max);
   if (!ec
       && !beast::iequals(parser.get()[beast::http::field::content_type].substr(0, 17),
                          "text/event-stream")) {
     parser.body_limit(answer_max);
-    ec = run(clock::now() + silence_max,
-             [&](auto done) { beast::http::async_read(stream_, buffer_, parser, done); });
+    ec = read_rest(parser, clock::now() + silence_max);
   } else if (!ec) {
     if (auto read = take_events(parser, take, silence_max, idle); !read) {
       disconnect();
@@ -297,9 +370,7 @@ status http_client::impl::take_events(wire_parser& parser, const on_event& take,
     if (events.pending() > event_max)
       return error{tutti::ec::too_large,
                    place() + ": an event is longer than " + std::to_string(event_max) + " bytes"};
-    const auto ec = run(
-      clock::now() + silence_max,
-      [&](auto done) { beast::http::async_read_some(stream_, buffer_, parser, done); }, idle);
+    const auto ec = read_some(parser, clock::now() + silence_max, idle);
     if (ec)
       return why(ec, "reading events");
   }
@@ -321,6 +392,8 @@ result<wire_request> http_client::impl::make_request(std::string_view method, st
   asked.method_string({method.data(), method.size()});
   asked.target(base_.prefix + std::string{path});
   asked.set(beast::http::field::host, place());
+  if (!login_.token.empty())
+    asked.set(beast::http::field::authorization, "Bearer " + login_.token);
   for (const auto& [name, value] : extra) {
     if (name.empty() || !is_one_line(name) || !is_one_line(value))
       return bad("header '" + name + "' must be one line");
@@ -355,11 +428,13 @@ http_client& http_client::operator=(http_client&&) noexcept = default;
 
 http_client::~http_client() = default;
 
-result<http_client> http_client::to(std::string_view base_url) {
+result<http_client> http_client::to(std::string_view base_url, const credentials& login) {
+  if (!is_one_line(login.token))
+    return bad_request("the token has more than one line");
   auto parts = parse_base(base_url);
   if (!parts)
     return parts.error();
-  return http_client{std::make_unique<impl>(std::move(*parts))};
+  return http_client{std::make_unique<impl>(std::move(*parts), login)};
 }
 
 result<client_response> http_client::call(std::string_view method, std::string_view path,

@@ -22,14 +22,27 @@ struct client_response {
   std::optional<unsigned> retry_after_s;
 };
 
+/// How a client proves who it is, and whom it trusts. All may be empty.
+struct credentials {
+  /// Sent as `Authorization: Bearer`.
+  std::string token{};
+  /// Authorities, or the server's own certificate, in PEM. The file replaces the authorities of the
+  /// system, the text adds to them.
+  std::string ca_file{};
+  std::string ca_pem{};
+  /// A client certificate; its file may hold the key, too.
+  std::string cert_file{};
+  std::string key_file{};
+};
+
 /// A blocking HTTP/1.1 client of one server, for programs of one thread. Keeps its
 /// connection between calls. Answers of any status are results; errors mean that there is
 /// no answer: `unavailable` (not reached, or the connection broke), `timeout`, `bad_request`
 /// (an address that cannot be used) and `too_large`.
 class http_client {
 public:
-  /// `base_url` is `http://host[:port][/prefix]`.
-  static result<http_client> to(std::string_view base_url);
+  /// `base_url` is `http[s]://host[:port][/prefix]`, or `unix:PATH` for a Unix socket.
+  static result<http_client> to(std::string_view base_url, const credentials& login = {});
 
   http_client(http_client&&) noexcept;
   http_client& operator=(http_client&&) noexcept;

@@ -38,6 +38,7 @@ public:
     body_limit(body_max);
   }
 
+  std::span<const std::string> kept_headers;
   request message;
   std::string target;
   error_code failure;
@@ -63,6 +64,7 @@ private:
     // Fields after the body would change a request that is already decided about.
     if (header_read)
       return;
+    keep_header(name_text, value);
     using beast::http::field;
     switch (name) {
       case field::content_type:
@@ -78,6 +80,13 @@ private:
         break;
       case field::origin:
         message.origin = lower(header_text(plain(value)));
+        break;
+      case field::authorization:
+        // Two of them make one that is no credential.
+        message.authorization += plain(value);
+        break;
+      case field::cookie:
+        (message.cookie += plain(value)) += ';';
         break;
       case field::expect:
         expects_continue = beast::iequals(value, "100-continue");
@@ -102,6 +111,12 @@ private:
         else if (beast::iequals(name_text, "last-event-id"))
           message.last_event_id = header_text(plain(value));
     }
+  }
+
+  void keep_header(beast::string_view name, beast::string_view value) {
+    for (const auto& kept : kept_headers)
+      if (beast::iequals(name, kept))
+        message.headers.emplace_back(kept, header_text(plain(value)));
   }
 
   void on_header_impl(error_code& ec) override {
@@ -138,9 +153,11 @@ private:
   int host_count_ = 0;
 };
 
-request_parser::request_parser(std::size_t header_max, std::size_t body_max)
+request_parser::request_parser(std::size_t header_max, std::size_t body_max,
+                               std::span<const std::string> kept_headers)
   : header_max_(header_max),
-    body_max_(body_max) {
+    body_max_(body_max),
+    kept_headers_(kept_headers) {
   restart();
 }
 
@@ -148,6 +165,7 @@ request_parser::~request_parser() = default;
 
 void request_parser::restart() {
   grammar_ = std::make_unique<grammar>(header_max_, body_max_);
+  grammar_->kept_headers = kept_headers_;
 }
 
 request_parser::state request_parser::feed(std::string_view bytes, std::size_t& used) {

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -20,7 +21,9 @@ public:
     failed,
   };
 
-  request_parser(std::size_t header_max, std::size_t body_max);
+  /// `kept_headers` outlive the parser.
+  request_parser(std::size_t header_max, std::size_t body_max,
+                 std::span<const std::string> kept_headers = {});
   ~request_parser();
 
   request_parser(const request_parser&) = delete;
@@ -56,6 +59,7 @@ private:
 
   std::size_t header_max_;
   std::size_t body_max_;
+  std::span<const std::string> kept_headers_;
   std::unique_ptr<grammar> grammar_;
 };
 

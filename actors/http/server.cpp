@@ -1,6 +1,7 @@
 #include "actors/http/server.hpp"
 
 #include "actors/http/worker.hpp"
+#include "actors/net/unix_socket.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/text.hpp"
 
@@ -95,6 +96,8 @@ public:
     // The other threads may still get sockets from the first, so that one ends first.
     for (auto& one : workers_)
       one->stop();
+    if (owns_socket_file_)
+      ::unlink(options_.unix_socket.c_str());
   }
 
   status start();
@@ -106,6 +109,8 @@ public:
 
 private:
   status listen();
+  status listen_locally();
+  status load_certificates();
   void accept();
   void accept_after(std::chrono::milliseconds pause);
   void warn_full(std::string_view why);
@@ -122,6 +127,7 @@ private:
   std::optional<asio::steady_timer> pause_;
   tcp protocol_ = tcp::v4();
   std::uint16_t port_ = 0;
+  bool owns_socket_file_ = false;
   std::size_t next_worker_ = 0;
   std::chrono::steady_clock::time_point next_warning_;
 };
@@ -152,8 +158,31 @@ status server::impl::listen() {
   return unit{};
 }
 
+/// Sessions use nothing of TCP that a Unix socket lacks, so both share their types.
+status server::impl::listen_locally() {
+  const auto descriptor = net::listen_unix(options_.unix_socket);
+  if (!descriptor)
+    return descriptor.error();
+  owns_socket_file_ = true;
+  acceptor_->assign(protocol_, *descriptor);
+  return unit{};
+}
+
+status server::impl::load_certificates() {
+  if (options_.tls_cert.empty())
+    return unit{};
+  const auto certificates = std::make_shared<net::tls_certificates>(options_.tls_cert,
+                                                                    options_.tls_key,
+                                                                    options_.tls_client_ca);
+  for (auto& one : workers_)
+    one->certificates = certificates;
+  return certificates->refresh();
+}
+
 status server::impl::start() {
-  if (auto listening = listen(); !listening)
+  if (auto loaded = load_certificates(); !loaded)
+    return loaded;
+  if (auto listening = options_.unix_socket.empty() ? listen() : listen_locally(); !listening)
     return listening;
   try {
     for (auto& one : workers_)
@@ -262,6 +291,14 @@ bool server::impl::wait_for_end(std::chrono::steady_clock::time_point until) {
 }
 
 // -- server ----
+
+result<bool> listens_on_loopback(const server_options& options) {
+  asio::io_context context{1};
+  const auto place = resolve(context, options);
+  if (!place)
+    return place.error();
+  return place->address().is_loopback();
+}
 
 server::server(std::unique_ptr<impl> content) : impl_(std::move(content)) {}
 

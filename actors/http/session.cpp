@@ -6,6 +6,7 @@
 
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/error.hpp>
+#include <boost/asio/post.hpp>
 
 #include <algorithm>
 #include <exception>
@@ -39,12 +40,13 @@ constexpr std::chrono::seconds stream_beat{15};
 session::session(asio::ip::tcp::socket socket, session_host& host, bool spare)
   : socket_(std::move(socket)),
     host_(host),
-    parser_(host.options->header_max, host.options->body_max),
+    parser_(host.options->header_max, host.options->body_max, host.options->kept_headers),
     in_(host.options->header_max + read_ahead_max),
     deadline_(clock::now() + host.options->header_timeout),
     spare_(spare) {}
 
 void session::start() {
+  meet_peer();
   read_on();
 }
 
@@ -69,6 +71,7 @@ void session::close() {
     return;
   const auto self = shared_from_this();
   phase_ = phase::closed;
+  finish_tls();
   error_code ignored;
   socket_.close(ignored);
   if (auto token = token_.lock())
@@ -235,6 +238,7 @@ void session::run_request() {
   is_http_1_0_ = parser_.is_http_1_0();
   choose_error_shape();
   auto message = parser_.take();
+  message.peer = peer();
   parser_.restart();
   is_head_ = message.method == "HEAD";
   ++request_number_;
@@ -417,6 +421,8 @@ void session::leave_stream() {
 
 /// Writes what the socket takes now; the rest goes when it is writable again.
 void session::flush() {
+  if (tls_)
+    return flush_encrypted();
   while (out_written_ < out_.size() && !waits_writable_ && phase_ != phase::closed) {
     error_code ec;
     const auto n = socket_.write_some(
@@ -484,6 +490,7 @@ void session::linger() {
   if (peer_ended_ || (!refused_ && in_.empty() && socket_.available(ec) == 0))
     return close();
   enter(phase::lingering);
+  finish_tls();
   socket_.shutdown(asio::ip::tcp::socket::shutdown_send, ec);
   if (ec)
     close();
@@ -501,9 +508,16 @@ void session::read_on() {
     return;
   reading_ = true;
   const auto room = in_.prepare();
+  if (tls_ && tls_->has_more() && phase_ != phase::lingering)
+    return asio::post(socket_.get_executor(), [self = shared_from_this(), room] {
+      self->reading_ = false;
+      self->decrypt(room, 0);
+    });
   socket_.async_read_some(asio::buffer(room.data(), room.size()),
-                          [self = shared_from_this()](error_code ec, std::size_t n) {
+                          [self = shared_from_this(), room](error_code ec, std::size_t n) {
                             self->reading_ = false;
+                            if (self->tls_ && !ec)
+                              return self->decrypt(room, n);
                             self->on_read(n, ec && ec != asio::error::eof, ec == asio::error::eof);
                           });
 }

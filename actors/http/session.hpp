@@ -5,6 +5,8 @@
 #include "actors/http/request_parser.hpp"
 #include "actors/http/server.hpp"
 #include "actors/http/site_guard.hpp"
+#include "actors/net/tls_certificates.hpp"
+#include "actors/net/tls_channel.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
 
@@ -30,6 +32,8 @@ struct session_host {
   const server_options* options = nullptr;
   const handler* on_request = nullptr;
   site_guard sites;
+  /// Null without TLS.
+  std::shared_ptr<net::tls_certificates> certificates;
   std::shared_ptr<mailbox> box;
   std::shared_ptr<counters> count;
   /// Set once: every answer from now on is the last of its connection.
@@ -103,6 +107,11 @@ private:
   void read_on();
   void on_read(std::size_t bytes, bool failed, bool ended);
   void leave_stream();
+  void meet_peer();
+  const peer_facts& peer();
+  void decrypt(std::span<char> room, std::size_t bytes);
+  void flush_encrypted();
+  void finish_tls();
 
   boost::asio::ip::tcp::socket socket_;
   session_host& host_;
@@ -110,6 +119,10 @@ private:
   input_buffer in_;
   std::string out_;
   std::size_t out_written_ = 0;
+  /// Bytes behind `out_written_` that wait in the output of `tls_`.
+  std::size_t out_encrypted_ = 0;
+  std::unique_ptr<net::tls_channel> tls_;
+  peer_facts peer_;
   /// A new connection is idle too, with less patience.
   phase phase_ = phase::idle;
   clock::time_point deadline_;

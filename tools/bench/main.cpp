@@ -16,7 +16,8 @@ constexpr auto usage_text
     "tutti-bench foreach [--iterations N] [--concurrency N]\n"
     "tutti-bench starts  [--flows N] [--in-flight N]\n"
     "tutti-bench schedules [--flows N] [--lead SECONDS]\n"
-    "  --server URL   a running server, through its REST API\n"
+    "  --server URL   a running server, through its REST API; behind a login with a token of\n"
+    "                 the user bench in TUTTI_TOKEN, and for https with TUTTI_CA_FILE\n"
     "  --data DIR     without a server: a node inside this program on that folder, through the\n"
     "                 actor API (default: a temporary folder)\n"
     "  -o json|text   json: one object on the last line\n";

@@ -1,4 +1,5 @@
 #include "actors/client/http_client.hpp"
+#include "config/load/environment.hpp"
 #include "runtime/model/json.hpp"
 #include "tools/bench/target.hpp"
 
@@ -21,7 +22,9 @@ constexpr auto patience = std::chrono::seconds{65};
 /// A few threads with a connection each; work queues up for them.
 class rest_target final : public target {
 public:
-  rest_target(std::string url, std::size_t connections) : url_(std::move(url)) {
+  rest_target(std::string url, client::credentials login, std::size_t connections)
+    : url_(std::move(url)),
+      login_(std::move(login)) {
     for (std::size_t i = 0; i < connections; ++i)
       threads_.emplace_back([this] { serve(); });
   }
@@ -37,7 +40,7 @@ public:
   }
 
   status push(const model::workflow_create_request& definition) override {
-    auto link = client::http_client::to(url_);
+    auto link = client::http_client::to(url_, login_);
     if (!link)
       return link.error();
     auto answer = call(*link, "POST", "/api/v3/workflows", model::json_text(definition));
@@ -65,7 +68,7 @@ public:
   }
 
   result<std::int64_t> first_start(const std::string& workflow_id) override {
-    thread_local auto link = client::http_client::to(url_);
+    thread_local auto link = client::http_client::to(url_, login_);
     if (!link)
       return link.error();
     auto path = "/api/v3/workflows/" + workflow_id + "/instances/1/runs/1";
@@ -83,7 +86,7 @@ public:
   }
 
   result<usage> used() override {
-    auto link = client::http_client::to(url_);
+    auto link = client::http_client::to(url_, login_);
     if (!link)
       return link.error();
     auto answer = call(*link, "GET", "/api/v3/node", {});
@@ -111,7 +114,7 @@ private:
 
   void serve() {
     // The address was good when the target was made.
-    auto link = client::http_client::to(url_);
+    auto link = client::http_client::to(url_, login_);
     std::unique_lock guard{lock_};
     while (!stopping_) {
       if (queue_.empty()) {
@@ -174,6 +177,7 @@ private:
   }
 
   std::string url_;
+  client::credentials login_;
   std::mutex lock_;
   std::condition_variable changed_;
   std::deque<work> queue_;
@@ -184,10 +188,13 @@ private:
 } // namespace
 
 result<std::unique_ptr<target>> open_rest_target(const std::string& url, std::size_t connections) {
-  if (auto link = client::http_client::to(url); !link)
+  const auto variable = config::process_environment();
+  const client::credentials login{.token = variable("TUTTI_TOKEN").value_or(""),
+                                  .ca_file = variable("TUTTI_CA_FILE").value_or("")};
+  if (auto link = client::http_client::to(url, login); !link)
     return link.error();
   return std::unique_ptr<target>{
-    std::make_unique<rest_target>(url, std::max<std::size_t>(1, connections))};
+    std::make_unique<rest_target>(url, login, std::max<std::size_t>(1, connections))};
 }
 
 } // namespace tutti::bench

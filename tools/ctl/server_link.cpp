@@ -34,10 +34,12 @@ result<json_value> answer_of(const result<client::client_response>& response) {
 
 } // namespace
 
-server_link::server_link(std::string url, std::string user, on_delay delayed)
+server_link::server_link(std::string url, std::string user, on_delay delayed,
+                         client::credentials login)
   : url_(std::move(url)),
     user_(std::move(user)),
     delayed_(std::move(delayed)),
+    login_(std::move(login)),
     client_(std::make_shared<std::optional<client::http_client>>()) {}
 
 result<json_value> server_link::get(const std::string& target, patience timeout) const {
@@ -119,7 +121,7 @@ result<client::client_response> server_link::call(const request& what) const {
 
 result<client::http_client*> server_link::connection() const {
   if (!*client_) {
-    auto made = client::http_client::to(url_);
+    auto made = client::http_client::to(url_, login_);
     if (!made)
       return made.error();
     client_->emplace(std::move(*made));
@@ -128,13 +130,17 @@ result<client::http_client*> server_link::connection() const {
 }
 
 client::headers server_link::headers_for(std::string_view content_type) const {
-  client::headers made{{"user", user_}};
+  client::headers made;
+  if (!user_.empty() || (login_.token.empty() && login_.cert_file.empty()))
+    made.emplace_back("user", user_);
   if (!content_type.empty())
     made.emplace_back("Content-Type", std::string{content_type});
   return made;
 }
 
 error server_link::unreachable(const error& why) const {
+  if (why.code == ec::unauthorized)
+    return why;
   // The client's own faults are no matter of reach.
   if (why.code != ec::unavailable && why.code != ec::timeout)
     return error{ec::internal, url_ + ": " + why.message};

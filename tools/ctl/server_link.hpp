@@ -26,7 +26,12 @@ public:
 
   static constexpr patience default_timeout{30'000};
 
-  server_link(std::string url, std::string user, on_delay delayed = {});
+  /// Without a `user` the login says who asks.
+  server_link(std::string url, std::string user, on_delay delayed = {},
+              client::credentials login = {});
+
+  /// The same server and caller, with a connection of its own.
+  server_link separate() const { return {url_, user_, delayed_, login_}; }
 
   /// An answer that is no JSON is given as a JSON text; an empty one as null.
   result<json_value> get(const std::string& target, patience timeout = default_timeout) const;
@@ -67,6 +72,7 @@ private:
   std::string url_;
   std::string user_;
   on_delay delayed_;
+  client::credentials login_;
   std::shared_ptr<std::optional<client::http_client>> client_;
 };
 

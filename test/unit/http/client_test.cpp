@@ -138,7 +138,7 @@ TEST_CASE("a refusal before the whole body was sent is read") {
 }
 
 TEST_CASE("an address that cannot be used is told") {
-  for (const auto* bad : {"localhost:8080", "https://x", "http://", "http://:80", "http://h:0",
+  for (const auto* bad : {"localhost:8080", "ftp://x", "http://", "http://:80", "http://h:0",
                           "http://h:99999", "http://h:x", "http://[::1"}) {
     CAPTURE(bad);
     const auto made = http_client::to(bad);

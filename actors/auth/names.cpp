@@ -1,0 +1,45 @@
+#include "actors/auth/names.hpp"
+
+#include "runtime/base/text.hpp"
+
+#include <algorithm>
+#include <fstream>
+
+namespace tutti::auth {
+
+std::vector<std::string> split_list(std::string_view text, char separator) {
+  std::vector<std::string> out;
+  for (std::size_t at = 0; at < text.size();) {
+    const auto end = std::min(text.find(separator, at), text.size());
+    if (const auto piece = trimmed(text.substr(at, end - at)); !piece.empty())
+      out.emplace_back(piece);
+    at = end + 1;
+  }
+  return out;
+}
+
+status check_name(std::string_view what, std::string_view name) {
+  const auto is_control = [](unsigned char c) { return c < 0x20 || c == 0x7f; };
+  if (name.empty() || name.size() > 255 || name != trimmed(name)
+      || std::any_of(name.begin(), name.end(), is_control))
+    return bad_request(std::string{what}
+                       + " must be a text of 1 to 255 bytes, without control characters and "
+                         "without blanks at its ends");
+  return unit{};
+}
+
+result<std::string> read_secret_file(const std::string& path) {
+  std::ifstream in{path, std::ios::binary};
+  std::string content(std::size_t{16} << 10U, '\0');
+  in.read(content.data(), std::ssize(content));
+  if (!in.eof())
+    return bad_request(path + (in ? " is too long" : " cannot be read"));
+  content.resize(static_cast<std::size_t>(in.gcount()));
+  if (constexpr std::string_view bom = "\xEF\xBB\xBF"; content.starts_with(bom))
+    content.erase(0, bom.size());
+  if (trimmed(content).empty())
+    return bad_request(path + " is empty");
+  return std::string{trimmed(content)};
+}
+
+} // namespace tutti::auth

@@ -1,0 +1,197 @@
+#include "actors/auth/names.hpp"
+#include "actors/auth/routes.hpp"
+#include "actors/http/api_parts.hpp"
+#include "actors/http/errors.hpp"
+
+#include <algorithm>
+
+namespace tutti::auth {
+
+namespace {
+
+constexpr std::int64_t token_day_s = 86'400;
+constexpr std::int64_t token_default_s = 30 * token_day_s;
+constexpr std::int64_t own_token_max_s = 90 * token_day_s;
+constexpr std::int64_t token_max_s = 3650 * token_day_s;
+constexpr std::size_t token_groups_max = 200;
+
+access::right right_to_all_tokens() {
+  return {access::role::admin, access::resource::cluster};
+}
+
+boost::json::object token_json(const token_record& token) {
+  auto out = identity_json(token.holder);
+  out["id"] = token.holder.credential;
+  out["purpose"] = token.purpose;
+  out["created_by"] = token.created_by;
+  out["created_at"] = token.created_at;
+  out["session"] = token.session;
+  return out;
+}
+
+status check_token_groups(const boost::json::value& groups) {
+  if (!groups.is_array() || groups.get_array().size() > token_groups_max)
+    return bad_request("[groups] must be a list of at most " + std::to_string(token_groups_max)
+                       + " names");
+  for (const auto& one : groups.get_array())
+    if (auto ok = check_name("each of [groups]", one.is_string() ? one.get_string().subview() : "");
+        !ok)
+      return ok;
+  return unit{};
+}
+
+status check_token_member(const boost::json::object& body, const std::string& name) {
+  const auto& value = body.at(name);
+  if (name == "user" || name == "purpose")
+    return check_name("[" + name + "]", text_claim(body, name));
+  if (name == "groups")
+    return check_token_groups(value);
+  if (name == "admin" || name == "speaks_for_others")
+    return value.is_bool() ? status{unit{}} : bad_request("[" + name + "] must be true or false");
+  if (name != "valid_seconds")
+    return bad_request(
+      "unknown member [" + name
+      + "]; a token has purpose, user, groups, valid_seconds, admin and speaks_for_others");
+  if (!value.is_int64() || value.get_int64() < 1 || value.get_int64() > token_max_s)
+    return bad_request("[valid_seconds] must be an integer in 1.." + std::to_string(token_max_s));
+  return unit{};
+}
+
+result<token_record> read_token_request(const http::request& asked, std::int64_t now) {
+  auto value = http::read_json_body(asked, "TokenRequest");
+  if (!value)
+    return value.error();
+  auto* body = value->if_object();
+  if (!body || !body->contains("purpose"))
+    return bad_request("[purpose] is missing: say what the token is for");
+  body->emplace("user", asked.user);
+  body->emplace("valid_seconds", token_default_s);
+  for (const auto& member : *body)
+    if (auto ok = check_token_member(*body, member.key()); !ok)
+      return ok.error();
+  token_record token{.purpose = text_claim(*body, "purpose"),
+                     .created_by = asked.user,
+                     .created_at = now};
+  auto& holder = token.holder;
+  holder.user = text_claim(*body, "user");
+  holder.groups = holder.user == asked.caller.user && !body->contains("groups")
+                    ? asked.caller.groups
+                    : list_claim(*body, "groups");
+  holder.method = access::login_method::token;
+  holder.admin = (*body)["admin"] == true;
+  holder.speaks_for_others = (*body)["speaks_for_others"] == true;
+  holder.expires_at = now + time_claim_ms(*body, "valid_seconds");
+  return token;
+}
+
+bool exceeds_caller(const token_record& token, const access::identity& caller) {
+  const auto& holder = token.holder;
+  const auto is_foreign = [&](const std::string& group) {
+    return std::count(caller.groups.begin(), caller.groups.end(), group) == 0;
+  };
+  return holder.user != caller.user || holder.admin || holder.speaks_for_others
+         || holder.expires_at - token.created_at > own_token_max_s * 1000
+         || std::any_of(holder.groups.begin(), holder.groups.end(), is_foreign);
+}
+
+status permit_token(const gate& door, const http::request& asked, token_record& token) {
+  const auto& caller = asked.caller;
+  if (!caller.via.empty())
+    return error{ec::forbidden,
+                 caller.via + " speaks for " + caller.user + ", and makes no tokens that way"};
+  if (exceeds_caller(token, caller) || http::may(asked, right_to_all_tokens()))
+    return http::require(asked, right_to_all_tokens());
+  if (caller.method == access::login_method::certificate)
+    token.holder.expires_at = std::min(token.holder.expires_at, caller.expires_at);
+  if (caller.method == access::login_method::service)
+    return error{ec::forbidden, "a service link makes no tokens; ask an admin of the cluster"};
+  return caller.method == access::login_method::token ? derive_from_caller(door, caller, token)
+                                                      : unit{};
+}
+
+void create_token(const gate& door, const http::request& asked, const http::responder& to) {
+  auto token = read_token_request(asked, door.now());
+  if (auto ok = token ? permit_token(door, asked, *token) : token.error(); !ok)
+    return to(http::to_response(ok.error()));
+  door.tokens().issue(std::move(*token),
+                      [to](const result<issued_token>& made) { to(issued_response(made)); });
+}
+
+engine::views::json_result list_tokens(const gate& door, http::param_reader& read) {
+  const auto size = http::list_size(read, 200);
+  if (!size)
+    return size.error();
+  const auto all = door.tokens().list(door.now());
+  if (!all)
+    return all.error();
+  const auto* cursor = read.text("cursor");
+  const auto* user = read.text("for");
+  const auto sees_all = http::may(read.asked(), right_to_all_tokens());
+  boost::json::object page;
+  boost::json::array shown;
+  for (const auto& token : *all) {
+    const auto& holder = token.holder;
+    if ((cursor && holder.credential <= *cursor) || (user && holder.user != *user)
+        || (!sees_all && holder.user != read.asked().caller.user))
+      continue;
+    if (std::ssize(shown) == *size) {
+      page["next_cursor"] = shown.back().at("id");
+      break;
+    }
+    shown.emplace_back(token_json(token));
+  }
+  page["tokens"] = std::move(shown);
+  return boost::json::value(std::move(page));
+}
+
+void revoke_token(const gate& door, const http::request& asked, const http::responder& to) {
+  const auto id = http::param_reader{asked}.required_text("tokenId");
+  const auto token = door.tokens().find(id, door.now());
+  if (!token)
+    return to(http::to_response(token.error()));
+  if (token->holder.user != asked.caller.user)
+    if (auto ok = http::require(asked, right_to_all_tokens()); !ok)
+      return to(http::to_response(ok.error()));
+  door.tokens().revoke(id, [to, gone = token_json(*token)](const result<std::int64_t>& written) {
+    to(written ? http::json_response(gone) : http::to_response(written.error()));
+  });
+}
+
+} // namespace
+
+http::response issued_response(const result<issued_token>& made) {
+  if (!made)
+    return http::to_response(made.error());
+  auto body = token_json(made->record);
+  body["token"] = made->text;
+  auto answer = http::json_response(body);
+  answer.headers.emplace_back("Cache-Control", "no-store");
+  return answer;
+}
+
+status derive_from_caller(const gate& door, const access::identity& caller, token_record& token) {
+  const auto parent = door.tokens().find(caller.credential, token.created_at);
+  if (!parent)
+    return parent.error();
+  token.parents = parent->parents;
+  token.parents.push_back(caller.credential);
+  token.holder.expires_at = std::min(token.holder.expires_at, caller.expires_at);
+  return unit{};
+}
+
+void add_token_routes(http::route_table& to, const gate_ptr& door) {
+  const std::string path = "/api/v3/tokens";
+  to.add(http::needs::login, {"POST", path,
+                              [door](const http::request& asked, const http::responder& answer) {
+                                create_token(*door, asked, answer);
+                              },
+                              http::body_kind::json});
+  http::add_read(to, http::needs::login, path,
+                 [door](http::param_reader& read) { return list_tokens(*door, read); });
+  to.add(http::needs::login, {"DELETE", path + "/{tokenId}",
+                              [door](const http::request& asked, const http::responder& answer) {
+                                revoke_token(*door, asked, answer);
+                              }});
+}
+
+} // namespace tutti::auth

@@ -1,0 +1,88 @@
+#include "actors/http/errors.hpp"
+#include "actors/http/session.hpp"
+
+#include <boost/asio/buffer.hpp>
+
+#include <sys/socket.h>
+
+#include <utility>
+
+/// What a session does about its peer and about TLS.
+namespace tutti::http {
+
+void session::meet_peer() {
+  if (!host_.options->unix_socket.empty()) {
+    peer_.address = "local";
+    ucred process{};
+    socklen_t size = sizeof process;
+    if (::getsockopt(socket_.native_handle(), SOL_SOCKET, SO_PEERCRED, &process, &size) == 0)
+      peer_.uid = process.uid;
+    return;
+  }
+  boost::system::error_code failure;
+  if (const auto from = socket_.remote_endpoint(failure); !failure)
+    peer_.address = from.address().to_string();
+  if (host_.certificates)
+    tls_ = std::make_unique<net::tls_channel>(host_.certificates->current().get());
+}
+
+const peer_facts& session::peer() {
+  if (tls_ && !std::exchange(peer_.tls, true)) {
+    auto subject = tls_->client();
+    peer_.certificate_user = std::move(subject.common_name);
+    peer_.certificate_groups = std::move(subject.organizations);
+    peer_.certificate_end = subject.end_ms;
+  }
+  return peer_;
+}
+
+/// The encrypted bytes lie at the start of `room`, and the plain ones take their place.
+void session::decrypt(std::span<char> room, std::size_t bytes) {
+  if (phase_ == phase::closed || phase_ == phase::lingering)
+    return read_on();
+  constexpr char handshake_record = 0x16;
+  if (!tls_->has_begun() && room.front() != handshake_record) {
+    tls_.reset();
+    ++host_.count->broken_total;
+    reject(to_response(bad_request("this port speaks TLS; use https://")));
+    return settle();
+  }
+  tls_->receive({room.data(), bytes});
+  const auto got = tls_->read(room);
+  on_read(got.bytes, got.failed, got.ended);
+}
+
+/// Plain bytes count as taken only when all that they were encrypted to is written.
+void session::flush_encrypted() {
+  constexpr std::size_t piece_max = std::size_t{32} << 10U;
+  auto& wire = tls_->output();
+  while (!waits_writable_ && phase_ != phase::closed) {
+    if (wire.empty()) {
+      taken_by_client(std::exchange(out_encrypted_, 0));
+      const auto piece = std::string_view{out_}.substr(out_written_, piece_max);
+      if (piece.empty())
+        return;
+      out_encrypted_ = piece.size();
+      if (!tls_->write(piece))
+        return close();
+    }
+    boost::system::error_code failure;
+    wire.erase(0, socket_.write_some(boost::asio::buffer(wire), failure));
+    if (failure == boost::asio::error::would_block)
+      return wait_writable();
+    if (failure && failure != boost::asio::error::interrupted)
+      return close();
+  }
+}
+
+/// Sends the notice of the end, or the alert of a failed handshake, if the socket takes it at once.
+void session::finish_tls() {
+  if (!tls_)
+    return;
+  tls_->finish();
+  boost::system::error_code ignored;
+  socket_.write_some(boost::asio::buffer(tls_->output()), ignored);
+  tls_->output().clear();
+}
+
+} // namespace tutti::http

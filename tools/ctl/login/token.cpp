@@ -1,0 +1,130 @@
+#include "actors/auth/names.hpp"
+#include "config/options/values.hpp"
+#include "tools/ctl/login/verbs.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+constexpr const char* login_tokens_path = "/api/v3/tokens";
+
+constexpr std::string_view login_token_help
+  = "  A token is shown once; the server keeps its hash. All users manage their own tokens, "
+    "admins\n"
+    "  of the cluster those of all. With --data, root or the user of the server needs no login:\n"
+    "  that is the way to the first token.\n";
+
+exit_code create_login_token(const invocation& call, const server_link& link) {
+  const auto& given = call.given;
+  if (!given.has("purpose"))
+    return report_usage(call.err(), "token", "--purpose is missing: say what the token is for");
+  if (given.has("data") && !given.has("for"))
+    return report_usage(call.err(), "token", "--for is missing: name the user of the token");
+  boost::json::object body{{"purpose", given.text("purpose")},
+                           {"admin", given.has("admin")},
+                           {"speaks_for_others", given.has("speaks-for-others")}};
+  if (given.has("for"))
+    body["user"] = given.text("for");
+  if (const auto groups = given.all("group"); !groups.empty())
+    body["groups"] = boost::json::array(groups.begin(), groups.end());
+  if (given.has("valid")) {
+    const auto valid_ms = config::read_duration(given.text("valid"), {1000, 3650LL * 86'400'000});
+    if (!valid_ms)
+      return report_usage(call.err(), "token",
+                          "--valid " + given.text("valid") + ": " + valid_ms.error().message);
+    body["valid_seconds"] = *valid_ms / 1000;
+  }
+  const auto made = link.send("POST", login_tokens_path, compact(body), "application/json");
+  if (!made)
+    return report(call, made.error());
+  if (!call.json)
+    call.err() << one_line("Token " + text_of(*made, "id") + " of " + text_of(*made, "user"))
+               << ", good until " << time_text(number_of(*made, "expires_at"))
+               << " UTC. It is shown only now.\n";
+  print(call, *made, one_line(text_of(*made, "token")) + "\n");
+  return exit_code::ok;
+}
+
+std::string login_token_kind(const json_value& token) {
+  std::string kind = member(token, "session") == true ? "session" : "token";
+  if (member(token, "admin") == true)
+    kind += ",admin";
+  if (member(token, "speaks_for_others") == true)
+    kind += ",speaks-for-others";
+  return kind;
+}
+
+exit_code list_login_tokens(const invocation& call, const server_link& link) {
+  const auto filter
+    = call.given.has("for") ? "?for=" + client::percent_encode(call.given.text("for")) + "&" : "?";
+  const auto target = login_tokens_path + filter + "cursor=";
+  table page{{"ID", "USER", "KIND", "ENDS (UTC)", "PURPOSE"}, {}};
+  boost::json::array all;
+  std::string cursor;
+  do {
+    const auto part = link.get(target + client::percent_encode(cursor));
+    if (!part)
+      return report(call, part.error());
+    for (const auto& x : elements_of(*part, "tokens")) {
+      all.push_back(x);
+      page.rows.push_back({one_line(text_of(x, "id")), one_line(text_of(x, "user")),
+                           login_token_kind(x), time_text(number_of(x, "expires_at")),
+                           one_line(text_of(x, "purpose"))});
+    }
+    cursor = text_of(*part, "next_cursor");
+  } while (!cursor.empty());
+  print(call, boost::json::object{{"tokens", all}},
+        all.empty() ? "There are no tokens.\n" : render(page, call.how));
+  return exit_code::ok;
+}
+
+exit_code revoke_login_token(const invocation& call, const server_link& link) {
+  auto id = call.given.words[1];
+  // Of a whole token only the id goes into the path, which is logged.
+  if (const auto parts = auth::split_list(id, '_');
+      id.starts_with(auth::token_prefix) && parts.size() > 1)
+    id = parts[1];
+  const auto gone = link.send("DELETE", login_tokens_path + ("/" + client::percent_encode(id)));
+  if (!gone)
+    return report(call, gone.error(), "tutti token list");
+  print(call, *gone, one_line("Revoked token " + id + " of " + text_of(*gone, "user")) + ".\n");
+  return exit_code::ok;
+}
+
+exit_code login_token_verb(const invocation& call) {
+  const auto link = call.given.has("data")
+                      ? server_link{"unix:" + call.given.text("data") + "/admin.sock", call.user}
+                      : call.link();
+  const auto& words = call.given.words;
+  if (words.empty() || (words.size() == 1 && words[0] == "list"))
+    return list_login_tokens(call, link);
+  if (words.size() == 1 && words[0] == "create")
+    return create_login_token(call, link);
+  if (words.size() == 2 && words[0] == "revoke")
+    return revoke_login_token(call, link);
+  return report_usage(call.err(), "token", "expected create, list or revoke ID");
+}
+
+} // namespace
+
+verb token_entry() {
+  return {"token",
+          "[create | list | revoke ID]",
+          0,
+          2,
+          {{"purpose", 0, "TEXT", "what it is for; create needs it"},
+           {"for", 0, "USER", "whose it is; your own by default"},
+           {"group", 0, "NAME", "a group of the user; may be repeated"},
+           {"valid", 0, "TIME", "how long it is good, 30d by default"},
+           {"admin", 0, "", "it has all rights"},
+           {"speaks-for-others", 0, "", "it may name any user in the header 'user'"},
+           {"data", 0, "DIR", "ask the node that runs on this data folder"}},
+          "make, list or revoke tokens to log in with",
+          login_token_help,
+          "  tutti token create --data /var/lib/tutti --for ana --admin --purpose setup\n"
+          "  tutti token create --for deploy --valid 90d --purpose 'CI pushes'\n"
+          "  tutti token revoke 3fa85f6457174562\n",
+          login_token_verb};
+}
+
+} // namespace tutti::ctl

@@ -1,0 +1,18 @@
+#pragma once
+
+#include "tools/ctl/verb.hpp"
+
+namespace tutti::ctl {
+
+/// `login`, `logout`, `whoami`, `context` and `token`.
+std::vector<verb> login_verbs();
+
+verb token_entry();
+
+/// Leads the user through OpenID Connect in a browser, and gives the token of the session.
+result<std::string> log_in_by_browser(const invocation& call, const server_link& link);
+
+/// A line of standard input; a terminal does not show it.
+std::string ask_for_secret(const invocation& call, std::string_view prompt);
+
+} // namespace tutti::ctl
