@@ -1,4 +1,4 @@
-file(GLOB ctl_sources CONFIGURE_DEPENDS *.cpp verbs/*.cpp)
+file(GLOB ctl_sources CONFIGURE_DEPENDS *.cpp login/*.cpp verbs/*.cpp)
 list(REMOVE_ITEM ctl_sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
 
 # A library of its own, so that tests can call what the program calls.

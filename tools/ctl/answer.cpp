@@ -13,6 +13,10 @@ constexpr std::size_t body_shown_max = 300;
 
 ec code_of(unsigned status) {
   switch (status) {
+    case 401:
+      return ec::unauthorized;
+    case 403:
+      return ec::forbidden;
     case 404:
     case 410:
       return ec::not_found;

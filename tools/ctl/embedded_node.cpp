@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <chrono>
@@ -134,6 +135,9 @@ status embedded_node::launch(const std::string& program, const std::vector<std::
   }
   std::vector<const char*> argv{program.c_str(), "--data",     data_folder_.c_str(), "--http",
                                 "127.0.0.1:0",   "--log-file", log.c_str()};
+  // A TUTTI_TOKEN here is a login, which the node would take for a token to join with.
+  if (std::find(more.begin(), more.end(), "--token") == more.end())
+    argv.insert(argv.end(), {"--token", ""});
   for (const auto& x : more)
     argv.push_back(x.c_str());
   argv.push_back(nullptr);

@@ -33,7 +33,7 @@ std::string first_reason(const server_link& link, const run_name& run) {
   constexpr std::string_view ordinary
     = " process timer predecessors iterations pod http subworkflow ";
   // A connection of its own, since that of `link` may be reading the stream.
-  const auto answer = server_link{link.url(), "tutti"}.get(run.path() + "/why", ask_pause_max);
+  const auto answer = link.separate().get(run.path() + "/why", ask_pause_max);
   if (answer)
     for (const auto& x : elements_of(*answer, "reasons"))
       if (ordinary.find(" " + text_of(x, "waits_for") + " ") == std::string_view::npos)

@@ -12,6 +12,10 @@ exit_code report(const invocation& call, const error& why, std::string_view next
       err << "  - " << printable(x) << "\n";
   if (why.code == ec::unavailable)
     next = "tuttid --data DIR, or name another server with --server URL or TUTTI_SERVER";
+  if (why.code == ec::unauthorized)
+    next = "tutti login; see tutti help login";
+  if (why.code == ec::forbidden)
+    next = "tutti whoami";
   if (!next.empty())
     err << "Next: " << printable(next) << "\n";
   return exit_code_of_error(why.code);

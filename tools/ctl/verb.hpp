@@ -42,15 +42,23 @@ struct invocation {
   /// The user said which.
   bool form_named = false;
   look how;
+  /// Empty where no context applies.
+  std::string context_name{};
+  client::credentials login{};
+  /// By a flag or TUTTI_USER. Only such a name is sent beside a login.
+  bool user_named = false;
 
   std::ostream& out() const { return around.out; }
 
   std::ostream& err() const { return around.err; }
 
   server_link link() const {
-    return server_link{server, user, [to = &err()](const error& why) {
+    const auto logs_in = !login.token.empty() || !login.cert_file.empty();
+    return server_link{server, logs_in && !user_named ? "" : user,
+                       [to = &err()](const error& why) {
                          *to << "tutti: " << why.message << "; trying again\n";
-                       }};
+                       },
+                       login};
   }
 };
 

@@ -1,6 +1,8 @@
 #include "tools/ctl/verbs.hpp"
 
 #include "config/options/nearest.hpp"
+#include "tools/ctl/login/contexts.hpp"
+#include "tools/ctl/login/verbs.hpp"
 #include "tools/ctl/verbs/iterations.hpp"
 #include "tools/ctl/verbs/on_call.hpp"
 #include "tools/ctl/verbs/role.hpp"
@@ -467,7 +469,7 @@ std::string server_url(std::string url) {
     url.pop_back();
   if (constexpr std::string_view api = "/api/v3"; url.ends_with(api))
     url.resize(url.size() - api.size());
-  return url.find(":/") == std::string::npos ? "http://" + url : url;
+  return url.find(":/") == std::string::npos && !url.starts_with("unix:") ? "http://" + url : url;
 }
 
 invocation invocation_of(arguments given, surroundings& around) {
@@ -509,7 +511,11 @@ exit_code act(const verb& x, const std::vector<std::string>& texts, surroundings
   }
   if (auto ok = check(x, *given); !ok)
     return report_usage(around.err, x.name, ok.error().message);
+  if (x.name == "login" && !given->words.empty())
+    given->flags["server"] = given->words;
   auto call = invocation_of(std::move(*given), around);
+  if (auto ok = apply_context(call, x.name == "login" || x.name == "context"); !ok)
+    return report_usage(around.err, x.name, ok.error().message);
   if (auto ok = client::http_client::to(call.server); !ok)
     return report_usage(around.err, x.name, ok.error().message);
   return names_iterations(x, call.given) ? act_on_iterations(x, call) : x.act(call);
@@ -520,7 +526,8 @@ exit_code act(const verb& x, const std::vector<std::string>& texts, surroundings
 const std::vector<verb>& verb_table() {
   static const std::vector<verb> table = [] {
     auto all = running_verbs();
-    for (const auto& part : {looking_verbs(), on_call_verbs(), acting_verbs(), role_verbs()})
+    for (const auto& part :
+         {looking_verbs(), on_call_verbs(), acting_verbs(), login_verbs(), role_verbs()})
       all.insert(all.end(), part.begin(), part.end());
     all.insert(all.end(), {errors_entry(), backfill_entry()});
     all.insert(all.end(), {secret_entry(), step_token_entry(), audit_entry()});
@@ -534,6 +541,7 @@ const std::vector<verb>& verb_table() {
 const std::vector<flag>& common_flags() {
   static const std::vector<flag> flags{
     {"server", 's', "URL", "the server; else TUTTI_SERVER, else http://127.0.0.1:8080"},
+    {"context", 0, "NAME", "a server and login of 'tutti login'; else the current one"},
     {"output", 'o', "FORM", "text or json; else text on a terminal, json elsewhere"},
     {"user", 'u', "NAME", "who asks; else TUTTI_USER, else USER"},
     {"help", 'h', "", "print the help of the verb"},

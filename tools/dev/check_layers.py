@@ -30,7 +30,7 @@ MAY_USE = {
     "actors/audit": ["runtime", "actors/access", "actors/auth", "actors/http", "actors/routes"],
     "actors/secrets": ["runtime", "config/options", "actors/auth", "actors/cluster", "actors/http",
                        "actors/records", "actors/routes"],
-    "actors/auth": ["runtime", "config/options", "actors/access", "actors/http", "actors/records",
+    "actors/auth": ["runtime", "actors/client", "config/options", "actors/access", "actors/http", "actors/records",
                     "actors/remote"],
     "actors/net": ["runtime/base"],
     "actors/client": ["runtime/base", "actors/net"],

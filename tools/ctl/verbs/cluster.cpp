@@ -133,6 +133,7 @@ exit_code make_token(const invocation& call, bool whole_command) {
           + " tuttid --data DIR --http HOST:8080 --listen HOST:PORT --join " + one_line(place)
           + "\n\nIt is good for " + duration_text(number_of(*answer, "valid_s") * second_ms)
           + ". Then: tutti cluster status\n"
+            "Add the options of login and TLS that the other nodes have.\n"
             "The variable keeps the token out of 'ps', unlike the option --token "
           + token + "\n");
   return exit_code::ok;
