@@ -37,6 +37,16 @@ status check_env(const job_spec& spec) {
     if (name.empty() || name.find('=') != std::string::npos || has_nul(name) || has_nul(value))
       return refusal(spec, "environment name '" + name
                              + "' must not be empty or hold '=', and no part may hold NUL");
+  const auto is_name = [](const std::string& x) {
+    return !x.empty() && !has_nul(x) && x.find_first_of("=/") == std::string::npos;
+  };
+  for (const auto& [name, value] : spec.secrets.variables)
+    if (!is_name(name) || has_nul(value))
+      return refusal(spec, "secret variable '" + name + "' must have a plain name and hold no NUL");
+  for (const auto& file : spec.secrets.files)
+    if (!is_name(file.first))
+      return refusal(spec,
+                     "secret file '" + file.first + "' must have a name without '=', '/' and NUL");
   return unit{};
 }
 
@@ -47,9 +57,19 @@ std::string working_dir_of(const job_spec& spec, const std::string& folder) {
 std::vector<std::string> environment(const job_spec& spec, const runner_options& options,
                                      const std::string& folder) {
   std::map<std::string, std::string, std::less<>> all{{"HOME", working_dir_of(spec, folder)}};
-  for (const auto* layer : {&options.base_env, &spec.env})
-    for (const auto& [name, value] : *layer)
-      all[name] = value;
+  for (const auto& [name, value] : options.base_env)
+    all[name] = value;
+  if (const auto& plan = spec.sandbox) {
+    if (!plan->home.empty())
+      all["HOME"] = plan->home;
+    if (!plan->user.empty())
+      all["USER"] = all["LOGNAME"] = plan->user;
+    // An image knows where its programs are.
+    if (!plan->image.empty())
+      all.erase("PATH");
+  }
+  for (const auto& [name, value] : spec.env)
+    all[name] = value;
   all["MAESTRO_OUTPUT_START"] = output_start_token;
   all["MAESTRO_OUTPUT_END"] = output_end_token;
   all["TUTTI_OUTPUT"] = folder + "/" + file_name::output;
@@ -152,7 +172,7 @@ status write_job(const job_spec& spec, const runner_options& options, const run_
   if (!spec.script.empty())
     if (auto written = put(file_name::script, script_text(spec)); !written)
       return written;
-  const auto path = options.runs_dir + "/" + spec.step_uuid;
+  const auto path = spec.sandbox ? sandbox_folder : options.runs_dir + "/" + spec.step_uuid;
   return put(file_name::spec, encode(step_order{.step_uuid = spec.step_uuid,
                                                 .argv = command_line(spec, path),
                                                 .env = environment(spec, options, path),
@@ -161,7 +181,9 @@ status write_job(const job_spec& spec, const runner_options& options, const run_
                                                 .limits = spec.limits,
                                                 .time = now_ms(),
                                                 .boot_id = options.boot_id,
-                                                .reused_folder = use == folder_use::reused}));
+                                                .reused_folder = use == folder_use::reused,
+                                                .sandbox = spec.sandbox,
+                                                .has_secrets = !spec.secrets.empty()}));
 }
 
 result<bool> is_unstarted(const run_folder& folder, const std::string& step_uuid,

@@ -59,8 +59,8 @@ result<run_folder> ended_folder(const runner_options& options, const std::string
 /// Removes what only a job that runs has a use for, as far as that is possible.
 status remove_working_files(const std::string& folder) {
   status out = unit{};
-  for (const auto* name :
-       {file_name::spec, file_name::params, file_name::script, file_name::ctl, file_name::work})
+  for (const auto* name : {file_name::spec, file_name::params, file_name::script, file_name::ctl,
+                           file_name::work, file_name::tmp})
     if (auto removed = remove_tree(folder + "/" + name); !removed)
       out = removed;
   // The start mark is the former spec.json, with the environment of the job.

@@ -19,6 +19,16 @@ bool may_pass(int number) {
          || number == ETIMEDOUT;
 }
 
+/// O_NOFOLLOW looks only at the last part of a path. @pre `name` has at most two parts
+unique_fd open_without_links(int folder, const char* name) {
+  constexpr int flags = O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK;
+  const auto* slash = std::strchr(name, '/');
+  if (!slash)
+    return unique_fd{::openat(folder, name, flags)};
+  const unique_fd inner{::openat(folder, std::string{name, slash}.c_str(), flags | O_DIRECTORY)};
+  return unique_fd{inner ? ::openat(inner.get(), slash + 1, flags) : -1};
+}
+
 } // namespace
 
 error io_error(std::string what, int number) {
@@ -88,7 +98,7 @@ bool run_folder::lacks(const char* name) const {
 
 result<std::string> run_folder::read(const char* name, std::size_t max_bytes) const {
   const auto where = path_ + "/" + name;
-  unique_fd file{::openat(fd(), name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)};
+  const auto file = open_without_links(fd(), name);
   if (!file && errno == ENOENT)
     return error{ec::not_found, where + " does not exist", {}};
   if (!file)

@@ -27,6 +27,8 @@ inline constexpr char ctl[] = "ctl";
 inline constexpr char supervisor_log[] = "supervisor.log";
 /// Where the job works unless the spec says otherwise.
 inline constexpr char work[] = "work";
+/// What a job in a sandbox sees as /tmp.
+inline constexpr char tmp[] = "tmp";
 /// Where the job leaves its outputs.
 inline constexpr char out[] = "out";
 inline constexpr char output[] = "out/output.json";

@@ -2,6 +2,7 @@
 
 #include "actors/worker/ended_runs.hpp"
 #include "actors/worker/job_order.hpp"
+#include "actors/worker/job_traces.hpp"
 #include "actors/worker/outputs.hpp"
 #include "actors/worker/process_tree.hpp"
 #include "actors/worker/supervisor_process.hpp"
@@ -277,6 +278,11 @@ status runner_loop::begin(job& one, const job_spec& spec) {
   auto started = supervisors_.assign(path_of(one.step_uuid));
   if (!started)
     return started.error();
+  if (auto sent = spec.secrets.empty() ? unit{} : send_secrets(started->link, spec.secrets);
+      !sent) {
+    supervisors_.expect_exit(started->pid);
+    return sent;
+  }
   one.supervisor = started->pid;
   adopt_link(one, std::move(started->link));
   return unit{};
@@ -473,6 +479,9 @@ result<job_report> runner_loop::deduce(const job& one, const run_folder& folder)
   const bool same_boot = !mark || mark->boot_id == options_.boot_id;
   if (same_boot && !kill_marked(environment_mark(folder), stray_rounds))
     report.result.message += "; some of its processes could not be killed";
+  if (auto order = text ? decode_order(*text) : text.error();
+      order && order->step_uuid == one.step_uuid)
+    remove_traces(*order);
   return report;
 }
 

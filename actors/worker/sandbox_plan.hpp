@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -8,6 +9,10 @@ namespace tutti::worker {
 
 /// Where a job in a sandbox or container sees its own files.
 inline constexpr char sandbox_folder[] = "/step";
+
+/// What every sandbox sees of the host. Those that are links are links in it, too.
+inline constexpr std::array system_folders{"/usr",   "/bin", "/sbin", "/lib", "/lib32",
+                                           "/lib64", "/etc", "/opt",  "/sys"};
 
 /// A file or folder of the host that a job sees.
 struct sandbox_mount {

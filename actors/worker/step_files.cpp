@@ -105,7 +105,90 @@ json::array array_of(const std::vector<std::string>& all) {
   return array;
 }
 
+template <class Take>
+void for_objects_of(const json::object& from, const char* name, const Take& take) {
+  if (const auto* value = from.if_contains(name); value && value->is_array())
+    for (const auto& one : value->get_array())
+      if (one.is_object())
+        take(one.get_object());
+}
+
+json::object encode_plan(const sandbox_plan& plan) {
+  json::array groups;
+  for (const auto gid : plan.groups)
+    groups.push_back(json::object{{"gid", gid}});
+  json::array mounts;
+  for (const auto& x : plan.mounts)
+    mounts.push_back(
+      json::object{{"source", x.source}, {"target", x.target}, {"writable", x.writable}});
+  json::array limits;
+  for (const auto& x : plan.limits)
+    limits.push_back(json::object{
+      {"controller", x.controller}, {"value", x.value}, {"parent", x.parent}, {"v2", x.v2}});
+  return {{"uid", plan.uid},
+          {"gid", plan.gid},
+          {"groups", std::move(groups)},
+          {"network", plan.network},
+          {"mounts", std::move(mounts)},
+          {"hidden", array_of(plan.hidden)},
+          {"limits", std::move(limits)},
+          {"image", plan.image},
+          {"podman", plan.podman},
+          {"podman_env", array_of(plan.podman_env)}};
+}
+
+sandbox_plan decode_plan(const json::object& from) {
+  sandbox_plan plan{.uid = int_of(from, "uid", -1),
+                    .gid = int_of(from, "gid", -1),
+                    .network = flag_of(from, "network"),
+                    .hidden = texts_of(from, "hidden"),
+                    .image = text_of(from, "image"),
+                    .podman = text_of(from, "podman"),
+                    .podman_env = texts_of(from, "podman_env")};
+  for_objects_of(from, "groups",
+                 [&](const auto& x) { plan.groups.push_back(int_of(x, "gid", -1)); });
+  for_objects_of(from, "mounts", [&](const auto& x) {
+    plan.mounts.push_back({text_of(x, "source"), text_of(x, "target"), flag_of(x, "writable")});
+  });
+  for_objects_of(from, "limits", [&](const auto& x) {
+    plan.limits.push_back(
+      {text_of(x, "controller"), int_of(x, "value", 0), text_of(x, "parent"), flag_of(x, "v2")});
+  });
+  return plan;
+}
+
 } // namespace
+
+std::string secret_folder(const step_order& order) {
+  return order.sandbox ? std::string{sandbox_folder} + "/secrets"
+                       : "/dev/shm/tutti-" + order.step_uuid;
+}
+
+std::string encode(const job_secrets& secrets) {
+  const auto named = [](const auto& pairs) {
+    json::array all;
+    for (const auto& [name, value] : pairs)
+      all.push_back(json::object{{"name", name}, {"value", value}});
+    return all;
+  };
+  return json::serialize(json::object{{"variables", named(secrets.variables)},
+                                      {"files", named(secrets.files)},
+                                      {"masked", array_of(secrets.masked)}});
+}
+
+result<job_secrets> decode_secrets(std::string_view text) {
+  const auto object = parse_object("the message with the job's secrets", text);
+  if (!object)
+    return object.error();
+  const auto named = [&](const char* member) {
+    std::vector<std::pair<std::string, std::string>> all;
+    for_objects_of(*object, member, [&](const auto& x) {
+      all.emplace_back(text_of(x, "name"), text_of(x, "value"));
+    });
+    return all;
+  };
+  return job_secrets{named("variables"), named("files"), texts_of(*object, "masked")};
+}
 
 std::string_view to_string(job_result::outcome how) {
   switch (how) {
@@ -135,6 +218,10 @@ std::string encode(const step_order& order) {
   object["time"] = order.time;
   object["boot_id"] = order.boot_id;
   object["reused_folder"] = order.reused_folder;
+  if (order.sandbox)
+    object["sandbox"] = encode_plan(*order.sandbox);
+  if (order.has_secrets)
+    object["has_secrets"] = true;
   return json::serialize(object);
 }
 
@@ -151,6 +238,9 @@ result<step_order> decode_order(std::string_view text) {
   order.time = int_of(*object, "time", 0);
   order.boot_id = text_of(*object, "boot_id");
   order.reused_folder = flag_of(*object, "reused_folder");
+  order.has_secrets = flag_of(*object, "has_secrets");
+  if (const auto* plan = object->if_contains("sandbox"); plan && plan->is_object())
+    order.sandbox = decode_plan(plan->get_object());
   if (const auto* limits = object->if_contains("limits"); limits && limits->is_object())
     for (const auto& field : limit_fields)
       order.limits.*field.member = int_of(limits->get_object(), field.name,

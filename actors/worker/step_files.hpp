@@ -25,7 +25,17 @@ struct step_order {
   std::string boot_id{};
   /// The folder has served another attempt, so only its new name has yet to reach the disk.
   bool reused_folder = false;
+  std::optional<sandbox_plan> sandbox{};
+  /// The job must not start before its `job_secrets` have come over the link.
+  bool has_secrets = false;
 };
+
+/// Where the job finds its secret files. It is in memory.
+std::string secret_folder(const step_order& order);
+
+/// `tutti-step --probe FD` tries the order in that file, and appends `probe_passed` or the reason.
+inline constexpr char probe_flag[] = "--probe";
+inline constexpr char probe_passed[] = "ok";
 
 /// started.json: written before the job starts.
 struct start_mark {
@@ -66,10 +76,12 @@ bool was_quick(const job_result& ended);
 std::string encode(const step_order& order);
 std::string encode(const start_mark& mark);
 std::string encode(const job_report& report);
+std::string encode(const job_secrets& secrets);
 
 result<step_order> decode_order(std::string_view text);
 result<start_mark> decode_mark(std::string_view text);
 result<job_report> decode_report(std::string_view text);
+result<job_secrets> decode_secrets(std::string_view text);
 
 std::string_view to_string(job_result::outcome how);
 

@@ -1,15 +1,20 @@
 #include "actors/worker/supervisor_process.hpp"
 
+#include "actors/worker/kernel_files.hpp"
+
 #include <boost/json/serialize.hpp>
 
 #include <fcntl.h>
 #include <spawn.h>
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <sys/wait.h>
 
+#include <array>
 #include <cerrno>
 #include <csignal>
 #include <cstdio>
+#include <cstring>
 
 namespace tutti::worker {
 
@@ -97,6 +102,49 @@ bool send_line(const unique_fd& link, const boost::json::object& message) {
   const auto line = boost::json::serialize(message) + "\n";
   return ::send(link.get(), line.data(), line.size(), MSG_DONTWAIT | MSG_NOSIGNAL)
          == std::ssize(line);
+}
+
+status send_secrets(const unique_fd& link, const job_secrets& secrets) {
+  const auto file = make_memory_file(encode(secrets));
+  if (!file)
+    return file.error();
+  std::string line = "{\"op\":\"secrets\"}\n";
+  iovec bytes{line.data(), line.size()};
+  alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof(int))> control{};
+  msghdr message{nullptr, 0, &bytes, 1, control.data(), control.size(), 0};
+  auto* header = CMSG_FIRSTHDR(&message);
+  header->cmsg_len = CMSG_LEN(sizeof(int));
+  header->cmsg_level = SOL_SOCKET;
+  header->cmsg_type = SCM_RIGHTS;
+  const auto fd = file->get();
+  std::memcpy(CMSG_DATA(header), &fd, sizeof fd);
+  if (::sendmsg(link.get(), &message, MSG_DONTWAIT | MSG_NOSIGNAL) != std::ssize(line))
+    return io_error("cannot hand the secrets to the supervisor", errno);
+  return unit{};
+}
+
+status probe_order(const std::string& step_binary, const step_order& order) {
+  const auto question = encode(order);
+  const auto file = make_memory_file(question);
+  if (!file)
+    return file.error();
+  spawn_plan plan;
+  plan.descriptors("/dev/null", file->get());
+  plan.own_session_and_signals();
+  std::string program = step_binary;
+  std::string flag = probe_flag;
+  std::string link = std::to_string(supervisor_link_fd);
+  char* const argv[] = {program.data(), flag.data(), link.data(), nullptr};
+  char* const no_env[] = {nullptr};
+  pid_t pid = -1;
+  if (const auto failure = plan.run(pid, program.c_str(), argv, no_env); failure != 0)
+    return io_error("cannot start " + step_binary, failure);
+  while (::waitpid(pid, nullptr, 0) < 0 && errno == EINTR) {
+  }
+  const auto answer = read_open_file(file->get()).erase(0, question.size());
+  if (answer == probe_passed)
+    return unit{};
+  return error{ec::io, answer.empty() ? step_binary + " has given no answer" : answer};
 }
 
 std::optional<unique_fd> connect_supervisor(const run_folder& folder) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/worker/run_folder.hpp"
+#include "actors/worker/step_files.hpp"
 
 #include <boost/json/object.hpp>
 
@@ -24,6 +25,13 @@ result<supervisor_process> start_supervisor(const std::string& step_binary,
 
 /// Sends a short message, which fits whole or not at all. Never waits.
 bool send_line(const unique_fd& link, const boost::json::object& message);
+
+/// Hands over a job's secrets as a file in memory, so that their size does not matter. Never waits.
+status send_secrets(const unique_fd& link, const job_secrets& secrets);
+
+/// Has `step_binary` try an order that needs no run folder, and waits for it. The error says what
+/// the machine does not allow.
+status probe_order(const std::string& step_binary, const step_order& order);
 
 /// Connects to the supervisor that listens in the folder, if there is one.
 std::optional<unique_fd> connect_supervisor(const run_folder& folder);

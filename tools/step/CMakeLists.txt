@@ -3,16 +3,27 @@
 add_executable(tutti-step
   main.cpp
   boost_json.cpp
+  container.cpp
   daemon_link.cpp
   job_start.cpp
+  sandbox.cpp
+  sandbox_init.cpp
+  sandbox_root.cpp
+  secret_files.cpp
   supervisor.cpp
   ${PROJECT_SOURCE_DIR}/actors/worker/attempt_files.cpp
+  ${PROJECT_SOURCE_DIR}/actors/worker/job_cgroups.cpp
+  ${PROJECT_SOURCE_DIR}/actors/worker/job_traces.cpp
+  ${PROJECT_SOURCE_DIR}/actors/worker/kernel_files.cpp
   ${PROJECT_SOURCE_DIR}/actors/worker/last_line.cpp
   ${PROJECT_SOURCE_DIR}/actors/worker/log_segments.cpp
   ${PROJECT_SOURCE_DIR}/actors/worker/output_scanner.cpp
   ${PROJECT_SOURCE_DIR}/actors/worker/process_tree.cpp
   ${PROJECT_SOURCE_DIR}/actors/worker/run_folder.cpp
-  ${PROJECT_SOURCE_DIR}/actors/worker/step_files.cpp)
+  ${PROJECT_SOURCE_DIR}/actors/worker/step_files.cpp
+  ${PROJECT_SOURCE_DIR}/actors/worker/tree_removal.cpp
+  ${PROJECT_SOURCE_DIR}/runtime/base/base64.cpp
+  ${PROJECT_SOURCE_DIR}/runtime/base/masker.cpp)
 target_link_libraries(tutti-step PRIVATE tutti_flags Boost::headers)
 set_target_properties(tutti-step PROPERTIES
   RUNTIME_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})

@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
+#include <array>
 #include <cerrno>
 #include <cstring>
 
@@ -42,6 +43,20 @@ void take_line(std::string_view line, daemon_words& said) {
     return;
   const auto* grace = value.get_object().if_contains("grace_ms");
   said.terminate = grace && grace->is_int64() ? grace->get_int64() : -1;
+}
+
+/// As `recv`; a descriptor that comes along goes to `file`.
+ssize_t receive_with_file(int socket, iovec bytes, unique_fd& file) {
+  alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof(int))> control{};
+  msghdr message{nullptr, 0, &bytes, 1, control.data(), control.size(), 0};
+  const auto n = ::recvmsg(socket, &message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
+  if (const auto* header = CMSG_FIRSTHDR(&message);
+      n > 0 && header && header->cmsg_type == SCM_RIGHTS) {
+    int fd = -1;
+    std::memcpy(&fd, CMSG_DATA(header), sizeof fd);
+    file.reset(fd);
+  }
+  return n;
 }
 
 } // namespace
@@ -78,7 +93,7 @@ daemon_words daemon_link::receive() {
   daemon_words said;
   char piece[4096];
   for (;;) {
-    const auto n = ::recv(peer_.get(), piece, sizeof piece, MSG_DONTWAIT);
+    const auto n = receive_with_file(peer_.get(), {piece, sizeof piece}, file_);
     if (n < 0 && errno == EINTR)
       continue;
     if (n < 0 && errno == EAGAIN)
@@ -98,6 +113,15 @@ daemon_words daemon_link::receive() {
     }
   }
   return said;
+}
+
+unique_fd daemon_link::await_file(daemon_words& said) {
+  constexpr int patience_ms = 10'000;
+  pollfd ready{peer_.get(), POLLIN, 0};
+  while (!file_ && connected() && ::poll(&ready, 1, patience_ms) != 0)
+    if (const auto more = receive(); more.terminate)
+      said.terminate = more.terminate;
+  return std::move(file_);
 }
 
 void daemon_link::send(std::string_view line) {

@@ -21,7 +21,8 @@ struct daemon_words {
 };
 
 /// The supervisor's end of the talk with the daemon: JSON lines both ways. At most one daemon
-/// is connected; a new one takes the place of the old one. Never waits, except in `flush`.
+/// is connected; a new one takes the place of the old one. Never waits, except in `flush` and
+/// `await_file`.
 class daemon_link {
 public:
   /// `inherited` is a connection the daemon handed over, or -1.
@@ -42,6 +43,10 @@ public:
   /// Takes in what the daemon sent; drops the connection if it ended or talks nonsense.
   daemon_words receive();
 
+  /// Waits for the file that comes with `{"op":"secrets"}`; none if the daemon is gone or silent. A
+  /// request to terminate that comes meanwhile is added to `said`.
+  worker::unique_fd await_file(daemon_words& said);
+
   /// Sends a line. One that does not fit at once is kept for `flush`.
   void send(std::string_view line);
 
@@ -56,6 +61,7 @@ private:
 
   worker::unique_fd listener_;
   worker::unique_fd peer_;
+  worker::unique_fd file_;
   std::string received_;
   std::string unsent_;
 };

@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <charconv>
 #include <csignal>
@@ -21,8 +22,9 @@ using worker::unique_fd;
 
 namespace {
 
-/// In the child only, which has its own descriptors.
-constexpr int failure_fd = 3;
+constexpr int passed_max = 8;
+/// In the child only, which has its own descriptors. It is above all that the child is to keep.
+constexpr int failure_fd = 31;
 
 struct pipe_ends {
   unique_fd read;
@@ -97,15 +99,8 @@ void unblock_signals() {
   ::sigprocmask(SIG_SETMASK, &none, nullptr);
 }
 
-/// The pipes were made in this order, so only the first of them can have the number `failure_fd`.
-void arrange_descriptors(int out, int err, int failure) {
-  if (::dup2(out, STDOUT_FILENO) < 0 || ::dup2(err, STDERR_FILENO) < 0
-      || ::dup3(failure, failure_fd, O_CLOEXEC) < 0)
-    ::_exit(127);
-}
-
 [[noreturn]] void become_job(const worker::step_order& order, char* const* argv, char** env,
-                             pid_t parent) {
+                             pid_t parent, const start_hook& prepare) {
   ::setsid();
   if (::prctl(PR_SET_PDEATHSIG, SIGKILL) != 0)
     fail("cannot bind the job to its supervisor");
@@ -114,6 +109,8 @@ void arrange_descriptors(int out, int err, int failure) {
     ::_exit(127);
   ::umask(static_cast<mode_t>(order.limits.umask));
   raise_oom_score();
+  if (const auto* failed = prepare())
+    fail(failed);
   if (::chdir(order.working_dir.c_str()) != 0)
     fail("cannot enter the working directory");
   const rlimit no_core{0, 0};
@@ -157,25 +154,42 @@ std::string await_exec(int fd) {
 } // namespace
 
 result<running_job> start_job(const worker::step_order& order) {
-  auto out = make_pipe();
-  auto err = make_pipe();
+  return start_with_pipes([&](int out, int err) {
+    return start_program(order, [&] {
+      return ::dup2(out, STDOUT_FILENO) < 0 || ::dup2(err, STDERR_FILENO) < 0
+               ? "cannot connect the job's pipes"
+               : nullptr;
+    });
+  });
+}
+
+bool pass_descriptors(const std::vector<int>& fds) {
+  // By way of higher numbers, so that none is overwritten before its turn.
+  std::array<int, passed_max> moved{};
+  for (std::size_t i = 0; i < fds.size(); ++i)
+    moved.at(i) = ::fcntl(fds[i], F_DUPFD_CLOEXEC, passed_max + 1);
+  for (std::size_t i = 0; i < fds.size(); ++i)
+    if (::dup2(moved.at(i), static_cast<int>(i) + 1) < 0)
+      return false;
+  return true;
+}
+
+result<pid_t> start_program(const worker::step_order& order, const start_hook& prepare) {
   auto failure = make_pipe();
-  for (const auto* made : {&out, &err, &failure})
-    if (!*made)
-      return made->error();
+  if (!failure)
+    return failure.error();
   const auto argv = pointers(order.argv);
   auto env = pointers(order.env);
   const auto self = ::getpid();
   auto* const own_env = ::environ;
   const auto pid = spawn([&] {
-    arrange_descriptors(out->write.get(), err->write.get(), failure->write.get());
-    become_job(order, argv.data(), env.data(), self);
+    if (::dup3(failure->write.get(), failure_fd, O_CLOEXEC) < 0)
+      ::_exit(127);
+    become_job(order, argv.data(), env.data(), self, prepare);
   });
   ::environ = own_env;
   if (pid < 0)
     return io_error("cannot fork", errno);
-  out->write.reset();
-  err->write.reset();
   failure->write.reset();
   if (auto text = await_exec(failure->read.get()); !text.empty()) {
     ::waitpid(pid, nullptr, 0);
@@ -184,9 +198,21 @@ result<running_job> start_job(const worker::step_order& order) {
                    + order.working_dir + ")",
                  {}};
   }
+  return pid;
+}
+
+result<running_job> start_with_pipes(const std::function<result<pid_t>(int out, int err)>& start) {
+  auto out = make_pipe();
+  auto err = make_pipe();
+  for (const auto* made : {&out, &err})
+    if (!*made)
+      return made->error();
+  const auto pid = start(out->write.get(), err->write.get());
+  if (!pid)
+    return pid.error();
   ::fcntl(out->read.get(), F_SETFL, O_NONBLOCK);
   ::fcntl(err->read.get(), F_SETFL, O_NONBLOCK);
-  return running_job{pid, std::move(out->read), std::move(err->read)};
+  return running_job{*pid, std::move(out->read), std::move(err->read)};
 }
 
 } // namespace tutti::step

@@ -2,7 +2,12 @@
 //
 // Supervises the job of the run folder, and then those that the daemon names, one at a time.
 // Started by the daemon; outlives it while it has a job.
+//
+// With --probe it tries out a sandbox, and with --container-init it is process 1 of a container.
 
+#include "actors/worker/kernel_files.hpp"
+#include "tools/step/container.hpp"
+#include "tools/step/sandbox.hpp"
 #include "tools/step/supervisor.hpp"
 
 #include <fcntl.h>
@@ -61,7 +66,17 @@ unique_fd open_signals() {
   return unique_fd{::signalfd(-1, &watched, SFD_CLOEXEC | SFD_NONBLOCK)};
 }
 
-result<step::supervisor::ending> supervise(const step::daemon_words& said, step::daemon_link& link,
+result<job_secrets> take_secrets(const step_order& order, step::daemon_words& said,
+                                 step::daemon_link& link) {
+  if (!order.has_secrets)
+    return job_secrets{};
+  const auto file = link.await_file(said);
+  if (!file)
+    return error{ec::unavailable, "its secrets have not come from the daemon", {}};
+  return decode_secrets(read_open_file(file.get()));
+}
+
+result<step::supervisor::ending> supervise(step::daemon_words& said, step::daemon_link& link,
                                            int signals) {
   const auto folder = run_folder::open(said.folder);
   if (!folder)
@@ -72,12 +87,16 @@ result<step::supervisor::ending> supervise(const step::daemon_words& said, step:
   if (!lock)
     return lock.error();
   auto order = take_order(*folder);
-  if (order)
-    return step::supervisor{*folder, std::move(*lock), std::move(*order), link, signals}.run(said);
+  auto secrets = order ? take_secrets(*order, said, link) : order.error();
+  if (secrets)
+    return step::supervisor{*folder, std::move(*lock), std::move(*order), std::move(*secrets),
+                            link,    signals}
+      .run(said);
   // Standard error leads to the folder of the first job only.
-  if (order.error().code != ec::conflict)
-    (void)folder->write(file_name::supervisor_log, order.error().message, run_folder::durable::no);
-  return order.error();
+  if (secrets.error().code != ec::conflict)
+    (void)folder->write(file_name::supervisor_log, secrets.error().message,
+                        run_folder::durable::no);
+  return secrets.error();
 }
 
 /// Names no folder if the daemon is gone or this process is told to stop.
@@ -94,6 +113,12 @@ step::daemon_words await_job(step::daemon_link& link, int signals) {
   return {};
 }
 
+int answer_probe(int file) {
+  const auto order = decode_order(read_open_file(file));
+  const auto tried = order ? step::probe(*order) : order.error();
+  return write_all(file, tried ? probe_passed : tried.error().message) ? 0 : 1;
+}
+
 int complain(const error& why) {
   std::fprintf(stderr, "tutti-step: %s\n", why.message.c_str());
   return 1;
@@ -107,6 +132,10 @@ int main(int argc, char** argv) {
     return 2;
   }
   ::umask(077);
+  if (argc == 3 && std::strcmp(argv[1], probe_flag) == 0)
+    return answer_probe(parse_descriptor(argv[2]));
+  if (argc == 3 && std::strcmp(argv[1], step::container_init_flag) == 0)
+    step::run_container_init(parse_descriptor(argv[2]));
   step::daemon_link link{argc == 3 ? parse_descriptor(argv[2]) : -1};
   const auto signals = open_signals();
   if (!signals || ::prctl(PR_SET_CHILD_SUBREAPER, 1) != 0)

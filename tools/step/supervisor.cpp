@@ -1,6 +1,11 @@
 #include "tools/step/supervisor.hpp"
 
+#include "actors/worker/job_cgroups.hpp"
+#include "actors/worker/job_traces.hpp"
 #include "actors/worker/process_tree.hpp"
+#include "tools/step/sandbox.hpp"
+#include "tools/step/sandbox_init.hpp"
+#include "tools/step/secret_files.hpp"
 
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
@@ -8,6 +13,7 @@
 #include <poll.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 
 #include <algorithm>
@@ -29,6 +35,8 @@ namespace {
 /// A killed process that is still there after this waits for a broken disk or worse.
 constexpr auto kill_patience = 30s;
 constexpr auto kill_interval = 20ms;
+/// For podman to remove a container whose processes are gone.
+constexpr auto container_patience = 10s;
 constexpr std::int64_t result_writes_min = 60;
 constexpr std::size_t read_bytes = 64 << 10;
 constexpr auto start_report_delay = 20ms;
@@ -40,13 +48,26 @@ std::int64_t to_us(const timeval& time) {
   return std::int64_t{time.tv_sec} * 1'000'000 + time.tv_usec;
 }
 
+template <class Hear>
+void log_piece(std::string_view piece, worker::segment_writer& into, Hear& hear) {
+  if (piece.empty())
+    return;
+  into.mark_time(now_ms());
+  into.append(piece);
+  hear.feed(piece);
+}
+
 } // namespace
 
 supervisor::supervisor(const worker::run_folder& folder, worker::unique_fd lock,
-                       worker::step_order order, daemon_link& link, int signals)
+                       worker::step_order order, worker::job_secrets secrets, daemon_link& link,
+                       int signals)
   : folder_(folder),
     lock_(std::move(lock)),
     order_(std::move(order)),
+    secrets_(std::move(secrets)),
+    out_mask_(secrets_.masked),
+    err_mask_(out_mask_),
     link_(link),
     signals_(signals),
     out_log_(folder.fd(), "stdout", order_.limits.segment_bytes, order_.limits.log_max_bytes),
@@ -87,7 +108,10 @@ status supervisor::start() {
   if (auto marked = mark_start(); !marked)
     return marked;
   result_.start_time = now_ms();
-  auto job = start_job(order_);
+  add_secret_variables(order_, secrets_);
+  if (auto written = order_.sandbox ? unit{} : write_secret_files(order_, secrets_); !written)
+    return written;
+  auto job = order_.sandbox ? start_sandboxed_job(order_, secrets_) : start_job(order_);
   if (!job)
     return job.error();
   job_ = std::move(*job);
@@ -101,8 +125,8 @@ void supervisor::refuse(const std::string& why) {
 }
 
 template <class Hear>
-void supervisor::read_log(worker::unique_fd& from, worker::segment_writer& into, Hear& hear,
-                          int rounds) {
+void supervisor::read_log(worker::unique_fd& from, masker& mask, worker::segment_writer& into,
+                          Hear& hear, int rounds) {
   char bytes[read_bytes];
   for (int round = 0; from && round < rounds; ++round) {
     const auto n = ::read(from.get(), bytes, sizeof bytes);
@@ -115,9 +139,10 @@ void supervisor::read_log(worker::unique_fd& from, worker::segment_writer& into,
       break;
     }
     const std::string_view piece{bytes, static_cast<std::size_t>(n)};
-    into.mark_time(now_ms());
-    into.append(piece);
-    hear.feed(piece);
+    if (mask.empty())
+      log_piece(piece, into, hear);
+    else
+      log_piece(mask.feed(piece), into, hear);
   }
 }
 
@@ -132,9 +157,9 @@ void supervisor::wait_for_something() {
   if (::poll(ready.data(), ready.size(), wait_ms()) <= 0)
     return;
   if (ready[3].revents)
-    read_log(job_.out, out_log_, scanner_, 4);
+    read_log(job_.out, out_mask_, out_log_, scanner_, 4);
   if (ready[4].revents)
-    read_log(job_.err, err_log_, err_end_, 4);
+    read_log(job_.err, err_mask_, err_log_, err_end_, 4);
   if (ready[1].revents && link_.accept_daemon())
     report_start();
   else if (ready[2].revents)
@@ -188,12 +213,15 @@ void supervisor::reap() {
     ::wait4(info.si_pid, &how, 0, &used);
     cpu_us_ += to_us(used.ru_utime) + to_us(used.ru_stime);
     result_.max_rss_bytes = std::max(result_.max_rss_bytes, std::int64_t{used.ru_maxrss} * 1024);
-    if (info.si_pid != job_.pid)
-      continue;
-    result_.how = WIFSIGNALED(how) ? job_result::outcome::signalled : job_result::outcome::exited;
-    result_.exit_code = WIFEXITED(how) ? WEXITSTATUS(how) : 0;
-    result_.signal = WIFSIGNALED(how) ? WTERMSIG(how) : 0;
+    if (info.si_pid == job_.pid)
+      take_wait_status(how);
   }
+}
+
+void supervisor::take_wait_status(int how) {
+  result_.how = WIFSIGNALED(how) ? job_result::outcome::signalled : job_result::outcome::exited;
+  result_.exit_code = WIFEXITED(how) ? WEXITSTATUS(how) : 0;
+  result_.signal = WIFSIGNALED(how) ? WTERMSIG(how) : 0;
 }
 
 void supervisor::on_first_process_ended() {
@@ -256,6 +284,8 @@ void supervisor::terminate(std::int64_t grace_ms, const std::string& why) {
     return;
   result_.terminated = true;
   result_.message = why;
+  if (job_.channel)
+    return ask_init_to_terminate(job_.channel.get());
   // Strays first: they are found through their parents, which may be gone a moment after they
   // were told.
   worker::signal_descendants(SIGTERM, job_.pid);
@@ -268,7 +298,11 @@ void supervisor::kill_all() {
   const auto now = clock::now();
   if (!killing_since_)
     killing_since_ = now;
-  worker::signal_descendants(SIGKILL);
+  if (job_.channel)
+    ::shutdown(job_.channel.get(), SHUT_WR);
+  if (!order_.sandbox || order_.sandbox->image.empty()
+      || now - *killing_since_ >= container_patience)
+    worker::signal_descendants(SIGKILL);
   reap();
   if (nothing_left_ || now - *killing_since_ < kill_patience)
     return;
@@ -293,11 +327,17 @@ void supervisor::complete_result() {
   // All writers are gone, so what is in the pipes is all there will be. The bound is for a
   // stranger who got hold of a pipe.
   constexpr int rounds_max = 256;
-  read_log(job_.out, out_log_, scanner_, rounds_max);
-  read_log(job_.err, err_log_, err_end_, rounds_max);
+  read_log(job_.out, out_mask_, out_log_, scanner_, rounds_max);
+  read_log(job_.err, err_mask_, err_log_, err_end_, rounds_max);
+  log_piece(out_mask_.finish(), out_log_, scanner_);
+  log_piece(err_mask_.finish(), err_log_, err_end_);
+  if (order_.sandbox)
+    take_init_report();
   const bool failed = result_.exit_code != 0 || result_.signal != 0;
   if (failed && !result_.terminated && result_.message.empty())
     result_.message = err_end_.text();
+  if (order_.sandbox && !result_.terminated)
+    worker::job_cgroups{order_.sandbox->limits, order_.step_uuid}.explain(result_);
   result_.cpu_ms = cpu_us_ / 1000;
   result_.stdout_bytes = out_log_.size();
   result_.stdout_dropped = out_log_.dropped();
@@ -310,6 +350,18 @@ void supervisor::complete_result() {
     result_.how = job_result::outcome::lost;
 }
 
+void supervisor::take_init_report() {
+  const auto told = read_init_report(job_.channel.get());
+  if (!told.failure.empty())
+    refuse(told.failure);
+  else if (!told.started && !result_.terminated)
+    refuse(
+      (order_.sandbox->image.empty() ? "cannot make the sandbox: " : "cannot start the container: ")
+      + err_end_.text());
+  else
+    take_wait_status(told.wait_status.value_or(W_EXITCODE(0, SIGKILL)));
+}
+
 /// The outputs are part of the report, so a power cut cannot leave a success without them.
 std::string supervisor::report() const {
   worker::job_report whole{.result = result_,
@@ -318,13 +370,14 @@ std::string supervisor::report() const {
                            .output_max_chars = order_.limits.output_max_chars,
                            .step_uuid = order_.step_uuid};
   if (auto text = folder_.read(worker::file_name::output, whole.output_max_bytes()))
-    whole.file_text = std::move(*text);
+    whole.file_text = out_mask_.empty() ? std::move(*text) : out_mask_.mask(*text);
   else if (text.error().code == ec::not_found)
     whole.file_text.emplace();
   return encode(whole);
 }
 
 supervisor::ending supervisor::deliver() {
+  worker::remove_traces(order_);
   const auto text = report();
   // A listening daemon commits the end at once. A power cut before that loses one quick job.
   const auto how = link_.connected() && was_quick(result_) && !spent_ ? durable::no : durable::yes;

@@ -5,6 +5,7 @@
 #include "actors/worker/output_scanner.hpp"
 #include "actors/worker/run_folder.hpp"
 #include "actors/worker/step_files.hpp"
+#include "runtime/base/masker.hpp"
 #include "tools/step/daemon_link.hpp"
 #include "tools/step/job_start.hpp"
 
@@ -29,7 +30,7 @@ public:
 
   /// `lock` is that of the folder; `signals` is a signalfd for SIGCHLD, SIGTERM and SIGINT.
   supervisor(const worker::run_folder& folder, worker::unique_fd lock, worker::step_order order,
-             daemon_link& link, int signals);
+             worker::job_secrets secrets, daemon_link& link, int signals);
 
   /// Returns when nothing of the job runs. `said` came together with the order to run it.
   ending run(const daemon_words& said);
@@ -48,8 +49,10 @@ private:
   void take_signals();
   void reap();
   void on_first_process_ended();
+  void take_wait_status(int how);
   template <class Hear>
-  void read_log(worker::unique_fd& from, worker::segment_writer& into, Hear& hear, int rounds);
+  void read_log(worker::unique_fd& from, masker& mask, worker::segment_writer& into, Hear& hear,
+                int rounds);
   void obey(const daemon_words& said);
   void stay_reachable();
   void watch_deadlines();
@@ -59,12 +62,16 @@ private:
 
   // -- at the end -----------------------------------------------------------------------
   void complete_result();
+  void take_init_report();
   std::string report() const;
   ending deliver();
 
   const worker::run_folder& folder_;
   worker::unique_fd lock_;
   worker::step_order order_;
+  worker::job_secrets secrets_;
+  masker out_mask_;
+  masker err_mask_;
   daemon_link& link_;
   int signals_;
   running_job job_;

@@ -1,0 +1,117 @@
+#include "actors/worker/job_cgroups.hpp"
+
+#include "actors/worker/kernel_files.hpp"
+#include "actors/worker/run_folder.hpp"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <cerrno>
+#include <charconv>
+#include <csignal>
+#include <set>
+
+namespace tutti::worker {
+
+namespace {
+
+constexpr std::int64_t cgroup_mb = 1 << 20;
+
+/// The number behind `key`; 0 if there is none.
+std::int64_t cgroup_counter(const std::string& path, const std::string& key = {}) {
+  const auto text = "\n" + read_kernel_file(path);
+  std::int64_t number = 0;
+  if (const auto at = text.find("\n" + key); at != std::string::npos)
+    std::from_chars(text.data() + at + 1 + key.size(), text.data() + text.size(), number);
+  return number;
+}
+
+status enable_controller(const cgroup_limit& limit) {
+  const auto enable = [&](const std::string& group) {
+    return write_kernel_file(group + "/cgroup.subtree_control", "+" + limit.controller);
+  };
+  if (enable(limit.parent))
+    return unit{};
+  // The last write tells whether these two have worked.
+  ::mkdir(limit.parent.c_str(), 0755);
+  (void)enable(limit.parent + "/..");
+  return enable(limit.parent);
+}
+
+status limit_memory(const cgroup_limit& limit, const std::string& group) {
+  const auto bytes = std::to_string(limit.value * cgroup_mb);
+  auto done = write_kernel_file(group + (limit.v2 ? "memory.max" : "memory.limit_in_bytes"), bytes);
+  // A kernel that does not count swap has no such file.
+  (void)write_kernel_file(group + (limit.v2 ? "memory.swap.max" : "memory.memsw.limit_in_bytes"),
+                          limit.v2 ? "0" : bytes);
+  return done && limit.v2 ? write_kernel_file(group + "memory.oom.group", "1") : done;
+}
+
+status set_cgroup_limit(const cgroup_limit& limit, const std::string& group) {
+  if (limit.controller == "memory")
+    return limit_memory(limit, group);
+  if (limit.controller == "pids")
+    return write_kernel_file(group + "pids.max", std::to_string(limit.value));
+  // Microseconds of each period, which is 100 ms in a new group.
+  return write_kernel_file(group + (limit.v2 ? "cpu.max" : "cpu.cfs_quota_us"),
+                           std::to_string(limit.value * 100));
+}
+
+void explain_memory(const cgroup_limit& limit, const std::string& group, job_result& ended) {
+  if (cgroup_counter(group + (limit.v2 ? "memory.events" : "memory.oom_control"), "oom_kill ") == 0)
+    return;
+  const auto peak
+    = cgroup_counter(group + (limit.v2 ? "memory.peak" : "memory.max_usage_in_bytes"));
+  // cgroup v1 kills one process only, and a script may go on without its work.
+  ended.how = job_result::outcome::signalled;
+  ended.exit_code = 0;
+  ended.signal = SIGKILL;
+  ended.message = "killed for memory: limit " + std::to_string(limit.value) + " MB, used "
+                  + std::to_string((peak > 0 ? peak : ended.max_rss_bytes) / cgroup_mb) + " MB";
+}
+
+} // namespace
+
+result<std::vector<unique_fd>> job_cgroups::create() const {
+  std::vector<unique_fd> entries;
+  std::set<std::string> joined;
+  for (const auto& limit : limits_) {
+    const auto group = limit.parent + name_;
+    if (auto enabled = limit.v2 ? enable_controller(limit) : unit{}; !enabled)
+      return enabled.error();
+    if (::mkdir(group.c_str(), 0755) != 0 && errno != EEXIST)
+      return io_error("cannot make the cgroup " + group, errno);
+    // Runtimes such as Java's read their limits there.
+    ::chmod(group.c_str(), 0755);
+    if (auto set = set_cgroup_limit(limit, group); !set)
+      return set.error();
+    if (!joined.insert(group).second)
+      continue;
+    // `tasks` takes no lock of the whole machine.
+    const auto entry = group + (limit.v2 ? "cgroup.procs" : "tasks");
+    if (!entries.emplace_back(::open(entry.c_str(), O_WRONLY | O_CLOEXEC)))
+      return io_error("cannot open " + entry, errno);
+  }
+  return entries;
+}
+
+void job_cgroups::explain(job_result& ended) const {
+  for (const auto& limit : limits_) {
+    const auto group = limit.parent + name_;
+    if (limit.controller == "memory")
+      explain_memory(limit, group, ended);
+    if (limit.controller == "pids" && (ended.exit_code != 0 || ended.signal != 0)
+        && cgroup_counter(group + "pids.events", "max ") > 0)
+      ended.message = "out of processes: limit " + std::to_string(limit.value)
+                      + ", threads included" + (ended.message.empty() ? "" : "; ") + ended.message;
+  }
+}
+
+void job_cgroups::remove() const {
+  int pauses_left = 250;
+  for (const auto& limit : limits_)
+    while (::rmdir((limit.parent + name_).c_str()) != 0 && errno == EBUSY && pauses_left-- > 0)
+      ::usleep(2000);
+}
+
+} // namespace tutti::worker

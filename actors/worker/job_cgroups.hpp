@@ -1,0 +1,33 @@
+#pragma once
+
+#include "actors/worker/job.hpp"
+#include "actors/worker/unique_fd.hpp"
+#include "runtime/base/error.hpp"
+
+#include <string>
+#include <vector>
+
+namespace tutti::worker {
+
+/// The control groups that bound one job: one of cgroup v2, or one for each controller of v1.
+class job_cgroups {
+public:
+  job_cgroups(std::vector<cgroup_limit> limits, const std::string& step_uuid)
+    : limits_(std::move(limits)),
+      name_("/tutti-" + step_uuid + "/") {}
+
+  /// Makes the groups. A process joins them by writing `0` to each of the descriptors.
+  result<std::vector<unique_fd>> create() const;
+
+  /// Says in the result which limit the job ran into, if any.
+  void explain(job_result& ended) const;
+
+  /// Waits a moment for processes that are just dying.
+  void remove() const;
+
+private:
+  std::vector<cgroup_limit> limits_;
+  std::string name_;
+};
+
+} // namespace tutti::worker

@@ -1,0 +1,21 @@
+#include "actors/worker/job_traces.hpp"
+
+#include "actors/worker/job_cgroups.hpp"
+#include "actors/worker/tree_removal.hpp"
+
+#include <sys/stat.h>
+
+namespace tutti::worker {
+
+void remove_traces(const step_order& order) {
+  if (order.sandbox)
+    return job_cgroups{order.sandbox->limits, order.step_uuid}.remove();
+  if (!order.has_secrets)
+    return;
+  // Anybody can make a folder of that name. What cannot be removed goes with the next boot.
+  const auto path = secret_folder(order);
+  if (struct stat info = {}; ::lstat(path.c_str(), &info) == 0 && info.st_uid == ::geteuid())
+    (void)remove_tree(path);
+}
+
+} // namespace tutti::worker

@@ -1,0 +1,133 @@
+#include "tools/step/container.hpp"
+
+#include "actors/worker/kernel_files.hpp"
+#include "actors/worker/run_folder.hpp"
+#include "tools/step/sandbox_init.hpp"
+#include "tools/step/secret_files.hpp"
+
+#include <sys/prctl.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <filesystem>
+
+namespace tutti::step {
+
+namespace {
+
+std::string in_container(const char* name) {
+  return std::string{worker::sandbox_folder} + "/" + name;
+}
+
+/// Also lets the job's user read its params and script.
+result<std::vector<worker::sandbox_mount>> prepare_volumes(const worker::sandbox_plan& plan) {
+  namespace fs = std::filesystem;
+  namespace file_name = worker::file_name;
+  std::error_code failure;
+  const auto folder = fs::current_path(failure);
+  std::vector<worker::sandbox_mount> all{{fs::read_symlink("/proc/self/exe", failure),
+                                          in_container("init"), false},
+                                         {folder / file_name::tmp, "/tmp", true}};
+  for (const auto* name : {file_name::work, file_name::out})
+    all.push_back({folder / name, in_container(name), true});
+  for (const auto* name : {file_name::params, file_name::script})
+    if (::chmod(name, 0644) == 0)
+      all.push_back({folder / name, in_container(name), false});
+  all.insert(all.end(), plan.mounts.begin(), plan.mounts.end());
+  for (const auto& mount : all)
+    if (fs::canonical(mount.source, failure) != mount.source
+        || (mount.source + mount.target).find(':') != std::string::npos)
+      return error{ec::io, "cannot give " + mount.source
+                             + " to a container: it is missing, or has a link or a colon in it"};
+  return all;
+}
+
+std::vector<std::string> podman_command(const worker::step_order& order,
+                                        const std::vector<worker::sandbox_mount>& volumes,
+                                        std::size_t order_fd) {
+  const auto& plan = *order.sandbox;
+  // The limits are those of the job's own cgroups, and the log is the supervisor's.
+  std::vector<std::string> words{plan.podman,
+                                 "run",
+                                 "--rm",
+                                 "--quiet",
+                                 "--name=tutti-" + order.step_uuid,
+                                 "--cgroups=disabled",
+                                 "--cgroupns=host",
+                                 "--log-driver=none",
+                                 "--pid=private",
+                                 "--ipc=private",
+                                 "--init=false",
+                                 "--systemd=false",
+                                 "--no-healthcheck",
+                                 "--http-proxy=false",
+                                 "--ulimit=host",
+                                 "--cap-drop=all",
+                                 "--security-opt=no-new-privileges",
+                                 "--workdir=/",
+                                 plan.network ? "--network=host" : "--network=none",
+                                 "--tmpfs=" + worker::secret_folder(order)
+                                   + ":mode=1777,notmpcopyup",
+                                 "--preserve-fds=" + std::to_string(order_fd - STDERR_FILENO),
+                                 "--entrypoint=" + in_container("init")};
+  if (plan.uid < 0)
+    words.emplace_back("--userns=keep-id");
+  words.push_back("--user=" + std::to_string(plan.uid < 0 ? ::geteuid() : plan.uid) + ":"
+                  + std::to_string(plan.uid < 0 ? ::getegid() : plan.gid));
+  for (const auto group : plan.groups)
+    words.push_back("--group-add=" + std::to_string(group));
+  for (const auto& mount : volumes)
+    words.push_back("--volume=" + mount.source + ":" + mount.target
+                    + (mount.writable ? ":rw" : ":ro"));
+  for (const auto& path : plan.hidden)
+    words.push_back("--security-opt=mask=" + path);
+  words.insert(words.end(), {"--", plan.image, container_init_flag, std::to_string(order_fd)});
+  return words;
+}
+
+void add_variables_of_image(std::vector<std::string>& env) {
+  for (auto* const* at = ::environ; *at != nullptr; ++at) {
+    const std::string_view variable{*at};
+    const auto prefix = variable.substr(0, variable.find('=') + 1);
+    if (std::none_of(env.begin(), env.end(), [&](const auto& x) { return x.starts_with(prefix); }))
+      env.emplace_back(variable);
+  }
+}
+
+} // namespace
+
+result<pid_t> start_container(const worker::step_order& order, const worker::job_secrets& secrets,
+                              std::vector<int> passed) {
+  const auto volumes = prepare_volumes(*order.sandbox);
+  if (!volumes)
+    return volumes.error();
+  const auto file = worker::make_memory_file(encode(order) + "\n" + encode(secrets));
+  if (!file)
+    return file.error();
+  passed.push_back(file->get());
+  const worker::step_order podman{.step_uuid = order.step_uuid,
+                                  .argv = podman_command(order, *volumes, passed.size()),
+                                  .env = order.sandbox->podman_env,
+                                  .working_dir = ".",
+                                  .limits = {.umask = 022}};
+  return start_program(podman, [&] {
+    return pass_descriptors(passed) ? nullptr : "cannot pass descriptors to podman";
+  });
+}
+
+void run_container_init(int order_fd) {
+  // The job has the same user, and must not get at the channel.
+  ::prctl(PR_SET_DUMPABLE, 0);
+  const auto text = worker::read_open_file(order_fd);
+  const auto line_end = text.find('\n');
+  auto order = worker::decode_order(text.substr(0, line_end));
+  const auto secrets = worker::decode_secrets(text.substr(line_end + 1));
+  if (!order || !secrets)
+    fail_init("the container has not got its order");
+  if (auto written = write_secret_files(*order, *secrets); !written)
+    fail_init(written.error().message);
+  add_variables_of_image(order->env);
+  run_init(*order, order_fd - init_channel_fd - 1, {});
+}
+
+} // namespace tutti::step

@@ -1,0 +1,178 @@
+#include "tools/step/sandbox.hpp"
+
+#include "actors/worker/job_cgroups.hpp"
+#include "actors/worker/kernel_files.hpp"
+#include "actors/worker/last_line.hpp"
+#include "actors/worker/run_folder.hpp"
+#include "tools/step/container.hpp"
+#include "tools/step/sandbox_init.hpp"
+#include "tools/step/sandbox_root.hpp"
+
+#include <fcntl.h>
+#include <grp.h>
+#include <linux/capability.h>
+#include <linux/keyctl.h>
+#include <net/if.h>
+#include <sched.h>
+#include <sys/ioctl.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+
+#include <array>
+#include <cerrno>
+#include <csignal>
+#include <cstring>
+
+namespace tutti::step {
+
+namespace {
+
+/// The run folder itself stays the server's, so these are all that a job can write to in it.
+status hand_over_folders(const worker::sandbox_plan& plan) {
+  namespace file_name = worker::file_name;
+  if (::mkdir(file_name::tmp, 0700) != 0 && errno != EEXIST)
+    return worker::io_error("cannot make the job's /tmp", errno);
+  for (const auto* name : {file_name::work, file_name::out, file_name::tmp})
+    if (plan.uid >= 0
+        && ::lchown(name, static_cast<uid_t>(plan.uid), static_cast<gid_t>(plan.gid)) != 0)
+      return worker::io_error("cannot give the job's folders to its user", errno);
+  return unit{};
+}
+
+status map_own_user(uid_t uid, gid_t gid, bool has_limits) {
+  const auto same = [](unsigned id) {
+    return std::to_string(id) + " " + std::to_string(id) + " 1";
+  };
+  auto done = worker::write_kernel_file("/proc/self/setgroups", "deny");
+  if (done)
+    done = worker::write_kernel_file("/proc/self/uid_map", same(uid));
+  if (done)
+    done = worker::write_kernel_file("/proc/self/gid_map", same(gid));
+  // The job's cgroups belong to its user, who could mount them in a further namespace. The setting
+  // holds within this user namespace only.
+  if (done && has_limits)
+    done = worker::write_kernel_file("/proc/sys/user/max_user_namespaces", "0");
+  return done;
+}
+
+status raise_loopback() {
+  const worker::unique_fd socket{::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0)};
+  ifreq request{};
+  std::memcpy(request.ifr_name, "lo", sizeof "lo");
+  request.ifr_flags = IFF_UP;
+  if (!socket || ::ioctl(socket.get(), SIOCSIFFLAGS, &request) != 0)
+    return worker::io_error("cannot set up the loopback interface", errno);
+  return unit{};
+}
+
+/// Process 1 keeps its capabilities, which is why the job can neither trace it nor read its memory.
+const char* drop_privileges(const worker::sandbox_plan& plan, const std::vector<gid_t>& groups) {
+  // Leaves the keys of the server's session, where the kernel has such a thing.
+  ::syscall(SYS_keyctl, KEYCTL_JOIN_SESSION_KEYRING, nullptr);
+  if (plan.uid >= 0
+      && (::setgroups(groups.size(), groups.data()) != 0
+          || ::setgid(static_cast<gid_t>(plan.gid)) != 0
+          || ::setuid(static_cast<uid_t>(plan.uid)) != 0))
+    return "cannot switch to the job's user";
+  __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
+  std::array<__user_cap_data_struct, 2> none{};
+  if (::syscall(SYS_capset, &header, none.data()) != 0
+      || ::prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
+    return "cannot drop the job's privileges";
+  return nullptr;
+}
+
+/// `passed`: stdout, stderr, the channel, the cgroups.
+result<pid_t> start_in_namespaces(const worker::step_order& order,
+                                  const worker::job_secrets& secrets,
+                                  const std::vector<int>& passed, bool has_folder) {
+  const auto& plan = *order.sandbox;
+  const auto uid = ::geteuid();
+  const auto gid = ::getegid();
+  const long flags = CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWIPC | (plan.network ? 0 : CLONE_NEWNET)
+                     | (uid == 0 ? 0 : CLONE_NEWUSER) | SIGCHLD;
+  const auto pid
+    = static_cast<pid_t>(::syscall(SYS_clone, flags, nullptr, nullptr, nullptr, nullptr));
+  if (pid < 0)
+    return worker::io_error(uid == 0 ? "cannot make namespaces" : "cannot make a user namespace",
+                            errno);
+  if (pid > 0)
+    return pid;
+  ::setsid();
+  if (!pass_descriptors(passed)
+      || ::close_range(static_cast<unsigned>(passed.size()) + 1, ~0U, 0) != 0)
+    ::_exit(127);
+  auto made = uid == 0 ? unit{} : map_own_user(uid, gid, !plan.limits.empty());
+  if (made && !plan.network)
+    made = raise_loopback();
+  if (made)
+    made = enter_sandbox_root(order, secrets, has_folder);
+  if (!made)
+    fail_init("cannot make the sandbox: " + made.error().message);
+  const std::vector<gid_t> groups(plan.groups.begin(), plan.groups.end());
+  run_init(order, static_cast<int>(passed.size()) - init_channel_fd,
+           [&] { return drop_privileges(plan, groups); });
+}
+
+status await_probe(const running_job& job) {
+  int how = 0;
+  ::waitpid(job.pid, &how, 0);
+  const auto report = read_init_report(job.channel.get());
+  if (!report.failure.empty())
+    return error{ec::io, report.failure};
+  if (report.wait_status.value_or(how) == 0)
+    return unit{};
+  std::array<char, 16'384> said{};
+  worker::last_line last;
+  if (const auto size = ::read(job.err.get(), said.data(), said.size()); size > 0)
+    last.feed({said.data(), static_cast<std::size_t>(size)});
+  return error{ec::io, "a trial has failed: " + last.text()};
+}
+
+} // namespace
+
+result<running_job> start_sandboxed_job(const worker::step_order& order,
+                                        const worker::job_secrets& secrets, bool has_folder) {
+  const auto& plan = *order.sandbox;
+  if (plan.uid < 0 && ::geteuid() == 0)
+    return error{ec::corrupt, "its sandbox names no user"};
+  if (auto handed = has_folder ? hand_over_folders(plan) : unit{}; !handed)
+    return handed.error();
+  const auto cgroups = worker::job_cgroups{plan.limits, order.step_uuid}.create();
+  if (!cgroups)
+    return cgroups.error();
+  std::array<int, 2> ends{};
+  if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0)
+    return worker::io_error("cannot make a socket pair", errno);
+  worker::unique_fd ours{ends[0]};
+  const worker::unique_fd theirs{ends[1]};
+  auto job = start_with_pipes([&](int out, int err) -> result<pid_t> {
+    // Opening /dev/stdout takes the right to the pipe.
+    for (const auto pipe : {out, err})
+      if (::fchown(pipe, static_cast<uid_t>(plan.uid), static_cast<gid_t>(plan.gid)) != 0)
+        return worker::io_error("cannot give the job's pipes to its user", errno);
+    std::vector<int> passed{out, err, theirs.get()};
+    for (const auto& entry : *cgroups)
+      passed.push_back(entry.get());
+    return plan.image.empty() ? start_in_namespaces(order, secrets, passed, has_folder)
+                              : start_container(order, secrets, passed);
+  });
+  if (job)
+    job->channel = std::move(ours);
+  return job;
+}
+
+status probe(const worker::step_order& order) {
+  constexpr unsigned patience_s = 30;
+  ::alarm(patience_s);
+  const auto job = order.sandbox ? start_sandboxed_job(order, {}, false) : start_job(order);
+  auto outcome = job ? await_probe(*job) : job.error();
+  if (order.sandbox)
+    worker::job_cgroups{order.sandbox->limits, order.step_uuid}.remove();
+  return outcome;
+}
+
+} // namespace tutti::step

@@ -1,0 +1,124 @@
+#include "tools/step/sandbox_init.hpp"
+
+#include <poll.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+
+#include <array>
+#include <cerrno>
+#include <charconv>
+#include <csignal>
+
+namespace tutti::step {
+
+namespace {
+
+/// The first byte of a packet.
+enum class init_packet : char {
+  terminate = 't',
+  started = 's',
+  failed = 'f',
+  ended = 'e',
+};
+
+void send_packet(int channel, init_packet kind, const std::string& text = {}) {
+  const auto packet = static_cast<char>(kind) + text;
+  ::send(channel, packet.data(), packet.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
+/// False if no child is left.
+bool reap_job(pid_t first, bool terminating) {
+  for (;;) {
+    int how = 0;
+    const auto pid = ::waitpid(-1, &how, WNOHANG | __WALL);
+    if (pid <= 0)
+      return pid == 0;
+    if (pid != first)
+      continue;
+    send_packet(init_channel_fd, init_packet::ended, std::to_string(how));
+    // On the way to a requested end, the others have the rest of the grace to clean up.
+    if (!terminating)
+      ::kill(-1, SIGKILL);
+  }
+}
+
+void serve_job(pid_t first, int signals) {
+  std::array<pollfd, 2> ready{{{init_channel_fd, POLLIN, 0}, {signals, POLLIN, 0}}};
+  for (bool terminating = false; reap_job(first, terminating);) {
+    if (::poll(ready.data(), ready.size(), -1) <= 0)
+      continue;
+    signalfd_siginfo info{};
+    [[maybe_unused]] const auto n = ::read(signals, &info, sizeof info);
+    if (ready[0].revents == 0)
+      continue;
+    char packet = 0;
+    terminating = ::recv(init_channel_fd, &packet, 1, 0) > 0;
+    ::kill(-1, terminating ? SIGTERM : SIGKILL);
+    ::kill(-1, SIGCONT);
+    if (!terminating)
+      ready[0].fd = -1;
+  }
+}
+
+} // namespace
+
+void run_init(const worker::step_order& order, int cgroup_count, const start_hook& confine) {
+  // Anywhere else, a signal to all processes would reach those of the host.
+  if (::getpid() != 1)
+    fail_init("the sandbox has no process namespace");
+  // An image may have been pulled for so long that the job is not wanted any more.
+  if (pollfd told{init_channel_fd, POLLIN, 0}; ::poll(&told, 1, 0) > 0)
+    ::_exit(128 + SIGTERM);
+  sigset_t watched;
+  ::sigemptyset(&watched);
+  ::sigaddset(&watched, SIGCHLD);
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread
+  ::sigprocmask(SIG_BLOCK, &watched, nullptr);
+  const auto signals = ::signalfd(-1, &watched, SFD_CLOEXEC | SFD_NONBLOCK);
+  if (signals < 0 || ::close_range(init_channel_fd, ~0U, CLOSE_RANGE_CLOEXEC) != 0)
+    fail_init("cannot watch the processes of the sandbox");
+  const auto first = start_program(order, [&]() -> const char* {
+    for (int i = 1; i <= cgroup_count; ++i)
+      if (::write(init_channel_fd + i, "0", 1) != 1)
+        return "cannot enter the job's cgroup";
+    return confine ? confine() : nullptr;
+  });
+  if (!first)
+    fail_init(first.error().message
+              + "; in its sandbox a step sees only a part of the host's files");
+  send_packet(init_channel_fd, init_packet::started);
+  serve_job(*first, signals);
+  ::_exit(0);
+}
+
+void fail_init(const std::string& why) {
+  send_packet(init_channel_fd, init_packet::failed, why);
+  ::_exit(127);
+}
+
+void ask_init_to_terminate(int channel) {
+  send_packet(channel, init_packet::terminate);
+}
+
+init_report read_init_report(int channel) {
+  init_report report;
+  std::array<char, 4096> packet{};
+  for (;;) {
+    const auto size = ::recv(channel, packet.data(), packet.size(), MSG_DONTWAIT);
+    // Comes once, before the packets, if the other end has left one unread.
+    if (size < 0 && errno == ECONNRESET)
+      continue;
+    if (size <= 0)
+      return report;
+    const auto kind = static_cast<init_packet>(packet[0]);
+    if (kind == init_packet::started)
+      report.started = true;
+    else if (kind == init_packet::failed)
+      report.failure.assign(packet.data() + 1, packet.data() + size);
+    else if (kind == init_packet::ended)
+      std::from_chars(packet.data() + 1, packet.data() + size, report.wait_status.emplace());
+  }
+}
+
+} // namespace tutti::step

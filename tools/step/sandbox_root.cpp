@@ -1,0 +1,185 @@
+#include "tools/step/sandbox_root.hpp"
+
+#include "actors/worker/run_folder.hpp"
+#include "tools/step/secret_files.hpp"
+
+#include <fcntl.h>
+#include <linux/openat2.h>
+#include <sys/mount.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+
+#include <array>
+#include <cerrno>
+#include <climits>
+
+namespace tutti::step {
+
+namespace {
+
+/// Takes what it needs from the host, changes the root, and only then attaches it: so no link in a
+/// target can lead to the host. Keeps the first failure.
+class root_builder {
+public:
+  void check(bool worked, const char* what, std::string_view path = {}) {
+    if (!worked && outcome_)
+      outcome_ = worker::io_error(std::string{what}.append(path), errno);
+  }
+
+  const status& outcome() const { return outcome_; }
+
+  void take_tree(const worker::sandbox_mount& mount) {
+    // A step that may write beside the source must not redirect it.
+    const open_how how{.flags = O_PATH | O_CLOEXEC, .mode = 0, .resolve = RESOLVE_NO_SYMLINKS};
+    const worker::unique_fd source{
+      static_cast<int>(::syscall(SYS_openat2, AT_FDCWD, mount.source.c_str(), &how, sizeof how))};
+    check(static_cast<bool>(source), "cannot open ", mount.source);
+    worker::unique_fd tree{::open_tree(
+      source.get(), "", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH | AT_RECURSIVE)};
+    mount_attr attributes{};
+    attributes.attr_set = mount.writable ? MOUNT_ATTR_NOSUID
+                                         : MOUNT_ATTR_NOSUID | MOUNT_ATTR_RDONLY;
+    check(tree
+            && ::mount_setattr(tree.get(), "", AT_EMPTY_PATH | AT_RECURSIVE, &attributes,
+                               sizeof attributes)
+                 == 0,
+          "cannot bind ", mount.source);
+    trees_.emplace_back(mount.target, std::move(tree));
+  }
+
+  void take_job_files() {
+    namespace file_name = worker::file_name;
+    const auto inside = std::string{worker::sandbox_folder} + "/";
+    take_tree({file_name::tmp, "/tmp", true});
+    for (const auto* name : {file_name::work, file_name::out})
+      take_tree({name, inside + name, true});
+    for (const auto* name : {file_name::params, file_name::script}) {
+      worker::unique_fd file{::open(name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW)};
+      check(file || errno == ENOENT, "cannot open ", name);
+      if (file)
+        copies_.emplace_back(inside + name, std::move(file));
+    }
+  }
+
+  void take_system_links() {
+    std::array<char, PATH_MAX> to{};
+    for (const auto* path : worker::system_folders)
+      if (const auto size = ::readlink(path, to.data(), to.size()); size > 0)
+        links_.emplace_back(path, std::string{to.data(), to.data() + size});
+  }
+
+  /// The new root is built on /proc, which every host has and no plan mounts.
+  void change_root(bool as_root) {
+    // User 0 needs no capability to write to the kernel's settings.
+    const auto proc_flags = inert | MS_NOEXEC | (as_root ? MS_RDONLY : 0);
+    check(::mount("tmpfs", "/proc", "tmpfs", inert, "mode=755") == 0 && ::chdir("/proc") == 0
+            && ::mkdir("proc", 0755) == 0
+            && ::mount("proc", "proc", "proc", proc_flags, nullptr) == 0,
+          "cannot mount /proc");
+    check(outcome_ && ::syscall(SYS_pivot_root, ".", ".") == 0 && ::umount2(".", MNT_DETACH) == 0
+            && ::chdir("/") == 0,
+          "cannot change the root");
+  }
+
+  void furnish() {
+    for (const auto* path : {"/dev", "/dev/shm", "/dev/pts", worker::sandbox_folder})
+      check(::mkdir(path, 0755) == 0, "cannot make ", path);
+    check(::mount("tmpfs", "/dev/shm", "tmpfs", inert, nullptr) == 0, "cannot mount /dev/shm");
+    check(::mount("devpts", "/dev/pts", "devpts", MS_NOSUID | MS_NOEXEC, "ptmxmode=666,max=256")
+            == 0,
+          "cannot mount /dev/pts");
+    for (const auto& [path, to] : links_)
+      check(::symlink(to.c_str(), path.c_str()) == 0, "cannot make ", path);
+    for (const auto& [target, tree] : trees_)
+      attach(target, tree.get());
+    for (const auto& [target, file] : copies_)
+      copy(target, file.get());
+    // Fails where the plan has brought its own.
+    ::mkdir("/var", 0755);
+    [[maybe_unused]] const auto linked = ::symlink("/tmp", "/var/tmp");
+  }
+
+  void hide(const std::string& path) {
+    struct stat info = {};
+    if (::stat(path.c_str(), &info) != 0)
+      return check(errno == ENOENT || errno == ENOTDIR || errno == EACCES, "cannot hide ", path);
+    check((S_ISDIR(info.st_mode)
+             ? ::mount("tmpfs", path.c_str(), "tmpfs", inert | MS_RDONLY, "mode=555")
+             : ::mount("/dev/null", path.c_str(), nullptr, MS_BIND, nullptr))
+            == 0,
+          "cannot hide ", path);
+  }
+
+  void seal() {
+    check(::mount(nullptr, "/", nullptr, inert | MS_REMOUNT | MS_BIND | MS_RDONLY, nullptr) == 0,
+          "cannot make the root read-only");
+  }
+
+private:
+  static constexpr unsigned long inert = MS_NOSUID | MS_NODEV;
+
+  /// Mount points may be there already; if one is missing, the mount says so.
+  void attach(const std::string& target, int tree) {
+    for (auto end = target.find('/', 1); end != std::string::npos; end = target.find('/', end + 1))
+      ::mkdir(target.substr(0, end).c_str(), 0755);
+    if (struct stat info = {}; ::fstat(tree, &info) == 0 && S_ISDIR(info.st_mode))
+      ::mkdir(target.c_str(), 0755);
+    else
+      ::mknod(target.c_str(), S_IFREG, 0);
+    check(::move_mount(tree, "", AT_FDCWD, target.c_str(), MOVE_MOUNT_F_EMPTY_PATH) == 0,
+          "cannot mount ", target);
+  }
+
+  /// A copy costs less than a mount, and leaves the run folder's file to the server.
+  void copy(const std::string& target, int from) {
+    const worker::unique_fd file{
+      ::open(target.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0444)};
+    ssize_t sent = file ? 1 : -1;
+    while (sent > 0)
+      sent = ::sendfile(file.get(), from, nullptr, INT_MAX);
+    check(sent == 0, "cannot write ", target);
+  }
+
+  status outcome_ = unit{};
+  std::vector<std::pair<std::string, worker::unique_fd>> trees_;
+  std::vector<std::pair<std::string, worker::unique_fd>> copies_;
+  std::vector<std::pair<std::string, std::string>> links_{{"/dev/fd", "/proc/self/fd"},
+                                                          {"/dev/stdin", "fd/0"},
+                                                          {"/dev/stdout", "fd/1"},
+                                                          {"/dev/stderr", "fd/2"},
+                                                          {"/dev/ptmx", "pts/ptmx"}};
+};
+
+} // namespace
+
+status enter_sandbox_root(const worker::step_order& order, const worker::job_secrets& secrets,
+                          bool has_folder) {
+  const auto& plan = *order.sandbox;
+  ::umask(022);
+  if (::mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0)
+    return worker::io_error("cannot part the mounts from those of the host", errno);
+  root_builder root;
+  for (const auto* device :
+       {"/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/tty"})
+    root.take_tree({device, device, false});
+  if (has_folder)
+    root.take_job_files();
+  for (const auto& mount : plan.mounts)
+    root.take_tree(mount);
+  root.take_system_links();
+  if (root.outcome())
+    root.change_root(plan.uid == 0);
+  // What follows would otherwise write to the host.
+  if (!root.outcome())
+    return root.outcome();
+  root.furnish();
+  for (const auto& path : plan.hidden)
+    root.hide(path);
+  if (auto written = root.outcome() ? write_secret_files(order, secrets) : root.outcome(); !written)
+    return written;
+  root.seal();
+  return root.outcome();
+}
+
+} // namespace tutti::step
