@@ -1,0 +1,14 @@
+#pragma once
+
+#include "actors/worker/sandbox_plan.hpp"
+#include "runtime/base/error.hpp"
+
+#include <string>
+
+namespace tutti::actors {
+
+/// Where jobs can get groups with this controller: a limit without its value. `given` is the option
+/// `sandbox-cgroup`. Changes nothing.
+result<worker::cgroup_limit> find_cgroup_parent(const std::string& controller, const std::string& given);
+
+} // namespace tutti::actors
