@@ -1,5 +1,5 @@
 file(GLOB actors_sources CONFIGURE_DEPENDS broker/*.cpp routes/workers/*.cpp
-  wire/*.cpp access/*.cpp records/*.cpp run/*.cpp journal/*.cpp worker/*.cpp
+  wire/*.cpp access/*.cpp records/*.cpp run/*.cpp journal/*.cpp worker/*.cpp isolation/*.cpp
   audit/*.cpp secrets/*.cpp
   auth/*.cpp net/*.cpp http/*.cpp routes/*.cpp link/*.cpp cluster/*.cpp node/*.cpp node/metrics/*.cpp client/*.cpp remote/*.cpp)
 tutti_embed(openapi_files ${CMAKE_CURRENT_SOURCE_DIR}/routes/openapi)

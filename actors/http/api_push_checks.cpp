@@ -1,5 +1,6 @@
 #include "actors/http/api_parts.hpp"
 #include "runtime/cron/push_checks.hpp"
+#include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/run/dry_run.hpp"
 #include "runtime/params/evaluator.hpp"
 
@@ -64,6 +65,8 @@ private:
               "Notebook, "
               "foreach, while, subworkflow and template");
     }
+    if (const auto checked = engine::check_isolation(x); !checked)
+      add(name + ": " + checked.error().message);
     if (x.signal_dependencies)
       for (auto& dependency : *x.signal_dependencies)
         if (dependency.match_params)

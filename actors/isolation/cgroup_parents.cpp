@@ -35,7 +35,8 @@ worker::cgroup_limit own_cgroup(const std::string& controller) {
 
 } // namespace
 
-result<worker::cgroup_limit> find_cgroup_parent(const std::string& controller, const std::string& given) {
+result<worker::cgroup_limit> find_cgroup_parent(const std::string& controller,
+                                                const std::string& given) {
   auto found = given.empty() ? own_cgroup(controller) : worker::cgroup_limit{controller, 0, given};
   auto existing = found.parent;
   // In v2 a group with processes, such as the server's own, cannot limit groups below it.
@@ -44,7 +45,9 @@ result<worker::cgroup_limit> find_cgroup_parent(const std::string& controller, c
     existing = delegated ? found.parent.substr(0, found.parent.rfind('/')) : cgroup_top;
     found.parent = existing + "/tutti-steps";
   }
-  if (found.v2 && !lists_controller(worker::read_kernel_file(existing + "/cgroup.controllers"), ' ', controller))
+  if (found.v2
+      && !lists_controller(worker::read_kernel_file(existing + "/cgroup.controllers"), ' ',
+                           controller))
     return error{ec::io, "the cgroup " + existing + " has no controller " + controller};
   if (::access(existing.c_str(), W_OK) != 0)
     return error{ec::io, "the server may not make groups in the cgroup " + existing};

@@ -9,6 +9,7 @@ namespace tutti::actors {
 
 /// Where jobs can get groups with this controller: a limit without its value. `given` is the option
 /// `sandbox-cgroup`. Changes nothing.
-result<worker::cgroup_limit> find_cgroup_parent(const std::string& controller, const std::string& given);
+result<worker::cgroup_limit> find_cgroup_parent(const std::string& controller,
+                                                const std::string& given);
 
 } // namespace tutti::actors

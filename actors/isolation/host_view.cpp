@@ -25,16 +25,19 @@ std::string real_path_of(const std::filesystem::path& path) {
 
 /// Certificates are public, and may be the very files that steps trust.
 bool names_private_path(const config::option<config::node_options>& x) {
-  return x.what == config::kind::path && !x.name.ends_with("-cert") && !x.name.ends_with("-ca") && !x.name.ends_with("-ca-file");
+  return x.what == config::kind::path && !x.name.ends_with("-cert") && !x.name.ends_with("-ca")
+         && !x.name.ends_with("-ca-file");
 }
 
 bool is_folder_name(const std::string& name) {
-  return !name.empty() && !name.starts_with('.') && name.find('/') == std::string::npos && name.find('\0') == std::string::npos;
+  return !name.empty() && !name.starts_with('.') && name.find('/') == std::string::npos
+         && name.find('\0') == std::string::npos;
 }
 
 } // namespace
 
-result<host_view> host_view::make(const config::node_options& options, const std::string& step_binary) {
+result<host_view> host_view::make(const config::node_options& options,
+                                  const std::string& step_binary) {
   host_view view;
   auto done = view.find_private_paths(options);
   if (done)
@@ -59,8 +62,10 @@ status host_view::find_private_paths(const config::node_options& options) {
   auto paths = split_list(options.sandbox_hide);
   for (const auto& path : paths)
     if (!path.starts_with('/') || real_path_of(path).empty())
-      return bad_request("sandbox-hide has '" + path + "', it must be an absolute path that exists");
-  paths.insert(paths.end(), {"/etc/tutti", "/etc/ssl/private", "/etc/credstore", "/var/run/secrets"});
+      return bad_request("sandbox-hide has '" + path
+                         + "', it must be an absolute path that exists");
+  paths.insert(paths.end(),
+               {"/etc/tutti", "/etc/ssl/private", "/etc/credstore", "/var/run/secrets"});
   for (const auto& option : config::node_table())
     if (names_private_path(option))
       paths.push_back(option.print(options));
@@ -71,7 +76,8 @@ status host_view::find_private_paths(const config::node_options& options) {
   // A key file may be made later.
   for (const auto& path : paths) {
     std::error_code failure;
-    const auto real = std::filesystem::weakly_canonical(std::filesystem::absolute(path, failure), failure);
+    const auto real = std::filesystem::weakly_canonical(std::filesystem::absolute(path, failure),
+                                                        failure);
     if (!real.empty())
       private_.push_back(real);
   }
@@ -80,7 +86,9 @@ status host_view::find_private_paths(const config::node_options& options) {
 
 status host_view::add_shares(const std::string& option, const std::string& list, bool writable) {
   for (const auto& given : split_list(list)) {
-    const auto refusal = [&](const char* why) { return bad_request(option + " has '" + given + "', " + why); };
+    const auto refusal = [&](const char* why) {
+      return bad_request(option + " has '" + given + "', " + why);
+    };
     auto target = (std::filesystem::path{given} / "").lexically_normal().parent_path();
     const auto by_owner = target.filename() == engine::owner_placeholder;
     if (by_owner)
@@ -88,7 +96,8 @@ status host_view::add_shares(const std::string& option, const std::string& list,
     const auto source = real_path_of(target);
     if (!target.is_absolute() || source.empty())
       return refusal("it must be an absolute path that exists");
-    if (source == "/" || path_is_within(source, "/proc") || path_is_within(target, worker::sandbox_folder))
+    if (source == "/" || path_is_within(source, "/proc")
+        || path_is_within(target, worker::sandbox_folder))
       return refusal("of which each sandbox has its own");
     if (is_private(source))
       return refusal("which is hidden from steps");
@@ -98,13 +107,15 @@ status host_view::add_shares(const std::string& option, const std::string& list,
 }
 
 bool host_view::is_private(const std::string& path) const {
-  return std::any_of(private_.begin(), private_.end(), [&](const auto& x) { return path_is_within(path, x); });
+  return std::any_of(private_.begin(), private_.end(),
+                     [&](const auto& x) { return path_is_within(path, x); });
 }
 
 void host_view::add_home(worker::sandbox_plan& plan) const {
   const auto real = real_path_of(plan.home);
   const auto is_inside = [&](const auto& x) { return path_is_within(x, real); };
-  if (real.size() <= 1 || is_private(real) || std::any_of(private_.begin(), private_.end(), is_inside))
+  if (real.size() <= 1 || is_private(real)
+      || std::any_of(private_.begin(), private_.end(), is_inside))
     plan.home.clear();
   else
     plan.mounts.push_back({real, plan.home, true});
@@ -121,7 +132,8 @@ void host_view::fill(worker::sandbox_plan& plan, const std::string& owner) const
     if (!by_owner || (is_folder_name(owner) && ::access(source.c_str(), F_OK) == 0))
       plan.mounts.push_back({source, mount.target + last, mount.writable});
   }
-  std::stable_sort(plan.mounts.begin(), plan.mounts.end(), [](const auto& a, const auto& b) { return a.target < b.target; });
+  std::stable_sort(plan.mounts.begin(), plan.mounts.end(),
+                   [](const auto& a, const auto& b) { return a.target < b.target; });
   for (const auto& mount : plan.mounts)
     for (const auto& path : private_)
       if (path_is_within(path, mount.source))

@@ -12,7 +12,8 @@ namespace tutti::actors {
 class host_view {
 public:
   /// Fails if a path of the options is missing, or cannot be shared.
-  static result<host_view> make(const config::node_options& options, const std::string& step_binary);
+  static result<host_view> make(const config::node_options& options,
+                                const std::string& step_binary);
 
   /// Sets the mounts and hidden paths of a plan that has its user and image. Drops a home that
   /// cannot be shared.

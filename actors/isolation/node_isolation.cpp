@@ -27,10 +27,13 @@ struct limit_terms {
   std::int64_t most;
 };
 
-std::array<limit_terms, 3> terms_of(const config::isolation_options& options, const model::job_isolation& job) {
+std::array<limit_terms, 3> terms_of(const config::isolation_options& options,
+                                    const model::job_isolation& job) {
   constexpr std::int64_t megabyte = 1 << 20;
-  return {{{"memory", feature::memory, "sandbox-memory", " MB", job.memory_mb, (options.sandbox_memory_bytes + megabyte - 1) / megabyte},
-           {"cpu", feature::cpu, "sandbox-cpu-percent", " thousandths of a core", job.cpu_millis, options.sandbox_cpu_percent * 10},
+  return {{{"memory", feature::memory, "sandbox-memory", " MB", job.memory_mb,
+            (options.sandbox_memory_bytes + megabyte - 1) / megabyte},
+           {"cpu", feature::cpu, "sandbox-cpu-percent", " thousandths of a core", job.cpu_millis,
+            options.sandbox_cpu_percent * 10},
            {"pids", feature::pids, "sandbox-pids", " processes", job.pids, options.sandbox_pids}}};
 }
 
@@ -48,18 +51,21 @@ std::string locate_program(const std::string& name) {
   const auto is_path = name.find('/') != std::string::npos;
   std::error_code failure;
   for (const auto& folder : split_list(is_path ? "." : server_variable("PATH"), ':'))
-    if (const auto path = std::filesystem::absolute(folder, failure) / name; ::access(path.c_str(), X_OK) == 0)
+    if (const auto path = std::filesystem::absolute(folder, failure) / name;
+        ::access(path.c_str(), X_OK) == 0)
       return path;
   return {};
 }
 
 error refusal_of_step(const error& why) {
-  return {why.code, why.code == ec::forbidden ? model::isolation_refusal + why.message : why.message};
+  return {why.code,
+          why.code == ec::forbidden ? model::isolation_refusal + why.message : why.message};
 }
 
 } // namespace
 
-result<std::shared_ptr<const node_isolation>> node_isolation::open(const config::node_options& options, const std::string& step_binary) {
+result<std::shared_ptr<const node_isolation>>
+node_isolation::open(const config::node_options& options, const std::string& step_binary) {
   auto view = host_view::make(options, step_binary);
   if (!view)
     return view.error();
@@ -99,7 +105,8 @@ status node_isolation::read_rules() {
 
 status node_isolation::choose_mode(bool has_login) {
   if (!options_.sandbox_cgroup.empty() && !options_.sandbox_cgroup.starts_with('/'))
-    return bad_request("sandbox-cgroup is '" + options_.sandbox_cgroup + "', it must be an absolute path");
+    return bad_request("sandbox-cgroup is '" + options_.sandbox_cgroup
+                       + "', it must be an absolute path");
   if (is_root_ && !options_.run_as.empty())
     demanded_.emplace_back(feature::users);
   if (!options_.sandbox_network)
@@ -108,10 +115,12 @@ status node_isolation::choose_mode(bool has_login) {
     if (terms.most > 0)
       demanded_.emplace_back(terms.feature);
   if (options_.sandbox == "off" && !demanded_.empty())
-    return bad_request("sandbox is off, but other options ask for " + feature_words(demanded_.front()) + ", which only a sandbox gives");
+    return bad_request("sandbox is off, but other options ask for "
+                       + feature_words(demanded_.front()) + ", which only a sandbox gives");
   if (options_.sandbox == "on")
     demanded_.emplace_back(feature::sandbox);
-  isolates_all_ = options_.sandbox != "off" && (has_login || !demanded_.empty() || !options_.run_as.empty());
+  isolates_all_ = options_.sandbox != "off"
+                  && (has_login || !demanded_.empty() || !options_.run_as.empty());
   return unit{};
 }
 
@@ -120,10 +129,14 @@ void node_isolation::probe_sandboxes(const std::string& step_binary) {
   constexpr std::int64_t trial_limit = 100;
   const auto trial = [&](bool network, std::vector<worker::cgroup_limit> limits) {
     const auto id = is_root_ ? engine::nobody_id : -1;
-    worker::sandbox_plan plan{.uid = id, .gid = id, .network = network, .limits = std::move(limits)};
+    worker::sandbox_plan plan{
+      .uid = id, .gid = id, .network = network, .limits = std::move(limits)};
     view_.fill(plan, {});
     return worker::probe_order(step_binary, {.step_uuid = "probe-" + std::to_string(::getpid()),
-      .argv = {"/bin/sh", "-c", ":"}, .env = {}, .working_dir = "/", .sandbox = std::move(plan)});
+                                             .argv = {"/bin/sh", "-c", ":"},
+                                             .env = {},
+                                             .working_dir = "/",
+                                             .sandbox = std::move(plan)});
   };
   const auto note = [&](const char* label, const status& tried) {
     if (!tried)
@@ -132,7 +145,9 @@ void node_isolation::probe_sandboxes(const std::string& step_binary) {
   const auto plain = trial(true, {});
   const auto thorough = plain && isolates_all_;
   note(feature::sandbox, plain);
-  note(feature::users, is_root_ ? plain : error{ec::io, "the server is not root, so all steps run as its own user"});
+  note(feature::users,
+       is_root_ ? plain
+                : error{ec::io, "the server is not root, so all steps run as its own user"});
   note(feature::network, thorough ? trial(false, {}) : plain);
   for (const auto& terms : terms_of(options_, {})) {
     auto limit = find_cgroup_parent(terms.controller, options_.sandbox_cgroup);
@@ -147,18 +162,24 @@ void node_isolation::probe_sandboxes(const std::string& step_binary) {
 }
 
 void node_isolation::probe_podman(const std::string& step_binary) {
-  for (const auto* name : {"PATH", "HOME", "USER", "XDG_RUNTIME_DIR", "XDG_CONFIG_HOME", "XDG_DATA_HOME", "CONTAINERS_CONF",
-        "CONTAINERS_STORAGE_CONF", "CONTAINERS_REGISTRIES_CONF", "REGISTRY_AUTH_FILE", "HTTPS_PROXY", "https_proxy", "NO_PROXY", "no_proxy"})
+  for (const auto* name :
+       {"PATH", "HOME", "USER", "XDG_RUNTIME_DIR", "XDG_CONFIG_HOME", "XDG_DATA_HOME",
+        "CONTAINERS_CONF", "CONTAINERS_STORAGE_CONF", "CONTAINERS_REGISTRIES_CONF",
+        "REGISTRY_AUTH_FILE", "HTTPS_PROXY", "https_proxy", "NO_PROXY", "no_proxy"})
     if (const auto value = server_variable(name); !value.empty())
       podman_env_.push_back(name + ("=" + value));
   const auto name = options_.podman.empty() ? "podman" : options_.podman;
   const auto program = name == "none" ? "" : locate_program(name);
   status works = unit{};
   if (program.empty())
-    works = error{ec::io, name == "none" ? "the option podman is none" : name + " is not installed"};
+    works = error{ec::io,
+                  name == "none" ? "the option podman is none" : name + " is not installed"};
   else if (isolates_all_ || !options_.podman.empty())
-    works = worker::probe_order(step_binary, {.step_uuid = "probe", .argv = {program, "ps", "--quiet", "--last=1"},
-      .env = podman_env_, .working_dir = "/", .limits = {.umask = 022}});
+    works = worker::probe_order(step_binary, {.step_uuid = "probe",
+                                              .argv = {program, "ps", "--quiet", "--last=1"},
+                                              .env = podman_env_,
+                                              .working_dir = "/",
+                                              .limits = {.umask = 022}});
   if (works)
     podman_ = program;
   else
@@ -168,7 +189,8 @@ void node_isolation::probe_podman(const std::string& step_binary) {
 status node_isolation::report(bool has_login) const {
   for (const auto& label : demanded_)
     if (lacking_.contains(label))
-      return bad_request("the options ask for " + feature_words(label) + ", which this machine does not allow: " + lacking_.at(label));
+      return bad_request("the options ask for " + feature_words(label)
+                         + ", which this machine does not allow: " + lacking_.at(label));
   if (!isolates_all_) {
     // One quiet line: most such nodes never get a step that asks for any of it.
     std::string all;
@@ -177,13 +199,19 @@ status node_isolation::report(bool has_login) const {
     if (!all.empty())
       log::info("isolation-unavailable", {{"why", all}});
     if (has_login)
-      log::warning("steps-not-isolated", {{"why", "sandbox is off, so whoever may edit a workflow has all rights of the server"}});
+      log::warning(
+        "steps-not-isolated",
+        {{"why", "sandbox is off, so whoever may edit a workflow has all rights of the server"}});
     return unit{};
   }
   for (const auto& [label, why] : lacking_)
-    log::write(label == feature::images ? log::level::info : log::level::warning, "isolation-unavailable", {{"what", feature_words(label)}, {"why", why}});
+    log::write(label == feature::images ? log::level::info : log::level::warning,
+               "isolation-unavailable", {{"what", feature_words(label)}, {"why", why}});
   if (lacking_.contains(feature::sandbox))
-    log::error("no-local-steps", {{"why", "this node cannot isolate processes and runs none, unless the option sandbox is off"}});
+    log::error(
+      "no-local-steps",
+      {{"why",
+        "this node cannot isolate processes and runs none, unless the option sandbox is off"}});
   return unit{};
 }
 
@@ -216,11 +244,13 @@ result<worker::sandbox_plan> node_isolation::user_of(const model::job_isolation&
   return known != users_.end() ? known->second : look_up_user(*account, job.owner);
 }
 
-status node_isolation::add_limits(const model::job_isolation& job, worker::sandbox_plan& plan) const {
+status node_isolation::add_limits(const model::job_isolation& job,
+                                  worker::sandbox_plan& plan) const {
   for (const auto& terms : terms_of(options_, job)) {
     if (terms.most > 0 && terms.asked > terms.most)
-      return error{ec::forbidden, "it asks for " + std::to_string(terms.asked) + terms.unit + ", and the option "
-                                    + terms.option + " of the server allows " + std::to_string(terms.most)};
+      return error{ec::forbidden, "it asks for " + std::to_string(terms.asked) + terms.unit
+                                    + ", and the option " + terms.option + " of the server allows "
+                                    + std::to_string(terms.most)};
     const auto value = terms.asked > 0 ? terms.asked : terms.most;
     if (value == 0)
       continue;
@@ -231,11 +261,13 @@ status node_isolation::add_limits(const model::job_isolation& job, worker::sandb
   return unit{};
 }
 
-result<std::optional<worker::sandbox_plan>> node_isolation::plan(const model::job_isolation& job, bool cluster_has_login) const {
+result<std::optional<worker::sandbox_plan>> node_isolation::plan(const model::job_isolation& job,
+                                                                 bool cluster_has_login) const {
   const auto in_image = !job.image.empty() && !podman_.empty();
   if (!job.image.empty() && !in_image && !options_.container_ignore_image)
     return error{ec::io, lacking_.at(feature::images)};
-  if (!in_image && !job.sandbox && !isolates_all_ && (!cluster_has_login || options_.sandbox == "off"))
+  if (!in_image && !job.sandbox && !isolates_all_
+      && (!cluster_has_login || options_.sandbox == "off"))
     return std::optional<worker::sandbox_plan>{};
   auto made = user_of(job);
   if (auto limited = made ? add_limits(job, *made) : made.error(); !limited)

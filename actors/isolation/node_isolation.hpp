@@ -2,7 +2,7 @@
 
 #include "actors/isolation/host_view.hpp"
 #include "runtime/engine/job/run_as.hpp"
-#include "runtime/model/job_isolation.hpp"
+#include "runtime/model/job_needs.hpp"
 
 #include <map>
 #include <memory>
@@ -15,7 +15,8 @@ class node_isolation {
 public:
   /// Tries out sandboxes and logs what the machine does not allow. Fails if the options are wrong,
   /// or demand what it does not allow.
-  static result<std::shared_ptr<const node_isolation>> open(const config::node_options& options, const std::string& step_binary);
+  static result<std::shared_ptr<const node_isolation>> open(const config::node_options& options,
+                                                            const std::string& step_binary);
 
   /// See `model::node_feature`.
   std::vector<std::string> features() const;
@@ -23,8 +24,10 @@ public:
   /// For `engine_options::run_as`.
   std::shared_ptr<const engine::run_as_policy> policy() const;
 
-  /// Nothing: the job runs on the bare host. `cluster_has_login` may become true while the node runs.
-  result<std::optional<worker::sandbox_plan>> plan(const model::job_isolation& job, bool cluster_has_login) const;
+  /// Nothing: the job runs on the bare host. `cluster_has_login` may become true while the node
+  /// runs.
+  result<std::optional<worker::sandbox_plan>> plan(const model::job_isolation& job,
+                                                   bool cluster_has_login) const;
 
 private:
   status read_rules();

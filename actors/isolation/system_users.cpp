@@ -6,7 +6,8 @@
 
 namespace tutti::actors {
 
-result<worker::sandbox_plan> look_up_user(const engine::account& account, const std::string& owner) {
+result<worker::sandbox_plan> look_up_user(const engine::account& account,
+                                          const std::string& owner) {
   constexpr uid_t first_person = 1000;
   constexpr int groups_max = 4096;
   if (account.uid >= 0)
@@ -27,11 +28,15 @@ result<worker::sandbox_plan> look_up_user(const engine::account& account, const 
   std::vector<gid_t> groups(groups_max);
   int count = groups_max;
   if (::getgrouplist(name.c_str(), entry.pw_gid, groups.data(), &count) < 0)
-    return error{ec::forbidden, "the user [" + name + "] is in more than " + std::to_string(groups_max) + " groups"};
+    return error{ec::forbidden, "the user [" + name + "] is in more than "
+                                  + std::to_string(groups_max) + " groups"};
   struct stat home = {};
-  const auto has_home = entry.pw_uid != 0 && ::stat(entry.pw_dir, &home) == 0 && home.st_uid == entry.pw_uid;
-  return worker::sandbox_plan{.uid = entry.pw_uid, .gid = entry.pw_gid,
-                              .groups = {groups.begin(), groups.begin() + count}, .user = name,
+  const auto has_home = entry.pw_uid != 0 && ::stat(entry.pw_dir, &home) == 0
+                        && home.st_uid == entry.pw_uid;
+  return worker::sandbox_plan{.uid = entry.pw_uid,
+                              .gid = entry.pw_gid,
+                              .groups = {groups.begin(), groups.begin() + count},
+                              .user = name,
                               .home = has_home ? entry.pw_dir : ""};
 }
 

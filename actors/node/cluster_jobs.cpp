@@ -83,8 +83,12 @@ void cluster_part::send_job_order(jobs::node_no to, const wire::job_order& x) {
 }
 
 void cluster_part::send_capacity(const jobs::node_room& x) {
-  links_->send_all(shard_word::room, model::encode(room_told{x.open, x.slots, x.slots_used,
-                                                             x.memory_mb, x.memory_used_mb}));
+  auto features = x.labels;
+  std::erase_if(features,
+                [](const auto& label) { return !label.starts_with(model::node_feature::prefix); });
+  links_->send_all(shard_word::room,
+                   model::encode(room_told{x.open, x.slots, x.slots_used, x.memory_mb,
+                                           x.memory_used_mb, std::move(features)}));
 }
 
 bool cluster_part::forward_event(const engine::entity_id& step, const engine::message_ptr& event) {
@@ -120,10 +124,8 @@ void cluster_part::on_job_frame(cluster::node_no from, shard_word kind, std::str
       return;
     case shard_word::room:
       if (auto x = model::decode<room_told>(payload))
-        caf::anon_send(
-          executor,
-          wire::room_told{
-            {from, x->open, x->slots, x->slots_used, x->memory_mb, x->memory_used_mb, {}}});
+        caf::anon_send(executor, wire::room_told{{from, x->open, x->slots, x->slots_used,
+                                                  x->memory_mb, x->memory_used_mb, x->features}});
       return;
     default:
       if (auto x = model::decode<job_ordered>(payload))

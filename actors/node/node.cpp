@@ -2,6 +2,7 @@
 
 #include "actors/access/grants.hpp"
 #include "actors/broker/job_broker.hpp"
+#include "actors/isolation/node_isolation.hpp"
 #include "actors/node/cluster_part.hpp"
 #include "actors/node/credential_part.hpp"
 #include "actors/node/data_folder.hpp"
@@ -196,6 +197,10 @@ status node::open_runner(const data_folder& folder) {
   runs.runs_dir = folder.runs.string();
   runs.step_binary
     = (std::filesystem::read_symlink("/proc/self/exe").parent_path() / "tutti-step").string();
+  auto isolation = node_isolation::open(options_, runs.step_binary);
+  if (!isolation)
+    return isolation.error();
+  isolation_ = std::move(*isolation);
   runs.running_max = static_cast<std::size_t>(options_.process_slots);
   // The executor is spawned later; news before that cannot come, since nothing was launched.
   auto runner = worker::process_runner::open(
@@ -281,6 +286,9 @@ void node::start_executor() {
   work.room.slots = static_cast<std::uint64_t>(options_.process_slots);
   work.room.memory_mb = options_.process_memory_bytes / bytes_per_mb;
   work.room.labels = ::tutti::config::labels_of(options_);
+  for (auto& feature : isolation_->features())
+    work.room.labels.push_back(std::move(feature));
+  work.plan_sandbox = [this](const auto& job) { return isolation_->plan(job, login_required()); };
   work.limits.log_max_bytes = options_.step_log_max_bytes;
   work.limits.orphan_grace_ms = options_.orphan_grace_ms;
   work.limits.umask = options_.job_umask;
@@ -308,6 +316,7 @@ std::shared_ptr<const engine::engine_options> node::engine_options() const {
                        .max_runs = options_.runs_kept_max,
                        .min_runs = options_.runs_kept_min,
                        .default_age = options_.run_retention_ms == policy::run_retention_ms};
+  limits->run_as = isolation_->policy();
   limits->environment = options_.environment;
   limits->kubernetes = static_cast<bool>(pods_);
   limits->default_params = default_params_;

@@ -79,7 +79,10 @@ private:
     // Job templates, notebooks and subworkflows read params that the document does not show.
     const auto hands_on = x_.step.kind == step_kind::subworkflow
                           || (type && (!built_in || built_in == step_type::notebook));
-    if (!hands_on || !is_process_word(key))
+    const auto isolates = key == "run_as"
+                          || (built_in == step_type::shell && key == "container"
+                              && item.value.find("image"));
+    if (!isolates && (!hands_on || !is_process_word(key)))
       hint_at_key(item, where_, x_.step.kind, in_);
     if (built_in == step_type::shell && key == "script" && item.value.find("file"))
       in_.out.add(item.at(), path{where_, key},

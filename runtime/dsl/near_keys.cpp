@@ -67,7 +67,7 @@ constexpr foreign_key foreign_in_job[]
      {" steptype ", "type"}};
 constexpr foreign_key foreign_in_process[]
   = {{" image container docker cpu gpu resources ", "",
-      "a container needs type: kubernetes and kubernetes: {image: ..., cpu: ...}"},
+      "write container: {image: ...} and sandbox: {cpu: ...}; a pod needs type: kubernetes"},
      {" envvars environment envs variables ", "env"},
      {" cwd workdir workingdirectory ", "working_dir"},
      {" cmd commandline commands bash bashcommand run args ", "command"},

@@ -236,6 +236,11 @@ env: {description: Variables of the process}
 working_dir: {description: Absolute folder of the process}
 node_labels: {description: Only nodes with these labels run it}
 job_memory_mb: {description: Memory that is kept for it}
+run_as: {description: "The account that it runs as, out of those of the workflow's owner"}
+sandbox:
+  description: What its processes may use together
+  properties: {network: {}, memory_mb: {}, cpu: {}, pids: {}}
+container: {description: The image that podman runs it in, properties: {image: {}}}
 sleep_seconds: {description: How long a sleep job waits}
 http: {description: The call of an http job, properties: {url: {}, method: {}, headers: {}, body: {}}}
 kubernetes:

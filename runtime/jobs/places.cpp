@@ -1,5 +1,7 @@
 #include "runtime/jobs/places.hpp"
 
+#include "runtime/model/job_needs.hpp"
+
 #include <limits>
 
 namespace tutti::jobs {
@@ -51,6 +53,8 @@ std::vector<node_room> places::others(std::vector<node_room> known) const {
     if (at == told_.end()) {
       x.slots = x.slots_used = 1;
       x.memory_mb = std::numeric_limits<std::int64_t>::max();
+      x.labels.insert(x.labels.end(), model::node_feature::all.begin(),
+                      model::node_feature::all.end());
       continue;
     }
     x.open = x.open && at->second.open;
@@ -58,6 +62,7 @@ std::vector<node_room> places::others(std::vector<node_room> known) const {
     x.slots_used = at->second.slots_used;
     x.memory_mb = at->second.memory_mb;
     x.memory_used_mb = at->second.memory_used_mb;
+    x.labels.insert(x.labels.end(), at->second.labels.begin(), at->second.labels.end());
   }
   return known;
 }

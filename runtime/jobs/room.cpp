@@ -1,5 +1,7 @@
 #include "runtime/jobs/room.hpp"
 
+#include "runtime/model/job_needs.hpp"
+
 #include <algorithm>
 
 namespace tutti::jobs {
@@ -22,6 +24,18 @@ std::string joined(const std::vector<std::string>& words) {
   for (auto& x : words)
     out += (out.empty() ? "" : ", ") + x;
   return out;
+}
+
+/// Empty unless the job needs a feature that no node has.
+std::string lacking_feature(const needs& what, const node_room& self,
+                            const std::vector<node_room>& others) {
+  for (const auto& label : what.labels) {
+    const auto has_it = [&](const node_room& x) { return has_labels({{label}}, x); };
+    if (label.starts_with(model::node_feature::prefix) && !has_it(self)
+        && std::none_of(others.begin(), others.end(), has_it))
+      return label.substr(model::node_feature::prefix.size());
+  }
+  return {};
 }
 
 } // namespace
@@ -68,6 +82,9 @@ std::string why_nowhere(const needs& what, const node_room& self,
   }
   if (fits)
     return {};
+  if (const auto feature = lacking_feature(what, self, others); !feature.empty())
+    return model::isolation_refusal + ("no node supports " + feature)
+           + "; each node logs why as isolation-unavailable when it starts";
   const auto wanted = what.labels.empty() ? std::string{} : " with [" + joined(what.labels) + "]";
   if (!labels && others.empty())
     return "this node does not have all of the labels [" + joined(what.labels)

@@ -2,9 +2,11 @@
 
 #include "runtime/model/fields.hpp"
 
+#include <array>
 #include <compare>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace tutti::model {
@@ -22,5 +24,49 @@ struct job_needs {
     return field_list(field(1, "labels", &self::labels), field(2, "memory_mb", &self::memory_mb));
   }
 };
+
+/// Whose a job is, and what its definition asks for. The node that runs it applies its own rules.
+/// Sent between nodes: append members only.
+struct job_isolation {
+  std::string owner{};
+  std::string run_as{}; ///< empty: the owner's first account
+  std::string image{};
+  bool sandbox = false;
+  bool no_network = false;
+  /// For all processes of the job together; 0: not asked for.
+  std::int64_t memory_mb = 0;
+  std::int64_t cpu_millis = 0;
+  std::int64_t pids = 0;
+
+  bool operator==(const job_isolation&) const = default;
+
+  template <class self = job_isolation>
+  static constexpr auto fields() {
+    return field_list(field(1, "owner", &self::owner), field(2, "run_as", &self::run_as),
+                      field(3, "image", &self::image), field(4, "sandbox", &self::sandbox),
+                      field(5, "no_network", &self::no_network),
+                      field(6, "memory_mb", &self::memory_mb),
+                      field(7, "cpu_millis", &self::cpu_millis), field(8, "pids", &self::pids));
+  }
+};
+
+/// Begins the reason why a job was not started, where another attempt would fare no better.
+inline constexpr char isolation_refusal[] = "The step is refused: ";
+
+/// Labels that a node gives itself for what it can do. An older node has none, and so refuses a job
+/// whose isolation it would ignore. Sent between nodes: never rename one.
+namespace node_feature {
+
+inline constexpr std::string_view prefix = "tutti:";
+inline constexpr char sandbox[] = "tutti:sandboxes";
+inline constexpr char users[] = "tutti:user switching";
+inline constexpr char network[] = "tutti:network isolation";
+inline constexpr char memory[] = "tutti:memory limits";
+inline constexpr char cpu[] = "tutti:cpu limits";
+inline constexpr char pids[] = "tutti:process limits";
+inline constexpr char images[] = "tutti:container images";
+inline constexpr std::array<const char*, 7> all{sandbox, users, network, memory, cpu, pids, images};
+
+} // namespace node_feature
 
 } // namespace tutti::model

@@ -36,6 +36,7 @@ MAY_USE = {
     "actors/client": ["runtime/base", "actors/net"],
     "actors/link": ["runtime/base", "runtime/model"],
     "actors/remote": ["runtime", "actors/wire", "actors/worker"],
+    "actors/isolation": ["runtime", "config/options", "actors/worker"],
     "actors/worker": ["runtime/base"],
     "actors/records": ["runtime"],
     "actors/access": ["runtime", "actors/records", "actors/http", "actors/routes"],

@@ -29,7 +29,8 @@ isolation_entries entries_in_value(const model::value& map) {
 }
 
 /// Empty unless the param has one of `keys`.
-isolation_entries entries_of_param(const model::param* given, std::initializer_list<const char*> keys) {
+isolation_entries entries_of_param(const model::param* given,
+                                   std::initializer_list<const char*> keys) {
   if (!given || (!given->evaluated_result && !given->literal))
     return {};
   auto out = entries_in_value(given->evaluated_result ? *given->evaluated_result : *given->literal);
@@ -43,7 +44,8 @@ isolation_entries entries_of_param(const model::param* given, std::initializer_l
 
 /// Likely slips count, too, so that they are refused and not passed over.
 isolation_entries sandbox_entries(const model::param_map& all) {
-  return entries_of_param(all.find("sandbox"), {"network", "memory_mb", "cpu", "pids", "memory", "mem", "cpus", "net"});
+  return entries_of_param(all.find("sandbox"),
+                          {"network", "memory_mb", "cpu", "pids", "memory", "mem", "cpus", "net"});
 }
 
 isolation_entries container_entries(const model::param_map& all) {
@@ -69,11 +71,14 @@ status read_sandbox_entry(const std::string& key, const std::optional<std::strin
     return expect(out.no_network || lower(text) == "true", "true or false");
   }
   if (key == "memory_mb")
-    return expect(read_bounded<std::int64_t>(text, 4, 64'000'000, out.memory_mb), "a whole number from 4 to 64000000");
+    return expect(read_bounded<std::int64_t>(text, 4, 64'000'000, out.memory_mb),
+                  "a whole number from 4 to 64000000");
   if (key == "pids")
-    return expect(read_bounded<std::int64_t>(text, 1, 4'000'000, out.pids), "a whole number from 1 to 4000000");
+    return expect(read_bounded<std::int64_t>(text, 1, 4'000'000, out.pids),
+                  "a whole number from 1 to 4000000");
   if (key != "cpu")
-    return bad_request("sandbox has the entry [" + key + "], it takes network, memory_mb, cpu and pids");
+    return bad_request("sandbox has the entry [" + key
+                       + "], it takes network, memory_mb, cpu and pids");
   double cores = 0;
   const auto fits = read_bounded(text, 0.01, 10'000.0, cores);
   out.cpu_millis = fits ? std::lround(cores * 1000) : 0;
@@ -83,12 +88,21 @@ status read_sandbox_entry(const std::string& key, const std::optional<std::strin
 /// Podman also takes transports such as `dir:PATH`, which would read the host's files.
 bool is_image_name(std::string_view text) {
   constexpr std::size_t chars_max = 512;
-  const auto is_alphanumeric = [](char c) { return is_digit(c) || (lower(c) >= 'a' && lower(c) <= 'z'); };
-  const auto fits = [&](char c) { return is_alphanumeric(c) || std::string_view{"._-/:@"}.find(c) != std::string_view::npos; };
-  const auto transports = {"atomic:", "containers-storage:", "dir:", "docker-archive:", "docker-daemon:", "oci:", "oci-archive:", "ostree:", "sif:", "tarball:"};
+  const auto is_alphanumeric = [](char c) {
+    return is_digit(c) || (lower(c) >= 'a' && lower(c) <= 'z');
+  };
+  const auto fits = [&](char c) {
+    return is_alphanumeric(c) || std::string_view{"._-/:@"}.find(c) != std::string_view::npos;
+  };
+  const auto transports = {"atomic:",        "containers-storage:",
+                           "dir:",           "docker-archive:",
+                           "docker-daemon:", "oci:",
+                           "oci-archive:",   "ostree:",
+                           "sif:",           "tarball:"};
   return !text.empty() && text.size() <= chars_max && is_alphanumeric(text.front())
          && std::all_of(text.begin(), text.end(), fits) && text.find(":/") == std::string_view::npos
-         && std::none_of(transports.begin(), transports.end(), [&](const char* x) { return text.starts_with(x); });
+         && std::none_of(transports.begin(), transports.end(),
+                         [&](const char* x) { return text.starts_with(x); });
 }
 
 status read_isolation(const model::param_map& all, model::job_isolation& out) {
@@ -99,9 +113,11 @@ status read_isolation(const model::param_map& all, model::job_isolation& out) {
   }
   for (const auto& [key, text] : container_entries(all)) {
     if (key != "image")
-      return bad_request("container has the entry [" + key + "], it takes only image; command, env and sandbox stand beside it");
+      return bad_request("container has the entry [" + key
+                         + "], it takes only image; command, env and sandbox stand beside it");
     if (text && !is_image_name(*text))
-      return bad_request("container.image is [" + *text + "], it must be a name such as registry.example.com/etl:1.2");
+      return bad_request("container.image is [" + *text
+                         + "], it must be a name such as registry.example.com/etl:1.2");
     out.image = text.value_or("");
   }
   return unit{};
@@ -136,8 +152,9 @@ bool any_asks_for_isolation(const std::vector<model::step>& steps) {
       const auto* given = x.params->find(name);
       return given && given->expression && given->type != model::param_type::text;
     };
-    return (x.params && (x.params->contains("run_as") || has_isolation_maps(*x.params)
-                         || is_computed("sandbox") || is_computed("container")))
+    return (x.params
+            && (x.params->contains("run_as") || has_isolation_maps(*x.params)
+                || is_computed("sandbox") || is_computed("container")))
            || (x.steps && any_asks_for_isolation(*x.steps));
   });
 }
@@ -158,7 +175,8 @@ std::string run_as_of(const step_memory& memory) {
   return own.empty() ? memory.run->properties().run_as : own;
 }
 
-result<std::string> isolate(launch_job& job, const step_memory& memory, const run_as_policy* policy) {
+result<std::string> isolate(launch_job& job, const step_memory& memory,
+                            const run_as_policy* policy) {
   auto& asked = job.isolation;
   asked.owner = memory.run->properties().owner;
   asked.run_as = run_as_of(memory);
@@ -169,9 +187,11 @@ result<std::string> isolate(launch_job& job, const step_memory& memory, const ru
   if (asks_itself || policy)
     ask_for_features(job, policy);
   if (!asks_itself && has_isolation_maps(memory.run->params()))
-    return std::string{"sandbox and container count only as params of the step itself, not of its workflow or loop"};
+    return std::string{
+      "sandbox and container count only as params of the step itself, not of its workflow or loop"};
   if (!asks_itself && !asked.sandbox && !asked.run_as.empty())
-    return std::string{"run_as has no effect: the server does not isolate steps, see its option run-as"};
+    return std::string{
+      "run_as has no effect: the server does not isolate steps, see its option run-as"};
   return std::string{};
 }
 
@@ -179,13 +199,17 @@ result<account> pod_account(const step_memory& memory, const run_as_policy& poli
   const auto& owner = memory.run->properties().owner;
   auto chosen = choose_account(policy.rules, owner, run_as_of(memory));
   if (chosen && chosen->uid < 0)
-    return error{ec::forbidden, "a pod cannot run as {owner}; the option run-as of the server must name an account for [" + owner + "]"};
+    return error{
+      ec::forbidden,
+      "a pod cannot run as {owner}; the option run-as of the server must name an account for ["
+        + owner + "]"};
   return chosen;
 }
 
 status check_isolation(const model::step& step) {
   model::job_isolation unused;
-  const auto is_process = step.type == model::step_type::shell || step.type == model::step_type::notebook;
+  const auto is_process = step.type == model::step_type::shell
+                          || step.type == model::step_type::notebook;
   return is_process && step.params ? read_isolation(*step.params, unused) : unit{};
 }
 

@@ -15,7 +15,8 @@ std::string run_as_of(const step_memory& memory);
 
 /// Sets `job.isolation`, and asks for a node that obeys it. Returns a warning for the step's
 /// timeline, or nothing.
-result<std::string> isolate(launch_job& job, const step_memory& memory, const run_as_policy* policy);
+result<std::string> isolate(launch_job& job, const step_memory& memory,
+                            const run_as_policy* policy);
 
 /// Fails if the owner may not have it, or if it is none that a pod can have.
 result<account> pod_account(const step_memory& memory, const run_as_policy& policy);

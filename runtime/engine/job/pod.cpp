@@ -141,6 +141,20 @@ json::object metadata(const step_memory& mem, const model::kubernetes_command& x
           {"annotations", std::move(notes)}};
 }
 
+void set_pod_user(json::object& spec, const account& user) {
+  spec["securityContext"] = json::object{{"runAsUser", user.uid},
+                                         {"runAsGroup", user.gid},
+                                         {"fsGroup", user.gid},
+                                         {"runAsNonRoot", user.uid != 0}};
+  spec["containers"].as_array().front().as_object()["securityContext"]
+    = json::object{{"allowPrivilegeEscalation", false}};
+  // The default account of the namespace may be the one that makes pods.
+  if (user.service_account.empty())
+    spec["automountServiceAccountToken"] = false;
+  else
+    spec["serviceAccountName"] = text(user.service_account);
+}
+
 /// The kubelet replaces `$(NAME)` and `$$` in a command; of the result it makes `script` again.
 std::string escape_for_kubelet(std::string_view script) {
   std::string out;
@@ -158,7 +172,7 @@ std::string joined(const std::vector<std::string>& words) {
 
 } // namespace
 
-result<run_pod> make_pod(const step_memory& mem) {
+result<run_pod> make_pod(const step_memory& mem, const std::optional<account>& user) {
   static const model::param_map none;
   auto command = command_of(mem.state, mem.params ? *mem.params : none);
   auto ok = command ? check(*command) : status{command.error()};
@@ -170,6 +184,8 @@ result<run_pod> make_pod(const step_memory& mem) {
   json::object spec{{"restartPolicy", "Never"},
                     {"activeDeadlineSeconds", timeout_s + orphan_extra_s},
                     {"containers", json::array{container(*command)}}};
+  if (user)
+    set_pod_user(spec, *user);
   json::object all{{"apiVersion", "v1"},
                    {"kind", "Pod"},
                    {"metadata", metadata(mem, *command)},

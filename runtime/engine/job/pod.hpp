@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/job/run_as.hpp"
 #include "runtime/engine/step/state.hpp"
 #include "runtime/model/artifact.hpp"
 
@@ -19,7 +20,7 @@ inline constexpr char pod_container[] = "maestro-job";
 /// in `memory.state.pod`. The same order each time that it is made. `bad_request`: an entry is
 /// missing, of a wrong type or unknown, or the name is none that Kubernetes takes.
 /// @pre `memory.state.pod`
-result<run_pod> make_pod(const step_memory& memory);
+result<run_pod> make_pod(const step_memory& memory, const std::optional<account>& user);
 
 /// `maestro_kubernetes`. `params` are the evaluated ones.
 model::kubernetes_artifact pod_artifact(const step_state& attempt, const model::param_map& params);

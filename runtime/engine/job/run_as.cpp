@@ -23,7 +23,8 @@ result<account> parse_account(const std::string& text) {
   const auto slash = text.find('/');
   const auto user = text.substr(0, slash);
   const auto colon = user.find(':');
-  account out{.name = user.substr(0, colon), .service_account = slash == npos ? "" : text.substr(slash + 1)};
+  account out{.name = user.substr(0, colon),
+              .service_account = slash == npos ? "" : text.substr(slash + 1)};
   out.uid = numeric_id(out.name);
   out.gid = colon == npos ? out.uid : numeric_id(user.substr(colon + 1));
   const auto numeric = colon != npos || digits_at(out.name, 0) == out.name.size();
@@ -44,7 +45,9 @@ result<run_as_rules> parse_run_as_rules(std::string_view text) {
     const auto names = split_list(rule.substr(equals + 1), '|');
     if (equals == std::string::npos || owner.empty() || names.empty()
         || (owner != "*" && owner.find_first_of("*=") != std::string::npos))
-      return bad_request("run-as has the rule '" + rule + "', it must be OWNER=ACCOUNT or *=ACCOUNT, with | between accounts and commas between rules");
+      return bad_request("run-as has the rule '" + rule
+                         + "', it must be OWNER=ACCOUNT or *=ACCOUNT, with | between accounts and "
+                           "commas between rules");
     if (rules.contains(owner))
       return bad_request("run-as has two rules for '" + owner + "'");
     for (const auto& name : names) {

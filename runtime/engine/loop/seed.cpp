@@ -1,5 +1,6 @@
 #include "runtime/engine/loop/seed.hpp"
 
+#include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
@@ -86,6 +87,7 @@ loop_spec make_loop_spec(const step_memory& mem, const std::string& inline_id,
   spec.internal_id = run.internal_id();
   spec.group_info = run.group_info();
   spec.properties = run.properties();
+  spec.properties.run_as = run_as_of(mem);
   auto below = restart_below_step(run, mem.state.again, mem.id.step_id);
   // An iteration that the path names has a policy of its own.
   auto named = target_of(below) != 0;

@@ -6,7 +6,6 @@
 #include "runtime/engine/messages/credentials.hpp"
 #include "runtime/engine/messages/message.hpp"
 #include "runtime/engine/rows/row_reader.hpp"
-#include "runtime/model/job_isolation.hpp"
 #include "runtime/model/job_needs.hpp"
 #include "runtime/model/responses.hpp"
 

@@ -1,5 +1,6 @@
 #include "runtime/engine/messages/protocol.hpp"
 
+#include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/messages/outcome.hpp"
 
 #include <algorithm>
@@ -88,7 +89,7 @@ std::uint64_t protocol_of(const message& x) {
   if (!push->request_id.empty())
     return 3;
   auto& definition = push->request.workflow;
-  if (has_worker_steps(definition.steps))
+  if (has_worker_steps(definition.steps) || asks_for_isolation(definition))
     return 3;
   return definition.time_triggers || definition.signal_triggers || has_newer_parts(definition.steps)
            ? 2

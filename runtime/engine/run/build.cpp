@@ -1,5 +1,6 @@
 #include "runtime/engine/run/build.hpp"
 
+#include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/machine/unique_ids.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/run/param_rules.hpp"
@@ -172,6 +173,7 @@ result<run_spec> outline_run(const start_inputs& in, const surroundings& around)
   spec.properties.create_time = in.snapshot->create_time.value_or(0);
   if (props.owner)
     spec.properties.owner = props.owner->name;
+  spec.properties.run_as = run_as_of(*in.definition);
   spec.properties.alerting = props.alerting;
   spec.properties.step_concurrency = props.step_concurrency;
   spec.properties.tags = props.tags;

@@ -1,5 +1,6 @@
 #include "runtime/engine/run/version_change.hpp"
 
+#include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/engine/run/state.hpp"
@@ -63,6 +64,7 @@ status take_version(run_spec& next, const restart_instance& request) {
   }
   next.versions = version_history::changed_now;
   next.version_id = request.version->number;
+  next.properties.run_as = run_as_of(*request.version->definition);
   if (!request.restart)
     return unit{};
   const auto& path = request.restart->restart_path;

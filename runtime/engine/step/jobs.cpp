@@ -1,4 +1,5 @@
 #include "runtime/engine/job/credentials.hpp"
+#include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/job/process_spec.hpp"
 #include "runtime/engine/job/variables.hpp"
 #include "runtime/engine/step/processor.hpp"
@@ -23,8 +24,9 @@ constexpr std::int32_t command_not_found = 127;
 /// Supervisors of all releases tell the cause only as text.
 bool is_definition_mistake(std::string_view why) {
   const auto has = [&](std::string_view part) { return why.find(part) != std::string_view::npos; };
-  if (why.starts_with(secret_refusal) || has("must be absolute") || has("NUL")
-      || has("neither a script nor a program") || has("has no interpreter"))
+  if (why.starts_with(secret_refusal) || why.starts_with(model::isolation_refusal)
+      || has("must be absolute") || has("NUL") || has("neither a script nor a program")
+      || has("has no interpreter"))
     return true;
   const auto causes = {"No such file", "Not a directory",   "Is a directory", "Permission denied",
                        "too long",     "Exec format error", "Too many levels"};
@@ -57,6 +59,11 @@ void step_processor::send_launch(bool again) {
   job->credentials = credentials_of(mem_);
   job->again = again;
   job->find_only = mem_.state.state.status != step_status::starting || mem_.state.ending;
+  const auto warning = isolate(*job, mem_, ctx_.options->run_as.get());
+  if (!warning && !job->find_only)
+    return fail_at_once(model::isolation_refusal + warning.error().message);
+  if (warning && !warning->empty() && !again)
+    note(model::log_level::warn, *warning);
   out_.effects.emplace_back(std::move(*job));
 }
 

@@ -1,4 +1,5 @@
 #include "runtime/engine/job/credentials.hpp"
+#include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/job/notebook.hpp"
 #include "runtime/engine/job/pod.hpp"
 #include "runtime/engine/step/processor.hpp"
@@ -36,7 +37,14 @@ void step_processor::begin_pod() {
 }
 
 void step_processor::order_pod() {
-  auto order = make_pod(mem_);
+  std::optional<account> user;
+  if (const auto& rules = ctx_.options->run_as; rules && !mem_.state.pod->created) {
+    auto chosen = pod_account(mem_, *rules);
+    if (!chosen)
+      return fail_at_once(model::isolation_refusal + chosen.error().message);
+    user = std::move(*chosen);
+  }
+  auto order = make_pod(mem_, user);
   if (!order)
     return internal_failure(order.error());
   mem_.state.pod->name = order->name;
