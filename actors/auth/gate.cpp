@@ -27,13 +27,17 @@ std::string_view bearer_of(const http::request& asked) {
                                                           : std::string_view{};
 }
 
+void add_challenge(http::response& x) {
+  if (x.status == 401)
+    x.headers.emplace_back("WWW-Authenticate", R"(Bearer realm="tutti")");
+}
+
 http::responder explaining(const http::responder& answer, error why) {
   return answer.adding([why = std::move(why)](http::response& x) {
     if (x.status != 401)
       return;
     x = http::to_response(why);
-    if (x.status == 401)
-      x.headers = {{"WWW-Authenticate", R"(Bearer realm="tutti", error="invalid_token")"}};
+    add_challenge(x);
   });
 }
 
@@ -104,6 +108,8 @@ void gate::pass(const http::handler& api, http::request asked, http::responder a
                 result<identity> who) const {
   if (!who)
     return api(std::move(asked), explaining(answer, who.error()));
+  if (who->method == login_method::none)
+    return api(std::move(asked), answer.adding(add_challenge));
   asked.caller = std::move(*who);
   const auto applied = apply_user_header(asked);
   if (applied)
@@ -126,8 +132,6 @@ void gate::audit(http::request asked, const identity& who, const http::response&
 
 status gate::apply_user_header(http::request& asked) const {
   auto& caller = asked.caller;
-  if (caller.method == login_method::none)
-    return unit{};
   // A step has the name of its owner, not the trust that the owner has as a service.
   if (!caller.step && std::count(speakers_.begin(), speakers_.end(), caller.user) != 0)
     caller.speaks_for_others = true;

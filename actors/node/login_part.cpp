@@ -44,10 +44,10 @@ void login_part::wire_up(const config::node_options& options, http::api_deps& de
     return steps->verify(token);
   };
   gate_ = std::make_shared<auth::gate>(options, std::move(with));
-  deps.rights.credential_valid
-    = [door = gate_, others = deps.rights.credential_valid](const access::identity& caller) {
-        return door->still_valid(caller) && (!others || others(caller));
-      };
+  deps.rights.credential_valid = [door = gate_,
+                                  steps = deps.step_tokens](const access::identity& caller) {
+    return caller.step ? steps->is_running(caller) : door->still_valid(caller);
+  };
   deps.more_routes.emplace_back([door = gate_](http::route_table& table) {
     auth::add_token_routes(table, door);
     auth::add_session_routes(table, door);

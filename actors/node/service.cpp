@@ -8,6 +8,7 @@
 #include "actors/node/cluster_part.hpp"
 #include "actors/node/credential_part.hpp"
 #include "actors/node/later.hpp"
+#include "actors/node/login_part.hpp"
 #include "actors/node/node_status.hpp"
 #include "actors/node/request_threads.hpp"
 #include "actors/node/sample_saver.hpp"
@@ -36,6 +37,8 @@ public:
 
   status open() {
     started_ = wall_ms();
+    if (auto ok = login_.settle(options_); !ok)
+      return ok;
     if (auto ok = check_port(); !ok)
       return ok;
     auto made = node::start(options_, [feed = changes_](storage::rocks_options& store) {
@@ -63,11 +66,17 @@ public:
     server.connections_max = node_->files().connections;
     server.spare_connections_max = node_->files().spare_connections;
     server.classify = http::class_of;
+    auto deps = api_deps();
+    login_.wire_up(options_, deps, *requests_);
+    login_.wire_up(server);
+    const http::api api{std::move(deps)};
     auto listening = http::server::start(
-      server, on_request_threads(http::api{api_deps()}, *requests_, node_->cluster() != nullptr));
+      server, on_request_threads(login_.in_front_of(api), *requests_, node_->cluster() != nullptr));
     if (!listening)
       return listening.error();
     server_ = std::move(*listening);
+    if (auto ok = login_.record(options_); !ok)
+      return ok;
     node_->credentials()->set_port(server_->port());
     address_ = ::tutti::config::print_endpoint({options_.http.host, server_->port()});
     if (auto* cluster = node_->cluster())
@@ -76,6 +85,7 @@ public:
   }
 
   ~node_service() override {
+    login_.stop();
     // Its responses use the server and `later_`.
     if (node_)
       node_->broker()->stop();
@@ -232,6 +242,7 @@ private:
   /// In a cluster: reads for clients that wait, apart from new requests.
   std::optional<call_pool> waiting_calls_;
   later later_;
+  login_part login_;
   std::optional<call_pool> requests_;
   // Last: it stops first, so that no request finds a part missing.
   std::unique_ptr<http::server> server_;
