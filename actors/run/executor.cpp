@@ -247,7 +247,7 @@ status executor::launch_here(const launch_order& what) {
   steps_[what.job.step_uuid] = what.step;
   auto ok = deps_.credentials
               ? deps_.credentials->launch_for(what.step, what.job.credentials, std::move(spec))
-              : deps_.runner->launch(spec_of(what.job, limits, deps_.grace_ms));
+              : deps_.runner->launch(std::move(spec));
   if (!ok) {
     steps_.erase(what.job.step_uuid);
     // That this node stops is no failure of the job.

@@ -6,6 +6,7 @@
 #include "tools/step/secret_files.hpp"
 
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -17,6 +18,14 @@ namespace {
 
 std::string in_container(const char* name) {
   return std::string{worker::sandbox_folder} + "/" + name;
+}
+
+/// Podman would raise the limit above that of the server, or fail trying.
+std::string own_ulimit(const std::string& name, __rlimit_resource which) {
+  rlimit own{};
+  ::getrlimit(which, &own);
+  const auto text = [](rlim_t x) { return x == RLIM_INFINITY ? "-1" : std::to_string(x); };
+  return "--ulimit=" + name + "=" + text(own.rlim_cur) + ":" + text(own.rlim_max);
 }
 
 /// Also lets the job's user read its params and script.
@@ -61,7 +70,8 @@ std::vector<std::string> podman_command(const worker::step_order& order,
                                  "--systemd=false",
                                  "--no-healthcheck",
                                  "--http-proxy=false",
-                                 "--ulimit=host",
+                                 own_ulimit("nofile", RLIMIT_NOFILE),
+                                 own_ulimit("nproc", RLIMIT_NPROC),
                                  "--cap-drop=all",
                                  "--security-opt=no-new-privileges",
                                  "--workdir=/",
