@@ -41,6 +41,8 @@ enum class shard_word : link::frame_kind {
   room = 52,         ///< room_told
   log_wanted = 53,   ///< log_asked
   log_read = 54,     ///< log_answered
+  shell_call = 80,   ///< see actors/node/shell/relay.cpp
+  shell_answer = 81,
 };
 
 constexpr link::frame_kind kind_of(shard_word x) {

@@ -39,7 +39,6 @@ class record_store;
 namespace tutti::http {
 
 class change_feed;
-class shell_api;
 class request_meter;
 class route_table;
 
@@ -120,7 +119,6 @@ struct api_deps {
   std::vector<std::function<void(route_table&)>> more_routes{};
   std::shared_ptr<actors::record_store> records{};
   access_deps rights{};
-  shell_api* shell = nullptr;
   /// All four are null in tests of other routes.
   std::shared_ptr<engine::credential_source> credentials{};
   std::shared_ptr<actors::secret_store> secrets{};

@@ -105,6 +105,11 @@ public:
 
   const cluster_seat& seat() const { return seat_; }
 
+  using shell_listener = std::function<void(cluster::node_no, shard_word, std::string_view)>;
+
+  /// Gets the frames of the admin shell, and must not wait. The one before is not called any more.
+  void set_shell_listener(shell_listener listener);
+
   /// Members, leaders and replicas as they are now; asks the other nodes.
   void describe(std::function<void(boost::json::object)> done);
 
@@ -172,6 +177,7 @@ private:
   cluster::placement_rules own_rules() const;
   std::shared_ptr<picture_carrier> courier() const;
   bool is_open(cluster::node_no node) const;
+  void on_shell_frame(cluster::node_no from, shard_word kind, std::string_view payload);
   void on_job_frame(cluster::node_no from, shard_word kind, std::string_view payload);
   void ask(cluster::membership_command what, std::function<void(result<engine::answer>)> done);
   void on_members(const engine::cluster_changed& members, bool first_hand);
@@ -196,6 +202,9 @@ private:
   std::shared_ptr<cluster_rows> rows_;
   std::shared_ptr<cluster_logs> logs_;
   std::shared_ptr<job_broker> broker_;
+
+  std::mutex shell_lock_;
+  shell_listener shell_listener_; ///< guarded by `shell_lock_`, also while it is called
 
   mutable std::mutex lock_; ///< guards what follows
   cluster_seat seat_;

@@ -89,10 +89,24 @@ void cluster_part::on_other(cluster::node_no from, link::frame_kind kind,
            || word == shard_word::job_order || word == shard_word::job_offer
            || word == shard_word::room)
     on_job_frame(from, word, payload);
+  else if (word == shard_word::shell_call || word == shard_word::shell_answer)
+    on_shell_frame(from, word, payload);
   else if (kind == broker_frame_kind && broker_)
     broker_->on_frame(from, payload);
   else
     rows_->on_frame(from, kind, payload);
+}
+
+void cluster_part::set_shell_listener(shell_listener listener) {
+  const std::lock_guard guard{shell_lock_};
+  shell_listener_ = std::move(listener);
+}
+
+void cluster_part::on_shell_frame(cluster::node_no from, shard_word kind,
+                                  std::string_view payload) {
+  const std::lock_guard guard{shell_lock_};
+  if (shell_listener_)
+    shell_listener_(from, kind, payload);
 }
 
 void cluster_part::on_applied(engine::shard_no shard, std::uint64_t applied,

@@ -247,6 +247,18 @@ std::string while_prefix(std::int64_t internal_id) {
   return loop_prefix("while", internal_id);
 }
 
+std::optional<inline_workflow_parts> parse_inline_workflow_id(std::string_view workflow_id) {
+  if (!is_inline_workflow_id(workflow_id))
+    return std::nullopt;
+  const auto without_digest = workflow_id.substr(0, workflow_id.rfind('_'));
+  const auto prefix = without_digest.substr(0, without_digest.rfind('_') + 1);
+  std::uint64_t instance = 0;
+  // The first character of a range key is its length.
+  for (auto i = prefix.size() + 1; i < without_digest.size(); ++i)
+    instance = instance * base62.size() + base62.find(without_digest[i]);
+  return inline_workflow_parts{prefix, static_cast<std::int64_t>(instance)};
+}
+
 bool is_inline_workflow_id(std::string_view workflow_id) {
   return workflow_id.starts_with("maestro_foreach") || workflow_id.starts_with("maestro_while");
 }

@@ -3,6 +3,7 @@
 #include "storage/journal/snapshot_chunk.hpp"
 #include "storage/rocks/rocks_batch.hpp"
 #include "storage/rocks/rocks_db.hpp"
+#include "storage/rocks/rocks_maintenance.hpp"
 #include "storage/rocks/rocks_rows.hpp"
 #include "storage/rocks/rocks_writer.hpp"
 #include "storage/rocks/space_reclaimer.hpp"
@@ -195,6 +196,18 @@ public:
   store_stats stats() const override {
     return {writer_.batches_total, writer_.syncs_total, writer_.written_bytes_total,
             wal_bytes(*db_), writer_.free_disk_bytes()};
+  }
+
+  std::vector<std::pair<std::string, std::uint64_t>> properties() const override {
+    return read_properties(*db_);
+  }
+
+  status compact(std::atomic<bool>& cancelled) const override {
+    return contain(db_->folder, [&] { return compact_families(*db_, &cancelled); });
+  }
+
+  status checkpoint(const std::string& folder) const override {
+    return contain(db_->folder, [&] { return write_checkpoint(*db_, folder); });
   }
 
 private:

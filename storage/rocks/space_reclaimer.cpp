@@ -1,6 +1,7 @@
 #include "storage/rocks/space_reclaimer.hpp"
 
 #include "runtime/base/log.hpp"
+#include "storage/rocks/rocks_maintenance.hpp"
 
 #include <rocksdb/convenience.h>
 #include <rocksdb/file_system.h>
@@ -98,19 +99,10 @@ bool space_reclaimer::is_worth_it(std::uint64_t erased) const {
 }
 
 bool space_reclaimer::compact() {
-  rocksdb::FlushOptions flush;
-  flush.allow_write_stall = true;
-  // A file of the write-ahead log goes only when all families are flushed.
-  auto ok = at_.db->Flush(flush, {at_.state, at_.log, at_.meta});
-  rocksdb::CompactRangeOptions how;
-  how.exclusive_manual_compaction = false;
-  how.allow_write_stall = true;
-  for (auto* family : {at_.state, at_.log})
-    if (ok.ok())
-      ok = at_.db->CompactRange(how, family, nullptr, nullptr);
+  const auto ok = compact_families(at_);
   // A failure of the disk reaches the next write through `rocks_health`.
-  log::debug("store-compacted", {{"result", ok.ToString()}});
-  return ok.ok();
+  log::debug("store-compacted", {{"result", ok ? "OK" : ok.error().message}});
+  return ok.has_value();
 }
 
 } // namespace tutti::storage

@@ -15,6 +15,18 @@ void interrupt_plan::set(std::function<void()> farewell) {
   farewell_ = std::move(farewell);
 }
 
+void interrupt_plan::divert(std::function<void()> handler) {
+  const std::lock_guard lock{guard_};
+  diverted_ = std::move(handler);
+}
+
+bool interrupt_plan::run_diverted() {
+  const std::lock_guard lock{guard_};
+  if (diverted_)
+    diverted_();
+  return static_cast<bool>(diverted_);
+}
+
 void interrupt_plan::run_and_exit() {
   // The lock is never released: a verb that fails because of the farewell stops at its next `set`
   // or `clear`, before it reports that as an error.
@@ -32,7 +44,7 @@ void watch_interrupts(interrupt_plan& plan) {
   ::pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   std::thread{[&plan, signals] {
     int which = 0;
-    while (::sigwait(&signals, &which) != 0) {
+    while (::sigwait(&signals, &which) != 0 || (which == SIGINT && plan.run_diverted())) {
     }
     plan.run_and_exit();
   }}.detach();

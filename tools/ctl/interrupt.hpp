@@ -13,12 +13,19 @@ public:
 
   void clear() { set({}); }
 
+  /// While there is a handler, Ctrl-C calls it and the program goes on.
+  void divert(std::function<void()> handler);
+
+  /// False if there is no such handler.
+  bool run_diverted();
+
   /// Runs the farewell, if there is one, and ends the program.
   [[noreturn]] void run_and_exit();
 
 private:
   std::mutex guard_;
   std::function<void()> farewell_;
+  std::function<void()> diverted_;
 };
 
 /// Blocks SIGINT, SIGTERM and SIGHUP in this thread and those it starts, and waits for them in
