@@ -60,7 +60,8 @@ void audit_log::stop() {
   {
     const std::lock_guard guard{lock_};
     if (!std::exchange(stopping_, true) && stored_ < queued_)
-      log::warn("audit-entries-lost", {{"count", std::to_string(queued_ - stored_ + overflowed_)}});
+      log::warning("audit-entries-lost",
+                   {{"count", std::to_string(queued_ - stored_ + overflowed_)}});
   }
   changed_.notify_all();
   if (thread_.joinable())
@@ -150,7 +151,7 @@ bool audit_log::store(const engine::append_audit& batch, std::unique_lock<std::m
     if (answer_ && answer_->has_value())
       return true;
     if (answer_ && is_first)
-      log::warn("audit-delayed", {{"why", answer_->error().message}});
+      log::warning("audit-delayed", {{"why", answer_->error().message}});
     changed_.wait_for(guard, audit_retry_pause, [&] { return stopping_; });
   }
   return false;

@@ -101,8 +101,9 @@ void credential_part::wire_up(http::api_deps& deps) const {
   deps.step_tokens = tokens_;
   deps.audit = audit_;
   if (options_.audit != "off")
-    deps.rights.audit = http::audit_hook(audit_,
-                                         [this] { return options_.audit == "all" || has_login(); });
+    deps.rights.audit = http::audit_hook(audit_, [this] {
+      return options_.audit == "all" || node_.login_required();
+    });
 }
 
 void credential_part::set_port(std::uint16_t port) {
@@ -121,12 +122,8 @@ void credential_part::stop() {
   audit_->stop();
 }
 
-bool credential_part::has_login() const {
-  return config::asks_for_login(options_) || (node_.cluster() && node_.cluster()->login_required());
-}
-
 bool credential_part::is_needed(const engine::credential_order& order) const {
-  return !order.secrets.empty() || (!order.owner.empty() && has_login());
+  return !order.secrets.empty() || (!order.owner.empty() && node_.login_required());
 }
 
 void credential_part::resolve(engine::credential_request request,
@@ -147,8 +144,8 @@ void credential_part::resolve(engine::credential_request request,
     if (found || found.error().message.starts_with(engine::secret_refusal))
       return done(std::move(found));
     // The fault is the node's. Another attempt may run elsewhere, or after a repair.
-    log::warn("credentials-failed",
-              {{"step", to_string(request.step)}, {"why", found.error().message}});
+    log::warning("credentials-failed",
+                 {{"step", to_string(request.step)}, {"why", found.error().message}});
     done(error{ec::unavailable, "The step got no credentials: " + found.error().message});
   });
 }
@@ -172,7 +169,7 @@ result<engine::credentials> credential_part::look_up(const engine::credential_re
     list.emplace_back(name, wanted.prefix.value_or("") + *value);
     out.masked.push_back(std::move(*value));
   }
-  if (request.with_token && has_login())
+  if (request.with_token && node_.login_required())
     if (auto ok = add_token(request, out); !ok)
       return ok.error();
   return out;
@@ -183,8 +180,9 @@ result<std::string> credential_part::secret_for(const engine::credential_request
   const auto& order = request.order;
   const access::right right{access::role::run, access::resource::secret, wanted.secret};
   // The right comes first, so that a refusal does not tell whether the secret exists.
-  const auto allowed = has_login() ? http::require_of_user(*node_.records(), order.owner, right)
-                                   : status{unit{}};
+  const auto allowed = node_.login_required()
+                         ? http::require_of_user(*node_.records(), order.owner, right)
+                         : status{unit{}};
   if (!allowed && allowed.error().code == ec::forbidden && options_.audit != "off")
     audit_->add({.user = order.owner,
                  .via = order.workflow_id + "/" + std::to_string(request.step.instance_id) + "/"

@@ -50,7 +50,6 @@ public:
   void stop();
 
 private:
-  bool has_login() const;
   /// False once the part stops.
   bool pause(std::chrono::milliseconds time);
   result<engine::credentials> look_up(const engine::credential_request& request);

@@ -151,8 +151,9 @@ status secret_store::create_key() {
   const auto line = key_ring::make_key();
   if (!line)
     return line.error();
-  log::warn("secret-key-in-data-folder",
-            {{"file", key_.file}, {"advice", "beyond a trial, move it and set secret-key-file"}});
+  log::warning("secret-key-in-data-folder",
+               {{"file", key_.file},
+                {"advice", "beyond a trial, move it and set secret-key-file"}});
   return write_durable_file(key_.file, *line);
 }
 
