@@ -3,6 +3,7 @@
 #include "actors/access/grants.hpp"
 #include "actors/access/permissions.hpp"
 #include "actors/http/errors.hpp"
+#include "actors/routes/metrics.hpp"
 
 namespace tutti::http {
 
@@ -113,6 +114,8 @@ void serve_checked(const route_table& routes, const deps_ptr& deps, request aske
   auto found = routes.find(asked);
   auto* no_way = std::get_if<response>(&found);
   const auto* way = no_way ? nullptr : std::get<const route*>(found);
+  if (deps->requests)
+    answer = deps->requests->watch(way, asked, answer);
   if (ok && checked)
     ok = check_need(asked, way);
   if (deps->rights.audit) {

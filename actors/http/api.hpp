@@ -112,8 +112,7 @@ struct api_deps {
   std::shared_ptr<actors::activity_meter> activity{};
   /// Null where no worker can connect.
   std::shared_ptr<actors::job_broker> broker{};
-  /// For `GET /metrics`; both may be null.
-  std::function<std::string()> scrape{};
+  /// Counts answers for `GET /metrics`; may be null.
   request_meter* requests = nullptr;
   /// Each adds the routes of a part that the API does not know.
   std::vector<std::function<void(route_table&)>> more_routes{};

@@ -9,6 +9,7 @@
 #include "actors/node/credential_part.hpp"
 #include "actors/node/later.hpp"
 #include "actors/node/login_part.hpp"
+#include "actors/node/metrics/scrape.hpp"
 #include "actors/node/node_status.hpp"
 #include "actors/node/request_threads.hpp"
 #include "actors/node/sample_saver.hpp"
@@ -75,6 +76,7 @@ public:
     if (!listening)
       return listening.error();
     server_ = std::move(*listening);
+    request_meter_.set_server(server_.get());
     if (auto ok = login_.record(options_); !ok)
       return ok;
     node_->credentials()->set_port(server_->port());
@@ -85,6 +87,7 @@ public:
   }
 
   ~node_service() override {
+    request_meter_.set_server(nullptr);
     login_.stop();
     // Its responses use the server and `later_`.
     if (node_)
@@ -150,6 +153,12 @@ private:
       return jobs::why_no_worker(node_->broker()->counts(), type, labels);
     };
     deps.activity = node_->counters().keepers->activity;
+    deps.requests = &request_meter_;
+    deps.more_routes.emplace_back([this](http::route_table& to) {
+      http::add_metrics_route(to, [this] {
+        return metrics::scrape({*node_, options_, request_meter_, started_, !not_ready()});
+      });
+    });
     deps.now = wall_ms;
     deps.make_uuid = [] {
       thread_local uuid_source source;
@@ -236,6 +245,7 @@ private:
   std::string address_;
   std::atomic<bool> draining_{false};
   std::shared_ptr<http::change_feed> changes_ = std::make_shared<http::change_feed>();
+  http::request_meter request_meter_;
   std::unique_ptr<node> node_;
   std::optional<sample_saver> samples_;
   std::vector<std::unique_ptr<shard_rows>> rows_;

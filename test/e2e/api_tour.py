@@ -214,7 +214,7 @@ def visit_node(call):
     call("list_planned_starts", until="366d", first=1)
     for name in ("steps", "start_delay", "waiting_steps"):
         call("get_metric_history", name=name)
-    call.each("stream_events get_node check_liveness check_health check_readiness get_openapi get_openapi_at_root "
+    call.each("stream_events get_node get_metrics check_liveness check_health check_readiness get_openapi get_openapi_at_root "
               "get_cluster create_join_token delete_workflow")
     call("change_cluster_settings", replicas=3)
     call("change_node", node=1, action="uncordon")

@@ -1,0 +1,136 @@
+#include "actors/node/metrics/scrape.hpp"
+
+#include "actors/node/cluster_part.hpp"
+#include "actors/node/metrics/work.hpp"
+#include "actors/node/version.hpp"
+
+#include <algorithm>
+
+namespace tutti::actors::metrics {
+
+namespace {
+
+void add_actors(exposition& out, const std::vector<keeper_report>& keepers, const log_report& log) {
+  keeper_report all;
+  std::size_t largest_of_keepers = 0;
+  for (const auto& x : keepers) {
+    all.mailbox += x.mailbox;
+    all.queued += x.queued;
+    all.entity_count += x.entity_count;
+    all.unconfirmed += x.unconfirmed;
+    all.largest_mailbox = std::max(all.largest_mailbox, x.largest_mailbox);
+    all.timer_delay_ms = std::max(all.timer_delay_ms, x.timer_delay_ms);
+    largest_of_keepers = std::max(largest_of_keepers, x.mailbox);
+  }
+  const auto total = out.gauge("tutti_mailbox_messages", "Messages in the mailboxes of actors.");
+  const auto largest = out.gauge("tutti_mailbox_largest_messages", "Messages in the fullest one.");
+  const auto add_type = [&](const char* type, std::size_t sum, std::size_t most) {
+    total.add(sum, {{"actor", type}});
+    largest.add(most, {{"actor", type}});
+  };
+  add_type("entity", all.queued, all.largest_mailbox);
+  add_type("keeper", all.mailbox, largest_of_keepers);
+  add_type("log_writer", log.mailbox, log.mailbox);
+  out.gauge("tutti_entities", "Entities in memory.").add(all.entity_count);
+  out.gauge("tutti_outbox_messages", "Unconfirmed messages to other shards.").add(all.unconfirmed);
+  out.gauge("tutti_timer_delay_seconds", "How long the next timer is overdue.")
+    .add(to_seconds(all.timer_delay_ms));
+}
+
+void add_journal(exposition& out, const node& of) {
+  const auto& keepers = *of.counters().keepers;
+  const auto& log = *of.counters().log;
+  out.counter("tutti_messages_total", "Messages to entities.").add(keepers.deliveries.load());
+  out.counter("tutti_message_failures_total", "Messages that could not be handled.")
+    .add(keepers.failures.load());
+  out.histogram("tutti_commit_duration_seconds", "Commits of batches, with their replication.")
+    .add_buckets(keepers.commit_times);
+  out.histogram("tutti_sync_duration_seconds", "Synced writes to the disk.")
+    .add_buckets(log.sync_times);
+  out.counter("tutti_write_failures_total", "Writes that the store refused.")
+    .add(log.failures.load());
+  out.counter("tutti_store_written_bytes_total", "Bytes written to the store.")
+    .add(of.store().stats().written_bytes_total);
+}
+
+void add_replication(exposition& out, const node& of, const log_report& log) {
+  out.gauge("tutti_shards", "Shards of the whole cluster.").add(of.shards());
+  out.gauge("tutti_shards_led", "Shards that this node serves as their leader.")
+    .add(of.counters().keepers->serving.load());
+  std::uint64_t lag = 0;
+  for (const auto& x : log.replicas)
+    lag = std::max(lag, x.lag);
+  out.gauge("tutti_replica_lag_entries", "Log entries that the slowest replica lacks.").add(lag);
+  const auto peers = of.cluster() ? of.cluster()->links().peers() : std::vector<link::peer_state>{};
+  const auto up = std::ranges::count_if(peers, &link::peer_state::up);
+  const auto links = out.gauge("tutti_peers", "Other nodes, by the state of the link to them.");
+  links.add(up, {{"state", "up"}});
+  links.add(std::ssize(peers) - up, {{"state", "down"}});
+}
+
+void add_http(exposition& out, const sources& from) {
+  const auto answers = out.counter("tutti_http_requests_total", "Answered requests.");
+  const auto times
+    = out.histogram("tutti_http_request_duration_seconds",
+                    "From routing to the answer, without requests that ask to wait.");
+  from.requests.for_each([&](const http::request_meter::route_counts& x) {
+    times.add_buckets(x.times, {{"method", x.method}, {"route", x.pattern}});
+    for (const auto& [code, count] : x.by_code)
+      answers.add(count,
+                  {{"method", x.method}, {"route", x.pattern}, {"code", std::to_string(code)}});
+  });
+  const auto server = from.requests.totals_of_server();
+  const auto rejected = out.counter("tutti_http_rejected_total",
+                                    "Requests and connections that the server turned away.");
+  rejected.add(server.refused_total, {{"reason", "overload"}});
+  rejected.add(server.broken_total, {{"reason", "malformed"}});
+  rejected.add(server.timeouts_total, {{"reason", "timeout"}});
+  out.gauge("tutti_http_connections", "Open connections.").add(server.connections);
+  out.gauge("tutti_http_streams", "Open event streams.").add(server.streams);
+}
+
+void add_resources(exposition& out, const sources& from) {
+  const auto now = from.of.gauges();
+  out.counter("process_cpu_seconds_total", "Processor time, without steps.")
+    .add(to_seconds(now.processor_ms));
+  out.gauge("process_start_time_seconds", "The start of the node, since 1970.")
+    .add(to_seconds(from.start_time));
+  out.gauge("process_resident_memory_bytes", "Memory, without steps.").add(now.resident_bytes);
+  out.gauge("tutti_memory_limit_bytes", "Memory of the machine or container.")
+    .add(now.memory_limit_bytes);
+  const auto space = disk_space_of(from.options.data);
+  const auto bytes = out.gauge("tutti_disk_free_bytes", "Free space for the data folder.");
+  const auto inodes = out.gauge("tutti_disk_free_inodes", "Free inodes for the data folder.");
+  if (space.free_bytes)
+    bytes.add(*space.free_bytes);
+  if (space.free_inodes)
+    inodes.add(*space.free_inodes);
+  out.gauge("tutti_disk_reserve_bytes", "Free space below which new work is refused.")
+    .add(from.options.reserve_disk_bytes);
+  out.gauge("tutti_store_size_bytes", "Size of the store on disk.")
+    .add(store_size(from.options.data).bytes);
+}
+
+} // namespace
+
+std::string scrape(const sources& from) {
+  // A node whose actors are stuck still tells the rest, and within the patience of Prometheus.
+  const auto reports = from.of.inspect().keepers();
+  const auto writer = from.of.inspect().log();
+  const auto keepers = reports ? *reports : std::vector<keeper_report>{};
+  const auto log = writer ? *writer : log_report{};
+  exposition out;
+  out.gauge("tutti_build_info", "Always 1.").add(1, {{"version", std::string{program_version}}});
+  out.gauge("tutti_ready", "1 if the node takes work.").add(from.ready);
+  const auto counted = add_work(out, from.of, keepers);
+  out.gauge("tutti_scrape_complete", "0 if some gauges of this scrape are too low.")
+    .add(counted && reports && writer);
+  add_actors(out, keepers, log);
+  add_journal(out, from.of);
+  add_replication(out, from.of, log);
+  add_http(out, from);
+  add_resources(out, from);
+  return out.text();
+}
+
+} // namespace tutti::actors::metrics

@@ -1,0 +1,22 @@
+#pragma once
+
+#include "actors/node/node.hpp"
+#include "actors/routes/metrics.hpp"
+
+#include <string>
+
+namespace tutti::actors::metrics {
+
+struct sources {
+  node& of;
+  const config::node_options& options;
+  http::request_meter& requests;
+  engine::time_ms start_time = 0;
+  bool ready = false;
+};
+
+/// The text for `GET /metrics`. It asks no other node, and counts work only in the shards that this
+/// one leads, so sums over a cluster are right. Blocks while the actors report.
+std::string scrape(const sources& from);
+
+} // namespace tutti::actors::metrics

@@ -1,0 +1,106 @@
+#include "runtime/engine/views/backlog.hpp"
+
+#include "runtime/engine/census/state.hpp"
+#include "runtime/engine/permit/rows.hpp"
+#include "runtime/engine/permit/state.hpp"
+#include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/workflow/state.hpp"
+
+#include <algorithm>
+
+namespace tutti::engine::views {
+
+namespace {
+
+status add_stored_counts(backlog& sum, const row_reader& shard) {
+  const auto steps = read_live_steps(shard);
+  if (!steps)
+    return steps.error();
+  std::ranges::transform(sum.steps, *steps, sum.steps.begin(), std::plus{});
+  const auto census = read_row<census_state>(shard, census_key);
+  if (!census)
+    return census.error();
+  sum.workflows += *census ? (*census)->workflow_count : 0;
+  return unit{};
+}
+
+status add_active_runs(backlog& sum, const row_reader& shard) {
+  const auto range = rows::table('A');
+  return shard.scan(range.first, range.second, [&](std::string_view, std::string_view) {
+    ++sum.active_runs;
+    return --sum.keys_left >= 0;
+  });
+}
+
+/// Looks only at the head of each queue; its workflow knows the length.
+status add_run_queues(backlog& sum, const row_reader& shard, time_ms now) {
+  auto range = rows::table('Q');
+  while (true) {
+    std::optional<rows::run_key> head;
+    auto found = shard.scan(range.first, range.second, [&](std::string_view key, std::string_view) {
+      head = rows::parse_run_key(key);
+      return false;
+    });
+    if (!found || !head || --sum.queues_left < 0)
+      return found;
+    const auto& id = head->workflow_id;
+    const auto state = read_row<workflow_state>(shard, rows::workflow(id));
+    const auto run = read_row<run_summary>(shard,
+                                           rows::summary(id, head->instance_id, head->run_id));
+    if (!state || !run)
+      return state ? run.error() : state.error();
+    if (*state && *run)
+      sum.queued_runs.add((*state)->queued_count, now - (*run)->create_time);
+    range.first = rows::range_of_prefix(rows::workflow_prefix('Q', id)).second;
+  }
+}
+
+result<time_ms> longest_permit_wait(const row_reader& shard, std::string_view tag, time_ms now) {
+  const auto line = rows::tag_places(tag, false);
+  result<std::optional<tag_request>> first{std::optional<tag_request>{}};
+  const auto read = scan_rows<attempt_name>(
+    shard, line.first, line.second, [&](std::string_view, const attempt_name& who) {
+      first = read_row<tag_request>(shard, rows::tag_request(who));
+      return false;
+    });
+  if (!read || !first)
+    return read ? first.error() : read.error();
+  return *first ? now - (*first)->time : time_ms{0};
+}
+
+status add_permit_use(backlog& sum, const row_reader& shard, time_ms now) {
+  constexpr std::size_t named_tags_max = 200;
+  const auto range = rows::table('u');
+  result<time_ms> wait{time_ms{0}};
+  const auto add = [&](std::string_view key, const tag_use& use) {
+    const auto tag = rows::first_text(key);
+    sum.permits_used += use.used;
+    if (use.permit && sum.permits.size() < named_tags_max)
+      sum.permits.emplace(tag, permit_summary{*use.permit, use.used, use.waiting});
+    if (use.waiting > 0 && --sum.queues_left >= 0)
+      wait = longest_permit_wait(shard, tag, now);
+    if (wait)
+      sum.permit_queue.add(use.waiting, *wait);
+    return wait && --sum.keys_left >= 0;
+  };
+  const auto read = scan_rows<tag_use>(shard, range.first, range.second, add);
+  return wait ? read : status{wait.error()};
+}
+
+} // namespace
+
+void queue_summary::add(std::int64_t count, time_ms age_ms) {
+  length += count;
+  oldest_age_ms = std::max(oldest_age_ms, age_ms);
+}
+
+status add_backlog(backlog& sum, const row_reader& shard, time_ms now) {
+  for (const auto& part : {add_stored_counts(sum, shard), add_permit_use(sum, shard, now),
+                           add_active_runs(sum, shard), add_run_queues(sum, shard, now)})
+    if (!part)
+      return part;
+  return unit{};
+}
+
+} // namespace tutti::engine::views
