@@ -462,19 +462,4 @@ result<client_response> http_client::read_events(std::string_view path, const he
   });
 }
 
-std::string percent_encode(std::string_view text) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
-  constexpr std::string_view plain = "-._~";
-  std::string encoded;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    const bool letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-    if (letter || plain.find(c) != std::string_view::npos)
-      encoded += c;
-    else
-      (encoded += '%') += {digits[byte >> 4U], digits[byte & 15U]};
-  }
-  return encoded;
-}
-
 } // namespace tutti::client

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/client/percent_encode.hpp"
 #include "runtime/base/error.hpp"
 
 #include <chrono>
@@ -74,9 +75,5 @@ private:
 
   std::unique_ptr<impl> impl_;
 };
-
-/// The text with everything but letters, digits and `-._~` percent-encoded: fit for a path
-/// segment or a query value.
-std::string percent_encode(std::string_view text);
 
 } // namespace tutti::client

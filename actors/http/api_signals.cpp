@@ -72,7 +72,10 @@ void announce(const api_deps& deps, const request& asked, responder to) {
     });
   }
   engine::announce_signal order;
-  order.request = deps.make_uuid();
+  // Maestro refuses a known request id. A service link repeats by itself and needs the first
+  // answer.
+  const auto repeats = asked.caller.method == access::login_method::service && body->request_id;
+  order.request = repeats ? *body->request_id : deps.make_uuid();
   order.what.name = body->name;
   order.what.instance_id = body->request_id.value_or("");
   order.what.payload = payload_of(*body);

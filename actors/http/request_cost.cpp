@@ -18,7 +18,8 @@ request_class class_of(const request& asked) {
     return request_class::health;
   const auto* wait_ms = find_value(asked.query, "wait_ms");
   const auto of_run = asked.segments.size() >= 8 && asked.segments[6] == "runs";
-  const auto waits = path == "/api/v3/events" || (of_run && wait_ms && *wait_ms != "0")
+  const auto waits = path == "/api/v3/events"
+                     || ((of_run || path == "/api/v3/changes") && wait_ms && *wait_ms != "0")
                      || path.ends_with("/progress/stream");
   return waits ? request_class::waiting : request_class::ordinary;
 }

@@ -85,6 +85,7 @@ void session::on_secure() {
       if (!who || !until)
         return close(who ? until.error().message : who.error().message);
       certified_until_s_ = *until;
+      service_ = who->service;
       certified_.emplace();
       certified_->cluster = who->cluster;
       certified_->node = who->node;

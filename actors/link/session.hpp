@@ -44,8 +44,8 @@ public:
 };
 
 /// One connection to another node, from the handshake to its end. Whoever dials sends frames on it,
-/// whoever accepts sends pongs only; two nodes have one in each direction. All members except
-/// `send` and `heard` belong to the thread of the link.
+/// whoever accepts sends pongs only; two nodes have one in each direction. Between a service and a
+/// node, both send. All members except `send` and `heard` belong to the thread of the link.
 class session : public std::enable_shared_from_this<session> {
 public:
   using clock = std::chrono::steady_clock;
@@ -80,6 +80,9 @@ public:
   void close(const std::string& why, bool quiet = false);
 
   const hello& peer() const { return peer_; }
+
+  /// The service that the certificate of the other end names; empty for a node.
+  const std::string& service() const { return service_; }
 
   /// The version that both ends speak.
   std::uint64_t protocol() const { return protocol_; }
@@ -135,6 +138,7 @@ private:
   /// Whom the certificate speaks for; absent without one.
   std::optional<hello> certified_;
   std::int64_t certified_until_s_ = 0;
+  std::string service_;
   hello peer_;
   std::uint64_t protocol_ = 0;
   bool ready_ = false;

@@ -19,6 +19,7 @@ constexpr std::size_t fingerprint_digits = 64;
 constexpr int serial_bytes = 16;
 constexpr long version_three = 2; // X.509 counts from nought
 constexpr std::string_view node_prefix = "node-";
+constexpr std::string_view service_prefix = "service-";
 
 result<key_ptr> new_key() {
   key_ptr key{EVP_EC_gen("P-256")};
@@ -181,7 +182,8 @@ result<key_request> make_key_request() {
 
 result<std::string> issue(const credential& authority, std::string_view request, const subject& who,
                           validity when) {
-  if (!is_cluster_name(who.cluster) || who.node == 0)
+  const auto for_node = who.service.empty();
+  if (!is_cluster_name(who.cluster) || for_node == (who.node == 0))
     return error{ec::bad_request, "a certificate names a cluster and a node number above 0"};
   auto issuer = read_certificate(authority.certificate);
   auto key = read_key(authority.key);
@@ -196,11 +198,14 @@ result<std::string> issue(const credential& authority, std::string_view request,
   x509_ptr x{X509_new()};
   auto* name = x ? X509_get_subject_name(x.get()) : nullptr;
   if (!name || !fill(x.get(), wanted, when) || !add_name(name, "O", who.cluster)
-      || !add_name(name, "CN", std::string{node_prefix} + std::to_string(who.node))
+      || !add_name(name, "CN",
+                   for_node ? std::string{node_prefix} + std::to_string(who.node)
+                            : std::string{service_prefix} + who.service)
       || X509_set_issuer_name(x.get(), X509_get_subject_name(issuer->get())) != 1
       || !add_extension(x.get(), issuer->get(), NID_basic_constraints, "critical,CA:FALSE")
       || !add_extension(x.get(), issuer->get(), NID_key_usage, "critical,digitalSignature")
-      || !add_extension(x.get(), issuer->get(), NID_ext_key_usage, "serverAuth,clientAuth")
+      || !add_extension(x.get(), issuer->get(), NID_ext_key_usage,
+                        for_node ? "serverAuth,clientAuth" : "clientAuth")
       || X509_sign(x.get(), key->get(), EVP_sha256()) == 0)
     return library_error("issue a certificate");
   return to_pem(x.get());
@@ -209,6 +214,8 @@ result<std::string> issue(const credential& authority, std::string_view request,
 result<subject> subject_of(X509* certificate) {
   subject who{name_part(certificate, NID_organizationName), 0};
   const auto name = name_part(certificate, NID_commonName);
+  if (name.starts_with(service_prefix) && name.size() > service_prefix.size())
+    return subject{who.cluster, 0, name.substr(service_prefix.size())};
   const auto digits = name.starts_with(node_prefix) ? name.substr(node_prefix.size()) : "";
   const auto [end, bad] = std::from_chars(digits.data(), digits.data() + digits.size(), who.node);
   if (bad != std::errc{} || end != digits.data() + digits.size() || who.node == 0

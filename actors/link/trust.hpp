@@ -25,10 +25,14 @@ struct node_identity {
   std::string authority; ///< the certificate of the authority
 };
 
-/// Whom a certificate speaks for.
+/// The id of a service is so many digits of the digest of its token's secret.
+inline constexpr std::size_t service_id_size = 16;
+
+/// Whom a certificate speaks for: a node, or else a service, which can only dial with it.
 struct subject {
   std::string cluster;
   std::uint64_t node = 0;
+  std::string service{};
 
   bool operator==(const subject&) const = default;
 };

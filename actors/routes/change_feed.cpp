@@ -6,6 +6,9 @@
 namespace tutti::http {
 
 void change_feed::observe(const std::vector<storage::shard_write>& parts) {
+  if (heads.wanted())
+    for (const auto& part : parts)
+      note_head(part);
   if (!listening_)
     return;
   const std::lock_guard guard{lock_};
@@ -18,6 +21,15 @@ void change_feed::observe(const std::vector<storage::shard_write>& parts) {
 applied_changes change_feed::take() {
   const std::lock_guard guard{lock_};
   return std::exchange(changes_, {});
+}
+
+void change_feed::note_head(const storage::shard_write& part) {
+  std::uint64_t last = 0;
+  for (const auto& row : part.apply)
+    if (row.key.starts_with('5'))
+      last = std::max(last, engine::rows::read_number(row.key, 1));
+  if (last != 0)
+    heads.applied(part.shard, last);
 }
 
 void change_feed::note(const storage::row_op& row) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/routes/change_heads.hpp"
 #include "runtime/engine/views/survey/survey.hpp"
 #include "storage/journal/shard_write.hpp"
 
@@ -36,7 +37,10 @@ public:
   /// The shards of which this node has no replica, and so sees no changes. Set before use.
   std::function<std::vector<engine::shard_no>()> unseen_shards;
 
+  change_heads heads;
+
 private:
+  void note_head(const storage::shard_write& part);
   void note(const storage::row_op& row);
   void note_run(const storage::row_op& row);
   void note_name(applied_changes::names& to, std::string_view name);
