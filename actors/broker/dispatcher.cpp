@@ -13,6 +13,9 @@ using engine::report_verdict;
 
 namespace {
 
+/// A worker soon hears of a heartbeat that did not count, yet one that repeats it does not spin.
+constexpr std::int64_t bad_heartbeat_pause_ms = 100;
+
 /// The receipts of one request return to the actor as one message.
 struct receipt_batch {
   std::vector<std::pair<std::size_t, engine::worker_receipt>> receipts;
@@ -135,7 +138,9 @@ void poll_dispatcher::on_receipts(std::uint64_t number) {
     rules_.settle(x.demand, ticket, reported, receipt.verdict);
     if (reported != report_status::running || receipt.verdict == report_verdict::refused
         || receipt.verdict == report_verdict::retry)
-      x.demand.wait_ms = 0;
+      x.demand.wait_ms = reported == report_status::running
+                           ? std::min(x.demand.wait_ms, bad_heartbeat_pause_ms)
+                           : 0;
   }
   x.sent.clear();
   rules_.poll(number, x.demand);

@@ -4,7 +4,7 @@
 #include "runtime/dsl/keys.hpp"
 #include "runtime/dsl/near_keys.hpp"
 #include "runtime/dsl/secrets.hpp"
-#include "runtime/model/worker_type.hpp"
+#include "runtime/model/names/worker_type.hpp"
 
 #include <span>
 
@@ -255,6 +255,11 @@ private:
       }
     if (!found && !version_ && model::reads_as_worker_type(*type)) {
       found = step_type::worker;
+      if (!in_.find_template)
+        in_.out.hint(type_->at(), here,
+                     describe(type_->value)
+                       + " is read as a step type for workers; only a server knows whether it is a "
+                         "job template");
       x_.step.sub_type = *type;
     }
     if (found)

@@ -38,7 +38,8 @@ constexpr key_decl of_job[] = {
 };
 
 constexpr key_decl of_step[] = {
-  {"type", form::text, "Step type, or a job template", job_type_words, true},
+  {"type", form::text, "Step type, job template, or a type that workers serve", job_type_words,
+   true},
   {"type_version", form::number_text, "Version of the job template"},
 };
 

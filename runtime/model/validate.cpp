@@ -4,8 +4,8 @@
 #include "runtime/model/failure_limit.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/names/worker_type.hpp"
 #include "runtime/model/signal_flaws.hpp"
-#include "runtime/model/worker_type.hpp"
 
 #include <algorithm>
 #include <array>

@@ -16,7 +16,8 @@ from harness import PATIENCE, ROOT, Node, eventually
 DESCRIPTIONS = ROOT / "actors/routes/openapi"
 REQUEST_ID = "3f1c1c0e-8f0b-4c56-9d58-0a4c6f3b7a11"
 MANUAL = {"initiator": {"type": "MANUAL"}}
-USUAL = {"workflowId": "orders", "workflowInstanceId": 1, "workflowRun": 1, "workflowRunId": 1, "stepId": "load",
+USUAL = {"stepType": "enrich",
+         "workflowId": "orders", "workflowInstanceId": 1, "workflowRun": 1, "workflowRunId": 1, "stepId": "load",
          "stepAttempt": 1, "version": "latest", "snapshotId": "latest", "requestId": REQUEST_ID, "tag": "warehouse",
          "workflowTagName": "daily", "jobType": "report", "signalName": "orders_ready", "seq": 1, "iterationId": "1"}
 
@@ -147,6 +148,16 @@ def visit_definitions(call):
     call("remove_tag_permit_by_query", tag="db/orders")
 
 
+def visit_workers(call):
+    call("push_workflow_yaml", "workflow: {id: customers, owner: ana, jobs: [job: {id: load, type: enrich}]}")
+    run = call.start("customers", until="STARTING")
+    job = call("poll_jobs", {"worker": "host-4711", "capacity": 20, "wait_ms": 60000})["jobs"][0]
+    call("list_workers")
+    result = {"job": job["job"], "fence": job["fence"], "status": "succeeded"}
+    call("poll_jobs", {"worker": "host-4711", "reports": [result]})
+    call.wait(**run)
+
+
 def visit_run(call):
     for _ in range(2):
         call("start_run", MANUAL | {"request_id": REQUEST_ID}, existing_ids="true")
@@ -222,7 +233,7 @@ def visit_node(call):
 
 def take_tour(node):
     tour = Tour(node)
-    for visit in (visit_definitions, visit_run, visit_loop, visit_waiting_runs, visit_node):
+    for visit in (visit_definitions, visit_run, visit_loop, visit_waiting_runs, visit_workers, visit_node):
         visit(tour)
     return tour
 

@@ -40,7 +40,7 @@ MAY_USE = {
     "actors/worker": ["runtime/base"],
     "actors/records": ["runtime"],
     "actors/access": ["runtime", "actors/records", "actors/http", "actors/routes"],
-    "actors/routes": ["actors/access", "actors/records",
+    "actors/routes": ["actors/broker", "actors/access", "actors/records",
                       "runtime", "storage/journal", "config/options", "actors/wire", "actors/run",
                       "actors/http"],
     "actors/http": ["actors/audit", "actors/secrets",

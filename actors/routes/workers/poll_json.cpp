@@ -4,7 +4,7 @@
 #include "runtime/engine/job/worker.hpp"
 #include "runtime/model/artifact.hpp"
 #include "runtime/model/json.hpp"
-#include "runtime/model/worker_type.hpp"
+#include "runtime/model/names/worker_type.hpp"
 
 #include <boost/json.hpp>
 

@@ -1,6 +1,6 @@
 #include "runtime/model/enum_text.hpp"
 #include "runtime/model/json/codec.hpp"
-#include "runtime/model/worker_type.hpp"
+#include "runtime/model/names/worker_type.hpp"
 
 #include <algorithm>
 #include <span>

@@ -78,7 +78,7 @@ std::pair<std::string_view, std::int64_t> lateness(const json::object& told, con
     return {"due", end - run.due_time};
   const auto waits_for = text_in(told, "waits_for");
   const auto since = number_in(told, "waits_since");
-  if (since != 0 && (waits_for == "permit" || waits_for == "process")
+  if (since != 0 && (waits_for == "permit" || waits_for == "process" || waits_for == "worker")
       && end - since >= asked.late_by_ms)
     return {"wait", end - since};
   const auto delay = (run.queued ? end : number_in(told, "start_time")) - planned_start(run);

@@ -16,6 +16,7 @@ const WAITS: Record<string, string> = {
   retry: 'waits for retry',
   breakpoint: 'at a breakpoint',
   process: 'waits for a slot',
+  worker: 'waits for a worker',
 };
 
 const nameOf = (run: ListedRun) => `${run.workflow_id}/${run.workflow_instance_id}`;

@@ -1,4 +1,4 @@
-#include "runtime/model/worker_type.hpp"
+#include "runtime/model/names/worker_type.hpp"
 
 #include "runtime/base/text.hpp"
 #include "runtime/model/definition.hpp"

@@ -1,0 +1,298 @@
+"""Steps whose jobs go to workers, over HTTP."""
+
+import concurrent.futures
+import itertools
+import os
+import signal
+import subprocess
+import sys
+
+import pytest
+from harness import ROOT, eventually
+
+NUMBERS = itertools.count(1)
+LONG_LEASE = 600_000
+
+
+class Flow:
+    """A workflow whose one step `a` has a type of its own."""
+
+    def __init__(self, node, keys="", job="{job}"):
+        self.node = node
+        self.name = f"kind{next(NUMBERS)}"
+        self.pushed = node.push(f"workflow:\n  id: {self.name}\n  owner: ana\n  run_strategy: {{parallel: 100}}\n  day: 7\n"
+                                "  jobs:\n    - " + job.replace("{job}", f"job: {{id: a, type: {self.name}, {keys}}}"))
+
+    def start(self, count=1):
+        for _ in range(count):
+            self.node.ok("POST", f"/workflows/{self.name}/versions/latest/actions/start", {"initiator": {"type": "MANUAL"}})
+        return self
+
+    def get(self, path, instance=1):
+        return self.node.call("GET", f"/workflows/{self.name}/instances/{instance}/runs/1{path}").json
+
+    def attempt(self, number="latest"):
+        return self.get(f"/steps/a/attempts/{number}")
+
+    def reaches(self, status, instance=1):
+        eventually(lambda: self.get("/status", instance).get("status") == status)
+
+    def says(self, text):
+        eventually(lambda: text in str(self.get("/why")))
+
+
+class Worker:
+    def __init__(self, flow, node=None, **own):
+        self.node = node or flow.node
+        self.path = f"/workers/{flow.name}/poll"
+        self.own = {"worker": f"w{next(NUMBERS)}", "lease_ms": LONG_LEASE} | own
+
+    def poll(self, **request):
+        return self.node.ok("POST", self.path, self.own | request)
+
+    def take(self, count=1):
+        jobs = []
+        eventually(lambda: jobs.extend(self.poll(wait_ms=5000, take=count - len(jobs))["jobs"]) or len(jobs) == count)
+        return jobs if count > 1 else jobs[0]
+
+    def report(self, job, status="running", **more):
+        def verdict():
+            return self.poll(take=0, reports=[ticket(job, status=status, **more)])["receipts"][0]["verdict"]
+        return eventually(lambda: (found := verdict()) != "retry" and found)
+
+
+def ticket(job, **more):
+    return {"job": job["job"], "fence": job["fence"]} | more
+
+
+def counts(node, flow):
+    return next((x for x in node.get("/workers")["step_types"] if x["type"] == flow.name), {})
+
+
+def test_a_job_has_params_and_ends_with_outputs_and_artifacts(node):
+    flow = Flow(node, "who: 'ada ${day}'").start()
+    assert f"no worker for {flow.name} is connected" in flow.pushed.stderr
+    worker = Worker(flow)
+    job = worker.take()
+    assert (job["params"]["who"], job["params"]["day"], job["fence"]) == ("ada 7", 7, 1)
+    for rows in (12, 13):
+        assert worker.report(job, "succeeded", outputs={"rows": rows}, artifacts={"model": {"uri": "s3://m"}}) == "accepted"
+    assert worker.report(job, "user_failed") == "refused"
+    flow.reaches("SUCCEEDED")
+    assert flow.attempt()["params"]["rows"]["evaluated_result"] == 12
+    assert flow.attempt()["artifacts"]["model"] == {"uri": "s3://m"}
+
+
+def test_types_are_read_from_json_and_typos_are_refused(node):
+    def push(**step):
+        return node.call("POST", "/workflows", {
+            "properties": {"owner": "ana"}, "workflow": {"id": "typed", "steps": [{"step": {"id": "a"} | step}]}})
+
+    step = push(type="enrich").json["workflow_definition"]["workflow"]["steps"][0]["step"]
+    assert (step["type"], step["sub_type"]) == ("Worker", "enrich")
+    assert push(type="Worker", sub_type="shel").status == 200
+    assert [push(type=x).status for x in ("shel", "sehll", "Enrich", "Worker", "a/b")] == [400] * 5
+    text = "workflow: {id: typed, owner: ana, jobs: [job: {id: a, type: %s}]}"
+    assert 'did you mean "Shell"' in node.tutti("push", node.file(text % "shel"), code=None).stderr
+    for name, expected in (("Worker, sub_type: shel", ("Worker", "shel")), ("report", ("Shell", "report"))):
+        node.ok("POST", "/job-templates", {"owner": "ana", "status": "stable", "support": "x", "definition": {
+            "job_type": "report", "step_type": "Shell", "version": "default"}})
+        node.push(text % name)
+        step = node.get("/workflows/typed/versions/latest")["workflow"]["steps"][0]["step"]
+        assert (step["type"], step["sub_type"]) == expected
+
+
+def test_capacity_and_labels_hold_jobs_back_and_why_says_so(node):
+    flow = Flow(node, "worker_labels: {zone: eu}").start()
+    flow.says(f"no worker for {flow.name} is connected")
+    stranger = Worker(flow, labels=["zone=us"])
+    eventually(lambda: not stranger.poll()["jobs"] and "has the labels [zone=eu]" in str(flow.get("/why")))
+    flow.start(9)
+    eventually(lambda: counts(node, flow)["waiting"] == 10)
+    worker = Worker(flow, capacity=3, labels=["zone=eu", "gpu"])
+    jobs = worker.poll()["jobs"]
+    assert (len(jobs), jobs[0]["workflow_instance_id"], worker.poll()["jobs"]) == (3, 1, [])
+    waiting = max(set(range(1, 11)) - {x["workflow_instance_id"] for x in jobs})
+    assert "all 3 places are taken" in node.tutti("why", flow.name, waiting).stdout
+    assert [worker.own["worker"], flow.name, "1", "3", "3", "gpu,zone=eu"] in map(
+        str.split, node.tutti("workers").stdout.splitlines())
+    assert len(worker.poll(reports=[ticket(x, status="succeeded") for x in jobs[:2]])["jobs"]) == 2
+
+
+def test_progress_and_log_lines_are_shown_once(node):
+    flow = Flow(node).start()
+    worker = Worker(flow)
+    job = worker.take()
+    for _ in range(2):
+        worker.report(job, seq=1, progress=0.25, message="page 1", log=["one", "twö"])
+    flow.says("25 % done: page 1")
+    worker.report(job, "succeeded", seq=2, log=["Error: three\n"])
+    assert node.tutti("logs", flow.name, 1, "a").stdout == "one\ntwö\nError: three\n"
+    assert flow.get("/steps/a/attempts/1/logs?offset=5&limit=6")["text"] == "wö\nEr"
+    assert [x["offset"] for x in flow.get("/steps/a/attempts/1/logs/matches?errors=true")["matches"]] == [9]
+
+
+def test_a_log_is_bounded(node):
+    flow = Flow(node).start()
+    worker = Worker(flow)
+    job = worker.take()
+    for _ in range(6):
+        worker.report(job, log=["x" * 900_000])
+    assert flow.get(f"/steps/a/attempts/1/logs?offset={4 << 20}")["text"] == "\n[The log is full; further lines are dropped.]\n"
+
+
+def test_failures_say_whose_they_are_and_the_external_id_is_found_again(node):
+    flow = Flow(node, "retry: {errors: 5, platform: 5, backoff: 1s}").start()
+    worker = Worker(flow)
+    for number, status in enumerate(("user_failed", "platform_failed", "fatally_failed"), 1):
+        job = worker.take()
+        assert (job["step_attempt_id"], job["fence"], job.get("external_id")) == (number, number, "spark-1" if number > 1 else None)
+        worker.report(job, status, message="no luck", external_id="spark-1" if number == 1 else None)
+        assert flow.attempt(number)["runtime_state"]["status"] == status.upper()
+    flow.reaches("FAILED")
+    flow.says("no luck")
+    eventually(lambda: node.tutti("restart", flow.name, 1, code=None).returncode == 0)
+    assert worker.take()["external_id"] == "spark-1"
+
+
+def test_a_silent_worker_loses_its_job_and_its_late_answer_is_refused(node):
+    flow = Flow(node).start()
+    silent, other = Worker(flow, lease_ms=500), Worker(flow)
+    first = silent.take()
+    second = other.take()
+    assert (second["job"], second["fence"], second["step_attempt_id"]) == (first["job"], 2, 1)
+    assert silent.report(first, "succeeded") == "refused"
+    assert other.report(second, "released", external_id="training-9") == "accepted"
+    assert other.take()["external_id"] == "training-9"
+
+
+def test_a_job_that_silences_all_its_workers_fails(node):
+    flow = Flow(node, "retry: {platform: 0}").start()
+    assert [Worker(flow, lease_ms=500).take()["fence"] for _ in range(5)] == [1, 2, 3, 4, 5]
+    flow.says("fell silent 5 times")
+
+
+def test_a_heartbeat_moves_the_end_of_the_lease(node):
+    flow = Flow(node).start()
+    worker = Worker(flow)
+    job = worker.take()
+    flow.says("has its job")
+    before = flow.get("/steps/a/why")["reasons"][0]["until"]
+    assert worker.report(job) == "accepted"
+    assert flow.get("/steps/a/why")["reasons"][0]["until"] > before
+
+
+def check_stop(flow, worker, job):
+    instance = job["workflow_instance_id"]
+    assert worker.report(job) == "accepted"
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        waiting = pool.submit(worker.poll, take=0, wait_ms=60000)
+        flow.node.ok("PUT", f"/workflows/{flow.name}/instances/{instance}/actions/stop")
+        assert waiting.result()["stop"] == [ticket(job)]
+    assert worker.report(job) == "stop"
+    assert worker.report(job, "released") == "accepted"
+    flow.reaches("STOPPED", instance)
+
+
+def test_a_stop_reaches_the_worker_and_the_queue(node):
+    flow = Flow(node).start()
+    worker = Worker(flow)
+    check_stop(flow, worker, worker.take())
+    flow.start()
+    eventually(lambda: counts(node, flow).get("waiting"))
+    node.tutti("stop", flow.name, 2)
+    flow.reaches("STOPPED", 2)
+    assert worker.poll()["jobs"] == []
+
+
+def test_a_result_after_the_timeout_does_not_count(node):
+    flow = Flow(node, "timeout: 1s").start()
+    worker = Worker(flow)
+    job = worker.take()
+    assert worker.poll(wait_ms=60000)["stop"] == [ticket(job)]
+    assert worker.report(job, "succeeded") == "refused"
+    assert flow.attempt()["runtime_state"]["status"] == "TIMED_OUT"
+
+
+def test_iterations_of_a_loop_go_out_in_batches(node):
+    flow = Flow(node, job="foreach: {id: f, concurrency: 70, ranges: {i: {from: 0, to: 70}}, jobs: [{{job}}]}").start()
+    worker = Worker(flow, capacity=70)
+    jobs = worker.take(70)
+    assert sorted(x["params"]["i"] for x in jobs) == list(range(70))
+    worker.poll(reports=[ticket(x, status="succeeded") for x in jobs])
+    flow.reaches("SUCCEEDED")
+
+
+def test_bad_reports_change_nothing(node):
+    flow = Flow(node).start()
+    worker = Worker(flow)
+    job = worker.take()
+    for name, value in {"status": "done", "progress": 2, "fence": "1", "job": "x", "log": "text", "output": {},
+                        "outputs": {"a": 1}, "artifacts": [], "external_id": "x" * 1001}.items():
+        answer = node.call("POST", worker.path, worker.own | {"reports": [ticket(job, status="succeeded"), ticket(job) | {name: value}]})
+        assert (answer.status, f"reports[1].{name}:" in answer.json["message"]) == (400, True)
+    for body in ([], {}, {"worker": "w", "capacity": 0}, {"worker": "w", "labels": [1]}):
+        assert node.call("POST", worker.path, body).status == 400
+    for name in ("nope/1/1/a", f"{flow.name}/1/1/nope", f"{flow.name}/9/1/a", "maestro_foreach/1/1/a") * 2:
+        assert worker.report({"job": name, "fence": 1}, "succeeded") == "refused"
+    assert Worker(Flow(node)).report(job, "succeeded") == "refused"
+    assert worker.report(job) == "accepted"
+
+
+def test_jobs_leases_and_masks_outlast_a_restart(start_node):
+    node = start_node("--shards", 4)
+    node.ok("PUT", "/secrets?name=db/password", {"value": "hunter-two"})
+    flow = Flow(node, "secrets: {PASSWORD: {secret: db/password}}").start(2)
+    worker = Worker(flow)
+    job = worker.take()
+    instance = job["workflow_instance_id"]
+    assert job["secrets"] == {"PASSWORD": "hunter-two"}
+    worker.report(job, log=["before hunter-two"])
+    node.stop(signal.SIGKILL)
+    flow.node = worker.node = start_node(folder=node.folder)
+    assert Worker(flow).take()["job"] != job["job"]
+    assert worker.report(job, "succeeded", log=["after hunter-two"], outputs={"url": "db:hunter-two"}) == "accepted"
+    assert flow.get("/steps/a/attempts/1/logs", instance)["text"] == "before ***\nafter ***\n"
+    assert flow.get("/steps/a/attempts/1", instance)["params"]["url"]["evaluated_result"] == "db:***"
+
+
+def test_a_worker_at_any_node_serves_all_shards_and_outlasts_its_node(cluster):
+    flow = Flow(cluster[1])
+    for number, node in enumerate(cluster):
+        worker = Worker(flow, node, capacity=12)
+        flow.start(12)
+        jobs = worker.take(12)
+        assert len({x["job"] for x in jobs}) == 12
+        eventually(lambda other=cluster[number - 1]: counts(other, flow).get("running") == 12)
+        check_stop(flow, worker, jobs.pop())
+        assert {worker.report(x, "succeeded") for x in jobs} == {"accepted"}
+    worker = Worker(flow.start(16), cluster[0], capacity=16)
+    held = worker.take(8)
+    assert {worker.report(x, log=["kept"]) for x in held} == {"accepted"}
+    cluster[0].stop(signal.SIGKILL)
+    worker.node = cluster[2]
+    jobs = held + worker.take(8)
+    assert {worker.report(x, "succeeded") for x in jobs} == {"accepted"}
+    for instance in range(37, 53):
+        flow.reaches("SUCCEEDED", instance)
+    assert flow.get("/steps/a/attempts/1/logs", held[0]["workflow_instance_id"])["text"] == "kept\n"
+
+
+@pytest.fixture
+def example_worker(node):
+    with subprocess.Popen([sys.executable, ROOT / "examples/enrich_worker.py"],
+                          env=os.environ | {"TUTTI_SERVER": node.url, "no_proxy": "*"}) as process:
+        yield
+        process.kill()
+
+
+@pytest.mark.usefixtures("example_worker")
+def test_the_example_worker_succeeds_fails_and_stops(node):
+    node.tutti("run", ROOT / "examples/enrich.yaml")
+    assert node.tutti("logs", "enrich-customer", 1, "report").stdout == "found Ada\n"
+    Flow(node, job="job: {id: a, type: enrich}").start().says("KeyError")
+    flow = Flow(node, job="job: {id: a, type: enrich, customer: bo, seconds: 900}").start()
+    flow.says("has its job")
+    node.tutti("stop", flow.name, 1)
+    flow.reaches("STOPPED")
+    assert "expired" not in str(flow.attempt()["timeline"])
