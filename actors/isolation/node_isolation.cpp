@@ -170,16 +170,22 @@ void node_isolation::probe_podman(const std::string& step_binary) {
       podman_env_.push_back(name + ("=" + value));
   const auto name = options_.podman.empty() ? "podman" : options_.podman;
   const auto program = name == "none" ? "" : locate_program(name);
+  const auto id = is_root_ ? engine::nobody_id : -1;
+  const worker::sandbox_plan plan{.uid = id,
+                                  .gid = id,
+                                  .image = worker::empty_image,
+                                  .podman = program,
+                                  .podman_env = podman_env_};
   status works = unit{};
   if (program.empty())
     works = error{ec::io,
                   name == "none" ? "the option podman is none" : name + " is not installed"};
   else if (isolates_all_ || !options_.podman.empty())
-    works = worker::probe_order(step_binary, {.step_uuid = "probe",
-                                              .argv = {program, "ps", "--quiet", "--last=1"},
-                                              .env = podman_env_,
+    works = worker::probe_order(step_binary, {.step_uuid = "probe-" + std::to_string(::getpid()),
+                                              .argv = {"/proc/self/exe", worker::probe_flag},
+                                              .env = {},
                                               .working_dir = "/",
-                                              .limits = {.umask = 022}});
+                                              .sandbox = plan});
   if (works)
     podman_ = program;
   else

@@ -14,6 +14,9 @@ inline constexpr char sandbox_folder[] = "/step";
 inline constexpr std::array system_folders{"/usr",   "/bin", "/sbin", "/lib", "/lib32",
                                            "/lib64", "/etc", "/opt",  "/sys"};
 
+/// In place of an image: an empty root, for trying out podman. No image can have this name.
+inline constexpr char empty_image[] = "(empty)";
+
 /// A file or folder of the host that a job sees.
 struct sandbox_mount {
   std::string source{}; ///< has no symbolic link in it

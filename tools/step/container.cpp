@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <charconv>
 #include <filesystem>
 
 namespace tutti::step {
@@ -20,11 +21,15 @@ std::string in_container(const char* name) {
   return std::string{worker::sandbox_folder} + "/" + name;
 }
 
-/// Podman would raise the limit above that of the server, or fail trying.
-std::string own_ulimit(const std::string& name, __rlimit_resource which) {
+/// Podman sets its own limit to the kernel's bound where it may, and by default asks for more than
+/// the server may have.
+std::string own_ulimit(const std::string& name, __rlimit_resource which, const char* kernel_bound) {
   rlimit own{};
   ::getrlimit(which, &own);
-  const auto text = [](rlim_t x) { return x == RLIM_INFINITY ? "-1" : std::to_string(x); };
+  const auto bound = worker::read_kernel_file(kernel_bound);
+  rlim_t most = 0;
+  std::from_chars(bound.data(), bound.data() + bound.size(), most);
+  const auto text = [&](rlim_t x) { return std::to_string(std::min({x, most, rlim_t{1} << 20U})); };
   return "--ulimit=" + name + "=" + text(own.rlim_cur) + ":" + text(own.rlim_max);
 }
 
@@ -70,8 +75,8 @@ std::vector<std::string> podman_command(const worker::step_order& order,
                                  "--systemd=false",
                                  "--no-healthcheck",
                                  "--http-proxy=false",
-                                 own_ulimit("nofile", RLIMIT_NOFILE),
-                                 own_ulimit("nproc", RLIMIT_NPROC),
+                                 own_ulimit("nofile", RLIMIT_NOFILE, "/proc/sys/fs/nr_open"),
+                                 own_ulimit("nproc", RLIMIT_NPROC, "/proc/sys/kernel/pid_max"),
                                  "--cap-drop=all",
                                  "--security-opt=no-new-privileges",
                                  "--workdir=/",
@@ -91,7 +96,12 @@ std::vector<std::string> podman_command(const worker::step_order& order,
                     + (mount.writable ? ":rw" : ":ro"));
   for (const auto& path : plan.hidden)
     words.push_back("--security-opt=mask=" + path);
-  words.insert(words.end(), {"--", plan.image, container_init_flag, std::to_string(order_fd)});
+  std::error_code failure;
+  if (plan.image == worker::empty_image)
+    words.insert(words.end(), {"--rootfs", std::filesystem::absolute(empty_root, failure)});
+  else
+    words.insert(words.end(), {"--", plan.image});
+  words.insert(words.end(), {container_init_flag, std::to_string(order_fd)});
   return words;
 }
 

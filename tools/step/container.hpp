@@ -7,6 +7,8 @@
 namespace tutti::step {
 
 inline constexpr char container_init_flag[] = "--container-init";
+/// The folder in the run folder that stands for `worker::empty_image`.
+inline constexpr char empty_root[] = "root";
 
 /// Starts podman. `passed`: stdout, stderr, the channel, the cgroups.
 /// @pre the working directory is the run folder

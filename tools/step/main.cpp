@@ -132,8 +132,9 @@ int main(int argc, char** argv) {
     return 2;
   }
   ::umask(077);
-  if (argc == 3 && std::strcmp(argv[1], probe_flag) == 0)
-    return answer_probe(parse_descriptor(argv[2]));
+  // Without an order it is the program that the trial of a container runs.
+  if (std::strcmp(argv[1], probe_flag) == 0)
+    return argc == 3 ? answer_probe(parse_descriptor(argv[2])) : 0;
   if (argc == 3 && std::strcmp(argv[1], step::container_init_flag) == 0)
     step::run_container_init(parse_descriptor(argv[2]));
   step::daemon_link link{argc == 3 ? parse_descriptor(argv[2]) : -1};

@@ -4,6 +4,7 @@
 #include "actors/worker/kernel_files.hpp"
 #include "actors/worker/last_line.hpp"
 #include "actors/worker/run_folder.hpp"
+#include "actors/worker/tree_removal.hpp"
 #include "tools/step/container.hpp"
 #include "tools/step/sandbox_init.hpp"
 #include "tools/step/sandbox_root.hpp"
@@ -24,6 +25,7 @@
 #include <array>
 #include <cerrno>
 #include <csignal>
+#include <cstdlib>
 #include <cstring>
 
 namespace tutti::step {
@@ -118,18 +120,30 @@ result<pid_t> start_in_namespaces(const worker::step_order& order,
 }
 
 status await_probe(const running_job& job) {
-  int how = 0;
-  ::waitpid(job.pid, &how, 0);
+  ::waitpid(job.pid, nullptr, 0);
   const auto report = read_init_report(job.channel.get());
   if (!report.failure.empty())
     return error{ec::io, report.failure};
-  if (report.wait_status.value_or(how) == 0)
+  if (report.wait_status == 0)
     return unit{};
   std::array<char, 16'384> said{};
   worker::last_line last;
   if (const auto size = ::read(job.err.get(), said.data(), said.size()); size > 0)
     last.feed({said.data(), static_cast<std::size_t>(size)});
   return error{ec::io, "a trial has failed: " + last.text()};
+}
+
+status probe_container(const worker::step_order& order) {
+  std::string folder = "/tmp/tutti-probe-XXXXXX";
+  if (!::mkdtemp(folder.data()) || ::chdir(folder.c_str()) != 0)
+    return worker::io_error("cannot make a folder in /tmp", errno);
+  ::umask(022);
+  for (const auto* name : {worker::file_name::work, worker::file_name::out, empty_root})
+    ::mkdir(name, 0755);
+  const auto job = start_sandboxed_job(order, {});
+  auto outcome = job ? await_probe(*job) : job.error();
+  (void)worker::remove_tree(folder);
+  return outcome;
 }
 
 } // namespace
@@ -166,12 +180,15 @@ result<running_job> start_sandboxed_job(const worker::step_order& order,
 }
 
 status probe(const worker::step_order& order) {
-  constexpr unsigned patience_s = 30;
+  constexpr unsigned patience_s = 60;
   ::alarm(patience_s);
-  const auto job = order.sandbox ? start_sandboxed_job(order, {}, false) : start_job(order);
+  if (!order.sandbox)
+    return bad_request("the order has no sandbox");
+  if (!order.sandbox->image.empty())
+    return probe_container(order);
+  const auto job = start_sandboxed_job(order, {}, false);
   auto outcome = job ? await_probe(*job) : job.error();
-  if (order.sandbox)
-    worker::job_cgroups{order.sandbox->limits, order.step_uuid}.remove();
+  worker::job_cgroups{order.sandbox->limits, order.step_uuid}.remove();
   return outcome;
 }
 
