@@ -13,6 +13,8 @@
 #include "actors/node/node_status.hpp"
 #include "actors/node/request_threads.hpp"
 #include "actors/node/sample_saver.hpp"
+#include "actors/node/shell/admin_shell.hpp"
+#include "actors/node/shell/admin_socket.hpp"
 #include "actors/node/uuid.hpp"
 #include "actors/routes/change_feed.hpp"
 #include "actors/run/process_language.hpp"
@@ -68,6 +70,8 @@ public:
     server.spare_connections_max = node_->files().spare_connections;
     server.classify = http::class_of;
     auto deps = api_deps();
+    shell_ = shell::make_admin_shell(*node_, options_, deps.rows);
+    deps.more_routes.emplace_back([this](auto& table) { http::add_shell_routes(table, *shell_); });
     login_.wire_up(options_, deps, *requests_);
     login_.wire_up(server);
     const http::api api{std::move(deps)};
@@ -76,6 +80,9 @@ public:
     if (!listening)
       return listening.error();
     server_ = std::move(*listening);
+    admin_socket_ = shell::open_admin_socket(
+      options_.data, server.body_max,
+      on_request_threads(api, *requests_, node_->cluster() != nullptr));
     request_meter_.set_server(server_.get());
     if (auto ok = login_.record(options_); !ok)
       return ok;
@@ -98,6 +105,7 @@ public:
     // Its calls use `later_`, which ends before it.
     if (waiting_calls_) {
       server_.reset();
+      admin_socket_.reset();
       waiting_calls_->stop();
     }
   }
@@ -253,9 +261,11 @@ private:
   std::optional<call_pool> waiting_calls_;
   later later_;
   login_part login_;
+  std::unique_ptr<http::shell_api> shell_;
   std::optional<call_pool> requests_;
   // Last: it stops first, so that no request finds a part missing.
   std::unique_ptr<http::server> server_;
+  std::unique_ptr<http::server> admin_socket_;
 };
 
 } // namespace

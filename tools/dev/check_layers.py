@@ -37,6 +37,7 @@ MAY_USE = {
     "actors/link": ["runtime/base", "runtime/model"],
     "actors/remote": ["runtime", "actors/wire", "actors/worker"],
     "actors/isolation": ["runtime", "config/options", "actors/worker"],
+    "actors/sql": ["runtime/base"],
     "actors/worker": ["runtime/base"],
     "actors/records": ["runtime"],
     "actors/access": ["runtime", "actors/records", "actors/http", "actors/routes"],
@@ -75,6 +76,8 @@ HOME = {
     "prometheus": ["actors/node/metrics"],
     "rocksdb": ["storage/rocks", "test"],
     "spdlog": ["actors/node"],
+    "sqlite3": ["actors/sql"],
+    "histedit": ["tools/ctl/shell"],
     "toml": ["config/load"],
     "yaml": ["runtime/dsl"],
 }

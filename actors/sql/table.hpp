@@ -1,0 +1,74 @@
+#pragma once
+
+#include "runtime/base/error.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+/// Read-only SQL over tables that are functions.
+namespace tutti::sql {
+
+using cell = std::variant<std::monostate, std::int64_t, std::string>;
+using row = std::vector<cell>;
+
+/// Appends the next rows, possibly none, and says whether more may follow. Time is checked between
+/// two calls, so each has to be short.
+using page_reader = std::function<result<bool>(std::vector<row>&)>;
+
+enum class column_type : std::uint8_t {
+  integer,
+  text,
+  argument, ///< an integer that `select *` leaves out: `from timers(5)`
+};
+
+struct column {
+  std::string_view name{};
+  column_type type = column_type::integer;
+};
+
+struct table {
+  std::string_view name{};
+  std::vector<column> columns{};
+  /// Gets the values that the query demands of the first `key_count` columns, each of the column's
+  /// type or null for any. Rows that do not match them are harmless.
+  std::function<page_reader(const row& keys)> open{};
+  std::size_t key_count = 0;
+  /// So many first columns tell rows apart. 0 only for a table that is one page and has no keys.
+  std::size_t identity_count = 0;
+};
+
+inline cell to_cell(std::string_view x) {
+  return std::string{x};
+}
+
+template <class T>
+
+  requires std::is_integral_v<T> cell to_cell(T x) {
+    return static_cast<std::int64_t>(x);
+  }
+
+template <class T>
+cell to_cell(const std::optional<T>& x) {
+  return x ? to_cell(*x) : cell{};
+}
+
+template <class... Ts>
+row make_row(const Ts&... values) {
+  row out;
+  out.reserve(sizeof...(values));
+  (out.push_back(to_cell(values)), ...);
+  return out;
+}
+
+/// For values in which zero or an empty text stands for null.
+template <class T>
+std::optional<T> nullable(T x) {
+  return x == T{} ? std::nullopt : std::optional{std::move(x)};
+}
+
+} // namespace tutti::sql

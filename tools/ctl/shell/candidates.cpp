@@ -1,0 +1,141 @@
+#include "tools/ctl/shell/attachment.hpp"
+#include "tools/ctl/shell/words.hpp"
+#include "tools/ctl/verbs.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <sstream>
+
+/// What the tab key offers.
+namespace tutti::ctl {
+
+namespace {
+
+using candidates = std::vector<std::string>;
+
+constexpr server_link::patience completion_timeout{1000};
+
+void add_texts(const boost::json::array& from, candidates& to) {
+  for (const auto& x : from)
+    if (x.is_string())
+      to.emplace_back(x.get_string());
+}
+
+candidates alternatives_in(std::string_view text) {
+  candidates out;
+  std::istringstream in{std::string{text}};
+  for (std::string part; text.find('|') != std::string::npos && std::getline(in, part, '|');)
+    out.push_back(part);
+  return out;
+}
+
+/// The values of `column` in a table that begin with `prefix`. Of many it gives the first ones and
+/// the last, so that they have no more in common than all have.
+candidates values_in(const attachment& to, const std::string& column, const std::string& from,
+                     const std::string& prefix) {
+  candidates out;
+  // The editor ends a word at a quote, so the prefix has none.
+  const auto query = "with found as (select " + column + " x from " + from + " where instr(x, '"
+                     + prefix
+                     + "') = 1) select * from (select x from found order by x limit 100) "
+                       "union select max(x) from found";
+  const auto answer = to.link.get(to.target("sql", {{query}, {{"timeout", {"800ms"}}}}),
+                                  completion_timeout);
+  if (answer)
+    for (const auto& row : elements_of(*answer, "rows"))
+      if (row.is_array())
+        add_texts(row.get_array(), out);
+  return out;
+}
+
+candidates actor_candidates(const attachment& to, const std::string& word) {
+  if (word.starts_with("workflow:"))
+    return values_in(to, "'workflow:' || workflow", "workflows", word);
+  if (word.find(':') != std::string::npos)
+    return values_in(to, "actor", "actors", word);
+  auto out = values_in(to, "distinct iif(actor = type, type, type || ':')", "actors", word);
+  out.insert(out.end(), {"workflow:", "run:", "step:"});
+  return out;
+}
+
+candidates sql_candidates(const attachment& to, const std::string& before,
+                          const std::string& word) {
+  if (before.ends_with('\''))
+    return values_in(to, "workflow", "workflows", word);
+  const auto wants_table = before.ends_with("from ") || before.ends_with("join ");
+  auto out = alternatives_in(wants_table ? ""
+                                         : "select|from|where|group|order|limit|join|count(*)");
+  for (const auto& entry : object_of(to.catalog, "tables")) {
+    out.emplace_back(entry.key());
+    if (!wants_table)
+      add_texts(elements_of(member(to.catalog, "tables"), entry.key()), out);
+  }
+  return out;
+}
+
+candidates file_candidates(const std::string& word) {
+  candidates out;
+  const auto folder = word.substr(0, word.rfind('/') + 1);
+  std::error_code why;
+  for (std::filesystem::directory_iterator at{folder + ".", why}, end; at != end; at.increment(why))
+    out.push_back(folder + at->path().filename().string() + (at->is_directory(why) ? "/" : ""));
+  return out;
+}
+
+/// Nothing if the word is neither an option nor the value of one.
+std::optional<candidates> option_candidates(const attachment& to, const std::vector<flag>& flags,
+                                            const std::string& before, const std::string& word) {
+  candidates names;
+  for (const auto& x : flags) {
+    names.push_back("--" + std::string{x.name});
+    if (x.value.empty() || !before.ends_with(names.back() + " "))
+      continue;
+    auto values = alternatives_in(x.value);
+    if (x.value == "TYPE")
+      add_texts(elements_of(to.catalog, "types"), values);
+    return values;
+  }
+  return word.starts_with('-') ? std::optional{names} : std::nullopt;
+}
+
+candidates verb_candidates(const attachment& to, const verb& of, const std::string& word) {
+  auto out = of.words.find("FILE") != std::string::npos ? file_candidates(word) : candidates{};
+  if (of.words.find("ID") != std::string::npos)
+    for (auto& id : values_in(to, "workflow", "workflows", word))
+      out.push_back(std::move(id));
+  return out;
+}
+
+} // namespace
+
+candidates attachment::complete(const std::string& before, const std::string& word) const {
+  std::string_view rest = before;
+  auto first = take_first_word(rest);
+  if (first == "every" && !take_first_word(rest).empty())
+    first = take_first_word(rest);
+  if (first.empty() || first == "help")
+    return first_words();
+  if (first == "format")
+    return {"text", "json", "expanded"};
+  const auto* known = find(first);
+  const auto& verbs = verb_table();
+  const auto as_verb = std::find_if(verbs.begin(), verbs.end(),
+                                    [&](const verb& x) { return x.name == first; });
+  if (!known && as_verb == verbs.end())
+    return {};
+  if (auto found = option_candidates(*this, known ? flags_of(*known) : as_verb->flags, before,
+                                     word))
+    return std::move(*found);
+  if (!known)
+    return verb_candidates(*this, *as_verb, word);
+  const auto takes = [words = text_of(*known, "words")](const char* placeholder) {
+    return words.find(placeholder) != std::string::npos;
+  };
+  if (takes("QUERY"))
+    return sql_candidates(*this, before, word);
+  if (takes("LEVEL"))
+    return {"debug", "info", "warning", "error"};
+  return takes("ACTOR") || takes("PATTERN") ? actor_candidates(*this, word) : candidates{};
+}
+
+} // namespace tutti::ctl

@@ -1,0 +1,53 @@
+#pragma once
+
+#include "tools/ctl/shell/answer_printer.hpp"
+#include "tools/ctl/shell/attachment.hpp"
+#include "tools/ctl/verb.hpp"
+
+#include <condition_variable>
+#include <mutex>
+
+namespace tutti::ctl {
+
+/// Carries out the lines of a shell, and prints their results and errors.
+class shell_session {
+public:
+  /// Shows a prompt and gives what the person typed.
+  using asker = std::function<std::string(const std::string& prompt)>;
+
+  /// `call` and `to` outlive it. `ask` is null where there is nobody to ask.
+  shell_session(const invocation& call, attachment& to, asker ask);
+
+  exit_code run(std::string_view line);
+
+  /// Ends the command that runs, at its next pause. Any thread.
+  void interrupt();
+
+  bool ended() const { return ended_; }
+
+private:
+  using texts = std::vector<std::string>;
+
+  exit_code dispatch(std::string_view line);
+  exit_code repeat(std::string_view rest);
+  exit_code set_format(const texts& words);
+  exit_code attach(const texts& words);
+  exit_code show_help(const texts& words);
+  exit_code run_on_node(const json_value& command, const texts& words);
+  status confirm(const std::string& target);
+  exit_code run_in_child(const std::string& name, const texts& words);
+  exit_code misused(const std::string& why) const;
+  /// False if it was interrupted.
+  bool pause(std::int64_t ms);
+
+  const invocation& call_;
+  attachment& to_;
+  asker ask_;
+  shell_format format_;
+  bool ended_ = false;
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  bool interrupted_ = false; ///< guarded by `mutex_`
+};
+
+} // namespace tutti::ctl

@@ -1,0 +1,159 @@
+#include "tools/ctl/shell/shell.hpp"
+
+#include "actors/node/shell/admin_socket.hpp"
+#include "runtime/base/text.hpp"
+#include "tools/ctl/shell/line_editor.hpp"
+#include "tools/ctl/shell/session.hpp"
+#include "tools/ctl/shell/words.hpp"
+
+#include <termios.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <iostream>
+
+namespace tutti::ctl {
+
+namespace {
+
+constexpr std::string_view shell_help
+  = "  NODE is the number of a node, reached through the server; else it is the server itself.\n"
+    "  With --data the shell uses the socket in that folder, and needs no login. If no server is\n"
+    "  named, it tries the socket in TUTTI_DATA, else in /var/lib/tutti. Without -e it reads\n"
+    "  commands from standard input. A script ends at its first error. 'help' lists the "
+    "commands.\n";
+
+/// The socket to use in place of the server, if any.
+std::optional<std::string> socket_for(const invocation& call) {
+  const auto in = [](const std::filesystem::path& folder) {
+    return (folder / shell::admin_socket_name).string();
+  };
+  if (call.given.has("data"))
+    return in(call.given.text("data"));
+  auto usual = in(call.around.variables("TUTTI_DATA").value_or("/var/lib/tutti"));
+  if (call.server_named || ::access(usual.c_str(), W_OK) != 0)
+    return std::nullopt;
+  return usual;
+}
+
+/// Makes its folder; empty if there is no place for it.
+std::string prepare_history_file(const surroundings& around) {
+  std::filesystem::path folder = around.variables("XDG_STATE_HOME").value_or("");
+  if (!folder.is_absolute())
+    folder = std::filesystem::path{around.variables("HOME").value_or("")} / ".local/state";
+  if (!folder.is_absolute())
+    return {};
+  std::error_code ignored;
+  std::filesystem::create_directories(folder / "tutti", ignored);
+  return folder / "tutti" / "shell_history";
+}
+
+bool belongs_in_history(std::string_view line) {
+  if (line.starts_with(' ') || line.find("--token") != std::string_view::npos)
+    return false;
+  auto first = lower(take_first_word(line));
+  if (first == "tutti")
+    first = take_first_word(line);
+  return !first.empty() && first != "secret" && first != "login";
+}
+
+exit_code converse(const invocation& call, attachment& to) {
+  termios modes{};
+  ::tcgetattr(STDIN_FILENO, &modes);
+  line_editor editor{prepare_history_file(call.around), [&](const auto& before, const auto& word) {
+                       return to.complete(before, word);
+                     }};
+  shell_session session{call, to, [&](const std::string& prompt) {
+                          return editor.read(prompt).value_or("");
+                        }};
+  auto& interrupts = call.around.interrupts;
+  interrupts.set([modes] { ::tcsetattr(STDIN_FILENO, TCSANOW, &modes); });
+  interrupts.divert([&] { session.interrupt(); });
+  call.err() << "Tutti " << one_line(text_of(to.catalog, "version")) << ", up "
+             << duration_text(number_of(to.catalog, "uptime_ms"))
+             << ". 'help' lists the commands.\n";
+  while (!session.ended()) {
+    const auto line = editor.read(to.name() + "> ");
+    if (!line)
+      break;
+    if (belongs_in_history(*line))
+      editor.remember(*line);
+    if (session.run(*line) == exit_code::interrupted)
+      call.err() << "\n";
+  }
+  interrupts.divert({});
+  interrupts.clear();
+  return exit_code::ok;
+}
+
+exit_code run_input(const invocation& call, shell_session& session) {
+  std::string whole;
+  std::size_t number = 0;
+  for (std::string line; !session.ended() && std::getline(std::cin, line);) {
+    if (constexpr std::string_view mark = "\xEF\xBB\xBF"; ++number == 1 && line.starts_with(mark))
+      line.erase(0, mark.size());
+    whole += trimmed(line);
+    if (whole.ends_with('\\') && !whole.starts_with('#')) {
+      whole.back() = '\n';
+    } else if (const auto code = session.run(std::exchange(whole, {})); code != exit_code::ok) {
+      call.err() << "tutti shell: stopped at line " << number << "\n";
+      return code;
+    }
+  }
+  return whole.empty() ? exit_code::ok
+                       : report_usage(call.err(), "shell", "the input ends behind a backslash");
+}
+
+exit_code run_script(const invocation& call, attachment& to, bool attended) {
+  const shell_session::asker ask = [&](const std::string& prompt) {
+    call.err() << prompt;
+    std::string reply;
+    std::getline(std::cin, reply);
+    return reply;
+  };
+  shell_session session{call, to, attended ? ask : nullptr};
+  if (!call.given.has("execute"))
+    return run_input(call, session);
+  for (const auto& line : call.given.all("execute"))
+    if (const auto code = session.run(line); code != exit_code::ok || session.ended())
+      return code;
+  return exit_code::ok;
+}
+
+exit_code shell_verb(const invocation& asked) {
+  if (asked.given.has("data") && (asked.given.has("server") || asked.given.has("context")))
+    return report_usage(asked.err(), "shell", "--data excludes --server and --context");
+  auto call = asked;
+  if (const auto socket = socket_for(call)) {
+    call.server = "unix:" + *socket;
+    call.server_named = true;
+    call.context_name.clear();
+    call.login = {};
+  }
+  attachment to{call.link()};
+  if (const auto ok = to.attach(call.given.words.empty() ? "" : call.given.words[0]); !ok)
+    return report(call, ok.error());
+  const auto attended = ::isatty(STDIN_FILENO) == 1;
+  return attended && !call.given.has("execute") ? converse(call, to)
+                                                : run_script(call, to, attended);
+}
+
+} // namespace
+
+verb shell_entry() {
+  return {"shell",
+          "[NODE]",
+          0,
+          1,
+          {{"data", 0, "DIR", "attach over the socket in this data folder"},
+           {"execute", 'e', "COMMAND", "run this and end; may be repeated"},
+           {"yes", 'y', "", "confirm all acts"}},
+          "look into a node, query it with SQL, and maintain it",
+          shell_help,
+          "  tutti shell --data /var/lib/tutti\n"
+          "  tutti shell 2 -e shards -e 'actors --top mailbox'\n"
+          "  echo \"sql select status, count(*) from steps group by 1\" | tutti shell\n",
+          shell_verb};
+}
+
+} // namespace tutti::ctl
