@@ -11,6 +11,7 @@
 #include "actors/routes/web_files.hpp"
 #include "actors/routes/workers/routes.hpp"
 #include "actors/secrets/secret_routes.hpp"
+#include "actors/services/routes.hpp"
 
 #include <charconv>
 #include <limits>
@@ -49,6 +50,8 @@ api::api(api_deps deps) {
   add_survey_routes(*table, shared);
   add_bulk_pause_routes(*table, shared);
   add_event_routes(*table, shared);
+  add_change_routes(*table, shared);
+  add_client_routes(*table, shared);
   add_node_routes(*table, shared);
   add_cluster_routes(*table, shared);
   add_secret_routes(*table, shared);

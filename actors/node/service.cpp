@@ -19,6 +19,7 @@
 #include "actors/routes/change_feed.hpp"
 #include "actors/run/process_language.hpp"
 #include "actors/run/shard_rows.hpp"
+#include "actors/services/service_port.hpp"
 #include "runtime/base/log.hpp"
 #include "storage/rocks/rocks_store.hpp"
 
@@ -66,7 +67,7 @@ public:
     server.body_max = static_cast<std::size_t>(options_.request_body_max);
     server.in_flight_max = static_cast<std::size_t>(options_.in_flight_requests_max);
     server.bodies_max = std::max(server.bodies_max, 2 * server.body_max);
-    server.connections_max = node_->files().connections;
+    server.connections_max = node_->files().connections - service_links_max();
     server.spare_connections_max = node_->files().spare_connections;
     server.classify = http::class_of;
     auto deps = api_deps();
@@ -74,7 +75,11 @@ public:
     deps.more_routes.emplace_back([this](auto& table) { http::add_shell_routes(table, *shell_); });
     login_.wire_up(options_, deps, *requests_);
     login_.wire_up(server);
+    deps.rights.credential_valid = also_for_services(client_registry{deps.records},
+                                                     deps.rights.credential_valid);
     const http::api api{std::move(deps)};
+    if (auto ok = open_service_port(api); !ok)
+      return ok;
     auto listening = http::server::start(
       server, on_request_threads(login_.in_front_of(api), *requests_, node_->cluster() != nullptr));
     if (!listening)
@@ -94,6 +99,8 @@ public:
   }
 
   ~node_service() override {
+    service_port_.reset();
+    changes_->heads.close();
     request_meter_.set_server(nullptr);
     login_.stop();
     // Its responses use the server and `later_`.
@@ -134,6 +141,31 @@ private:
     where.port = static_cast<std::uint16_t>(options_.http.port);
     auto tried = http::server::start(where, [](const http::request&, const http::responder&) {});
     return tried ? status{unit{}} : status{tried.error()};
+  }
+
+  /// Services get a share of the descriptors for connections.
+  std::size_t service_links_max() const {
+    return options_.service_listen.empty() ? 0 : node_->files().connections / 4;
+  }
+
+  status open_service_port(const http::api& api) {
+    if (options_.service_listen.empty())
+      return unit{};
+    const client_registry clients{node_->records()};
+    auto made = service_port::start(
+      {.listen = options_.service_listen,
+       .node = node_->id(),
+       .links_max = service_links_max(),
+       .body_max = static_cast<std::size_t>(options_.request_body_max),
+       .clients = clients,
+       .serve = on_request_threads(identify_services(clients, api), *requests_,
+                                   node_->cluster() != nullptr),
+       .in_background = std::ref(*requests_),
+       .now = wall_ms});
+    if (!made)
+      return made.error();
+    service_port_ = std::move(*made);
+    return unit{};
   }
 
   http::api_deps api_deps() {
@@ -263,6 +295,7 @@ private:
   login_part login_;
   std::unique_ptr<http::shell_api> shell_;
   std::optional<call_pool> requests_;
+  std::unique_ptr<service_port> service_port_;
   // Last: it stops first, so that no request finds a part missing.
   std::unique_ptr<http::server> server_;
   std::unique_ptr<http::server> admin_socket_;

@@ -443,6 +443,8 @@ status validate(const node_options& options) {
     return error{ec::bad_request, "listen is '" + options.listen
                                     + "', which no other node can dial: name the address at which "
                                       "they reach this one"};
+  if (!options.service_listen.empty() && !is_place(options.service_listen))
+    return bad_request("service-listen is '" + options.service_listen + "', it must be IP:PORT");
   if (auto ok = validate_listen(options); !ok)
     return ok;
   if (!options.join.empty() && !is_place(options.join))

@@ -13,3 +13,7 @@ target_link_libraries(tutti-bench-journal PRIVATE tutti_actors cxxopts::cxxopts)
 # Starts at a steady rate, for the programs in Python that break or grow a cluster meanwhile.
 add_executable(tutti-bench-load load/main.cpp)
 target_link_libraries(tutti-bench-load PRIVATE tutti_flags Boost::json cxxopts::cxxopts Threads::Threads)
+
+# The worker of workers.py.
+add_executable(tutti-bench-worker worker/main.cpp)
+target_link_libraries(tutti-bench-worker PRIVATE tutti_client)

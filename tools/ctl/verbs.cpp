@@ -4,6 +4,7 @@
 #include "tools/ctl/login/contexts.hpp"
 #include "tools/ctl/login/verbs.hpp"
 #include "tools/ctl/shell/shell.hpp"
+#include "tools/ctl/verbs/client.hpp"
 #include "tools/ctl/verbs/iterations.hpp"
 #include "tools/ctl/verbs/on_call.hpp"
 #include "tools/ctl/verbs/role.hpp"
@@ -530,7 +531,7 @@ const std::vector<verb>& verb_table() {
     for (const auto& part :
          {looking_verbs(), on_call_verbs(), acting_verbs(), login_verbs(), role_verbs()})
       all.insert(all.end(), part.begin(), part.end());
-    all.insert(all.end(), {errors_entry(), backfill_entry(), shell_entry()});
+    all.insert(all.end(), {errors_entry(), backfill_entry(), client_verb(), shell_entry()});
     all.insert(all.end(), {secret_entry(), step_token_entry(), audit_entry()});
     for (auto& x : all)
       add_iteration_flags(x);

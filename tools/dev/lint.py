@@ -62,7 +62,7 @@ def tidy(folder: str, files: list[str], flags: list[str]) -> str:
     only = json.dumps([{"name": x} for x in files])
     done = subprocess.run(
         ["clang-tidy-14", "--quiet", f"--line-filter={only}", "--config-file=.clang-tidy", str(unit), "--",
-         "-std=c++20", "-I.", "-Wno-everything", *flags],
+         "-std=c++20", "-I.", "-Iactors/client/include", "-Wno-everything", *flags],
         capture_output=True, text=True, check=False)
     if done.returncode != 0 or "warning:" in done.stdout:
         return done.stdout or f"clang-tidy failed on {unit}: {done.stderr}"
@@ -80,7 +80,8 @@ def lint_cpp(files: list[str]) -> list[str]:
     folders: dict[str, list[str]] = defaultdict(list)
     for name in files:
         top = name.split("/")[0]
-        folders[os.path.dirname(name) if top == "test" else top].append(name)
+        apart = top == "test" or name.endswith("/main.cpp")
+        folders[os.path.dirname(name) if apart else top].append(name)
     flags = defines() if folders else []
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         return list(pool.map(lambda x: tidy(x[0], x[1], flags), folders.items()))

@@ -1,0 +1,139 @@
+#pragma once
+
+#include <caf/allowed_unsafe_message_type.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace tutti::client {
+
+/// JSON text, for values that are no scalars. Among the params of `start` and `restart` it is a
+/// definition with its type: `{"type": "LONG_ARRAY", "value": [1, 2]}`.
+struct json {
+  std::string text;
+};
+
+using value = std::variant<std::string, std::int64_t, double, bool, json>;
+using values = std::map<std::string, value, std::less<>>;
+
+struct run_name {
+  std::string workflow;
+  std::int64_t instance = 0;
+  std::int64_t run = 0; ///< in reads, 0 is the latest
+
+  bool operator==(const run_name&) const = default;
+};
+
+/// The answer that has nothing to tell.
+struct accepted {};
+
+// A `request_id` is any text. Requests with the same one count once for their workflow or signal.
+// Without one the library makes one, which covers its own repeats.
+
+struct push {
+  std::string definition; ///< YAML or JSON
+  std::string request_id{};
+};
+
+struct pushed {
+  std::string workflow;
+  std::int64_t version = 0;
+};
+
+struct start {
+  std::string workflow;
+  values params{};
+  std::string request_id{};
+  std::string version = "default";
+};
+
+/// Makes the next run of an instance that has ended.
+struct restart {
+  std::string workflow;
+  std::int64_t instance = 0;
+  values params{};
+  std::string request_id{};
+  bool from_beginning = false; ///< else steps that have succeeded do not run again
+};
+
+struct started {
+  run_name run;
+  bool repeated = false; ///< the request id was known, maybe from a repeat of the library
+};
+
+/// The number of the run serves as request id: a repeat never hits a later run.
+struct stop {
+  run_name run;
+  bool kill = false; ///< it ends as FAILED, not STOPPED
+};
+
+struct send_signal {
+  std::string name;
+  values params{}; ///< texts and integers
+  std::string request_id{};
+  values payload{};
+};
+
+struct signal_sent {
+  std::int64_t number = 0;
+};
+
+struct read_run {
+  run_name run;
+  std::chrono::milliseconds wait{0}; ///< for its end; a minute at most
+  bool status_only = false;          ///< leaves out the params and most of the document
+};
+
+struct run_info {
+  run_name run;
+  std::string status; ///< as in the REST API: `IN_PROGRESS`, `SUCCEEDED` …
+  values params;
+  json document; ///< all that the REST API tells
+};
+
+/// Reads the latest attempt.
+struct read_step {
+  run_name run;
+  std::string step;
+};
+
+struct step_info {
+  std::int64_t attempt = 0;
+  std::string status;
+  values params; ///< with its outputs
+  json document;
+};
+
+/// What a run, or one of its steps, waits for.
+struct ask_why {
+  run_name run;
+  std::string step{};
+};
+
+struct reasons {
+  std::vector<std::string> sentences;
+  json document;
+};
+
+} // namespace tutti::client
+
+// These messages stay in their process; the link has a form of its own.
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::accepted)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::push)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::pushed)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::start)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::restart)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::started)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::stop)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::send_signal)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::signal_sent)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::read_run)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::run_info)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::read_step)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::step_info)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::ask_why)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::reasons)

@@ -1,0 +1,57 @@
+#pragma once
+
+#include <caf/error.hpp>
+#include <caf/replies_to.hpp>
+#include <caf/typed_actor.hpp>
+
+#include <tutti/client/messages.hpp>
+
+namespace tutti::client {
+
+struct run_change {
+  run_name run;
+  std::string status; ///< `CREATED` if it has to queue, `IN_PROGRESS`, or how it has ended
+};
+
+/// The next batch comes when this one has been handled.
+struct run_changes {
+  std::uint64_t id = 0; ///< of the subscription
+  std::vector<run_change> changes;
+  std::string cursor;  ///< lets a later subscription go on behind this batch
+  bool missed = false; ///< the subscriber was so far behind that changes were dropped
+};
+
+/// A subscription or registration has ended by itself, for example because a right was withdrawn.
+struct ended {
+  std::uint64_t id = 0;
+  caf::error why;
+};
+
+using subscriber = caf::typed_actor<caf::reacts_to<run_changes>, caf::reacts_to<ended>>;
+
+/// Lasts until `cancel` or the end of the subscriber. An empty filter matches all.
+struct subscribe {
+  subscriber to;
+  std::string workflow{};
+  std::string tag{}; ///< of the workflow
+  std::vector<std::string> statuses{};
+  std::string cursor{}; ///< empty: from now on
+};
+
+struct subscribed {
+  std::uint64_t id = 0;
+  std::string cursor;
+};
+
+/// Ends a subscription or registration. A worker's is answered when its jobs have ended.
+struct cancel {
+  std::uint64_t id = 0;
+};
+
+} // namespace tutti::client
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::run_changes)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::ended)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::subscribe)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::subscribed)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::cancel)

@@ -1,0 +1,82 @@
+#pragma once
+
+#include <tutti/client/subscription.hpp>
+
+#include <compare>
+#include <optional>
+
+namespace tutti::client {
+
+struct job_id {
+  std::string name;       ///< the same for all attempts of a step in a run
+  std::int64_t fence = 0; ///< grows whenever the job is handed out again
+
+  auto operator<=>(const job_id&) const = default;
+};
+
+struct job {
+  job_id id;
+  run_name run;
+  std::string step;
+  std::int64_t attempt = 0;
+  values params;
+  std::string external_id; ///< what an earlier holder has noted
+};
+
+enum class job_status : std::uint8_t {
+  succeeded,
+  user_failed,     ///< the job or its input is at fault; retried
+  platform_failed, ///< something that the job depends on is at fault; retried
+  fatally_failed,  ///< trying again does not help
+  released,        ///< given up: after `stop_job`, or for another worker
+};
+
+struct job_result {
+  job_status status = job_status::succeeded;
+  values outputs{};
+  values artifacts{}; ///< JSON objects
+  std::string message{};
+};
+
+/// End the work and answer the job, with `released`. Until then it takes a place.
+struct stop_job {
+  job_id id;
+  bool lost = false; ///< the job is not this worker's any more; else its step is being stopped
+};
+
+/// A worker answers each job once, at once or by a promise. An error counts as `platform_failed`.
+/// Until then the library sends the heartbeats.
+using worker = caf::typed_actor<caf::replies_to<job>::with<job_result>, caf::reacts_to<stop_job>,
+                                caf::reacts_to<ended>>;
+
+/// Lasts until `cancel` or the end of the worker.
+struct register_worker {
+  worker to;
+  std::string step_type;
+  std::int64_t capacity = 1;
+  std::vector<std::string> labels{};
+  std::chrono::milliseconds lease{30'000};
+};
+
+struct registered {
+  std::uint64_t id = 0;
+};
+
+/// As a request it is answered once it is committed, or with `errc::conflict` if the job is lost.
+/// A plain message gets no answer.
+struct report_job {
+  job_id id;
+  std::optional<double> progress{}; ///< 0 to 1
+  std::string message{};
+  std::vector<std::string> log{};
+  std::optional<std::string> external_id{}; ///< of what the job has started elsewhere
+};
+
+} // namespace tutti::client
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::job)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::job_result)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::stop_job)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::register_worker)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::registered)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::client::report_job)

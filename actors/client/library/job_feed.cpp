@@ -1,0 +1,308 @@
+#include "actors/client/library/report_queue.hpp"
+#include "actors/client/percent_encode.hpp"
+
+#include <caf/exit_reason.hpp>
+#include <caf/sec.hpp>
+
+#include <unistd.h>
+
+#include <array>
+#include <deque>
+
+namespace tutti::client {
+
+namespace {
+
+constexpr std::array job_status_names{"succeeded", "user_failed", "platform_failed",
+                                      "fatally_failed", "released"};
+
+job_id job_in(const document& x) {
+  return {text_in(x, "job"), number_in(x, "fence")};
+}
+
+/// The members that each request of a worker has, as JSON text without the closing brace.
+std::string introduction(const register_worker& x) {
+  std::array<char, 65> host{};
+  ::gethostname(host.data(), host.size() - 1);
+  auto text = serialize(boost::json::object{
+    {"worker", host.data() + ("-" + std::to_string(::getpid())) + request_uuid({}).substr(23)},
+    {"capacity", x.capacity},
+    {"labels", boost::json::array(x.labels.begin(), x.labels.end())},
+    {"lease_ms", x.lease.count()}});
+  text.back() = ',';
+  return text;
+}
+
+/// The worker protocol for one actor: a poll that waits for jobs, and reports beside it.
+class job_feed final : public feed, public std::enable_shared_from_this<job_feed> {
+public:
+  job_feed(channel& by, const register_worker& what, worker_port to)
+    : by_(by),
+      target_("/api/v3/workers/" + percent_encode(what.step_type) + "/poll"),
+      head_(introduction(what)),
+      capacity_(what.capacity),
+      lease_(what.lease),
+      to_(std::move(to)) {}
+
+  /// The first request takes nothing; it shows whether the node accepts this worker.
+  void begin(std::uint64_t id, reply_to<registered> then) {
+    reports_ = std::make_shared<report_queue>(by_, target_, head_ + R"("take":0,"reports":[)",
+                                              [weak = weak_from_this()](const document& answer) {
+                                                if (const auto self = weak.lock())
+                                                  self->take_stops(answer);
+                                              });
+    by_.call({0, "POST", target_, head_ + R"("take":0})"},
+             [self = shared_from_this(), id, then = std::move(then)](const call_result& got) {
+               if (!got) {
+                 then(got.error());
+                 return self->end({});
+               }
+               then(registered{id});
+               self->go_on();
+               self->tick();
+             });
+  }
+
+  void wind_down() override {
+    winding_down_ = true;
+    by_.cut_short(poll_);
+    go_on();
+  }
+
+  void on_receiver_gone(const caf::error& why) override {
+    job_result left{job_status::released};
+    if (why && why != caf::exit_reason::user_shutdown)
+      left = {.status = job_status::platform_failed, .message = "worker ended: " + describe(why)};
+    winding_down_ = true;
+    for (const auto& id : held_ids())
+      on_result(id, left);
+    wind_down();
+  }
+
+  void abort(const caf::error& why) override { end(why); }
+
+  bool report(const report_job& x, const reply_to<accepted>& then) override {
+    const auto at = held_.find(x.id);
+    if (at == held_.end() || at->second.now != phase::working || at->second.lost)
+      return false;
+    if (reports_->full()) {
+      then(make_error(errc::overloaded, "too many reports of this worker are under way"));
+      return true;
+    }
+    boost::json::object out{{"seq", ++at->second.seq},
+                            {"log", boost::json::array(x.log.begin(), x.log.end())}};
+    if (x.progress)
+      out["progress"] = *x.progress;
+    if (!x.message.empty())
+      out["message"] = x.message;
+    if (x.external_id)
+      out["external_id"] = *x.external_id;
+    reports_->add(x.id, std::move(out), [self = shared_from_this(), id = x.id, then](auto& got) {
+      const auto why = self->on_receipt(id, got);
+      why ? then(why) : then(accepted{});
+    });
+    return true;
+  }
+
+private:
+  using clock = std::chrono::steady_clock;
+
+  enum class phase : std::uint8_t {
+    waiting,
+    working,
+    ending
+  };
+
+  struct held_job {
+    phase now = phase::waiting;
+    /// The first heartbeat is early: it keeps a job whose hand-out was lost with a node.
+    clock::time_point beat_due = clock::now() + milliseconds{100};
+    std::int64_t seq = 0;
+    bool beating = false;
+    bool told_to_stop = false;
+    bool lost = false;
+  };
+
+  std::vector<job_id> held_ids() const {
+    std::vector<job_id> out;
+    out.reserve(held_.size());
+    for (const auto& x : held_)
+      out.push_back(x.first);
+    return out;
+  }
+
+  /// A node knows neither of lost jobs that still run here nor, at first, of those that another
+  /// node gave. So it may give too many: they wait here, and no more are taken meanwhile.
+  void go_on() {
+    if (ended_)
+      return;
+    for (; !backlog_.empty() && (winding_down_ || working_ < capacity_); backlog_.pop_front()) {
+      const auto id = backlog_.front().id;
+      if (winding_down_) {
+        send_result(id, {job_status::released});
+        continue;
+      }
+      held_.at(id).now = phase::working;
+      ++working_;
+      to_.deliver(std::move(backlog_.front()),
+                  std::bind_front(&job_feed::on_result, shared_from_this(), id));
+    }
+    if (poll_ == 0 && winding_down_ && held_.empty())
+      end({});
+    else if (poll_ == 0 && !winding_down_ && backlog_.empty())
+      poll_ = by_.call({0, "POST", target_,
+                        head_ + R"("wait_ms":)" + std::to_string(poll_wait.count()) + "}"},
+                       std::bind_front(&job_feed::on_jobs, shared_from_this()), poll_wait);
+  }
+
+  void on_jobs(const call_result& got) {
+    poll_ = 0;
+    if (!got && !is_transient(got.error()))
+      end(got.error());
+    // After an error, the next tick polls again.
+    if (!got || ended_)
+      return;
+    const auto answer = parse_document(*got);
+    for (const auto& x : list_in(answer, "jobs"))
+      if (held_.try_emplace(job_in(x)).second)
+        backlog_.push_back(
+          {job_in(x), run_in(x), text_in(x, "step_id"), number_in(x, "step_attempt_id"),
+           to_values(member_of(x, "params"), value_form::plain), text_in(x, "external_id")});
+    take_stops(answer);
+    go_on();
+  }
+
+  void take_stops(const document& answer) {
+    for (const auto& x : list_in(answer, "stop"))
+      interrupt(job_in(x), false);
+  }
+
+  void interrupt(const job_id& id, bool lost) {
+    const auto at = held_.find(id);
+    if (at == held_.end())
+      return;
+    auto& held = at->second;
+    held.lost = held.lost || lost;
+    if (held.now == phase::working && !std::exchange(held.told_to_stop, true))
+      to_.interrupt({id, lost});
+    if (held.now == phase::waiting && !ended_) {
+      std::erase_if(backlog_, [&](const job& x) { return x.id == id; });
+      send_result(id, {job_status::released});
+    }
+  }
+
+  /// Acts on a verdict. Gives the reason if the report has not counted.
+  caf::error on_receipt(const job_id& id, const caf::expected<document>& got) {
+    if (!got) {
+      if (got.error() != errc::bad_request)
+        end(got.error());
+      return got.error();
+    }
+    const auto verdict = text_in(*got, "verdict");
+    if (verdict != "accepted")
+      interrupt(id, verdict != "stop");
+    return verdict == "refused" ? make_error(errc::conflict, text_in(*got, "message"))
+                                : caf::error{};
+  }
+
+  void on_result(const job_id& id, const caf::expected<job_result>& got) {
+    const auto at = held_.find(id);
+    if (at == held_.end() || at->second.now != phase::working)
+      return;
+    --working_;
+    if (at->second.lost)
+      held_.erase(at);
+    else if (got)
+      send_result(id, *got);
+    else if (got.error() == caf::sec::request_receiver_down)
+      send_result(id, {job_status::released});
+    else
+      send_result(id, {.status = job_status::platform_failed, .message = describe(got.error())});
+    go_on();
+  }
+
+  /// A result that the node cannot read is replaced, once, by a failure that says so.
+  void send_result(const job_id& id, const job_result& x, bool replaceable = true) {
+    auto& held = held_.at(id);
+    held.now = phase::ending;
+    const auto failure = x.status == job_status::succeeded ? job_status::fatally_failed : x.status;
+    const auto settle = [self = shared_from_this(), id, failure,
+                         replaceable](const caf::expected<document>& got) {
+      const auto why = self->on_receipt(id, got);
+      if (why)
+        self->by_.log("the result of job " + id.name + " was refused: " + describe(why));
+      if (why == errc::bad_request && replaceable && !self->ended_)
+        return self->send_result(
+          id, {.status = failure, .message = "unusable result: " + describe(why)}, false);
+      self->held_.erase(id);
+      self->go_on();
+    };
+    boost::json::object out{{"status", job_status_names.at(static_cast<std::size_t>(x.status))},
+                            {"seq", ++held.seq}};
+    if (!x.message.empty())
+      out["message"] = x.message;
+    auto flaw = put_values(out, "outputs", x.outputs, value_form::plain);
+    if (!flaw)
+      flaw = put_values(out, "artifacts", x.artifacts, value_form::plain);
+    if (flaw)
+      return settle(flaw);
+    reports_->add(id, std::move(out), settle);
+  }
+
+  void tick() {
+    if (ended_)
+      return;
+    const auto self = shared_from_this();
+    const auto now = clock::now();
+    for (auto& [id, held] : held_) {
+      if (held.beat_due > now || held.lost || held.now == phase::ending || held.beating)
+        continue;
+      held.beating = true;
+      held.beat_due = now + lease_ / 4;
+      reports_->add(id, {}, [self, id = id](const caf::expected<document>& got) {
+        if (const auto at = self->held_.find(id); at != self->held_.end())
+          at->second.beating = false;
+        self->on_receipt(id, got);
+      });
+    }
+    reports_->push_on();
+    go_on();
+    by_.after(std::min(lease_ / 8, milliseconds{500}), [self] { self->tick(); });
+  }
+
+  void end(const caf::error& why) {
+    if (std::exchange(ended_, true))
+      return;
+    by_.cut_short(poll_);
+    for (const auto& id : held_ids())
+      interrupt(id, true);
+    held_.clear();
+    reports_->close(why ? why : make_error(errc::conflict, "the worker has ended"));
+    to_.on_end(why);
+  }
+
+  channel& by_;
+  std::string target_;
+  std::string head_;
+  std::int64_t capacity_;
+  milliseconds lease_;
+  worker_port to_;
+  std::shared_ptr<report_queue> reports_;
+  std::map<job_id, held_job> held_;
+  std::deque<job> backlog_;
+  std::int64_t working_ = 0;
+  std::uint64_t poll_ = 0;
+  bool winding_down_ = false;
+  bool ended_ = false;
+};
+
+} // namespace
+
+std::shared_ptr<feed> open_feed(channel& by, std::uint64_t id, const register_worker& what,
+                                worker_port to, reply_to<registered> then) {
+  auto made = std::make_shared<job_feed>(by, what, std::move(to));
+  made->begin(id, std::move(then));
+  return made;
+}
+
+} // namespace tutti::client
