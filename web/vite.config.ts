@@ -12,6 +12,8 @@ export default defineConfig({
       onwarn: (warning, warn) => warning.code === 'MODULE_LEVEL_DIRECTIVE' || warn(warning),
     },
   },
-  server: { proxy: { '/api/': { target: process.env.TUTTI_SERVER ?? 'http://127.0.0.1:8080' } } },
+  server: {
+    proxy: { '^/(api|auth)/': { target: process.env.TUTTI_SERVER ?? 'http://127.0.0.1:8080' } },
+  },
   test: { include: ['src/**/*.test.{ts,tsx}'], isolate: false, maxWorkers: 1, testTimeout: 60_000 },
 });

@@ -2,7 +2,7 @@ import { parseJson, toJson } from '../lib/json';
 import { queryString, type Query } from '../lib/links';
 import { userName } from '../lib/settings';
 import { createStore } from '../lib/store';
-import type { RunRef } from './types';
+import type { Caller, RunRef } from './types';
 
 const BASE = '/api/v3';
 
@@ -16,7 +16,7 @@ export const runPath = (run: RunRef) => `${instancePath(run)}/runs/${run.workflo
 export const stepPath = (run: RunRef, step: string) => runPath(run) + path`/steps/${step}`;
 
 export const apiUrl = (route: string, query?: Query) =>
-  (route.startsWith(`${BASE}/`) ? '' : BASE) + route + queryString(query);
+  (/^\/(api|auth)\//.test(route) ? '' : BASE) + route + queryString(query);
 
 interface Problem {
   detail?: string;
@@ -40,6 +40,12 @@ export class ApiError extends Error {
   }
 }
 
+export const isForbidden = (error: unknown) => error instanceof ApiError && error.status === 403;
+
+/** Who is signed in; undefined on a server without a login. */
+export const account = createStore<Caller | undefined>(undefined);
+export const signedOut = createStore(false);
+
 /** Since when the event stream is lost. Reads accept old data for that time. */
 export const lostSince = createStore<number | undefined>(undefined);
 /** How far back answers from copies without a leader may date, by their header `Age`. */
@@ -58,21 +64,25 @@ interface Options {
   /** A text goes as YAML, anything else as JSON. */
   body?: unknown;
   signal?: AbortSignal;
+  token?: string;
 }
 
 /** Returns the JSON of the answer, its text if it is no JSON, or null if it is empty. */
 export async function request<T>(
   method: string,
   route: string,
-  { query, body, signal }: Options = {},
+  { query, body, signal, token }: Options = {},
 ) {
   const headers = new Headers({ Accept: 'application/json, application/problem+json, */*' });
-  if (method !== 'GET') {
+  if (token) headers.set('Authorization', `Bearer ${token}`);
+  else if (method !== 'GET' && !account.get()) {
     // Headers hold bytes, so the name goes as its UTF-8.
     headers.set(
       'user',
       String.fromCharCode(...new TextEncoder().encode(userName.get() || 'anonymous')),
     );
+  }
+  if (method !== 'GET') {
     headers.set('Content-Type', typeof body === 'string' ? 'application/yaml' : 'application/json');
   }
   const sent = body === undefined || typeof body === 'string' ? body : toJson(body);
@@ -83,6 +93,7 @@ export async function request<T>(
   );
   const text = await response.text();
   const json = text && response.headers.get('Content-Type')?.includes('json');
+  if (response.status === 401) signedOut.set(true);
   if (!response.ok) throw new ApiError(response.status, json ? (parseJson(text) as Problem) : {});
   noteAge(Number(response.headers.get('Age')));
   return (json ? parseJson(text) : text || null) as T;

@@ -1,7 +1,7 @@
 import type { Query } from '@tanstack/react-query';
 import { useEffect, useEffectEvent, useSyncExternalStore } from 'react';
 import { createStore, useStore } from '../lib/store';
-import { apiUrl, lostSince, staleSince } from './client';
+import { apiUrl, isForbidden, lostSince, staleSince } from './client';
 import { paused, queryClient } from './queries';
 import type { RunRef } from './types';
 
@@ -81,7 +81,7 @@ const outdated = new Set<Query>();
 /** Marks the answers about these workflows, or about all, for the next renewal. */
 function outdate(workflows?: string[]) {
   for (const query of queryClient.getQueryCache().findAll({ type: 'active' })) {
-    const live = query.meta?.live;
+    const live = !isForbidden(query.state.error) && query.meta?.live;
     if (live && (live === true || !workflows || workflows.includes(String(live))))
       outdated.add(query);
   }

@@ -1,7 +1,7 @@
 import { keepPreviousData, QueryClient, useQuery } from '@tanstack/react-query';
 import type { Query } from '../lib/links';
 import { createStore, useStore } from '../lib/store';
-import { get } from './client';
+import { get, isForbidden } from './client';
 
 export const queryClient = new QueryClient({
   defaultOptions: {
@@ -36,7 +36,7 @@ export function useApi<T>(
     queryFn: ({ signal }) => get<T>(target, query, signal),
     enabled: !!route,
     meta: { live: live ?? /^\/workflows\/(?!maestro_|steps\/)([^/]+)/.exec(target)?.[1] ?? true },
-    refetchInterval: !isPaused && everyMs,
+    refetchInterval: ({ state }) => !isPaused && !isForbidden(state.error) && everyMs,
     placeholderData: keep ? keepPreviousData : undefined,
   });
 }

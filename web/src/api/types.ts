@@ -113,3 +113,12 @@ export interface Iteration extends Omit<RunRef, 'workflow_run_id'> {
   node?: number;
   message?: string;
 }
+
+export interface Caller {
+  user: string;
+  groups: string[];
+  method: string;
+  admin: boolean;
+  /** Signed in by a cookie, which signing out removes. */
+  session: boolean;
+}

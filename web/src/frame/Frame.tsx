@@ -5,6 +5,7 @@ import { handleKey } from '../lib/commands';
 import { timeZone } from '../lib/settings';
 import { useStore } from '../lib/store';
 import { followLink } from '../lib/url';
+import { Account } from './Account';
 import { Feedback } from './Feedback';
 import { Palette, paletteOpen } from './Palette';
 import { Sidebar } from './Sidebar';
@@ -30,6 +31,7 @@ export function Frame() {
         <Outlet />
       </main>
       {searching && <Palette />}
+      <Account />
       <Feedback />
     </>
   );

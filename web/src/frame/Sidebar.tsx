@@ -1,12 +1,13 @@
 import { useLocation } from '@tanstack/react-router';
 import { useApi } from '../api/queries';
+import { useMayView } from '../api/session';
 import type { Paged } from '../api/types';
-import { askUserName } from '../lib/feedback';
 import { count } from '../lib/format';
 import { workflowHref } from '../lib/links';
 import { pins, userName } from '../lib/settings';
 import { useStore } from '../lib/store';
 import { Glyph } from '../ui/status';
+import { accountCommand } from './Account';
 import { Icon } from './Icon';
 
 /** The sidebar is on every page, so it does not follow each event of a busy server. */
@@ -14,6 +15,7 @@ const SLOWLY = { live: false, everyMs: 15_000 };
 
 export function Sidebar() {
   const section = useLocation({ select: ({ pathname }) => pathname.split('/')[1] });
+  const seesCluster = useMayView('cluster');
   const pinned = useStore(pins).split(' ').filter(Boolean);
   const attention = useApi<{ counts: { attention: number } }>('/attention', {
     query: { first: 1 },
@@ -57,10 +59,12 @@ export function Sidebar() {
         <Icon name="edit" />
         Editor
       </a>
-      <a {...item('cluster')}>
-        <Icon name="nodes" />
-        Cluster
-      </a>
+      {seesCluster && (
+        <a {...item('cluster')}>
+          <Icon name="nodes" />
+          Cluster
+        </a>
+      )}
       {pinned.length > 0 && (
         <div className="pins">
           <h2>Pinned</h2>
@@ -69,7 +73,7 @@ export function Sidebar() {
           ))}
         </div>
       )}
-      <Foot />
+      <Foot seesCluster={seesCluster} />
     </nav>
   );
 }
@@ -87,14 +91,14 @@ function Pin({ id }: { id: string }) {
   );
 }
 
-function Foot() {
+function Foot({ seesCluster }: { seesCluster: boolean }) {
   const user = useStore(userName);
   const { data, isError } = useApi<{
     version: string;
     node: number;
     in_cluster?: boolean;
     trouble?: string;
-  }>('/node', SLOWLY);
+  }>(seesCluster && '/node', SLOWLY);
   const shards = useApi<{ shards: { whole: number; total: number } }>(
     data?.in_cluster && '/cluster',
     SLOWLY,
@@ -112,7 +116,7 @@ function Foot() {
         </a>
       )}
       <div className="dim">
-        <button title="Change your name" onClick={() => void askUserName()}>
+        <button title={accountCommand.label} onClick={accountCommand.run}>
           {user || 'No name yet'}
         </button>
         {data && (

@@ -3,7 +3,6 @@ import { get, path, stepPath } from '../api/client';
 import { useApi } from '../api/queries';
 import type { Iteration, Paged, Progress, RunRef } from '../api/types';
 import { currentCommands, type PageCommand } from '../lib/commands';
-import { askUserName } from '../lib/feedback';
 import { useDebounced } from '../lib/hooks';
 import {
   below,
@@ -17,6 +16,7 @@ import {
 } from '../lib/links';
 import { timeZone, toggleTheme } from '../lib/settings';
 import { navigate } from '../lib/url';
+import { accountCommand } from './Account';
 
 export interface Item extends PageCommand {
   hint?: string;
@@ -43,7 +43,7 @@ const everywhere = (): Item[] => [
     ? { label: 'Show local times, not UTC', run: () => timeZone.set('') }
     : { label: 'Show times in UTC', run: () => timeZone.set('UTC') },
   { label: 'Switch between light and dark theme', run: toggleTheme },
-  { label: 'Change your name', run: () => void askUserName() },
+  accountCommand,
 ];
 
 async function iterationsIn(place: Place, where: string) {

@@ -11,6 +11,9 @@ export const BIN = resolve(process.env.TUTTI_BIN ?? '../build/debug/bin');
 
 /** A real `tuttid` with a data folder of its own. */
 export class Node {
+  /** Of ana, for a node that requires a login. */
+  token = '';
+
   private constructor(
     /** Where the browser finds the interface. */
     readonly url: string,
@@ -50,7 +53,11 @@ export class Node {
     const yaml = typeof body === 'string';
     const response = await fetch(`${this.server}/api/v3${path}`, {
       method,
-      headers: { user: 'ana', 'Content-Type': yaml ? 'application/yaml' : 'application/json' },
+      headers: {
+        user: 'ana',
+        ...(this.token && { Authorization: `Bearer ${this.token}` }),
+        'Content-Type': yaml ? 'application/yaml' : 'application/json',
+      },
       body: yaml ? body : JSON.stringify(body),
     });
     const text = await response.text();
@@ -105,7 +112,7 @@ async function serveLocalBuild(target: string) {
       host: '127.0.0.1',
       port: 0,
       headers: { 'Content-Security-Policy': policy },
-      proxy: { '/api/': { target } },
+      proxy: { '^/(api|auth)/': { target } },
     },
   });
   const { port } = server.httpServer.address() as AddressInfo;

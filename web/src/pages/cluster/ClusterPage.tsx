@@ -10,6 +10,7 @@ import { clusterOfOne, headline, type Cluster, type NodeStatus } from './model';
 import { Nodes } from './Nodes';
 import { Disk, Shards } from './Storage';
 import { Trends } from './Trends';
+import { Workers } from './Workers';
 
 export default function ClusterPage() {
   const selected = Number(useUrlQuery().node) || undefined;
@@ -51,6 +52,7 @@ export default function ClusterPage() {
         <>
           <Trends node={selected} />
           <Nodes nodes={cluster.nodes} selected={selected} alone={alone} />
+          <Workers />
           <div className="cols">
             <div>
               {!alone && <Shards shards={cluster.shards} selected={selected} />}

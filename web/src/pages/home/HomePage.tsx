@@ -1,4 +1,5 @@
 import { useApi } from '../../api/queries';
+import { useMayView } from '../../api/session';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { clock, count, day, plural } from '../../lib/format';
@@ -27,6 +28,7 @@ function headline({ counts }: Attention, soon?: Starts) {
 export default function HomePage() {
   const { owner, all } = useUrlQuery();
   const me = useStore(userName);
+  const seesMetrics = useMayView('metrics');
   const now = useNow(10_000);
   const attention = useApi<Attention>('/attention', {
     query: { owner, first: all ? 200 : 8 },
@@ -79,7 +81,7 @@ export default function HomePage() {
           <RunningPanel owner={owner} counts={attention.data?.counts} />
         </div>
         <div>
-          <DelayPanel />
+          {seesMetrics && <DelayPanel />}
           <StartsPanel
             query={starts}
             aside={soon && `${count(soon.count)}${soon.incomplete ? '+' : ''} within the hour`}

@@ -26,5 +26,6 @@ export interface Attempt extends RunRef {
   runtime_state: { status: string; create_time: number; start_time?: number; end_time?: number };
   timeline?: { timestamp: number; level?: string; message?: string; status?: string }[];
   artifacts?: { maestro_kubernetes?: { execution_output?: string } };
+  worker?: { name?: string; progress?: number; message?: string; external_id?: string };
   process?: { node: number; cpu_ms?: number; peak_memory_bytes?: number };
 }

@@ -40,7 +40,7 @@ export default function StepPage(view: StepView) {
   const { last, shown } = useAttempts(view, number);
   const params = { ...paramsOf(useDetails(view).data), ...shown.data?.params };
   const { kind } = statusOf(step.status, 'step');
-  const hasLog = /^(shell|notebook|kubernetes)$/i.test(step.type);
+  const hasLog = /^(shell|notebook|kubernetes|worker)$/i.test(step.type);
   const explained = kind !== 'ok' && kind !== 'fail' && !(hasLog && step.status === 'RUNNING');
   const why = useApi<{ reasons: Reason[] }>(explained && `${stepPath(run, step.step_id)}/why`, {
     live: place.workflow,

@@ -8,6 +8,7 @@ import { Status } from '../../ui/status';
 import { Time } from '../../ui/Time';
 import { ParamList } from '../run/ParamList';
 import type { Attempt } from '../run/types';
+import { WorkerJob } from './WorkerJob';
 
 /** Tabs for the first and the last attempt, and for those around the one that is shown. */
 export function Attempts({ shown, last }: { shown: Attempt; last: Attempt }) {
@@ -94,7 +95,12 @@ export function Facts({
         )}
       </Panel>
       {withEvents && (
-        <Panel className="grow" title="Process" aside={process && `node ${process.node}`}>
+        <Panel
+          className="grow"
+          title={attempt.worker ? 'Worker' : 'Process'}
+          aside={process && `node ${process.node}`}
+        >
+          {attempt.worker && <WorkerJob attempt={attempt} />}
           {process?.cpu_ms !== undefined && end_time && (
             <dl className="kv">
               <dt>Processor</dt>

@@ -1,0 +1,46 @@
+import { failure } from '../lib/feedback';
+import { userName } from '../lib/settings';
+import { account, request } from './client';
+import { useApi } from './queries';
+import type { Caller } from './types';
+
+export async function learnCaller() {
+  const caller = await request<Caller>('GET', '/whoami');
+  if (caller.method !== 'none') {
+    account.set(caller);
+    userName.set(caller.user);
+  }
+  return caller;
+}
+
+// Both load the page again, so that nothing of another user stays in its memory.
+
+/** Exchanges a token for a cookie that scripts cannot read. */
+export async function signIn(token: string) {
+  if (!/^[!-~]+$/.test(token)) throw new Error('A token has no spaces and only ASCII characters.');
+  await request('POST', '/session', { token });
+  location.reload();
+}
+
+export function signOut() {
+  request('DELETE', '/session').then(
+    () => {
+      try {
+        sessionStorage.clear();
+      } finally {
+        location.reload();
+      }
+    },
+    (error: unknown) => failure.set({ error, retry: signOut }),
+  );
+}
+
+/** For what a page shows by the way. Asking first keeps refusals out of the audit log. */
+export function useMayView(scope: 'cluster' | 'metrics') {
+  const limited = account.get()?.admin === false;
+  const { data, isError } = useApi<{ allowed: boolean }>(limited && '/grants/check', {
+    query: { role: 'view', scope },
+    live: false,
+  });
+  return !limited || (data?.allowed ?? isError);
+}
