@@ -1,0 +1,127 @@
+"""Installations of the build tree: in a prefix, from the tarball, and as Debian packages."""
+
+import os
+import re
+import shutil
+import subprocess
+
+import pytest
+from harness import BIN, PATIENCE, ROOT, eventually
+from scratch_machine import ScratchMachine
+
+UNIT = "lib/systemd/system/tutti.service"
+EXAMPLES = "share/doc/tutti/examples"
+PACKAGES = "tutti-server tutti-client libtutti-dev"
+CACHE = BIN.parent / "CMakeCache.txt"
+
+pytestmark = pytest.mark.skipif(not CACHE.exists() or "TUTTI_SANITIZE:STRING=\n" not in CACHE.read_text(),
+                                reason="needs a build tree without sanitizers")
+
+
+def run(*words, **more):
+    done = subprocess.run(words, capture_output=True, text=True, timeout=5 * PATIENCE, check=False, **more)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def files_below(folder):
+    return {str(path.relative_to(folder)) for path in folder.rglob("*") if not path.is_dir()}
+
+
+@pytest.fixture(scope="module")
+def prefix(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("prefix") / "any place"
+    run("cmake", "--install", BIN.parent, "--prefix", folder)
+    yield folder
+    shutil.rmtree(folder)
+
+
+@pytest.fixture(scope="module")
+def packages(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("packages")
+    run(ROOT / "tools/package", "--from", BIN.parent, "--out", folder)
+    yield folder
+    shutil.rmtree(folder)
+
+
+@pytest.fixture
+def machine(packages):
+    if any(map(os.path.exists, ("/etc/tutti", "/var/lib/tutti"))):
+        pytest.skip("Tutti is installed on this machine")
+    made = ScratchMachine()
+    shutil.copytree(packages, made.root / "tmp/packages")
+    yield made
+    made.stop()
+
+
+def test_a_prefix_runs_the_backfill(prefix, tmp_path):
+    output = run(prefix / "bin/tutti", "run", prefix / EXAMPLES / "backfill.yaml", "--data", tmp_path / "data",
+                 cwd=tmp_path, env={"PATH": "/usr/bin:/bin", "TMPDIR": str(tmp_path)})
+    assert "SUCCEEDED" in output
+    assert f"ExecStart='{prefix}/bin/tuttid'" in (prefix / UNIT).read_text()
+
+
+def test_the_options_that_the_configuration_suggests_exist(prefix):
+    def keys(text):
+        return {(part.partition("]")[0] if number else "", key) for number, part in enumerate(re.split(r"\n#?\[", text))
+                for key in re.findall(r"^#?([\w-]+) = ", part, re.M)}
+
+    suggested = keys((prefix / "share/tutti/tutti.toml").read_text())
+    assert ("auth", "login") in suggested
+    assert suggested <= keys(run(prefix / "bin/tuttid", "--data", "unused", "--print-config"))
+
+
+def test_tarball_and_packages_have_the_files_of_a_prefix(prefix, packages, tmp_path):
+    [tarball] = packages.glob("*.tar.gz")
+    run("tar", "-xf", tarball, "--strip-components=1", "-C", tmp_path)
+    assert files_below(tmp_path) == files_below(prefix)
+    assert "'/usr/local/bin/tuttid'" in (tmp_path / UNIT).read_text()
+    assert run(tmp_path / "bin/tuttid", "--version").split()[1] in tarball.name
+    listed = "".join(run("dpkg-deb", "--contents", deb) for deb in packages.glob("*.deb"))
+    assert files_below(prefix) <= set(re.findall(r" \./(?:usr/)?(\S+?)(?:\.gz)?\s", listed))
+
+
+def test_lintian_has_no_warning(packages):
+    run("lintian", "--allow-root", "--fail-on", "error,warning", *packages.glob("*.deb"))
+
+
+def start_service(machine):
+    """Runs the unit's command as the unit's user, since there is no systemd in there."""
+    unit = dict(re.findall(r"^(\w+)=(.*)", machine.run(f"cat /{UNIT}"), re.M))
+    pid = machine.start(f"setpriv --reuid {unit['User']} --regid {unit['Group']} --init-groups --no-new-privs "
+                        f"env -C / {unit['ExecStart']}", "node.log")
+    eventually(lambda: "\nready http=" in machine.run(f"cat node.log; kill -0 {pid}"))
+    return pid
+
+
+def test_packages_are_installed_used_upgraded_and_removed(machine, example_service):
+    machine.run("dpkg --install packages/*.deb")
+    assert machine.run("stat -c '%U:%G %a' /var/lib/tutti /etc/tutti") == "tutti:tutti 700\nroot:tutti 750\n"
+    assert "tutti backfill" in machine.run("man tutti")
+    assert "--process-slots" in machine.run("man tutti-step")
+    assert "_tutti" in machine.run("source /usr/share/bash-completion/completions/tutti; complete -p tutti")
+    if shutil.which("systemd-analyze"):
+        assert "tutti" not in machine.run("systemd-analyze verify tutti.service 2>&1")
+
+    options = '[auth]\nlogin = "required"\n[cluster]\nservice-listen = "127.0.0.1:7071"\n'
+    machine.run(f"printf '{options}' >>/etc/tutti/tutti.toml")
+    node = start_service(machine)
+    machine.run("tutti token create --data /var/lib/tutti --for ana --admin --purpose setup -o text >token")
+    ana = "env TUTTI_SERVER=http://127.0.0.1:8080 TUTTI_TOKEN=$(<token)"
+    assert "leader" in machine.run("tutti shell -e shards")
+
+    worker = machine.start(f"{ana} python3 /usr/{EXAMPLES}/enrich_worker.py", "worker.log")
+    machine.run(f"{ana} tutti run /usr/{EXAMPLES}/enrich.yaml")
+    assert "found Ada" in machine.run(f"{ana} tutti logs enrich-customer latest report; kill {worker}")
+
+    shutil.copy(example_service, machine.root / "tmp/service")
+    assert "SUCCEEDED" in machine.run(f"""
+        {ana} tutti role grant edit user:billing --on namespace:billing
+        {ana} tutti role grant run user:billing --on step-type:enrich
+        TUTTI_CLIENT_TOKEN=$({ana} tutti client token --for billing) ./service credential 127.0.0.1:7071""")
+
+    machine.run("dpkg --install packages/tutti-server_*.deb")
+    machine.run(f"kill {node}; dpkg --remove {PACKAGES}")
+    assert machine.run("cat /etc/tutti/tutti.toml").endswith(options)
+    assert "kept in /var/lib/tutti" in machine.run(f"dpkg --purge {PACKAGES}")
+    assert machine.run("cd /run/upper; find . -name '*tutti*' -prune") == "./var/lib/tutti\n"
