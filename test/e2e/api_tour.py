@@ -221,6 +221,14 @@ def visit_waiting_runs(call):
     call.each("list_breakpoints remove_breakpoint", **step)
 
 
+def visit_roles(call):
+    grant = {"subject": "group:sales", "role": "run", "scope": "namespace:sales."}
+    call("grant_role", grant)
+    call("list_grants")
+    call("check_right", role="run", scope="workflow:orders", user="bob")
+    call("revoke_role", **grant)
+
+
 def visit_node(call):
     call("list_planned_starts", until="366d", first=1)
     for name in ("steps", "start_delay", "waiting_steps"):
@@ -233,7 +241,7 @@ def visit_node(call):
 
 def take_tour(node):
     tour = Tour(node)
-    for visit in (visit_definitions, visit_run, visit_loop, visit_waiting_runs, visit_workers, visit_node):
+    for visit in (visit_definitions, visit_run, visit_loop, visit_roles, visit_waiting_runs, visit_workers, visit_node):
         visit(tour)
     return tour
 
