@@ -1,5 +1,6 @@
 """Installations of the build tree: in a prefix, from the tarball, and as Debian packages."""
 
+import concurrent.futures
 import os
 import re
 import shutil
@@ -44,6 +45,13 @@ def packages(tmp_path_factory):
     shutil.rmtree(folder)
 
 
+@pytest.fixture(scope="module", autouse=True)
+def lintian(packages):
+    """It is slow, so it works beside the other tests."""
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        yield pool.submit(run, "lintian", "--allow-root", "--fail-on", "error,warning", *packages.glob("*.deb"))
+
+
 @pytest.fixture
 def machine(packages):
     if any(map(os.path.exists, ("/etc/tutti", "/var/lib/tutti"))):
@@ -79,10 +87,6 @@ def test_tarball_and_packages_have_the_files_of_a_prefix(prefix, packages, tmp_p
     assert run(tmp_path / "bin/tuttid", "--version").split()[1] in tarball.name
     listed = "".join(run("dpkg-deb", "--contents", deb) for deb in packages.glob("*.deb"))
     assert files_below(prefix) <= set(re.findall(r" \./(?:usr/)?(\S+?)(?:\.gz)?\s", listed))
-
-
-def test_lintian_has_no_warning(packages):
-    run("lintian", "--allow-root", "--fail-on", "error,warning", *packages.glob("*.deb"))
 
 
 def start_service(machine):
@@ -125,3 +129,7 @@ def test_packages_are_installed_used_upgraded_and_removed(machine, example_servi
     assert machine.run("cat /etc/tutti/tutti.toml").endswith(options)
     assert "kept in /var/lib/tutti" in machine.run(f"dpkg --purge {PACKAGES}")
     assert machine.run("cd /run/upper; find . -name '*tutti*' -prune") == "./var/lib/tutti\n"
+
+
+def test_lintian_has_no_warning(lintian):
+    assert not re.search("^[EW]:", lintian.result(), re.M)
