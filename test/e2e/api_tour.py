@@ -237,6 +237,8 @@ def visit_node(call):
               "get_cluster create_join_token delete_workflow")
     call("change_cluster_settings", replicas=3)
     call("change_node", node=1, action="uncordon")
+    call("ask_shell", command="shards")
+    call("act_in_shell", command="log-level", word="info")
 
 
 def take_tour(node):

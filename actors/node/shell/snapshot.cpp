@@ -21,7 +21,7 @@ status fill_snapshot(const storage::node_store& store, const fs::path& data, con
     return ok;
   if (auto ok = store.checkpoint((to / "store").string()); !ok)
     return ok;
-  for (const auto* name : {"format", "cluster"}) {
+  for (const auto* name : {"format", "cluster", "login", "secret.key", "step-token.key"}) {
     if (std::error_code why; !fs::exists(data / name, why) && !why)
       continue;
     std::ostringstream bytes;

@@ -1,0 +1,111 @@
+"""The admin shell across nodes, and behind a login."""
+
+import json
+import signal
+
+from admin_shell import ask, refusal, rows, shell, tracing
+from harness import eventually
+
+LOOP = """workflow:
+  id: etl
+  owner: ana
+  jobs:
+    - foreach: {id: days, ranges: {i: {from: 0, to: 200}}, jobs: [{job: {id: day, type: noop}}]}
+"""
+COUNT = "select status, count(*) from steps where workflow = 'etl' group by 1"
+
+
+def leaders(node):
+    return [x["leader"] for x in ask(node, "shards")]
+
+
+def wait_until_balanced(nodes):
+    eventually(lambda: set(leaders(nodes[0])) == set(range(1, len(nodes) + 1)))
+
+
+def test_any_node_is_reached_through_any_other(cluster):
+    assert json.loads(cluster[1].tutti("shell", 3, "-e", "status").stdout)["node"] == 3
+    lines = shell(cluster[2], script="status\nattach n1\nstatus\n").stdout.splitlines()
+    assert [json.loads(x)["node"] for x in lines] == [3, 1]
+    assert "no node 9" in refusal(cluster[0], "status", 9)
+    assert "no such table" in refusal(cluster[0], "select * from nope", 2)
+
+
+def test_an_actor_is_traced_at_its_leader(cluster):
+    wait_until_balanced(cluster)
+    cluster[0].push(LOOP)
+    leader = ask(cluster[0], "actor workflow:etl")["leader"]
+    other = cluster[leader % 3]
+    assert f"attach {leader}" in refusal(other, "trace workflow:etl")
+    with tracing(other, "workflow:etl --max 2", leader) as traced:
+        other.tutti("run", "etl")
+    assert "start_run" in [x["message"] for x in traced]
+
+
+def test_keys_and_tokens_are_not_shown(cluster):
+    assert dict(rows(cluster[1], "config"))["token"] == "***"
+    for name in ("cluster", "records"):
+        assert ask(cluster[1], f"actor {name}")["state"] == "not shown"
+
+
+def test_a_lead_moves_and_a_node_is_drained(cluster):
+    first = cluster[0]
+    wait_until_balanced(cluster)
+    before = ask(first, "shards")[1]
+    to = before["leader"] % 3 + 1
+    assert ask(first, f"move 1 {to} --yes")["message"] == f"node {to} has the lead of shard 1"
+    eventually(lambda: ask(first, "shards")[1]["term"] > before["term"])
+    assert "Drain node 3" in refusal(first, "drain", 3)
+    ask(first, "drain --yes", 3, "--user", "ana")
+    eventually(lambda: set(leaders(first)) <= {1, 2})
+    assert 'shell-act act=drain user=ana from="local through node 1"' in cluster[2].log.read_text()
+    assert "not active" in refusal(first, "move 1 3 --yes")
+    ask(first, "uncordon 3 --yes")
+    wait_until_balanced(cluster)
+
+
+def test_a_dead_member_shows_as_lag_and_a_node_without_quorum_still_answers(cluster):
+    cluster[2].stop(signal.SIGKILL)
+    eventually(lambda: set(leaders(cluster[0])) <= {1, 2})
+    cluster[0].run(LOOP)
+    assert all(x["lag"] > 0 for node in (1, 2) for x in ask(cluster[0], "shards", node) if x["role"] == "leader")
+    assert "node 3 cannot be reached" in refusal(cluster[0], "status", 3, code=5)
+    cluster[1].stop(signal.SIGKILL)
+    eventually(lambda: ask(cluster[0], "status")["shards_led"] == 0)
+    shell(cluster[0], script="shards\nqueues\nexecutors\nlog-level debug -y\n")
+    cluster.restart(1)
+    cluster.restart(2)
+    cluster.wait_until_whole()
+
+
+def test_sql_reads_shards_of_other_nodes_or_fails_as_a_whole(start_cluster):
+    first, second = nodes = start_cluster("--replicas", 1, size=2)
+    wait_until_balanced(nodes)
+    first.run(LOOP)
+    eventually(lambda: "none" in [x["role"] for x in ask(first, "shards")])
+    assert rows(first, COUNT) == rows(first, COUNT, 2) == [("SUCCEEDED", 201)]
+    second.stop(signal.SIGKILL)
+    assert "shard" in refusal(first, COUNT, code=5)
+
+
+def test_each_command_demands_the_role_that_it_names_and_acts_are_audited(start_node):
+    node = start_node("--shards", 2, "--login", "required")
+    headers = {}
+    for role in ("none", "view", "edit", "admin"):
+        headers[role] = {"user": role, "Authorization": "Bearer " + ask(node, f"token create --for {role} --purpose test")["token"]}
+        if role != "none":
+            ask(node, f"role grant {role} user:{role} --on cluster")
+    for command in node.call("GET", "/shell/help", headers=headers["view"]).json["value"]["commands"]:
+        assert command["needs"] == "admin" or not command["acts"]
+        method, path = "POST" if command["acts"] else "GET", "/shell/" + command["name"]
+        assert node.call(method, path).status == 401
+        for role, sent in headers.items():
+            answer = node.call(method, path, headers=sent)
+            if role == "admin" or (role != "none" and command["needs"] == "view"):
+                assert answer.status in (200, 400, 412), (path, role)
+            else:
+                assert answer.status == 403, (path, role)
+                assert f"{command['needs']} on cluster" in answer.json["message"]
+    assert "shell-act act=compact user=admin from=127.0.0.1" in node.log.read_text()
+    ask(node, "log-level warning --yes")
+    eventually(lambda: "word=warning" in shell(node, "-e", "audit").stdout)
