@@ -46,6 +46,7 @@ constexpr auto telling_members = std::to_array<std::string_view>({"access_contro
                                                                   "user",
                                                                   "uses",
                                                                   "version",
+                                                                  "word",
                                                                   "workflow"});
 
 /// Valid UTF-8 of bounded size.
