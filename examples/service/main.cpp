@@ -62,6 +62,7 @@ int main(int argc, char** argv) {
     std::cerr << "usage: example-service CREDENTIAL_FILE HOST:PORT...\n";
     return 2;
   }
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread so far
   const auto* token = std::getenv("TUTTI_CLIENT_TOKEN");
   caf::actor_system_config config;
   caf::actor_system system{config};

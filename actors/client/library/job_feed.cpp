@@ -167,7 +167,8 @@ private:
       if (held_.try_emplace(job_in(x)).second)
         backlog_.push_back(
           {job_in(x), run_in(x), text_in(x, "step_id"), number_in(x, "step_attempt_id"),
-           to_values(member_of(x, "params"), value_form::plain), text_in(x, "external_id")});
+           to_values(member_of(x, "params"), value_form::plain), text_in(x, "external_id"),
+           to_values(member_of(x, "secrets"), value_form::plain)});
     take_stops(answer);
     go_on();
   }

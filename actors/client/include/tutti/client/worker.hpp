@@ -21,6 +21,7 @@ struct job {
   std::int64_t attempt = 0;
   values params;
   std::string external_id; ///< what an earlier holder has noted
+  values secrets;          ///< those of the step, and its `TUTTI_TOKEN`
 };
 
 enum class job_status : std::uint8_t {
