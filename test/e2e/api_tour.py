@@ -158,6 +158,15 @@ def visit_workers(call):
     call.wait(**run)
 
 
+def visit_services(call):
+    made = call("make_client_token", name="billing")
+    call("list_clients")
+    call("revoke_client", client=made["id"])
+    cursor = call.node.get("/changes?workflow=customers")["cursor"]
+    call.start("customers", until="STARTING")
+    call("get_changes", workflow="customers", cursor=cursor, wait_ms=60000)
+
+
 def visit_run(call):
     for _ in range(2):
         call("start_run", MANUAL | {"request_id": REQUEST_ID}, existing_ids="true")
@@ -243,7 +252,8 @@ def visit_node(call):
 
 def take_tour(node):
     tour = Tour(node)
-    for visit in (visit_definitions, visit_run, visit_loop, visit_roles, visit_waiting_runs, visit_workers, visit_node):
+    for visit in (visit_definitions, visit_run, visit_loop, visit_roles, visit_waiting_runs, visit_workers,
+                  visit_services, visit_node):
         visit(tour)
     return tour
 
@@ -263,6 +273,8 @@ def example_of(name, operation, exchange):
     if name.startswith("get_openapi") or name == "get_yaml_schema":
         answer = {key: x for key, x in answer.items() if isinstance(x, str)}
     elif name == "create_join_token":
+        answer["token"] = "TOKEN"
+    if name == "make_client_token":
         answer["token"] = "TOKEN"
     example = {}
     for media_type in operation.get("requestBody", {}).get("content", ()):

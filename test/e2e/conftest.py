@@ -2,6 +2,7 @@
 
 import pytest
 from harness import Cluster, Node
+from service_harness import build_example
 
 
 @pytest.fixture(scope="module")
@@ -46,3 +47,9 @@ def start_cluster(tmp_path_factory):
     yield start
     for started in clusters:
         started.stop()
+
+
+@pytest.fixture(scope="session")
+def example_service(tmp_path_factory):
+    """The program of examples/service, built against the installed library."""
+    return build_example(tmp_path_factory.mktemp("example"))
