@@ -30,7 +30,7 @@ def with_port(folder, *options, make_node=Node):
 def admit(node, name, *flags, grants=(("admin", "cluster"),)):
     for role, scope in grants:
         node.tutti("role", "grant", role, f"user:{name}", "--on", scope)
-    return json.loads(node.tutti("client", "token", "--for", name, "-o", "json", *flags).stdout)["token"]
+    return node.tutti("client", "token", "--for", name, *flags).stdout.strip()
 
 
 def build_example(folder):

@@ -258,9 +258,9 @@ def test_a_node_without_replicas_serves_and_no_member_takes_the_certificate(star
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE
     context.load_cert_chain(tmp_path / "own.pem")
-    with socket.create_connection(cluster.first_link.split(":"), PATIENCE) as plain:
-        with pytest.raises(ssl.SSLError, match="UNKNOWN_CA"), context.wrap_socket(plain) as link:
-            link.recv(1)
+    with (socket.create_connection(cluster.first_link.split(":"), PATIENCE) as plain,
+          pytest.raises(ssl.SSLError, match="UNKNOWN_CA"), context.wrap_socket(plain) as link):
+        link.recv(1)
 
 
 def test_a_dead_address_is_passed_over(node, tmp_path):

@@ -24,7 +24,9 @@ exit_code make_client_token(const invocation& call) {
   const auto answer = call.link().send("POST", target);
   if (!answer)
     return report(call, answer.error());
-  print(call, *answer, one_line(text_of(*answer, "token")) + "\n");
+  // Bare in a pipe too, so that a shell can put it into a variable.
+  call.out() << (call.json && call.form_named ? pretty(*answer)
+                                              : one_line(text_of(*answer, "token")) + "\n");
   return exit_code::ok;
 }
 
