@@ -32,8 +32,9 @@ status enable_controller(const cgroup_limit& limit) {
   };
   if (enable(limit.parent))
     return unit{};
-  // The last write tells whether these two have worked.
-  ::mkdir(limit.parent.c_str(), 0755);
+  // The last write tells whether these have worked.
+  if (::mkdir(limit.parent.c_str(), 0755) == 0)
+    ::chmod(limit.parent.c_str(), 0755);
   (void)enable(limit.parent + "/..");
   return enable(limit.parent);
 }

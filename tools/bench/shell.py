@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 """Shell steps a second beside `xargs -P SLOTS /bin/true`, measured in turn.
 
-    tools/bench/shell.py [--bin build/release/bin] [--steps 2000] [--slots 4] [--rounds 3]
+    tools/bench/shell.py [--bin build/release/bin] [--steps 2000] [--slots 4] [--rounds 3] [--sandbox]
 
 Prints one JSON object for each round.
+With --sandbox it runs steps one at a time: bare, in a sandbox, in one without network, and, if it is
+installed, under bubblewrap with the same mounts.
 """
 
 import argparse
@@ -11,6 +13,7 @@ import json
 import os
 import pathlib
 import resource
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -67,11 +70,31 @@ def time_steps(node: nodes.Node) -> tuple[float, float]:
     return seconds, cpu_with_children(node) - cpu
 
 
+def compare_sandboxes(node: nodes.Node, count: int) -> dict[str, float]:
+    """Returns the milliseconds of a bare step, and what each kind of sandbox adds to them."""
+    kinds = {"bare": "[/bin/true]", "sandbox": "[/bin/true], sandbox: {network: true}",
+             "no_network": "[/bin/true], sandbox: {network: false}"}
+    if shutil.which("bwrap"):
+        words = ["bwrap --unshare-pid --unshare-ipc --die-with-parent --cap-drop ALL --proc /proc --dev /dev",
+                 *(f"--ro-bind /{x} /{x}" for x in ("usr", "etc", "opt", "sys")),
+                 *(f"--symlink usr/{x} /{x}" for x in ("bin", "lib", "lib64")),
+                 *(f"--bind ./ /{x}" for x in ("tmp", "step/work", "step/out")), "/bin/true"]
+        kinds["bubblewrap"] = json.dumps(" ".join(words).split())
+    figures: dict[str, float] = {}
+    for kind, text in kinds.items():
+        call(node, "/yaml", DEFINITION.replace("COUNT", str(count)).replace("[/bin/true]", text), "application/yaml")
+        for unit, seconds in zip(("ms", "cpu_ms"), time_steps(node), strict=True):
+            name = f"bare_{unit}" if kind == "bare" else f"{kind}_adds_{unit}"
+            figures[name] = round(seconds / count * 1000 - figures.get(f"bare_{unit}", 0), 2)
+    return figures
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--bin", default="build/release/bin")
-    parser.add_argument("--steps", type=int, default=2000)
-    parser.add_argument("--slots", type=int, default=4)
+    parser.add_argument("--sandbox", action="store_true")
+    parser.add_argument("--steps", type=int, default=300 if "--sandbox" in sys.argv else 2000)
+    parser.add_argument("--slots", type=int, default=1 if "--sandbox" in sys.argv else 4)
     parser.add_argument("--rounds", type=int, default=3)
     given = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
@@ -80,6 +103,9 @@ def main() -> None:
         try:
             call(node, "/yaml", DEFINITION.replace("COUNT", str(given.steps)), "application/yaml")
             for done in range(1, given.rounds + 1):
+                if given.sandbox:
+                    print(json.dumps(compare_sandboxes(node, given.steps)), flush=True)
+                    continue
                 (bare_s, bare_cpu), (steps_s, steps_cpu) = time_xargs(given.steps, given.slots), time_steps(node)
                 inodes = sum(1 for _ in pathlib.Path(folder, "data/ended").rglob("*"))
                 print(json.dumps({

@@ -1,0 +1,77 @@
+"""Steps in an image, which is made of this machine's programs and kept in a store of its own."""
+
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import tarfile
+import tempfile
+
+import pytest
+from harness import Node
+from isolation_harness import RULES, Step, definition, job, need_cgroup, need_namespaces
+
+IMAGE = {"image": "localhost/tiny"}
+
+
+@pytest.fixture(scope="module")
+def podman():
+    need_namespaces()
+    if not shutil.which("podman") or not shutil.which("crun"):
+        pytest.skip("podman and crun are not installed")
+    if pathlib.Path("/sys/fs/cgroup/unified").exists():
+        pytest.skip("crun does not support cgroups in hybrid mode")
+    # Podman wants a short path.
+    with tempfile.TemporaryDirectory() as name, pytest.MonkeyPatch.context() as patch:
+        folder = pathlib.Path(name)
+        for variable, text in {
+                "CONTAINERS_STORAGE_CONF": f'[storage]\ndriver="vfs"\ngraphroot="{name}/store"\nrunroot="{name}/run"\n',
+                "CONTAINERS_REGISTRIES_CONF": '[[registry]]\nlocation="localhost"\nblocked=true\n'}.items():
+            (folder / variable).write_text(text)
+            patch.setenv(variable, str(folder / variable))
+        programs = [f"/bin/{x}" for x in ("sh", "id", "sleep", "dd", "cat")]
+        with tarfile.open(folder / "image.tar", "w", dereference=True) as image:
+            for path in set(re.findall(r"/[^\s:]+", subprocess.check_output(["ldd", *programs], text=True))):
+                image.add(path)
+        subprocess.run(["podman", "import", "-q", "-c", "ENV=MADE=here", folder / "image.tar", IMAGE["image"]], check=True)
+        yield folder
+
+
+@pytest.fixture(scope="module")
+def boxed(podman, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("boxed")
+    folder.chmod(0o755)
+    node = Node(folder, "--run-as", RULES, "--shards", 2, "--sandbox-read", folder)
+    yield node
+    node.stop()
+    assert subprocess.check_output(["podman", "ps", "-aq"]) == b""
+
+
+def test_a_step_runs_in_its_image_as_its_user(boxed):
+    assert "becomes a param" not in boxed.push(definition("hints", [job(":", container=IMAGE)])).stderr
+    script = f"""echo $(id -u) $MADE $word /bin/*; cd {boxed.folder}; echo data/* l*; test -r $TUTTI_PARAMS &&
+        echo '{{"n": 7}}' > $TUTTI_OUTPUT"""
+    step = Step(boxed, script, "boss", run_as="root", container=IMAGE, word="hi", sandbox={"network": False})
+    assert step.output() == "0 here hi /bin/cat /bin/dd /bin/id /bin/sh /bin/sleep\ndata/* log\n"
+    assert json.loads(step.end)["params"]["n"]["evaluated_result"] == 7
+    assert "exit code 125: 41001" in Step(boxed, "id -u > /dev/stderr; exit 125", container=IMAGE).end
+
+
+def test_secrets_go_past_podman_and_a_stop_reaches_the_step(boxed, podman):
+    boxed.ok("PUT", "/secrets/db", {"value": "correct-horse"})
+    step = Step(boxed, "trap 'echo cleaned; exit' TERM; sleep 600 & echo $WORD $(cat $FILE) ready; wait", container=IMAGE,
+                secrets={"WORD": "db", "FILE": {"secret": "db", "as": "file"}}).ready()
+    assert subprocess.run(["grep", "-rl", "correct-horse", podman, boxed.data], check=False).returncode == 1
+    step.stop()
+    assert step.log() == "*** *** ready\ncleaned\n"
+
+
+def test_limits_hold_in_a_container(boxed):
+    need_cgroup("memory")
+    step = Step(boxed, "dd if=/dev/zero of=/dev/null bs=200M count=1", container=IMAGE, sandbox={"memory_mb": 32})
+    assert "killed for memory: limit 32 MB" in step.end
+
+
+def test_a_missing_image_is_a_failure_to_start(boxed):
+    assert "cannot start the container" in Step(boxed, ":", container={"image": "localhost/missing"}).end
