@@ -2,7 +2,8 @@
 """Chains of ten durable steps that a worker in another process does, with 1 and 128 in flight.
 
 With --restate, Restate and its TypeScript SDK do the same in turn, under the same load generator.
-They are installed by npm into build/restate."""
+They are installed by npm into build/restate. Both systems then run in a network namespace with only a loopback
+interface, since Restate calls GitHub at its start even with telemetry off."""
 import argparse
 import contextlib
 import json
@@ -141,8 +142,8 @@ def install_restate() -> None:
 def start_restate(stack: contextlib.ExitStack, folder: str) -> str:
     fabric, admin, ingress = (f"127.0.0.1:{free_port()}" for _ in range(3))
     config = pathlib.Path(folder, "restate.toml")
-    config.write_text(f'disable-telemetry = true\nlog-filter = "error"\nlisten-mode = "tcp"\nbind-ip = "127.0.0.1"\n'
-                      f'advertised-host = "127.0.0.1"\nbind-address = "{fabric}"\n'
+    config.write_text(f'disable-telemetry = true\nlog-filter = "error,octocrab=off"\nlisten-mode = "tcp"\n'
+                      f'bind-ip = "127.0.0.1"\nadvertised-host = "127.0.0.1"\nbind-address = "{fabric}"\n'
                       f'[admin]\nbind-address = "{admin}"\n[ingress]\nbind-address = "{ingress}"\n')
     server = next(RESTATE.glob("node_modules/@restatedev/restate-server-*/bin/restate-server"))
     env = {"PATH": os.environ["PATH"], "DO_NOT_TRACK": "1", "RESTATE_LOGGING": "ERROR", "NODE_ENV": "production"}
@@ -159,10 +160,14 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=8, help="of the warm-up and of each load")
     parser.add_argument("--rounds", type=int, default=1)
     parser.add_argument("--restate", action="store_true")
+    parser.add_argument("--isolated", action="store_true", help=argparse.SUPPRESS)
     asked = parser.parse_args()
+    if asked.restate and not asked.isolated:
+        install_restate()
+        os.execvp("unshare", ["unshare", "--map-root-user", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh",
+                              sys.executable, *sys.argv, "--isolated"])
     systems = {"Tutti": tutti_chain}
     if asked.restate:
-        install_restate()
         systems["Restate"] = restate_chain
     print("| system | in flight | steps/s | p50 | p99 |\n| --- | --- | --- | --- | --- |", flush=True)
     for name in list(systems) * asked.rounds:

@@ -2,6 +2,13 @@
 import http2 from "node:http2";
 import * as restate from "@restatedev/restate-sdk";
 
+// The SDK uses this function, which came with Node 22.
+Promise.withResolvers ??= () => {
+  let resolve, reject;
+  const promise = new Promise((yes, no) => ([resolve, reject] = [yes, no]));
+  return { promise, resolve, reject };
+};
+
 const chain = restate.workflow({
   name: "chain",
   handlers: {
