@@ -8,8 +8,7 @@
 
 #include <boost/json.hpp>
 
-#include <algorithm>
-#include <array>
+#include <utility>
 
 namespace tutti::http {
 
@@ -20,34 +19,10 @@ constexpr std::size_t audit_text_max = 1000;
 constexpr std::size_t audit_body_max = std::size_t{64} << 10U;
 
 /// Members of queries, bodies and answers that say what was changed.
-constexpr auto telling_members = std::to_array<std::string_view>({"access_control",
-                                                                  "admin",
-                                                                  "command",
-                                                                  "dead_after_ms",
-                                                                  "dry_run",
-                                                                  "for",
-                                                                  "groups",
-                                                                  "id",
-                                                                  "job_type",
-                                                                  "key_id",
-                                                                  "max_allowed",
-                                                                  "name",
-                                                                  "node",
-                                                                  "owner",
-                                                                  "purpose",
-                                                                  "q",
-                                                                  "replicas",
-                                                                  "role",
-                                                                  "run_as",
-                                                                  "scope",
-                                                                  "speaks_for_others",
-                                                                  "subject",
-                                                                  "tag",
-                                                                  "user",
-                                                                  "uses",
-                                                                  "version",
-                                                                  "word",
-                                                                  "workflow"});
+constexpr std::string_view telling_members
+  = " access_control admin dead_after_ms dry_run for groups id job_type key_id max_allowed name "
+    "node owner purpose q replicas role run_as scope speaks_for_others subject tag user uses "
+    "version word workflow ";
 
 /// Valid UTF-8 of bounded size.
 std::string audit_text(std::string_view text, std::size_t size_max) {
@@ -60,13 +35,14 @@ std::string audit_text(std::string_view text, std::size_t size_max) {
 
 void add_audit_detail(std::string& to, std::string_view name, std::string_view value) {
   const auto pair = std::string{name} + "=" + audit_text(value, audit_name_max);
-  if (to.size() < 4 * audit_text_max
-      && (" " + to + " ").find(" " + pair + " ") == std::string::npos)
+  const auto is_new = name == "word"
+                      || (" " + to + " ").find(" " + pair + " ") == std::string::npos;
+  if (is_new && to.size() < 2 * audit_text_max)
     to.append(to.empty() ? "" : " ").append(pair);
 }
 
 bool is_telling(std::string_view name) {
-  return std::find(telling_members.begin(), telling_members.end(), name) != telling_members.end();
+  return telling_members.find(" " + std::string{name} + " ") != std::string_view::npos;
 }
 
 void add_telling_members(std::string& to, const std::string& body) {

@@ -114,20 +114,21 @@ json_result why(const api_deps& deps, param_reader& read) {
 
 void add_insight_routes(route_table& to, const deps_ptr& deps) {
   const auto run = instance_path + "/runs/{workflowRun}";
-  add_read(to, needs::view_workflow, run + "/progress", [deps](param_reader& read) -> json_result {
-    auto name = run_of(read);
-    if (!name)
-      return name.error();
-    return views::progress(deps->rows, *name, deps->now());
-  });
-  to.add(needs::view_workflow,
+  add_read(to, needs::view_workflow.also_for_steps(), run + "/progress",
+           [deps](param_reader& read) -> json_result {
+             auto name = run_of(read);
+             if (!name)
+               return name.error();
+             return views::progress(deps->rows, *name, deps->now());
+           });
+  to.add(needs::view_workflow.also_for_steps(),
          {"GET", run + "/progress/stream",
           [deps](request asked, responder answer) { open_progress(deps, asked, answer); },
           body_kind::any, false, "text/event-stream"});
   add_read(to, needs::view_workflow, workflow_path + "/why", [deps](param_reader& read) {
     return views::why_workflow(deps->rows, read.required_text("workflowId"));
   });
-  add_read(to, needs::view_workflow, run + "/why",
+  add_read(to, needs::view_workflow.also_for_steps(), run + "/why",
            [deps](param_reader& read) { return why(*deps, read); });
   add_read(to, needs::view_workflow, run + "/steps/{stepId}/why",
            [deps](param_reader& read) { return why(*deps, read); });

@@ -79,7 +79,7 @@ json_result up() {
 } // namespace
 
 void add_definition_routes(route_table& to, const deps_ptr& deps) {
-  add_read(to, needs::view_workflow, workflow_path + "/versions/{version}",
+  add_read(to, needs::view_workflow.also_for_steps(), workflow_path + "/versions/{version}",
            [deps](param_reader& read) {
              return views::workflow_definition(deps->rows, read.required_text("workflowId"),
                                                read.required_text("version"),
