@@ -1,4 +1,5 @@
 #include "actors/auth/names.hpp"
+#include "actors/node/shell/admin_socket.hpp"
 #include "config/options/values.hpp"
 #include "tools/ctl/login/verbs.hpp"
 
@@ -92,9 +93,10 @@ exit_code revoke_login_token(const invocation& call, const server_link& link) {
 }
 
 exit_code login_token_verb(const invocation& call) {
-  const auto link = call.given.has("data")
-                      ? server_link{"unix:" + call.given.text("data") + "/admin.sock", call.user}
-                      : call.link();
+  const auto link
+    = call.given.has("data")
+        ? server_link{"unix:" + call.given.text("data") + "/" + shell::admin_socket_name, call.user}
+        : call.link();
   const auto& words = call.given.words;
   if (words.empty() || (words.size() == 1 && words[0] == "list"))
     return list_login_tokens(call, link);

@@ -1,0 +1,88 @@
+"""No node, folder or cluster is open by accident."""
+
+import shutil
+import subprocess
+
+import pytest
+from harness import BIN, PATIENCE, Node, eventually, free_address
+from login_harness import bearer, first_token
+
+OWN_NETWORK = ["unshare", "--map-root-user", "--net"]
+
+
+@pytest.fixture
+def start(tmp_path):
+    """Starts and stops a node in a network of its own; gives the word for how it went."""
+    if not shutil.which("unshare") or subprocess.run([*OWN_NETWORK, "true"], check=False).returncode:
+        pytest.skip("the kernel allows no network namespace")
+
+    def once(*options, host="0.0.0.0"):
+        line = [*OWN_NETWORK, "sh", "-c", 'ip link set lo up && exec "$@"', "-", BIN / "tuttid", "--data", tmp_path / "data",
+                "--shards", "1", "--sandbox", "off", "--http", f"{host}:0", *options]
+        with subprocess.Popen(line, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+            ready = process.stdout.readline()
+            process.terminate()
+            log = process.communicate(timeout=PATIENCE)[1]
+        if not ready:
+            return "refused" if "who may come in" in log else "failed"
+        return next((x for x in ("api-open", "login-required") if x in log), "quiet")
+
+    return once
+
+
+def test_a_new_folder_is_not_served_beyond_loopback_unless_told_how(start, tmp_path):
+    assert start() == start(host="[::]") == "refused"
+    assert not (tmp_path / "data").exists()
+    assert start("--login", "none", host="192.0.2.1") == "failed"
+    assert start(host="127.0.0.1") == "quiet"
+    assert start() == "refused"
+    assert start("--login", "none") == start() == "api-open"
+
+
+def test_a_folder_of_an_earlier_release_goes_on_with_a_warning_until_it_has_had_a_login(start, tmp_path):
+    start(host="127.0.0.1")
+    (tmp_path / "data/login").unlink()
+    assert start(host="127.0.0.1") == "quiet"
+    assert start() == start() == "api-open"
+    assert start("--trusted-proxies", "192.0.2.7") == start() == "login-required"
+    assert start("--login", "none") == "api-open"
+    assert start(host="127.0.0.1") == "login-required"
+    (tmp_path / "data/login").write_text("")
+    assert start() == "login-required"
+
+
+@pytest.mark.parametrize(("options", "said"), [
+    ("--tls-cert a.pem", "tls-key"),
+    ("--tls-cert a.pem --tls-key b.pem", "tls-cert a.pem: No such file"),
+    ("--tls-client-ca a.pem", "needs TLS"),
+    ("--trusted-proxies 0.0.0.0/0", "'0.0.0.0/0'"),
+    ("--trusted-proxies beef", "'beef'"),
+    ("--login none --trusted-proxies ::1", "leave one"),
+    ("--oidc-issuer http://id.invalid --oidc-client-id x", "https://"),
+])
+def test_options_that_cannot_work_are_refused_before_anything_is_written(tmp_path, options, said):
+    done = subprocess.run([BIN / "tuttid", "--data", "data", "--http", "127.0.0.1:0", *options.split()], cwd=tmp_path,
+                          capture_output=True, text=True, timeout=PATIENCE, check=False)
+    assert done.returncode != 0
+    assert said in done.stderr
+    assert not list(tmp_path.iterdir())
+
+
+def test_a_login_at_one_node_closes_all_nodes_and_tokens_hold_at_each(start_cluster):
+    def statuses(headers=None):
+        return {x.call("GET", "/whoami", headers=headers).status for x in cluster}
+
+    cluster = start_cluster(size=2)
+    joining = cluster[0].ok("POST", "/cluster/tokens")["token"]
+    cluster[1].options += ("--login", "required")
+    cluster.restart(1)
+    eventually(lambda: statuses() == {401})
+    (folder := cluster.folder / "late").mkdir()
+    cluster.append(Node(folder, "--listen", free_address(), "--join", cluster.first_link, "--token", joining))
+    assert statuses() == {401}
+    token = first_token(cluster[2])
+    cluster.restart(0)
+    assert statuses() == {401}
+    eventually(lambda: statuses(bearer(token)) == {200})
+    eventually(lambda: cluster[1].call("DELETE", "/tokens/" + token.split("_")[1], headers=bearer(token)).status < 500)
+    assert statuses(bearer(token)) == {401}
