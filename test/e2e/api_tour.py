@@ -250,9 +250,15 @@ def visit_node(call):
     call("act_in_shell", command="log-level", word="info")
 
 
+def visit_login(call):
+    made = call("create_token", {"purpose": "CI pushes"})
+    call.each("get_login_methods get_caller list_tokens end_session")
+    call("revoke_token", tokenId=made["id"])
+
+
 def take_tour(node):
     tour = Tour(node)
-    for visit in (visit_definitions, visit_run, visit_loop, visit_roles, visit_waiting_runs, visit_workers,
+    for visit in (visit_definitions, visit_run, visit_loop, visit_login, visit_roles, visit_waiting_runs, visit_workers,
                   visit_services, visit_node):
         visit(tour)
     return tour
@@ -272,7 +278,7 @@ def example_of(name, operation, exchange):
     answer = shortened(exchange.answer)
     if name.startswith("get_openapi") or name == "get_yaml_schema":
         answer = {key: x for key, x in answer.items() if isinstance(x, str)}
-    elif name == "create_join_token":
+    elif name in ("create_join_token", "create_token"):
         answer["token"] = "TOKEN"
     if name == "make_client_token":
         answer["token"] = "TOKEN"

@@ -67,7 +67,9 @@ def test_each_operation_has_examples_that_fit_its_schemas(document):
 
 
 def test_each_operation_answers_as_it_is_described(tour):
-    assert tour.exchanges.keys() == tour.operations.keys()
+    # These need a login or an issuer; test_login.py and test_login_oidc.py call them.
+    elsewhere = {"begin_session", "start_oidc_login", "finish_oidc_login", "redeem_oidc_code"}
+    assert tour.exchanges.keys() | elsewhere == tour.operations.keys()
     for name, exchanges in tour.exchanges.items():
         for exchange in exchanges:
             content = tour.operations[name][2]["responses"][exchange.status].get("content")

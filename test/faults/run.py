@@ -92,7 +92,7 @@ def one_seed(asked, seed, folder):
         seats = [nodes.Seat(f"{machines.address(i)}:7070", f"{machines.address(i)}:8080",
                             machines.prefix(i), machines.env(i)) for i in (1, 2, 3)]
         cluster = nodes.Cluster(os.path.join(asked.bin, "tuttid"), folder,
-                                [f"--shards={asked.shards}", *asked.option], seats)
+                                [f"--shards={asked.shards}", "--login=none", *asked.option], seats)
         for text in (CHAIN, LOOP, JOB.replace("EFFECTS", effects)):
             status, answer = cluster.any("POST", "/api/v3/workflows/yaml", text, "application/yaml")
             if status != 200:
