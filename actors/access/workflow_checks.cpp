@@ -149,7 +149,7 @@ status check_start_rights(const request& asked, const std::string& workflow_id,
     return unit{};
   const auto& body = order.request;
   const auto& by = body.initiator;
-  // Rights of iterations and uploads follow the ancestors of a run.
+  // Ancestors would tie the run to steps of other workflows.
   if (!by.ancestors.empty())
     return bad_request("initiator.ancestors is for steps that start runs; leave it out");
   if (by.signal_id_map)

@@ -100,18 +100,17 @@ void add_template_routes(route_table& to, const deps_ptr& deps) {
   };
   add(templates_path, body_kind::json, from_json);
   add(templates_path + "/yaml", body_kind::yaml, from_yaml);
-  add_read(to, needs::view_cluster, templates_path,
-           [deps](param_reader& read) -> views::json_result {
-             auto* cursor = read.text("cursor");
-             if (!cursor && !read.text("first"))
-               return views::job_templates(deps->rows, version_asked(read));
-             auto first = list_size(read, 50);
-             if (!first)
-               return first.error();
-             return views::job_templates_page(deps->rows, version_asked(read), *first,
-                                              cursor ? *cursor : std::string{});
-           });
-  add_read(to, needs::view_cluster, template_path, [deps](param_reader& read) {
+  add_read(to, needs::login, templates_path, [deps](param_reader& read) -> views::json_result {
+    auto* cursor = read.text("cursor");
+    if (!cursor && !read.text("first"))
+      return views::job_templates(deps->rows, version_asked(read));
+    auto first = list_size(read, 50);
+    if (!first)
+      return first.error();
+    return views::job_templates_page(deps->rows, version_asked(read), *first,
+                                     cursor ? *cursor : std::string{});
+  });
+  add_read(to, needs::login, template_path, [deps](param_reader& read) {
     return views::job_template(deps->rows, read.required_text("jobType"), version_asked(read));
   });
   to.add(needs::admin_cluster,
