@@ -8,7 +8,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: A node cannot be scraped.
-          description: "Check the service, and the token that Prometheus sends."
+          description: "Check the service; behind a login also the token and the quorum."
       - alert: TuttiNodeNotReady
         expr: tutti_ready == 0
         for: 2m

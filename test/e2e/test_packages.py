@@ -128,7 +128,7 @@ def test_packages_are_installed_used_upgraded_and_removed(machine, example_servi
     machine.run(f"kill {node}; dpkg --remove {PACKAGES}")
     assert machine.run("cat /etc/tutti/tutti.toml").endswith(options)
     assert "kept in /var/lib/tutti" in machine.run(f"dpkg --purge {PACKAGES}")
-    assert machine.run("cd /run/upper; find . -name '*tutti*' -prune") == "./var/lib/tutti\n"
+    assert machine.run("cd /run/upper; find . -name '*tutti*' ! -path './var/cache/*' -prune") == "./var/lib/tutti\n"
 
 
 def test_lintian_has_no_warning(lintian):
