@@ -12,6 +12,8 @@ import urllib.parse
 import urllib.request
 
 from harness import PATIENCE, ROOT, Node, eventually
+from login_harness import LoginNode, bearer
+from secret_harness import token_of_a_step
 
 DESCRIPTIONS = ROOT / "actors/routes/openapi"
 REQUEST_ID = "3f1c1c0e-8f0b-4c56-9d58-0a4c6f3b7a11"
@@ -238,6 +240,26 @@ def visit_roles(call):
     call("revoke_role", **grant)
 
 
+def visit_security(call):
+    (call.node.data / "secret.key").write_text(call.node.tutti("secret", "keygen").stdout)
+    call("set_secret", {"value": "correct horse"}, name="db/password")
+    call.each("list_secrets reseal_secrets")
+    call("delete_secret", name="db/password")
+    # Steps have tokens only behind a login.
+    folder = call.node.folder / "closed"
+    folder.mkdir()
+    closed = LoginNode(folder, "--shards", 1, "--sandbox", "off")
+    try:
+        inside = Tour(closed)
+        renewed = closed.call("POST", "/step-token", headers=bearer(token_of_a_step(closed)[0]))
+        inside("list_step_keys")
+        inside("list_audit_entries", first=1)
+    finally:
+        closed.stop()
+    call.exchanges |= inside.exchanges
+    call.exchanges["renew_step_token"] = [Exchange(None, str(renewed.status), "application/json", renewed.json | {"token": "JWT"})]
+
+
 def visit_node(call):
     call("list_planned_starts", until="366d", first=1)
     for name in ("steps", "start_delay", "waiting_steps"):
@@ -259,7 +281,7 @@ def visit_login(call):
 def take_tour(node):
     tour = Tour(node)
     for visit in (visit_definitions, visit_run, visit_loop, visit_login, visit_roles, visit_waiting_runs, visit_workers,
-                  visit_services, visit_node):
+                  visit_services, visit_security, visit_node):
         visit(tour)
     return tour
 
