@@ -60,7 +60,7 @@ def test_the_text_passes_promtool_and_has_no_ids(node):
 
 
 def test_dashboard_alerts_and_manual_name_the_metrics_that_exist(node):
-    types = dict(re.findall(r"^# TYPE (\S+) (\S+)", scrape(node), re.M))
+    types = dict(re.findall(r"^# TYPE (\S+) (\S+)", scrape(node), re.MULTILINE))
     series = {name + end for name, kind in types.items()
               for end in (("_bucket", "_count", "_sum") if kind == "histogram" else ("",))}
     assert set(NAME.findall(ALERTS.read_text() + DASHBOARD.read_text())) - series == set()

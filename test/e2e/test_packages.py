@@ -72,7 +72,7 @@ def test_a_prefix_runs_the_backfill(prefix, tmp_path):
 def test_the_options_that_the_configuration_suggests_exist(prefix):
     def keys(text):
         return {(part.partition("]")[0] if number else "", key) for number, part in enumerate(re.split(r"\n#?\[", text))
-                for key in re.findall(r"^#?([\w-]+) = ", part, re.M)}
+                for key in re.findall(r"^#?([\w-]+) = ", part, re.MULTILINE)}
 
     suggested = keys((prefix / "share/tutti/tutti.toml").read_text())
     assert ("auth", "login") in suggested
@@ -91,7 +91,7 @@ def test_tarball_and_packages_have_the_files_of_a_prefix(prefix, packages, tmp_p
 
 def start_service(machine):
     """Runs the unit's command as the unit's user, since there is no systemd in there."""
-    unit = dict(re.findall(r"^(\w+)=(.*)", machine.run(f"cat /{UNIT}"), re.M))
+    unit = dict(re.findall(r"^(\w+)=(.*)", machine.run(f"cat /{UNIT}"), re.MULTILINE))
     pid = machine.start(f"setpriv --reuid {unit['User']} --regid {unit['Group']} --init-groups --no-new-privs "
                         f"env -C / {unit['ExecStart']}", "node.log")
     eventually(lambda: "\nready http=" in machine.run(f"cat node.log; kill -0 {pid}"))
@@ -132,4 +132,4 @@ def test_packages_are_installed_used_upgraded_and_removed(machine, example_servi
 
 
 def test_lintian_has_no_warning(lintian):
-    assert not re.search("^[EW]:", lintian.result(), re.M)
+    assert not re.search("^[EW]:", lintian.result(), re.MULTILINE)

@@ -1,6 +1,7 @@
 // The type check fails here if a page reads a member that the API does not have.
-import type { Progress, Reason, Iteration, Workflow } from '../../src/api/types';
+import type { Caller, Progress, Reason, Iteration, Workflow } from '../../src/api/types';
 import type { Cluster, NodeStatus } from '../../src/pages/cluster/model';
+import type { StepType } from '../../src/pages/cluster/Workers';
 import type { Validation } from '../../src/pages/editor/validation';
 import type { Attention, DelayHistory, ListedRun, Starts } from '../../src/pages/home/types';
 import type { ListedWorkflow } from '../../src/pages/list/WorkflowTable';
@@ -29,11 +30,13 @@ type Extra<Ours, Theirs> = [keyof Theirs] extends [never]
 type None<Members extends never> = Members;
 
 export type Checks = [
+  None<Extra<Caller, Api['Caller']>>,
   None<Extra<Progress, Api['Progress']>>,
   None<Extra<Reason, Api['Reason']>>,
   None<Extra<Iteration, Api['Iteration']>>,
   None<Extra<Workflow, Api['Workflow']>>,
   None<Extra<Cluster, Api['Cluster']>>,
+  None<Extra<StepType, Api['WorkerStepType']>>,
   None<Extra<NodeStatus, Api['Node']>>,
   None<Extra<Omit<Validation, 'text'>, Api['Validation']>>,
   None<Extra<Attention, Api['Attention']>>,

@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { request } from '../../api/client';
+import { account, request } from '../../api/client';
 import { shellQuote } from '../../lib/cli';
 import { ActionButton, CommandLine } from '../../ui/actions';
 import { Dialog } from '../../ui/Dialog';
@@ -8,7 +8,8 @@ import type { Cluster } from './model';
 export function AddNode({ cluster }: { cluster: Cluster }) {
   const [command, setCommand] = useState('');
   const address = cluster.nodes.find((x) => x.node === cluster.node)?.address ?? 'MEMBER:PORT';
-  const join = `tuttid --data DIR --http IP:8080 --listen IP:PORT --join ${shellQuote(address)}`;
+  const login = account.get() ? 'required' : 'none';
+  const join = `tuttid --data DIR --http IP:8080 --login ${login} --listen IP:PORT --join ${shellQuote(address)}`;
   const run = async () => {
     if (!cluster.encrypted) {
       setCommand(`${join} --insecure`);
