@@ -40,7 +40,7 @@ def work(job: str, fence: int, params: Any) -> None:
         result = enrich(params, running[job, fence]) | {"status": "succeeded"}
         result = {"status": "released"} if running[job, fence].is_set() else result
         poll(take=0, reports=[{"job": job, "fence": fence} | result])
-    except Exception as error:
+    except Exception as error:  # noqa: BLE001
         poll(take=0, reports=[{"job": job, "fence": fence, "status": "user_failed", "message": repr(error)}])
     del running[job, fence]
 

@@ -20,8 +20,8 @@ class Flow:
     def __init__(self, node, keys="", job="{job}"):
         self.node = node
         self.name = f"kind{next(NUMBERS)}"
-        self.pushed = node.push(f"workflow:\n  id: {self.name}\n  owner: ana\n  run_strategy: {{parallel: 100}}\n  day: 7\n"
-                                "  jobs:\n    - " + job.replace("{job}", f"job: {{id: a, type: {self.name}, {keys}}}"))
+        self.pushed = node.push(f"workflow:\n  id: {self.name}\n  owner: ana\n  run_strategy: PARALLEL\n  workflow_concurrency: 99\n  day: 7\n"
+                                "  step_concurrency: 99\n  jobs:\n    - " + job.replace("{job}", f"job: {{id: a, type: {self.name}, {keys}}}"))
 
     def start(self, count=1):
         for _ in range(count):
