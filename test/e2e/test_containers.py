@@ -59,9 +59,9 @@ def test_a_step_runs_in_its_image_as_its_user(boxed):
 
 
 def test_secrets_go_past_podman_and_a_stop_reaches_the_step(boxed, podman):
-    boxed.ok("PUT", "/secrets/db", {"value": "correct-horse"})
+    boxed.ok("PUT", "/secrets?name=db", {"value": "correct-horse"})
     step = Step(boxed, "trap 'echo cleaned; exit' TERM; sleep 600 & echo $WORD $(cat $FILE) ready; wait", container=IMAGE,
-                secrets={"WORD": "db", "FILE": {"secret": "db", "as": "file"}}).ready()
+                secrets={"WORD": {"secret": "db"}, "FILE": {"secret": "db", "as": "file"}}).ready()
     assert subprocess.run(["grep", "-rl", "correct-horse", podman, boxed.data], check=False).returncode == 1
     step.stop()
     assert step.log() == "*** *** ready\ncleaned\n"

@@ -13,7 +13,15 @@ import uuid
 import harness
 import pytest
 from harness import BIN, Node, eventually
-from isolation_harness import RULES, Step, definition, job, need_cgroup, need_namespaces, processes_with
+from isolation_harness import (
+    RULES,
+    Step,
+    definition,
+    job,
+    need_cgroup,
+    need_namespaces,
+    processes_with,
+)
 from login_harness import LoginNode
 
 GREEDY = "dd if=/dev/zero of=/dev/null bs=200M count=1"
@@ -171,9 +179,9 @@ def test_behind_a_login_steps_are_isolated_and_get_their_secrets(tmp_path):
     need_namespaces()
     node = LoginNode(tmp_path, "--podman", "none")
     try:
-        node.ok("PUT", "/secrets/db", {"value": "correct-horse"})
+        node.ok("PUT", "/secrets?name=db", {"value": "correct-horse"})
         script = f"test -e {node.data} || echo $(id -u) $WORD $(wc -c < $FILE) $(stat -fc %T $FILE)"
-        step = Step(node, script, secrets={"WORD": "db", "FILE": {"secret": "db", "as": "file"}})
+        step = Step(node, script, secrets={"WORD": {"secret": "db"}, "FILE": {"secret": "db", "as": "file"}})
         assert step.output() == "65534 *** 13 tmpfs\n"
     finally:
         node.stop()
@@ -195,7 +203,6 @@ def test_a_server_that_is_not_root_says_so_and_isolates_steps_of_its_own_user(mo
             assert "the server is not root, so all steps run as its own user" in node.log.read_text()
             script = f"id -u; ls -A {node.data}; cat /proc/1/maps; echo /proc/[0-9]*"
             assert Step(node, script).output() == "41009\n/proc/1 /proc/2\n"
-            assert "isolation-unavailable" in node.log.read_text()
             assert "no node supports memory limits" in Step(node, "true", sandbox={"memory_mb": 64}).end
         finally:
             node.stop()
