@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import json
 import os
 import random
 import signal
@@ -18,11 +19,12 @@ LEASE_MS = 3000
 
 def chain():
     """Each step appends its fence to the trail of the one before, so the last one shows which results counted."""
-    lines = ["workflow:", "  id: chain", "  owner: shop", "  run_strategy: 200", "  dag: sequential", "  jobs:"]
-    for i in range(STEPS):
-        before = f"${{s{i - 1}__trail}}" if i else "fences"
-        lines.append(f"    - job: {{id: s{i}, type: book, before: '{before}', retry: {{platform: 9, backoff: 1s}}}}")
-    return "\n".join(lines)
+    steps = [{"step": {"id": f"s{i}", "type": "book",
+                       "params": {"before": {"type": "STRING", "value": f"${{s{i - 1}__trail}}" if i else "fences"}},
+                       "transition": {"successors": {f"s{i + 1}": "true"} if i + 1 < STEPS else {}}}}
+             for i in range(STEPS)]
+    properties = {"owner": "shop", "run_strategy": {"rule": "PARALLEL", "workflow_concurrency": 200}}
+    return json.dumps({"properties": properties, "workflow": {"id": "chain", "steps": steps}})
 
 
 class Relay:
