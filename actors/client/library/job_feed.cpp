@@ -16,6 +16,9 @@ namespace {
 constexpr std::array job_status_names{"succeeded", "user_failed", "platform_failed",
                                       "fatally_failed", "released"};
 
+/// One shard without a leader holds up the answer to a whole batch, while the other leases run.
+constexpr int open_beats_max = 16;
+
 job_id job_in(const document& x) {
   return {text_in(x, "job"), number_in(x, "fence")};
 }
@@ -116,9 +119,9 @@ private:
   struct held_job {
     phase now = phase::waiting;
     /// The first heartbeat is early: it keeps a job whose hand-out was lost with a node.
-    clock::time_point beat_due = clock::now() + milliseconds{100};
+    clock::time_point beat_due = clock::now() + milliseconds{200};
     std::int64_t seq = 0;
-    bool beating = false;
+    int open_beats = 0;
     bool told_to_stop = false;
     bool lost = false;
   };
@@ -256,13 +259,13 @@ private:
     const auto self = shared_from_this();
     const auto now = clock::now();
     for (auto& [id, held] : held_) {
-      if (held.beat_due > now || held.lost || held.now == phase::ending || held.beating)
+      if (held.beat_due > now || held.lost || held.open_beats >= open_beats_max)
         continue;
-      held.beating = true;
+      ++held.open_beats;
       held.beat_due = now + lease_ / 4;
       reports_->add(id, {}, [self, id = id](const caf::expected<document>& got) {
         if (const auto at = self->held_.find(id); at != self->held_.end())
-          at->second.beating = false;
+          --at->second.open_beats;
         self->on_receipt(id, got);
       });
     }
