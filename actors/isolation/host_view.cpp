@@ -64,8 +64,8 @@ status host_view::find_private_paths(const config::node_options& options) {
     if (!path.starts_with('/') || real_path_of(path).empty())
       return bad_request("sandbox-hide has '" + path
                          + "', it must be an absolute path that exists");
-  paths.insert(paths.end(),
-               {"/etc/tutti", "/etc/ssl/private", "/etc/credstore", "/var/run/secrets"});
+  paths.insert(paths.end(), {"/etc/tutti", "/etc/ssl/private", "/etc/credstore", "/etc/letsencrypt",
+                             "/run/secrets"});
   for (const auto& option : config::node_table())
     if (names_private_path(option))
       paths.push_back(option.print(options));
@@ -80,6 +80,8 @@ status host_view::find_private_paths(const config::node_options& options) {
                                                         failure);
     if (!real.empty())
       private_.push_back(real);
+    if (real != std::filesystem::absolute(path, failure))
+      linked_.push_back(path);
   }
   return unit{};
 }
@@ -134,8 +136,12 @@ void host_view::fill(worker::sandbox_plan& plan, const std::string& owner) const
   }
   std::stable_sort(plan.mounts.begin(), plan.mounts.end(),
                    [](const auto& a, const auto& b) { return a.target < b.target; });
+  auto hidden = private_;
+  for (const auto& path : linked_)
+    if (auto real = real_path_of(path); !is_private(real))
+      hidden.push_back(std::move(real));
   for (const auto& mount : plan.mounts)
-    for (const auto& path : private_)
+    for (const auto& path : hidden)
       if (path_is_within(path, mount.source))
         plan.hidden.push_back(mount.target + path.substr(mount.source.size()));
   // Who owns a cgroup can start a process in it, even through a read-only mount.

@@ -33,6 +33,8 @@ private:
   std::vector<worker::sandbox_mount> system_;
   std::vector<share> shares_;
   std::vector<std::string> private_;
+  /// Private paths with a link in them, which a renewal of keys may point elsewhere.
+  std::vector<std::string> linked_;
 };
 
 } // namespace tutti::actors

@@ -38,8 +38,9 @@ def walled(tmp_path_factory):
     for name, text in {"tutti.toml": "# private\n", "hidden": "private", "papermill": "#!/bin/sh\nid -u\n"}.items():
         (folder / name).write_text(text)
         (folder / name).chmod(0o755)
+    (folder / "key").symlink_to("hidden")
     node = Node(folder, "--run-as", RULES, "--config", folder / "tutti.toml", "--sandbox-read", folder, "--shards", 4,
-                "--sandbox-write", f"{folder}/drop/, {folder}/own/{{owner}}", "--sandbox-hide", folder / "hidden",
+                "--sandbox-write", f"{folder}/drop/, {folder}/own/{{owner}}", "--sandbox-hide", folder / "key",
                 "--papermill", folder / "papermill", "--podman", "none", "--process-slots", 4)
     yield node
     node.stop()
@@ -77,7 +78,10 @@ def test_loops_hooks_and_notebooks_follow_their_workflow_and_a_subworkflow_its_o
 
 
 def test_even_root_sees_nothing_of_the_server(walled, tmp_path):
-    script = f"""cd {walled.folder} && ls -A data && cat tutti.toml hidden && ls papermill
+    (walled.folder / "renewed").write_text("private")
+    (walled.folder / "key").unlink()
+    (walled.folder / "key").symlink_to("renewed")
+    script = f"""cd {walled.folder} && ls -A data && cat tutti.toml hidden renewed && ls papermill
         for x in {tmp_path} /root /var/lib; do test -e $x && echo sees $x; done
         for x in . /etc /step/params.json /proc/sys/kernel/hostname; do test -w $x && echo writes $x; done
         cat /proc/1/environ && echo reads init
