@@ -107,12 +107,16 @@ void pods::take(const std::string& uuid, awaited_pod& x, const pod_seen& now) {
 }
 
 void pods::on_end(const std::string& uuid, awaited_pod& x, const pod_seen& now) {
+  // Behind an exit code stand the last words of a container, and no masks are at hand here.
+  const auto is_unsafe = x.credentials && !x.credentials->secrets.empty()
+                         && now.message.starts_with("exit code");
+  const auto cause = is_unsafe ? now.message.substr(0, now.message.find(',')) : now.message;
   if (x.removing)
     end(x, news_of(uuid, phase::deleted));
   else if (now.phase == pod_seen::phase_type::evicted)
-    end(x, news_of(uuid, phase::gone, "Its pod was ended from outside: " + now.message));
+    end(x, news_of(uuid, phase::gone, "Its pod was ended from outside: " + cause));
   else if (now.phase == pod_seen::phase_type::rejected)
-    end(x, news_of(uuid, phase::gone, "Kubernetes could not run its pod: " + now.message));
+    end(x, news_of(uuid, phase::gone, "Kubernetes could not run its pod: " + cause));
   else
     read_log(uuid, x, now);
 }

@@ -48,7 +48,8 @@ def test_a_step_gets_variables_and_files_and_nothing_stores_them(node):
     push_job(node, "failing", secrets=PASSWORD, script='echo "bad password $PW" >&2; exit 1')
     assert "bad password ***" in Run(node, "failing").failure()
     assert files_with(node, "visible-text")
-    assert files_with(node, MARK) == files_with(node, "second-line") == []
+    # The file that the step wrote itself goes a moment after its end.
+    eventually(lambda: files_with(node, MARK) == files_with(node, "second-line") == [])
 
 
 def test_a_notebook_gets_secrets(node):

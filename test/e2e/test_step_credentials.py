@@ -10,7 +10,14 @@ import pytest
 from harness import BIN, eventually
 from login_harness import NOBODY, LoginNode, bearer, first_token, tutti_at
 from role_harness import User, grant
-from secret_harness import MANUAL, Run, files_with, push_job, set_secret, token_of_a_step
+from secret_harness import (
+    MANUAL,
+    Run,
+    files_with,
+    push_job,
+    set_secret,
+    token_of_a_step,
+)
 
 TUTTI = BIN / "tutti"
 
