@@ -158,6 +158,16 @@ public:
     keeper_ = nullptr;
   }
 
+  /// CAF wakes the thread of its clock for each actor that ends, to cancel its timeouts. Entities
+  /// have none and end by the thousand each second, so an idle one leaves without that.
+  bool cleanup(caf::error&& why, caf::execution_unit* host) override {
+    if (!mailbox().blocked())
+      return super::cleanup(std::move(why), host);
+    mailbox().close();
+    unregister_from_system();
+    return caf::monitorable_actor::cleanup(std::move(why), host);
+  }
+
 private:
   bool holds_back() const { return thought_ || awaited_ != 0; }
 
