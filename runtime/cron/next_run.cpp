@@ -97,8 +97,11 @@ private:
   /// The same time if it matches.
   wall_time step(wall_time time) const {
     const date_of date{time.local_s};
-    if (!x_.allows_year(date.year))
-      return at(start_of(date.year + 1, 1), time);
+    auto year = date.year;
+    while (!x_.allows_year(year) && year <= date.year + years_searched)
+      ++year;
+    if (year != date.year)
+      return at(start_of(year, 1), time);
     const auto month = next_bit(x_.months, date.month);
     if (month == none)
       return at(start_of(date.year + 1, 1), time);
