@@ -100,8 +100,8 @@ groups:
           description: "Read the logs of the nodes."
       - alert: TuttiMetricsIncomplete
         expr: tutti_scrape_complete == 0
-        for: 10m
+        for: 2m
         labels: {severity: warning}
         annotations:
           summary: Some gauges are too low, so other alerts may stay silent.
-          description: "The node is overloaded, or has more queues than a scrape reads."
+          description: "The node hangs, is overloaded, or has more queues than a scrape reads."
