@@ -473,6 +473,8 @@ result<job_report> runner_loop::deduce(const job& one, const run_folder& folder)
   }
   auto report = lost_report("step " + one.step_uuid
                             + " was started, but its supervisor is gone and left no result");
+  // Nobody has masked the output file, and a lost job has no outputs.
+  report.file_text.emplace();
   const auto mark = text ? decode_mark(*text) : result<start_mark>{text.error()};
   if (mark)
     report.result.start_time = mark->time;

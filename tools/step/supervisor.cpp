@@ -369,10 +369,20 @@ std::string supervisor::report() const {
                            .token_text_too_large = scanner_.too_large(),
                            .output_max_chars = order_.limits.output_max_chars,
                            .step_uuid = order_.step_uuid};
-  if (auto text = folder_.read(worker::file_name::output, whole.output_max_bytes()))
-    whole.file_text = out_mask_.empty() ? std::move(*text) : out_mask_.mask(*text);
-  else if (text.error().code == ec::not_found)
+  auto text = folder_.read(worker::file_name::output, whole.output_max_bytes());
+  if (text && out_mask_.empty()) {
+    whole.file_text = std::move(*text);
+  } else if (text) {
+    whole.file_text = out_mask_.mask(*text);
+    ::unlinkat(folder_.fd(), worker::file_name::output, 0);
+  } else if (text.error().code == ec::not_found) {
     whole.file_text.emplace();
+  } else if (text.error().code == ec::unavailable && !out_mask_.empty()) {
+    // The daemon might read it a moment later, and has nothing to mask it with.
+    whole.file_text.emplace();
+    whole.result.how = job_result::outcome::lost;
+    whole.result.message = text.error().message;
+  }
   return encode(whole);
 }
 
