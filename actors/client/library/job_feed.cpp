@@ -245,8 +245,10 @@ private:
                             {"seq", ++held.seq}};
     if (!x.message.empty())
       out["message"] = x.message;
-    auto flaw = put_values(out, "outputs", x.outputs, value_form::plain);
-    if (!flaw)
+    caf::error flaw;
+    if (x.status == job_status::succeeded)
+      flaw = put_values(out, "outputs", x.outputs, value_form::plain);
+    if (!flaw && x.status != job_status::released)
       flaw = put_values(out, "artifacts", x.artifacts, value_form::plain);
     if (flaw)
       return settle(flaw);
