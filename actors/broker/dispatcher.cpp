@@ -54,11 +54,13 @@ void poll_dispatcher::send_own(jobs::step_report report) {
                   sent = report.what.status](poll_dispatcher& self) {
     self.rules_.confirm(ticket, sent);
   };
-  deps_.ask(std::move(report.step), engine::make_message(std::move(report.what)),
-            [post = post_, confirm = std::move(confirm)](const result<engine::answer>& got) {
-              if (got)
-                post(confirm);
-            });
+  deps_.ask(
+    std::move(report.step), engine::make_message(std::move(report.what)),
+    [post = post_, confirm = std::move(confirm)](const result<engine::answer>& got) {
+      if (got)
+        post(confirm);
+    },
+    0);
 }
 
 void poll_dispatcher::begin(std::uint64_t number, poll_request request,
@@ -90,6 +92,8 @@ void poll_dispatcher::send_reports(std::uint64_t number,
   if (positions.empty())
     return on_receipts(number);
   const auto& x = open_.at(number);
+  // One shard without a leader must not cost the worker the leases of its other jobs.
+  const auto patience_ms = std::clamp<std::int64_t>(x.demand.lease_ms / 3, 1000, 30'000);
   const auto batch = std::make_shared<receipt_batch>();
   batch->receipts.resize(positions.size());
   batch->missing = positions.size();
@@ -102,12 +106,14 @@ void poll_dispatcher::send_reports(std::uint64_t number,
   };
   for (std::size_t i = 0; i < positions.size(); ++i) {
     const auto at = positions[i];
-    deps_.ask(x.response.receipts[at].first.step, x.sent[at],
-              [batch, finish, i, at](result<engine::answer> got) {
-                batch->receipts[i] = {at, receipt_in(std::move(got))};
-                if (--batch->missing == 0)
-                  batch->post(finish);
-              });
+    deps_.ask(
+      x.response.receipts[at].first.step, x.sent[at],
+      [batch, finish, i, at](result<engine::answer> got) {
+        batch->receipts[i] = {at, receipt_in(std::move(got))};
+        if (--batch->missing == 0)
+          batch->post(finish);
+      },
+      patience_ms);
   }
 }
 
@@ -206,7 +212,7 @@ void poll_dispatcher::on_secrets(std::uint64_t number, engine::worker_job job,
     secrets.insert(secrets.end(), found->files.begin(), found->files.end());
     x.response.handed.push_back({std::move(job), std::move(secrets)});
   } else {
-    const auto failure = lookup_may_pass(found.error()) ? report_status::platform_failed
+    const auto failure = lookup_may_pass(found.error()) ? report_status::deferred
                                                         : report_status::fatally_failed;
     rules_.give_back(x.demand, ticket, failure, found.error().message);
   }

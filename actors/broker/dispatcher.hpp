@@ -14,9 +14,9 @@ namespace tutti::actors {
 struct broker_deps {
   jobs::broker_setup setup{};
   std::function<engine::time_ms()> wall_now{};
-  /// Asks an entity wherever it is led; the last argument is called once, on any thread.
+  /// Asks an entity wherever it is led; `done` is called once, on any thread.
   std::function<void(engine::entity_id, engine::message_ptr,
-                     std::function<void(result<engine::answer>)>)>
+                     std::function<void(result<engine::answer>)> done, std::int64_t patience_ms)>
     ask{};
   /// To the broker of a node; 0 = of all others. Absent on a node alone.
   std::function<void(std::uint64_t node, std::string_view payload)> send{};

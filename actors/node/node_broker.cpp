@@ -16,8 +16,8 @@ void node::start_broker() {
                                    shard_rows{store_, engine::shard_of(x.step, shards_)});
   };
   deps.wall_now = wall_ms;
-  deps.ask = [this](auto to, auto what, auto done) {
-    ask(std::move(to), std::move(what), std::move(done));
+  deps.ask = [this](auto to, auto what, auto done, std::int64_t patience_ms) {
+    ask(std::move(to), std::move(what), std::move(done), patience_ms);
   };
   deps.credentials = credentials_;
   if (cluster_)
