@@ -2,6 +2,7 @@
 
 #include <sqlite3.h>
 
+#include <algorithm>
 #include <exception>
 #include <new>
 
@@ -126,7 +127,10 @@ int begin_scan(sqlite3_vtab_cursor* base, int, const char*, int count, sqlite3_v
     cursor.read = source.open(keys);
     cursor.page.clear();
     cursor.page_count = 0;
-    cursor.more = true;
+    // Nothing equals null, as the key from an outer join may be.
+    cursor.more = std::none_of(values, values + count, [](sqlite3_value* x) {
+      return sqlite3_value_type(x) == SQLITE_NULL;
+    });
     return fill_page(cursor);
   });
 }

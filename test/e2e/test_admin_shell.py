@@ -90,14 +90,14 @@ def test_executors_show_who_runs_and_who_waits(start_node):
     try:
         eventually(lambda: rows(node, "executors") == [("processes", None, 1, 1, 1)])
         assert rows(node, "processes")[0][0] in ("step:one/1/1/a", "step:two/1/1/a")
-        assert ("processes", 1, None) in rows(node, "queues")
+        assert rows(node, "select length, oldest_ms > 0 from queues where queue = 'processes'") == [(1, 1)]
     finally:
         shell(node, "-e", "kill two 1", "-e", "kill one 1")
         eventually(lambda: not ask(node, "processes"))
 
 
 def test_a_slow_decision_shows_in_the_mailbox_and_then_among_the_slow(node):
-    count = "long s = 0; for (int i = 0; i < n; i++) { for (int j = 0; j < 1000; j++) { s += j; } } return s;"
+    count = "long s = 0; for (int i = 0; i < n; i += 1) { for (int j = 0; j < 1000; j += 1) { s += j; } } return s;"
     node.ok("POST", "/workflows", {"properties": {"owner": "ana"}, "workflow": {
         "id": "thinker", "params": {"n": {"type": "LONG", "value": 1}},
         "steps": [{"step": {"id": "a", "type": "NoOp", "params": {"x": {"type": "LONG", "expression": count}}}}]}})
@@ -279,7 +279,7 @@ def test_lines_are_edited_completed_and_remembered(node, open_terminal, tmp_path
     assert '"latest_version"' in terminal.type("actor workf\tetl2\t\n")
     assert "MAILBOX" in terminal.type("actors --ty\tste\t\n")
     assert terminal.type("sql select own\tfrom workf\twhere workflow = 'etl2\t\n").endswith("\nbob")
-    assert "etl  etl2" in terminal.type("why et\t\t")
+    assert "etl  etl2" in terminal.type("why et\t\t", until="n1> why etl")
     terminal.type("\x03")
     assert terminal.type("elect 'é' || (6 * 7)\x01s\n").endswith("\né42")
     terminal.type(" select 'private'\n")

@@ -62,6 +62,8 @@ answer set_node_mode(context& ctx, const arguments& given) {
     return member.error();
   const auto drains = given.command == "drain";
   const auto name = node_text(member->node);
+  if (member->mode == cluster::node_mode::leaving)
+    return error{ec::conflict, name + " is being removed from the cluster"};
   if (!given.confirmed)
     return question(drains ? "Drain " + name + ", so that leads and new jobs go to other nodes?"
                            : "Let " + name + " take leads and jobs again?");
@@ -145,8 +147,7 @@ answer start_task(context& ctx, const std::string& name, const std::string& succ
     return error{ec::conflict, "a compaction or snapshot is still running on this node"};
   ctx.task = std::async(std::launch::async, [=] {
     const auto ok = work();
-    log::write(ok ? log::level::info : log::level::error, "shell-task-ended",
-               {{"act", name}, {"result", ok ? success : ok.error().message}});
+    log::always("shell-task-ended", {{"act", name}, {"result", ok ? success : ok.error().message}});
     return ok ? result<std::string>{success} : ok.error();
   });
   ctx.task_cursor = cursor;

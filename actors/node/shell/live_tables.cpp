@@ -90,12 +90,14 @@ status add_queues(context& ctx, row_list& out) {
     sum.oldest_age_ms = std::max(sum.oldest_age_ms, x.oldest_age_ms);
     sum.timer_delay_ms = std::max(sum.timer_delay_ms, x.timer_delay_ms);
   }
+  const auto since = ctx.node.slots().waiting_since();
   out = {make_row("actors", sum.queued, sum.oldest_age_ms),
          make_row("keepers", sum.mailbox, no_value),
          make_row("commits", sum.batches, no_value),
          make_row("outboxes", sum.unconfirmed, no_value),
          make_row("timers", no_value, sum.timer_delay_ms),
-         make_row("processes", ctx.node.slots().waiting(), no_value)};
+         make_row("processes", ctx.node.slots().waiting(),
+                  since == 0 ? 0 : actors::wall_ms() - since)};
   for (const auto& x : ctx.node.broker()->counts().here)
     out.push_back(make_row("workers:" + x.type, x.waiting, x.oldest_wait_ms));
   return unit{};

@@ -24,7 +24,7 @@ result<bool> row_scan::operator()(std::vector<sql::row>& out) {
   std::size_t count = 0;
   std::string last_group;
   std::string next_key;
-  std::optional<error> damage;
+  std::optional<error> failure;
   const auto on_row = [&](std::string_view key, std::string_view value) {
     const auto group = key.substr(0, key.size() - suffix_bytes_);
     if (++count == page_rows)
@@ -34,13 +34,13 @@ result<bool> row_scan::operator()(std::vector<sql::row>& out) {
       return false;
     }
     if (const auto ok = visit_(current.shard, key, value, out); !ok)
-      damage = engine::corrupt_row(key, ok.error());
-    return !damage && --current.rows_left > 0;
+      failure = ok.error().code == ec::corrupt ? engine::corrupt_row(key, ok.error()) : ok.error();
+    return !failure && --current.rows_left > 0;
   };
   if (const auto ok = rows_->rows(current.shard).scan(current.from, current.to, on_row); !ok)
     return ok.error();
-  if (damage)
-    return *damage;
+  if (failure)
+    return *failure;
   if (next_key.empty())
     ranges_.pop_front();
   else

@@ -2,6 +2,7 @@
 #include "actors/node/shell/command.hpp"
 #include "actors/node/shell/context.hpp"
 #include "actors/node/shell/row_scan.hpp"
+#include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/row_key.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
@@ -78,12 +79,25 @@ error damaged_key() {
   return {ec::corrupt, "its key is damaged"};
 }
 
-status add_run(const workflow_names& names, std::string_view key, std::string_view value,
-               row_list& out) {
+status add_run(const shard_reader& rows, const workflow_names& names, std::string_view key,
+               std::string_view value, row_list& out) {
   const auto id = keys::parse_run_key(key);
-  const auto x = model::decode<engine::run_summary>(value);
+  auto x = model::decode<engine::run_summary>(value);
   if (!id || !x)
     return id ? x.error() : damaged_key();
+  // The summary hears of a run again only at its end.
+  if (!x->queued && !is_terminal(x->status)) {
+    const auto live = engine::read_row<engine::run_state>(
+      rows.of(engine::instance_entity(id->workflow_id, id->instance_id, id->run_id)),
+      keys::run_state(id->workflow_id, id->instance_id, id->run_id));
+    if (!live)
+      return live.error();
+    if (const auto& state = *live) {
+      x->status = state->status;
+      x->start_time = state->start_time;
+      x->end_time = state->end_time;
+    }
+  }
   if (names.contains(id->workflow_id))
     out.push_back(make_row(id->workflow_id, id->instance_id, id->run_id, to_string(x->status),
                            x->queued, x->version_id, x->create_time, nullable(x->start_time),
@@ -92,8 +106,9 @@ status add_run(const workflow_names& names, std::string_view key, std::string_vi
 }
 
 row_scan scan_runs(const shard_reader& rows, const sql::row& wanted, const names_ptr& names) {
-  row_scan scan{rows, [names](shard_no, std::string_view key, std::string_view value,
-                              row_list& out) { return add_run(*names, key, value, out); }};
+  row_scan scan{rows,
+                [&rows, names](shard_no, std::string_view key, std::string_view value,
+                               row_list& out) { return add_run(rows, *names, key, value, out); }};
   const auto* instance = std::get_if<std::int64_t>(&wanted[1]);
   if (const auto* id = std::get_if<std::string>(&wanted[0]))
     scan.add(instance ? keys::runs_prefix('S', *id, *instance) : keys::workflow_prefix('S', *id),

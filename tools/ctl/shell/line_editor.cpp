@@ -4,6 +4,8 @@
 #include "tools/ctl/text.hpp"
 
 #include <histedit.h>
+#include <termios.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -87,8 +89,6 @@ line_editor::line_editor(const std::string& history_file, const completer& compl
   el_set(editor, EL_HIST, history, state_->lines.get());
   el_set(editor, EL_ADDFN, "complete", "Complete the word", state::on_tab);
   el_set(editor, EL_ADDFN, "cancel", "Drop the line", state::on_cancel);
-  // While a line is edited, Ctrl-C is a key and no signal.
-  el_set(editor, EL_SETTY, "-d", "intr=", nullptr);
   el_set(editor, EL_BIND, "^C", "cancel", nullptr);
   el_set(editor, EL_BIND, "^I", "complete", nullptr);
   el_set(editor, EL_BIND, "^R", "em-inc-search-prev", nullptr);
@@ -103,6 +103,11 @@ std::optional<std::string> line_editor::read(const std::string& prompt) {
   state_->cancelled = false;
   // libedit would show the prompt first, and keys typed at that moment would miss the editor.
   el_set(state_->editor.get(), EL_PREP_TERM, 1);
+  // Ctrl-C is a key and no signal, until libedit restores the terminal at the end of the line.
+  if (termios modes{}; ::tcgetattr(STDIN_FILENO, &modes) == 0) {
+    modes.c_cc[VINTR] = _POSIX_VDISABLE;
+    ::tcsetattr(STDIN_FILENO, TCSANOW, &modes);
+  }
   auto count = 0;
   const auto* line = el_gets(state_->editor.get(), &count);
   if (state_->cancelled || (count < 0 && errno == EINTR))
