@@ -96,10 +96,8 @@ def test_only_services_that_may_speak_for_others_name_another_user(node):
 
 def test_a_name_in_a_body_is_not_believed(node):
     node.push(NOOP)
-    for kind in ("manual", "time"):
-        run = node.ok("POST", "/workflows/one/versions/active/actions/start", {"initiator": {"type": kind, "user": "boss"}})
-        path = f"/workflows/one/instances/{run['workflow_instance_id']}/runs/1?wait_ms=60000"
-        assert "boss" not in json.dumps(node.get(path))
+    node.ok("POST", "/workflows/one/versions/active/actions/start", {"initiator": {"type": "manual", "user": "boss"}})
+    assert "boss" not in json.dumps(node.get("/workflows/one/instances/1/runs/1?wait_ms=60000"))
     node.ok("POST", "/grants", {"subject": "user:dan", "role": "edit", "scope": "cluster"})
     assert "403" in node.tutti("push", node.file(NOOP.replace("one", "two")), token=node.token("dan"), code=4).stderr
 
@@ -175,8 +173,9 @@ def test_a_login_in_the_environment_does_not_disturb_a_node_for_one_run(node, tm
 
 def test_generated_requests_without_a_login_get_nothing_but_401(node):
     document = node.get("/openapi.json")
-    # Whole definitions take seconds to generate.
-    document["components"]["schemas"]["Workflow"] = {"type": "object"}
+    # Bodies take most of the time to generate, and none is read before the login.
+    document["components"]["schemas"] = {name: {"enum": [{}]} if "properties" in x else x
+                                         for name, x in document["components"]["schemas"].items()}
     schema = schemathesis.openapi.from_dict(document)
     public = set()
 

@@ -46,9 +46,9 @@ def measure(asked: argparse.Namespace, folder: str, login: bool) -> tuple[float,
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--bin", default="build/release/bin")
-    parser.add_argument("--starts", type=int, default=15_000)
+    parser.add_argument("--starts", type=int, default=30_000)
     parser.add_argument("--in-flight", type=int, default=64)
-    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--rounds", type=int, default=4)
     asked = parser.parse_args()
     ratios = []
     for number in range(asked.rounds):
