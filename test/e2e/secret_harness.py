@@ -17,7 +17,7 @@ def set_secret(node, name, value):
 def push_job(node, name, owner="ana", **job):
     """A workflow of one job, `only`. A dollar in it is the shell's."""
     job = {"id": "only", "type": "shell", "retry": {"errors": 0, "platform": 0}} | job
-    node.push(json.dumps({"workflow": {"id": name, "owner": owner, "jobs": [{"job": job}]}}).replace("$", "$$"))
+    node.push("workflow: " + json.dumps({"id": name, "owner": owner, "jobs": [{"job": job}]}).replace("$", "$$"))
 
 
 class Run:

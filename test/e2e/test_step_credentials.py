@@ -82,7 +82,7 @@ def test_the_command_line_works_in_a_step_and_in_a_loop(node):
     job = {"id": "a", "type": "shell", "retry": {"errors": 0},
            "script": f"TUTTI_TOKEN=$$({TUTTI} step-token) {TUTTI} signal bob.loop -p i=$i"}
     loop = {"foreach": {"id": "each", "ranges": {"i": {"to": 2}}, "jobs": [{"job": job}]}}
-    node.run(json.dumps({"workflow": {"id": "looped", "owner": "bob", "jobs": [loop]}}))
+    node.run("workflow: " + json.dumps({"id": "looped", "owner": "bob", "jobs": [loop]}))
     assert node.get("/signals?name=bob.loop")["total_count"] == 2
 
 
@@ -121,7 +121,7 @@ def test_a_step_reaches_an_api_with_tls(start_node, tmp_path):
          "-subj", "/CN=test", "-addext", "subjectAltName=DNS:localhost"]))
     node = start_node("--shards", 2, "--login", "required", "--sandbox", "off", "--tls-cert", pem, "--tls-key", pem)
     job = {"id": "a", "type": "shell", "retry": {"errors": 0}, "script": f"{TUTTI} step-token && ! env | grep 'PRIVATE.KEY-'"}
-    tutti_at(tmp_path, "run", node.file(json.dumps({"workflow": {"id": "w", "jobs": [{"job": job}]}})), TUTTI_CA_FILE=pem,
+    tutti_at(tmp_path, "run", node.file("workflow: " + json.dumps({"id": "w", "jobs": [{"job": job}]})), TUTTI_CA_FILE=pem,
              TUTTI_SERVER=f"https://localhost:{node.address.split(':')[-1]}", TUTTI_TOKEN=first_token(node))
 
 
