@@ -116,9 +116,10 @@ private:
 
   static constexpr std::chrono::seconds patience{3};
 
-  /// Nobody waits for a shard that has just failed to answer.
+  /// Nobody waits for a shard that has just failed to answer, except while the node starts.
   bool is_down(clock::time_point now) const {
-    return failed_at_ > now - patience && read_at_ > now - stale_max && backend_.in_cluster;
+    return failed_at_ > now - patience && read_at_ != clock::time_point::min()
+           && backend_.in_cluster;
   }
 
   void on_written(const result<std::int64_t>& got, const write_handler& done) {
