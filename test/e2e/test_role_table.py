@@ -1,0 +1,160 @@
+"""Each route with each role. A new route fails here until the table says who may use it."""
+
+import collections
+import contextlib
+import http.client
+import json
+
+import pytest
+from api_tour import USUAL, operations
+from harness import PATIENCE
+from login_harness import LoginNode, bearer
+from role_harness import User, definition, grant
+
+ROLES = ("view", "run", "edit", "admin")
+SCOPES = {"cluster": "cluster", "namespace": "namespace:shop.", "group": "namespace:shop.", "workflow": "workflow:shop.orders",
+          "signal": "signal:shop.*", "secret": "secret:shop.key", "type": "step-type:enrich", "metrics": "metrics"}
+WORKFLOW = ("cluster", "namespace", "group", "workflow", "list")
+SIGNAL = ("cluster", "namespace", "group", "signal")
+
+
+def from_role(role, *places):
+    return {f"{place}-{x}" for place in places for x in ROLES[ROLES.index(role):]} | {"cluster-admin"}
+
+
+USERS = from_role("view", *SCOPES, "list") | {"owner", "stranger", "neighbour"}
+
+# The right that the document names, who gets through, and the operations.
+TABLE = [
+    ("none", USERS | {"anonymous", "step"}, """check_liveness check_health check_readiness list_step_keys
+        get_login_methods start_oidc_login finish_oidc_login redeem_oidc_code"""),
+    ("login", USERS, """get_openapi get_openapi_at_root get_yaml_schema get_run_actions get_step_actions list_grants
+        check_right list_templates get_template get_caller begin_session end_session create_token list_tokens revoke_token
+        renew_step_token"""),
+    ("view on each workflow", USERS, """list_workflows list_runs list_active_runs list_late_runs get_attention
+        list_planned_starts get_lineage stream_events get_changes"""),
+    ("run on each workflow", USERS, "pause_workflows resume_workflows"),
+    ("view on each signal", USERS, "list_signal_names"),
+    ("view on each secret", USERS, "list_secrets"),
+    ("view on workflow", from_role("view", *WORKFLOW) | {"owner"}, """validate_workflow validate_workflow_yaml get_version
+        get_version_yaml list_versions get_overview get_timeline get_properties list_breakpoints list_paused_attempts
+        list_latest_steps get_latest_step list_steps get_attempt get_step_outputs read_log search_log get_signal_triggers
+        list_iterations get_iteration_statuses get_iteration_durations stream_iterations list_loop_failures
+        list_step_iterations get_step_iteration summarize_step_iterations get_inline_path get_inline_workflow_id
+        find_run_by_request get_run_status get_run_outputs get_run get_instance list_instance_runs list_instances
+        get_backfill get_progress stream_progress explain_run explain_step explain_workflow get_grid"""),
+    ("run on workflow", from_role("run", *WORKFLOW) | {"owner"}, """pause_workflow resume_workflow add_breakpoint
+        remove_breakpoint resume_attempt restart_step stop_step kill_step skip_step bypass_signals restart_iterations
+        start_run restart_instance stop_instance kill_instance stop_run kill_run stop_all_runs kill_all_runs
+        unblock_instance unblock_run unblock_workflow start_backfill"""),
+    ("edit on workflow", from_role("edit", *WORKFLOW) | {"owner"}, """push_workflow push_workflow_yaml update_properties
+        add_tag remove_tag activate_version deactivate_workflow upload_outputs"""),
+    ("admin on workflow", from_role("admin", *WORKFLOW) | {"owner"}, "delete_workflow"),
+    ("admin on scope", from_role("admin", *WORKFLOW) | {"owner"}, "grant_role revoke_role"),
+    ("view on signal", from_role("view", *SIGNAL), "list_signal_instances get_signal_instance"),
+    ("run on signal", from_role("run", *SIGNAL), "announce_signal"),
+    ("edit on secret", from_role("edit", "secret"), "set_secret delete_secret"),
+    ("run on step-type", from_role("run", "type"), "poll_jobs"),
+    ("view on metrics", from_role("view", "cluster", "metrics"), "get_metrics get_metric_history"),
+    ("view on cluster", from_role("view", "cluster"), """get_node get_cluster list_tag_permits
+        get_tag_permit list_workers ask_shell"""),
+    ("edit on cluster", from_role("edit", "cluster"), "set_tag_permit remove_tag_permit remove_tag_permit_by_query"),
+    ("admin on cluster", {"cluster-admin"}, """change_cluster_settings create_join_token change_node push_template
+        push_template_yaml remove_template act_in_shell make_client_token list_clients revoke_client reseal_secrets
+        list_audit_entries"""),
+]
+# What a step of another workflow may do, although its owner is an admin of the cluster.
+OPEN_TO_STEPS = """get_caller start_run get_version find_run_by_request get_run_status get_progress stream_progress explain_run
+    renew_step_token upload_outputs announce_signal list_signal_instances get_signal_instance"""
+EXPECTED = {name: (right, allowed) for right, allowed, names in TABLE for name in names.split()}
+
+VALUES = USUAL | {"workflowId": "shop.orders", "signalName": "shop.key", "name": "shop.key", "stepType": "enrich",
+                  "command": "shards", "subject": "guest", "role": "view", "scope": "workflow:shop.orders"}
+YAML = "workflow: {id: shop.orders, jobs: [{job: {id: load, type: noop}}]}"
+BODIES = {
+    "push_workflow": definition("shop.orders"),
+    "validate_workflow": definition("shop.orders"),
+    "get_inline_workflow_id": [{"workflow_id": "shop.orders", "instance_id": 1, "run_id": 1, "step_id": "load"}],
+    "add_breakpoint": {"workflow_id": "shop.orders", "step_id": "load"},
+    "upload_outputs": {"workflow_id": "shop.orders", "external_job_id": "pod"},
+    "announce_signal": {"name": "shop.key"},
+    "grant_role": {name: VALUES[name] for name in ("subject", "role", "scope")},
+}
+
+
+def add_workflow(node, name):
+    lists = {role: [f"list-{role}"] for role in ROLES}
+    node.ok("POST", "/workflows", definition(name, properties={"owner": "owner", "access_control": lists}))
+    for role in ROLES:
+        grant(node, f"workflow-{role}", f"{role} workflow:{name}")
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    started = LoginNode(tmp_path_factory.mktemp("node"), "--shards", 2)
+    yield started
+    started.stop()
+
+
+@pytest.fixture(scope="module")
+def callers(node):
+    add_workflow(node, "shop.orders")
+    for place, scope in SCOPES.items():
+        for role in ROLES:
+            grant(node, f"group:of-group-{role}" if place == "group" else f"{place}-{role}", f"{role} {scope}")
+    for scope in ("namespace:shop.orders.", "workflow:shop.order", "signal:shop.orders", "secret:shop.ke", "step-type:en"):
+        grant(node, "neighbour", f"admin {scope}")
+    users = {name: User(node, name, groups=[f"of-{name}"]) for name in USERS}
+    users["cluster-admin"].push("held", {"step": {"id": "work", "type": "Worker", "sub_type": "hold"}})
+    users["cluster-admin"].start("held")
+    job = node.ok("POST", "/workers/hold/poll", {"worker": "w", "wait_ms": 60000, "lease_ms": 600000})["jobs"][0]
+    others = {"anonymous": {"user": "owner"}, "step": bearer(job["secrets"]["TUTTI_TOKEN"])}
+    return {name: x.headers for name, x in users.items()} | others
+
+
+@pytest.fixture(scope="module")
+def document(node):
+    return node.get("/openapi.json")
+
+
+def send(node, document, name, headers, **given):
+    """Gives the status, and the body of a refusal."""
+    path, method, operation = next(x for x in operations(document) if x[2].get("operationId") == name)
+    values = collections.defaultdict(lambda: 1, VALUES | given)
+    shared = document["components"]["parameters"]
+    parameters = [shared[x["$ref"].split("/")[-1]] if "$ref" in x else x for x in operation["parameters"]]
+    query = "&".join(f"{x['name']}={values[x['name']]}" for x in parameters if x["in"] == "query" and x.get("required"))
+    media_type = next(iter(operation.get("requestBody", {}).get("content", ())), None)
+    body = media_type and (YAML if "yaml" in media_type else json.dumps(BODIES.get(name, {})))
+    with contextlib.closing(http.client.HTTPConnection(node.address, timeout=PATIENCE)) as connection:
+        connection.request(method.upper(), f"{path.format_map(values)}?{query}", body,
+                           headers | {"Content-Type": media_type or "application/json"})
+        with connection.getresponse() as answer:
+            return answer.status, json.load(answer) if answer.status in (401, 403) else None
+
+
+def test_the_document_names_the_right_of_each_route(document):
+    named = {x.get("operationId", f"{method} {path}"): x["x-right"] for path, method, x in operations(document)}
+    assert named == {name: right for name, (right, _) in EXPECTED.items()}
+
+
+@pytest.mark.parametrize("name", EXPECTED)
+def test_exactly_the_listed_roles_get_through(node, document, callers, name):
+    right, allowed = EXPECTED[name]
+    for caller, headers in callers.items():
+        given = {}
+        if name == "delete_workflow" and caller in allowed:
+            given["workflowId"] = f"shop.deleted-by-{caller}"
+            add_workflow(node, given["workflowId"])
+        status, refusal = send(node, document, name, headers, **given)
+        if "oidc" in name:
+            # The handler is reached, and has no issuer.
+            assert "no oidc-issuer" in refusal["message"]
+        elif caller in allowed or (caller == "step" and name in OPEN_TO_STEPS.split()):
+            assert status < 500, caller
+            assert status not in (401, 403, 405, 406, 415), (caller, refusal)
+        elif caller == "anonymous":
+            assert (status, refusal and refusal["status"]) == (401, "UNAUTHORIZED")
+        else:
+            assert (status, refusal and refusal["status"]) == (403, "FORBIDDEN"), caller
+            assert right == "login" or f"[{right.removesuffix('scope')}" in refusal["message"]
