@@ -37,6 +37,17 @@ Node* handed_texts_of(Node& job) {
            : nullptr;
 }
 
+/// Erases the entry of a job, or of one of its maps, that has this value.
+void erase_entry_of(node& map, const node* value) {
+  const auto found = std::find_if(map.entries.begin(), map.entries.end(),
+                                  [&](const entry& x) { return &x.value == value; });
+  if (found != map.entries.end())
+    map.entries.erase(found);
+  else
+    for (auto& x : map.entries)
+      erase_entry_of(x.value, value);
+}
+
 } // namespace
 
 bool has_secret_references(const node& x) {
@@ -64,6 +75,9 @@ std::optional<entry> gather_secrets(const entry& job, const path& where, report&
     else if (is_secret_reference(x))
       secrets->entries.push_back(x);
   std::erase_if(texts->entries, is_secret_reference);
+  // An empty map would be a param of another type than a map of texts.
+  if (texts->entries.empty())
+    erase_entry_of(made.value, texts);
   return made;
 }
 

@@ -39,7 +39,7 @@ class Run:
 
     def log(self):
         attempt = self.attempt()
-        assert attempt["runtime_state"]["status"] == "SUCCEEDED", attempt["timeline"]
+        assert attempt["runtime_state"]["status"] == "SUCCEEDED", attempt["timeline"][-3:]
         return self.node.tutti("logs", *self.words, "-o", "text").stdout
 
 

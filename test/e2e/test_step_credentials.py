@@ -83,7 +83,7 @@ def test_the_command_line_works_in_a_step_and_in_a_loop(node):
            "script": f"TUTTI_TOKEN=$$({TUTTI} step-token) {TUTTI} signal bob.loop -p i=$i"}
     loop = {"foreach": {"id": "each", "ranges": {"i": {"to": 2}}, "jobs": [{"job": job}]}}
     node.run("workflow: " + json.dumps({"id": "looped", "owner": "bob", "jobs": [loop]}))
-    assert node.get("/signals?name=bob.loop")["total_count"] == 2
+    assert node.get("/signals?name=bob.loop&first=5")["total_count"] == 2
 
 
 def test_a_token_expires_for_others_and_lasts_here_until_its_step_ends(node):
