@@ -134,11 +134,10 @@ def test_secrets_tokens_and_audit_hold_in_a_cluster_that_loses_a_node(node, star
 
     first, second, third = nodes = start_cluster("--sandbox", "off", make_node=member)
     grant(first, "bob", "run secret:shared")
-    grant(first, "bob", "run namespace:bob.")
     for n, at in enumerate(nodes):
         name = at.folder.name
         push_job(first, name, "bob", node_labels=[name], env={"PW": {"secret": "shared"}},
-                 script=f'{TUTTI} -s {second.url} signal bob.x -p n={n} >/dev/null && echo "${{#PW}} $PW"')
+                 script=f'{TUTTI} -s {second.url} step-token >/dev/null && echo "${{#PW}} $PW"')
         set_secret(nodes[n - 1], "shared", "Zq8vK2" + "!" * n)
         assert Run(first, name).log() == f"{6 + n} ***\n"
     (third.folder / "key").write_text(node.tutti("secret", "keygen").stdout)
@@ -146,7 +145,8 @@ def test_secrets_tokens_and_audit_hold_in_a_cluster_that_loses_a_node(node, star
     token, _ = token_of_a_step(first, "bob")
     eventually(lambda: len(first.get("/audit?q=name=shared")["elements"]) == 3)
     first.stop(signal.SIGKILL)
-    eventually(lambda: announce(third, token) == 200)
+    eventually(lambda: third.call("POST", "/step-token", headers=bearer(token)).status == 200)
+    eventually(lambda: second.call("GET", "/workflows?first=9").status == 200)
     assert claims_of(second, token)["sub"] == "bob"
     entries = eventually(lambda: third.call("GET", "/audit?q=name=shared").json.get("elements"))
     assert sorted(x["node"] for x in entries) == [1, 2, 3]
