@@ -44,7 +44,7 @@ def start(node, workflow, job, times=1):
 
 def test_the_text_passes_promtool_and_has_no_ids(node):
     start(node, "private_name", "{id: private_step, type: noop}")
-    node.ok("POST", "/tag-permits", {"tag": 'a"b\\c', "max_allowed": 3})
+    node.tutti("permits", 'a"b\\c', 3)
     assert node.call("GET", "/workflows/private_absent/versions/latest").status == 404
     assert node.call("GET", "/private_path").status == 404
     text = scrape(node)
@@ -81,7 +81,7 @@ def test_alerts_fire_when_they_should_and_queries_are_valid(tmp_path):
 def test_queues_and_live_steps_are_counted_also_after_a_crash(start_node):
     options = ("--shards", 2, "--process-slots", 1)
     node = start_node(*options)
-    node.ok("POST", "/tag-permits", {"tag": "closed", "max_allowed": 0})
+    node.tutti("permits", "closed", 0)
     start(node, "retries", "{id: a, type: shell, script: 'false', retry: {errors: 1, backoff: 1h}}")
     expect([node], 1, "step_attempts_ended_total", status="user_failed")
     jobs = {"first": "{id: a, type: shell, script: sleep 300}", "second": "{id: a, type: shell, script: sleep 300}",
