@@ -3,6 +3,7 @@ workflow:
   id: enrich-customer
   owner: demo
   customer: ada
+  dag: sequential
   jobs:
     - job:
         id: lookup

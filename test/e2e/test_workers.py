@@ -1,7 +1,9 @@
 """Steps whose jobs go to workers, over HTTP."""
 
 import concurrent.futures
+import http.client
 import itertools
+import json
 import os
 import signal
 import subprocess
@@ -9,6 +11,7 @@ import sys
 
 import pytest
 from harness import ROOT, eventually
+from login_harness import LoginNode, bearer
 
 NUMBERS = itertools.count(1)
 LONG_LEASE = 600_000
@@ -115,7 +118,7 @@ def test_capacity_and_labels_hold_jobs_back_and_why_says_so(node):
     waiting = max(set(range(1, 11)) - {x["workflow_instance_id"] for x in jobs})
     assert "all 3 places are taken" in node.tutti("why", flow.name, waiting).stdout
     assert [worker.own["worker"], flow.name, "1", "3", "3", "gpu,zone=eu"] in map(
-        str.split, node.tutti("workers").stdout.splitlines())
+        str.split, node.tutti("workers", "-o", "text").stdout.splitlines())
     assert len(worker.poll(reports=[ticket(x, status="succeeded") for x in jobs[:2]])["jobs"]) == 2
 
 
@@ -237,6 +240,34 @@ def test_bad_reports_change_nothing(node):
         assert worker.report({"job": name, "fence": 1}, "succeeded") == "refused"
     assert Worker(Flow(node)).report(job, "succeeded") == "refused"
     assert worker.report(job) == "accepted"
+
+
+def test_a_poll_whose_client_has_gone_keeps_no_job(node):
+    flow = Flow(node)
+    gone = Worker(flow)
+    connection = http.client.HTTPConnection(node.address)
+    connection.request("POST", "/api/v3" + gone.path, json.dumps(gone.own | {"wait_ms": 60000}), {"Content-Type": "application/json"})
+    eventually(lambda: counts(node, flow))
+    connection.close()
+    assert Worker(flow.start()).take()["step_id"] == "a"
+
+
+def test_a_right_that_ends_during_the_wait_gets_no_job(tmp_path, request):
+    node = LoginNode(tmp_path, "--shards", 4)
+    request.addfinalizer(node.stop)
+    flow = Flow(node)
+    worker = Worker(flow)
+    poll = ("POST", worker.path, worker.own | {"wait_ms": 60000}, bearer(node.token("bob")))
+    grant = ("run", "user:bob", "--on", f"step-type:{flow.name}")
+    assert node.call(*poll).status == 403
+    node.tutti("role", "grant", *grant)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        waiting = pool.submit(node.call, *poll)
+        eventually(lambda: counts(node, flow))
+        node.tutti("role", "revoke", *grant)
+        flow.start()
+        assert waiting.result().status == 403
+    assert "TUTTI_TOKEN" in worker.take()["secrets"]
 
 
 def test_jobs_leases_and_masks_outlast_a_restart(start_node):
