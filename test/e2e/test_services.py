@@ -100,7 +100,7 @@ def test_repeated_starts_stops_restarts_and_signals_count_once(service):
 
 def test_mistakes_are_errors_and_the_link_goes_on(service):
     with pytest.raises(Refused, match="not_found"):
-        service.ask("start", workflow_id="../clients?")
+        service.ask("start", workflow_id="no such?")
     with pytest.raises(Refused, match="bad_request"):
         service.ask("push", definition="workflow: [")
     with pytest.raises(Refused, match=r"bad_request.*16 MiB"):
