@@ -96,15 +96,32 @@ def test_executors_show_who_runs_and_who_waits(start_node):
         eventually(lambda: not ask(node, "processes"))
 
 
+def test_a_worker_and_its_job_are_among_the_executors(node):
+    node.push(noop("enriched").replace("noop", "enrich"))
+    start(node, "enriched")
+    eventually(lambda: (None, "enrich", 0, 0, 1) in rows(node, "executors"))
+    node.ok("POST", "/workers/enrich/poll", {"worker": "w1", "capacity": 20, "wait_ms": 60000})
+    eventually(lambda: ("w1", "enrich", 1, 20, 0) in rows(node, "executors"))
+
+
+def test_a_secret_that_a_step_prints_is_masked_in_its_state(node):
+    shell(node, "-e", "secret set db/password", script="hunter2-hunter2")
+    job = 'shell, secrets: {PW: {secret: db/password}}, retry: {errors: 0}, script: "printenv PW >&2; exit 1"'
+    node.run(noop("leaky").replace("noop", job), code=1)
+    shown = shell(node, script="actor step:leaky/1/1/a\nactor run:leaky/1/1\nactor records\n").stdout
+    assert "***" in shown
+    assert "hunter2" not in shown
+
+
 def test_a_slow_decision_shows_in_the_mailbox_and_then_among_the_slow(node):
-    count = "long s = 0; for (int i = 0; i < n; i += 1) { for (int j = 0; j < 1000; j += 1) { s += j; } } return s;"
+    count = "s = 0; for (i = 0; i < n; i += 1) { for (j = 0; j < 1000; j += 1) { s += j; } } return s;"
     node.ok("POST", "/workflows", {"properties": {"owner": "ana"}, "workflow": {
         "id": "thinker", "params": {"n": {"type": "LONG", "value": 1}},
         "steps": [{"step": {"id": "a", "type": "NoOp", "params": {"x": {"type": "LONG", "expression": count}}}}]}})
 
     def caught():
         node.ok("POST", "/workflows/thinker/versions/latest/actions/start",
-                {"initiator": {"type": "MANUAL"}, "run_params": {"n": {"type": "LONG", "value": 500}}})
+                {"initiator": {"type": "MANUAL"}, "run_params": {"n": {"type": "LONG", "value": 1000}}})
         return any("start_step" in row for _ in range(20) for row in node.get("/shell/mailbox?word=step:thinker/*")["rows"])
 
     eventually(caught)
