@@ -11,7 +11,7 @@ import subprocess
 import pytest
 from harness import eventually
 
-RULES = "ana=41001|41003:41004, bob=41002, boss=41005|root"
+RULES = "ana=41001|41003:41004, bob=41002, boss=41005|root, eve=daemon, nobody={owner}, bin={owner}, ghost={owner}"
 NUMBERS = itertools.count()
 
 
@@ -52,7 +52,7 @@ def job(script, name="a", **keys):
 
 
 def definition(name, jobs, owner="ana", **keys):
-    return json.dumps({"workflow": {"id": name, "owner": owner, "jobs": jobs} | keys})
+    return "workflow: " + json.dumps({"id": name, "owner": owner, "jobs": jobs} | keys)
 
 
 class Step:

@@ -61,6 +61,13 @@ def test_an_owner_cannot_name_the_account_of_another(walled, name):
     assert f"the owner [ana] may not run as [{name}], only as [41001, 41003]" in step.end
 
 
+def test_users_of_the_machine_are_found_by_name_but_an_owner_is_never_a_system_user(walled):
+    assert Step(walled, "echo $(id -un) $USER $HOME", "eve").output() == "daemon daemon /step/work\n"
+    assert Step(walled, "id -un", "nobody").output() == "nobody\n"
+    assert "[bin] is a system user" in Step(walled, "true", "bin").end
+    assert "no user [ghost]" in Step(walled, "true", "ghost").end
+
+
 def test_loops_hooks_and_notebooks_follow_their_workflow_and_a_subworkflow_its_own_owner(walled):
     def touch(name):
         return job(f"touch {walled.folder}/drop/{name}", name)
