@@ -70,7 +70,9 @@ status check_need(const request& asked, const route* way) {
 }
 
 /// An issuer or proxy knows a user's groups as they are today; a token knows those of its making.
-void note_groups(const api_deps& deps, const access::identity& who) {
+void note_groups(const api_deps& deps, access::identity who) {
+  // Only a push to a workflow of their own hands an admin's rights to steps.
+  who.admin = false;
   const auto current = who.method == access::login_method::oidc
                        || who.method == access::login_method::proxy;
   if (auto changes = remember_user(*deps.records, who, current); !changes.empty())

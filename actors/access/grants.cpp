@@ -89,6 +89,8 @@ std::vector<engine::record_change> remember_user(actors::record_store& records,
   const auto known = records.get(known_users_table, who.user);
   if (!known || (*known ? !replace : is_bare))
     return {};
+  if (is_bare)
+    return {{.table = known_users_table, .key = who.user}};
   access::identity kept{.user = who.user, .groups = who.groups, .admin = who.admin};
   std::ranges::sort(kept.groups);
   auto value = model::encode(kept);

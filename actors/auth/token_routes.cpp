@@ -1,9 +1,13 @@
+#include "actors/access/checks.hpp"
+#include "actors/access/grants.hpp"
+#include "actors/access/permissions.hpp"
 #include "actors/auth/names.hpp"
 #include "actors/auth/routes.hpp"
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
 
 #include <algorithm>
+#include <future>
 
 namespace tutti::auth {
 
@@ -109,12 +113,89 @@ status permit_token(const gate& door, const http::request& asked, token_record& 
                                                       : unit{};
 }
 
+/// Waits for the handler that `begin` gives to the token store.
+template <class T, class Begin>
+result<T> await_token_store(const Begin& begin) {
+  auto answer = std::make_shared<std::promise<result<T>>>();
+  auto future = answer->get_future();
+  begin([answer = std::move(answer)](result<T> x) { answer->set_value(std::move(x)); });
+  try {
+    return future.get();
+  } catch (const std::future_error&) {
+    return error{ec::unavailable, "this node is shutting down"};
+  }
+}
+
+/// Lets the workflows of a user act with the groups of a new token, also if others push them.
+status widen_owner(const http::request& asked, const access::identity& holder) {
+  if (!asked.rights || holder.groups.empty())
+    return unit{};
+  auto& records = *asked.rights->deps().records;
+  auto owner = http::absent_user(records, holder.user);
+  if (!owner)
+    return owner.error();
+  for (const auto& group : holder.groups)
+    if (std::ranges::count(owner->groups, group) == 0)
+      owner->groups.push_back(group);
+  if (auto changes = http::remember_user(records, *owner, true); !changes.empty())
+    if (const auto written = records.write_and_wait(std::move(changes)); !written)
+      return written.error();
+  return unit{};
+}
+
+/// The ways in which the holder of a token is known to log in without it.
+result<std::vector<access::identity>> other_logins(const gate& door, const access::identity& caller,
+                                                   const access::identity& ending) {
+  const auto all = door.tokens().list(door.now());
+  if (!all)
+    return all.error();
+  std::vector<access::identity> out;
+  for (const auto& x : *all)
+    if (x.holder.user == ending.user && x.holder.credential != ending.credential
+        && std::ranges::count(x.parents, ending.credential) == 0)
+      out.push_back(x.holder);
+  if (caller.user == ending.user && caller.via.empty() && !has_stored_token(caller))
+    out.push_back(caller);
+  return out;
+}
+
+/// Leaves the workflows of a user only the groups and the admin flag of their other logins. Looks
+/// again after a write, which may have overtaken that of another revocation.
+status narrow_owner(const gate& door, const http::request& asked, const access::identity& ending) {
+  constexpr int rounds_max = 5;
+  if (!asked.rights)
+    return unit{};
+  auto& records = *asked.rights->deps().records;
+  for (auto round = 0; round < rounds_max; ++round) {
+    auto owner = http::absent_user(records, ending.user);
+    const auto left = owner ? other_logins(door, asked.caller, ending) : owner.error();
+    if (!left)
+      return left.error();
+    owner->admin = owner->admin && std::ranges::any_of(*left, &access::identity::admin);
+    std::erase_if(owner->groups, [&](const std::string& group) {
+      return std::ranges::none_of(*left, [&](const auto& x) {
+        return std::ranges::count(x.groups, group) > 0;
+      });
+    });
+    auto changes = http::remember_user(records, *owner, true);
+    if (changes.empty())
+      break;
+    if (const auto written = records.write_and_wait(std::move(changes)); !written)
+      return written.error();
+  }
+  return unit{};
+}
+
 void create_token(const gate& door, const http::request& asked, const http::responder& to) {
   auto token = read_token_request(asked, door.now());
   if (auto ok = token ? permit_token(door, asked, *token) : token.error(); !ok)
     return to(http::to_response(ok.error()));
-  door.tokens().issue(std::move(*token),
-                      [to](const result<issued_token>& made) { to(issued_response(made)); });
+  const auto made = await_token_store<issued_token>(
+    [&](auto done) { door.tokens().issue(*token, std::move(done)); });
+  // The token cannot be shown again, and the next push of its user mends a failure.
+  if (made)
+    (void)widen_owner(asked, token->holder);
+  to(issued_response(made));
 }
 
 engine::views::json_result list_tokens(const gate& door, http::param_reader& read) {
@@ -152,9 +233,13 @@ void revoke_token(const gate& door, const http::request& asked, const http::resp
   if (token->holder.user != asked.caller.user)
     if (auto ok = http::require(asked, right_to_all_tokens()); !ok)
       return to(http::to_response(ok.error()));
-  door.tokens().revoke(id, [to, gone = token_json(*token)](const result<std::int64_t>& written) {
-    to(written ? http::json_response(gone) : http::to_response(written.error()));
-  });
+  // Before, so that a request that fails can be repeated; after, for what has happened meanwhile.
+  if (auto ok = narrow_owner(door, asked, token->holder); !ok)
+    return to(http::to_response(ok.error()));
+  const auto written = await_token_store<std::int64_t>(
+    [&](auto done) { door.tokens().revoke(id, std::move(done)); });
+  const auto ok = written ? narrow_owner(door, asked, token->holder) : written.error();
+  to(ok ? http::json_response(token_json(*token)) : http::to_response(ok.error()));
 }
 
 } // namespace

@@ -105,7 +105,9 @@ std::vector<demand> property_demands(const identity& who, const std::string& wor
   if (given.owner && (!exists || next.owner != now.owner)) {
     if (next.owner != who.user)
       out.push_back({{role::admin, resource::cluster},
-                     "name [" + next.owner + "] as the owner, because steps run as the owner"});
+                     "name [" + next.owner
+                       + "] as the owner, because steps run as the owner (leave [owner] out, and a "
+                         "new workflow is yours)"});
     else if (exists)
       out.push_back({administer, "take it over from its owner [" + now.owner + "]"});
   }

@@ -7,7 +7,7 @@ import urllib.parse
 
 import pytest
 from harness import ROOT, eventually
-from login_harness import LoginNode
+from login_harness import LoginNode, bearer
 from role_harness import MANUAL, NOOP, User, definition, grant, texts
 
 AGAIN = {"restart_policy": "RESTART_FROM_BEGINNING"}
@@ -169,6 +169,34 @@ def test_a_subworkflow_is_started_with_the_rights_of_the_parents_owner(node, olg
     olga.ok("DELETE", "/grants?subject=group:callers&scope=workflow:o.child")
     restart(paul, instance)
     assert "[run on workflow:o.child]" in failure(instance, 3)
+
+
+@pytest.mark.parametrize(("name", "power"), [("gil", {"groups": ["callers"]}), ("ada", {"admin": True})])
+def test_workflows_lose_what_only_revoked_tokens_gave_their_owner(node, olga, name, power):
+    olga.push("o.called")
+    grant(node, "group:callers", "run workflow:o.called")
+    owner = User(node, name, f"edit workflow:{name}")
+    tokens = [node.ok("POST", "/tokens", {"user": name, "purpose": "test"} | power) for _ in range(2)]
+    body = definition(name, CALL, params=texts(child="o.called"))
+    assert node.call("POST", "/workflows", body, bearer(tokens[0]["token"])).status == 200
+    for token, status in zip(tokens, ("SUCCEEDED", "FAILED"), strict=True):
+        node.ok("DELETE", f"/tokens/{token['id']}")
+        assert owner.wait(owner.start(name)) == status
+
+
+def test_workflows_get_the_groups_of_a_new_token_but_no_admin_rights_without_a_push(node, olga):
+    olga.push("o.wanted")
+    grant(node, "group:wanting", "run workflow:o.wanted")
+    node.ok("POST", "/workflows", definition("o.for-ida", CALL, properties={"owner": "ida"}, params=texts(child="o.wanted")))
+    assert node.call("POST", "/tokens", {"purpose": "any change"}, bearer(node.token("ida", admin=True))).status == 200
+    assert olga.wait(olga.start("o.for-ida")) == "FAILED"
+    node.token("ida", groups=["wanting"])
+    assert olga.wait(olga.start("o.for-ida")) == "SUCCEEDED"
+
+
+def test_who_pushes_a_file_with_another_owner_is_told_the_way_out(olga):
+    body = definition("o.copied", properties={"owner": "examples"})
+    assert "leave [owner] out" in olga.lacks("admin on cluster", "POST", "/workflows", body)
 
 
 def test_a_definition_uses_only_the_signals_of_who_adds_them(node, olga):
