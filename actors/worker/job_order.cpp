@@ -54,11 +54,22 @@ std::string working_dir_of(const job_spec& spec, const std::string& folder) {
   return spec.working_dir.empty() ? folder + "/" + file_name::work : spec.working_dir;
 }
 
+/// A step uses its token with `tutti`, which lies beside the supervisor.
+void add_command_line_folder(std::string& search_path, const std::string& step_binary) {
+  const auto folder = step_binary.substr(0, step_binary.rfind('/'));
+  if (folder.starts_with('/') && folder.find(':') == std::string::npos
+      && (":" + search_path + ":").find(":" + folder + ":") == std::string::npos)
+    search_path.append(":").append(folder);
+}
+
 std::vector<std::string> environment(const job_spec& spec, const runner_options& options,
                                      const std::string& folder) {
   std::map<std::string, std::string, std::less<>> all{{"HOME", working_dir_of(spec, folder)}};
   for (const auto& [name, value] : options.base_env)
     all[name] = value;
+  if (std::ranges::any_of(spec.secrets.variables,
+                          [](const auto& x) { return x.first == "TUTTI_TOKEN"; }))
+    add_command_line_folder(all["PATH"], options.step_binary);
   if (const auto& plan = spec.sandbox) {
     if (!plan->home.empty())
       all["HOME"] = plan->home;

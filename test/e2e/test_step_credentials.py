@@ -57,6 +57,11 @@ def test_the_owner_needs_the_right_at_each_launch_whoever_starts(node):
     assert "lacks the right" in Run(node, "reader").failure()
 
 
+def test_a_step_with_a_token_finds_the_command_line(node):
+    push_job(node, "asking", "bob", script="tutti whoami")
+    assert json.loads(Run(node, "asking").log())["user"] == "bob"
+
+
 def test_a_child_does_not_borrow_the_right_of_its_parents_owner(node):
     set_secret(node, "parents", "hunter2")
     grant(node, "pia", "admin cluster")
