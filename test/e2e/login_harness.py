@@ -30,7 +30,7 @@ def tutti_at(home, *words, code=0, stdin="", **variables):
 
 def first_token(node):
     """A token of the admin ana, by the node's Unix socket."""
-    words = ("token", "create", "--data", node.data, "--for", "ana", "--admin", "--purpose", "test")
+    words = ("token", "create", "--data", node.data, "--for", "ana", "--admin", "--purpose", "test", "-o", "json")
     return json.loads(eventually(lambda: tutti_at(node.folder, *words, code=None).stdout))["token"]
 
 

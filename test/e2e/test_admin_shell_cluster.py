@@ -92,7 +92,7 @@ def test_each_command_demands_the_role_that_it_names_and_acts_are_audited(start_
     node = start_node("--shards", 2, "--login", "required")
     headers = {}
     for role in ("none", "view", "edit", "admin"):
-        headers[role] = {"user": role, "Authorization": "Bearer " + ask(node, f"token create --for {role} --purpose test")["token"]}
+        headers[role] = {"user": role, "Authorization": "Bearer " + ask(node, f"token create --for {role} --purpose test -o json")["token"]}
         if role != "none":
             ask(node, f"role grant {role} user:{role} --on cluster")
     for command in node.call("GET", "/shell/help", headers=headers["view"]).json["value"]["commands"]:

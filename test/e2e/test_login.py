@@ -30,7 +30,7 @@ def id_of(token):
 
 def test_a_token_is_made_listed_used_and_revoked_and_never_stored(node):
     token = node.tutti("token", "create", "--for", "bob", "--group", "data", "--purpose", "nightly export",
-                       "--valid", "2h", "-o", "text").stdout.strip()
+                       "--valid", "2h").stdout.strip()
     assert node.whoami(bearer(token)).json.items() >= {"user": "bob", "method": "token", "admin": False}.items()
     [listed] = json.loads(node.tutti("token", "list", token=token).stdout)["tokens"]
     assert (listed["groups"], listed["expires_at"] - listed["created_at"]) == (["data"], 7_200_000)

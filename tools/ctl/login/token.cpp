@@ -38,11 +38,13 @@ exit_code create_login_token(const invocation& call, const server_link& link) {
   const auto made = link.send("POST", login_tokens_path, compact(body), "application/json");
   if (!made)
     return report(call, made.error());
-  if (!call.json)
+  // Bare in a pipe too, so that it can go into a variable or a file for 'tutti login'.
+  const auto bare = !call.json || !call.form_named;
+  if (bare)
     call.err() << one_line("Token " + text_of(*made, "id") + " of " + text_of(*made, "user"))
                << ", good until " << time_text(number_of(*made, "expires_at"))
                << " UTC. It is shown only now.\n";
-  print(call, *made, one_line(text_of(*made, "token")) + "\n");
+  call.out() << (bare ? one_line(text_of(*made, "token")) + "\n" : pretty(*made));
   return exit_code::ok;
 }
 
