@@ -14,7 +14,7 @@ function makeToken(node: Node, user: string, ...more: string[]) {
     'json',
   ];
   const answer = execFileSync(`${BIN}/tutti`, [...words, '--for', user, ...more]);
-  return String(answer).trim();
+  return (JSON.parse(String(answer)) as { token: string }).token;
 }
 
 test('behind a login a user works in one namespace, and an admin sees the workers', async ({
