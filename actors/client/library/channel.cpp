@@ -18,7 +18,7 @@ constexpr milliseconds stay_min{3000};
 
 } // namespace
 
-channel::channel(options with, credentials own, std::function<void(task)> to_actor)
+channel::channel(options with, service_credentials own, std::function<void(task)> to_actor)
   : options_(std::move(with)),
     own_(std::move(own)),
     to_actor_(std::move(to_actor)),

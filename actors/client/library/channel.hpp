@@ -21,7 +21,7 @@ public:
   using on_result = std::function<void(const call_result&)>;
 
   /// `to_actor` makes the actor run a task; it is called from any thread.
-  channel(options with, credentials own, std::function<void(task)> to_actor);
+  channel(options with, service_credentials own, std::function<void(task)> to_actor);
 
   void open();
 
@@ -67,7 +67,7 @@ private:
   void renew_if_due();
 
   options options_;
-  credentials own_;
+  service_credentials own_;
   std::function<void(task)> to_actor_;
   std::map<std::uint64_t, open_call> calls_;
   std::uint64_t last_call_ = 0;

@@ -27,7 +27,7 @@ constexpr std::size_t feeds_max = 256;
 /// Translates between messages and the channel with its feeds.
 class client_actor : public inner_handle::base {
 public:
-  client_actor(caf::actor_config& config, options with, credentials own)
+  client_actor(caf::actor_config& config, options with, service_credentials own)
     : inner_handle::base(config),
       channel_(std::move(with), std::move(own), [self = address()](task what) {
         if (const auto alive = caf::actor_cast<inner_handle>(self))

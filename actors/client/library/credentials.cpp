@@ -41,12 +41,12 @@ std::string cut_block(std::string& text, const std::string& label) {
 }
 
 /// Empty if the file is absent or empty.
-caf::expected<credentials> load_credentials(const std::string& file) {
+caf::expected<service_credentials> load_credentials(const std::string& file) {
   constexpr std::streamsize bytes_max = 65'536;
   std::ifstream in{file, std::ios::binary};
   std::string text(bytes_max, '\0');
   text.resize(static_cast<std::size_t>(in.read(text.data(), bytes_max).gcount()));
-  credentials out;
+  service_credentials out;
   std::error_code ignored;
   if (!std::filesystem::exists(file, ignored) || (in.eof() && trimmed(text).empty()))
     return out;
@@ -63,7 +63,7 @@ caf::expected<credentials> load_credentials(const std::string& file) {
   return out;
 }
 
-status write_credentials(const std::string& file, const credentials& x) {
+status write_credentials(const std::string& file, const service_credentials& x) {
   return actors::write_durable_file(
     file, std::string{renewal_label} + std::to_string(x.renew_after_s) + "\n" + x.identity.own.key
             + x.request + x.identity.own.certificate + x.identity.authority);
@@ -88,8 +88,8 @@ caf::expected<link::node_identity> redeem(const options& with, const link::join_
 }
 
 /// A certificate in the file stays until the new one has come.
-caf::expected<credentials> enrol(const options& with, const link::join_token& token,
-                                 credentials kept) {
+caf::expected<service_credentials> enrol(const options& with, const link::join_token& token,
+                                         service_credentials kept) {
   const auto key = kept.request.empty() ? link::make_key_request()
                                         : link::key_request{kept.identity.own.key, kept.request};
   if (!key)
@@ -103,14 +103,14 @@ caf::expected<credentials> enrol(const options& with, const link::join_token& to
   const auto got = redeem(with, token, *key);
   if (!got)
     return got.error();
-  credentials fresh{*got};
+  service_credentials fresh{*got};
   fresh.take_certificate(got->own);
   if (const auto ok = write_credentials(with.credential_file, fresh); !ok)
     return make_error(errc::internal, ok.error().message);
   return fresh;
 }
 
-bool came_by(const credentials& kept, const link::join_token& token) {
+bool came_by(const service_credentials& kept, const link::join_token& token) {
   const auto who = link::subject_of(kept.identity.own.certificate);
   const auto digest = link::digest_of(token.secret);
   return who && digest && digest->substr(0, link::service_id_size) == who->service;
@@ -122,18 +122,18 @@ std::int64_t unix_seconds() {
   return std::chrono::system_clock::to_time_t(std::chrono::system_clock::now());
 }
 
-void credentials::take_certificate(link::credential fresh) {
+void service_credentials::take_certificate(link::credential fresh) {
   identity.own = std::move(fresh);
   const auto end = link::end_of(identity.own.certificate);
   renew_after_s = end ? (unix_seconds() + *end) / 2 : 0;
 }
 
-bool credentials::expired() const {
+bool service_credentials::expired() const {
   const auto end = link::end_of(identity.own.certificate);
   return !end || *end < unix_seconds();
 }
 
-caf::expected<credentials> obtain_credentials(const options& with) {
+caf::expected<service_credentials> obtain_credentials(const options& with) {
   const auto text = trimmed(with.token);
   const auto token = link::parse_token(text);
   if (!text.empty() && !token)
@@ -149,7 +149,7 @@ caf::expected<credentials> obtain_credentials(const options& with) {
                                             "token from 'tutti client token --for NAME'");
 }
 
-status save_credentials(const std::string& file, const credentials& x) {
+status save_credentials(const std::string& file, const service_credentials& x) {
   const auto lock = lock_beside(file);
   return write_credentials(file, x);
 }

@@ -8,7 +8,7 @@ namespace tutti::client {
 
 /// What the credential file holds. On disk: the line `Renew after: SECONDS`, then key, request,
 /// certificate and authority as PEM.
-struct credentials {
+struct service_credentials {
   link::node_identity identity{};
   /// Kept until the certificate comes: asking again with the same one does not use up the token.
   std::string request{};
@@ -23,8 +23,8 @@ struct credentials {
 std::int64_t unix_seconds();
 
 /// From the file, or else by the token, which blocks.
-caf::expected<credentials> obtain_credentials(const options& with);
+caf::expected<service_credentials> obtain_credentials(const options& with);
 
-status save_credentials(const std::string& file, const credentials& x);
+status save_credentials(const std::string& file, const service_credentials& x);
 
 } // namespace tutti::client
