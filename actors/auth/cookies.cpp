@@ -1,6 +1,6 @@
 #include "actors/auth/cookies.hpp"
 
-#include "actors/auth/names.hpp"
+#include "runtime/base/list_text.hpp"
 
 namespace tutti::auth {
 

@@ -5,6 +5,7 @@
 #include "actors/auth/names.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/http/request_cost.hpp"
+#include "runtime/base/list_text.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/text.hpp"
 

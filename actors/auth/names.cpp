@@ -7,17 +7,6 @@
 
 namespace tutti::auth {
 
-std::vector<std::string> split_list(std::string_view text, char separator) {
-  std::vector<std::string> out;
-  for (std::size_t at = 0; at < text.size();) {
-    const auto end = std::min(text.find(separator, at), text.size());
-    if (const auto piece = trimmed(text.substr(at, end - at)); !piece.empty())
-      out.emplace_back(piece);
-    at = end + 1;
-  }
-  return out;
-}
-
 status check_name(std::string_view what, std::string_view name) {
   const auto is_control = [](unsigned char c) { return c < 0x20 || c == 0x7f; };
   if (name.empty() || name.size() > 255 || name != trimmed(name)

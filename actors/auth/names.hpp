@@ -4,15 +4,11 @@
 
 #include <string>
 #include <string_view>
-#include <vector>
 
 namespace tutti::auth {
 
 /// How the tokens of `tutti token` and of sessions begin.
 inline constexpr std::string_view token_prefix = "tutti_";
-
-/// The pieces between separators, without blanks around them and without empty ones.
-std::vector<std::string> split_list(std::string_view text, char separator = ',');
 
 /// Refuses what is empty, very long, has control characters, or blanks at an end.
 status check_name(std::string_view what, std::string_view name);

@@ -4,6 +4,7 @@
 #include "actors/auth/names.hpp"
 #include "actors/client/http_client.hpp"
 #include "runtime/base/base64.hpp"
+#include "runtime/base/list_text.hpp"
 
 #include <boost/json/value.hpp>
 

@@ -1,7 +1,7 @@
 #include "actors/auth/proxy_list.hpp"
 
-#include "actors/auth/names.hpp"
 #include "config/options/values.hpp"
+#include "runtime/base/list_text.hpp"
 
 #include <arpa/inet.h>
 

@@ -1,7 +1,7 @@
 #include "tools/ctl/login/contexts.hpp"
 
-#include "actors/auth/names.hpp"
 #include "actors/cluster/durable_file.hpp"
+#include "runtime/base/list_text.hpp"
 #include "runtime/base/text.hpp"
 #include "tools/ctl/verb.hpp"
 
@@ -62,7 +62,7 @@ void apply_login_variables(const config::environment& variables, client::credent
   // The same variable gives `tuttid` its token to join a cluster, which has exactly one dot.
   std::string token;
   take("TUTTI_TOKEN", token);
-  if (!token.empty() && auth::split_list(token, '.').size() != 2)
+  if (!token.empty() && split_list(token, '.').size() != 2)
     login.token = token;
 }
 

@@ -1,6 +1,7 @@
 #include "actors/auth/names.hpp"
 #include "actors/node/shell/admin_socket.hpp"
 #include "config/options/values.hpp"
+#include "runtime/base/list_text.hpp"
 #include "tools/ctl/login/verbs.hpp"
 
 namespace tutti::ctl {
@@ -84,7 +85,7 @@ exit_code list_login_tokens(const invocation& call, const server_link& link) {
 exit_code revoke_login_token(const invocation& call, const server_link& link) {
   auto id = call.given.words[1];
   // Of a whole token only the id goes into the path, which is logged.
-  if (const auto parts = auth::split_list(id, '_');
+  if (const auto parts = split_list(id, '_');
       id.starts_with(auth::token_prefix) && parts.size() > 1)
     id = parts[1];
   const auto gone = link.send("DELETE", login_tokens_path + ("/" + client::percent_encode(id)));
