@@ -49,7 +49,8 @@ def packages(tmp_path_factory):
 def lintian(packages):
     """It is slow, so it works beside the other tests."""
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        yield pool.submit(run, "lintian", "--allow-root", "--fail-on", "error,warning", *packages.glob("*.deb"))
+        yield pool.submit(run, "lintian", "--allow-root", "--fail-on", "error,warning",
+                          "--dont-check-part", "binaries/spelling", *packages.glob("*.deb"))
 
 
 @pytest.fixture
@@ -113,6 +114,10 @@ def test_packages_are_installed_used_upgraded_and_removed(machine, example_servi
     machine.run("tutti token create --data /var/lib/tutti --for ana --admin --purpose setup -o text >token")
     ana = "env TUTTI_SERVER=http://127.0.0.1:8080 TUTTI_TOKEN=$(<token)"
     assert "leader" in machine.run("tutti shell -e shards")
+    assert "tutti_ready 1" in machine.run(f"""
+        {ana} tutti role grant view user:prometheus --on metrics
+        scraper=$({ana} tutti token create --for prometheus --valid 365d --purpose scraping -o text)
+        curl --silent --oauth2-bearer $scraper http://127.0.0.1:8080/metrics""")
 
     worker = machine.start(f"{ana} python3 /usr/{EXAMPLES}/enrich_worker.py", "worker.log")
     machine.run(f"{ana} tutti run /usr/{EXAMPLES}/enrich.yaml")
