@@ -315,7 +315,7 @@ struct step_state {
       field(46, "http", &self::http), field(47, "pod", &self::pod),
       field(50, "artifacts", &self::artifacts), field(60, "process", &self::process),
       field(61, "counted", &self::counted), field(70, "hook_params", &self::hook_params),
-      field(61, "worker", &self::worker));
+      field(62, "worker", &self::worker));
   }
 };
 
