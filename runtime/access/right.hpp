@@ -9,7 +9,13 @@
 namespace tutti::access {
 
 /// Each role includes those before it. Stored: never renumber.
-enum class role : std::uint8_t { none = 0, view = 1, run = 2, edit = 3, admin = 4 };
+enum class role : std::uint8_t {
+  none = 0,
+  view = 1,
+  run = 2,
+  edit = 3,
+  admin = 4
+};
 
 /// What a role is held on. Stored: append only.
 enum class resource : std::uint8_t {
