@@ -300,6 +300,8 @@ def example_of(name, operation, exchange):
     answer = shortened(exchange.answer)
     if name.startswith("get_openapi") or name == "get_yaml_schema":
         answer = {key: x for key, x in answer.items() if isinstance(x, str)}
+    elif name == "get_metrics":
+        answer = "".join(answer.splitlines(keepends=True)[:6])
     elif name in ("create_join_token", "create_token"):
         answer["token"] = "TOKEN"
     if name == "make_client_token":
