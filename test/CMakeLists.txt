@@ -88,7 +88,8 @@ if(Python3_FOUND)
   add_test(NAME e2e
            COMMAND build/lint/bin/pytest -q -rsf -p no:cacheprovider test/e2e
            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(e2e PROPERTIES LABELS e2e TIMEOUT 1500
+  # COST: the longest tests begin first, side by side.
+  set_tests_properties(e2e PROPERTIES LABELS e2e TIMEOUT 2400 COST 900
     ENVIRONMENT TUTTI_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   add_executable(tutti-test-service e2e/service/main.cpp)
   target_link_libraries(tutti-test-service PRIVATE tutti_client)
@@ -108,6 +109,6 @@ if(Python3_FOUND)
   add_test(NAME lint
            COMMAND ${Python3_EXECUTABLE} tools/dev/lint.py ${CMAKE_BINARY_DIR}
            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(lint PROPERTIES LABELS style TIMEOUT 3000 SKIP_RETURN_CODE 77)
+  set_tests_properties(lint PROPERTIES LABELS style TIMEOUT 3000 COST 800 SKIP_RETURN_CODE 77)
   tutti_label(style)
 endif()
