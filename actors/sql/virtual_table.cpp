@@ -11,7 +11,9 @@ namespace tutti::sql {
 namespace {
 
 struct connected_table : sqlite3_vtab {
-  bound_table bound{};
+  explicit connected_table(const bound_table& to) : sqlite3_vtab{}, bound(to) {}
+
+  bound_table bound;
 };
 
 struct table_cursor : sqlite3_vtab_cursor {
@@ -56,7 +58,7 @@ int connect_table(sqlite3* db, void* data, int, const char* const*, sqlite3_vtab
     const auto& bound = *static_cast<bound_table*>(data);
     const auto code = sqlite3_declare_vtab(db, declaration_of(*bound.source).c_str());
     if (code == SQLITE_OK)
-      *out = new connected_table{{}, bound};
+      *out = new connected_table{bound};
     return code;
   });
 }

@@ -150,11 +150,12 @@ std::vector<sql::table> live_tables(context& ctx) {
   std::vector<sql::table> all;
   const auto add = [&](std::string_view name, const row_source& source,
                        std::vector<sql::column> columns) {
-    const sql::page_reader read = [&ctx, source](row_list& out) {
+    sql::page_reader read = [&ctx, source](row_list& out) {
       const auto ok = source(ctx, out);
       return ok ? result<bool>{false} : ok.error();
     };
-    all.push_back({name, std::move(columns), [read](const sql::row&) { return read; }});
+    all.push_back(
+      {name, std::move(columns), [read = std::move(read)](const sql::row&) { return read; }});
   };
   // clang-format off
   add("actors", from_keepers({.entities = true}, add_actors),

@@ -11,6 +11,7 @@ struct job_id {
   std::string name;       ///< the same for all attempts of a step in a run
   std::int64_t fence = 0; ///< grows whenever the job is handed out again
 
+  // NOLINTNEXTLINE(modernize-use-nullptr): the 0 is in the comparison that the compiler writes
   auto operator<=>(const job_id&) const = default;
 };
 
