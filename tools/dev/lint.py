@@ -13,11 +13,14 @@ import re
 import subprocess
 import sys
 from collections import defaultdict
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 FIRST_RELEASE = "0456fe1"
 BUILD = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else "build/debug")
 TOOLS = pathlib.Path("build/lint/bin")
+# clang-tidy walks a syntax tree of gigabytes; huge pages save most of its page faults.
+HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}
 
 
 def git(*words: str) -> str | None:
@@ -63,7 +66,7 @@ def tidy(folder: str, files: list[str], flags: list[str]) -> str:
     done = subprocess.run(
         ["clang-tidy-14", "--quiet", f"--line-filter={only}", "--config-file=.clang-tidy", str(unit), "--",
          "-std=c++20", "-I.", "-Iactors/client/include", "-Wno-everything", *flags],
-        capture_output=True, text=True, check=False)
+        env=os.environ | HUGE_PAGES, capture_output=True, text=True, check=False)
     if done.returncode != 0 or "warning:" in done.stdout:
         return done.stdout or f"clang-tidy failed on {unit}: {done.stderr}"
     passed.write_text(state)
@@ -76,22 +79,35 @@ def check_format(files: list[str]) -> list[str]:
     return [done.stderr]
 
 
-def lint_cpp(files: list[str]) -> list[str]:
-    folders: dict[str, list[str]] = defaultdict(list)
+def grouped(files: list[str], key: Callable[[str], str]) -> dict[str, list[str]]:
+    """The largest group comes first, so that no core waits for it at the end."""
+    groups: dict[str, list[str]] = defaultdict(list)
     for name in files:
-        top = name.split("/")[0]
-        apart = top == "test" or name.endswith("/main.cpp")
-        folders[os.path.dirname(name) if apart else top].append(name)
+        groups[key(name)].append(name)
+    return dict(sorted(groups.items(), key=lambda x: -len(x[1])))
+
+
+def unit_of(name: str) -> str:
+    """The folder whose files are read together with this one. Their names must not clash, even the private ones."""
+    folders = name.split("/")[:-1]
+    if name.endswith("/main.cpp"):
+        return "/".join(folders)
+    return "/".join(folders[:2 if name.startswith("test/") else 1])
+
+
+def lint_cpp(files: list[str]) -> list[str]:
+    folders = grouped(files, unit_of)
     flags = defines() if folders else []
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         return list(pool.map(lambda x: tidy(x[0], x[1], flags), folders.items()))
 
 
 def lint_python(files: list[str]) -> list[str]:
-    sources = [x for x in files if not x.startswith("test/")]
+    folders = grouped([x for x in files if not x.startswith("test/")], os.path.dirname)
     calls = [["ruff", "check", "--quiet", "--no-cache", *files]] if files else []
     calls += [["mypy", "--strict", "--no-error-summary", "--ignore-missing-imports", "--follow-imports=silent",
-               "--scripts-are-modules", "--untyped-calls-exclude=nodes", "--cache-dir=/dev/null", x] for x in sources]
+               "--scripts-are-modules", "--untyped-calls-exclude=nodes", "--cache-dir=/dev/null", *x]
+              for x in folders.values()]
     done = [subprocess.run([str(TOOLS / x[0]), *x[1:]], capture_output=True, text=True, check=False) for x in calls]
     return [x.stdout + x.stderr for x in done if x.returncode != 0]
 
