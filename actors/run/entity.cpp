@@ -50,9 +50,7 @@ struct mind {
   /// A decision during which a read failed is void: its rule may have taken the row for absent, or
   /// blamed the user's expression.
   result<outcome> ask(const wire::deliver& x, const params::expression_evaluator* language) {
-    const auto now = deps.now();
-    auto todo = load_and_decide(x, now, language);
-    decide_ms += deps.now() - now;
+    auto todo = load_and_decide(x, language);
     auto failed = own.take_failure();
     read_failed = failed.has_value();
     if (failed)
@@ -70,9 +68,10 @@ struct mind {
 
 private:
   /// Exceptions end here: a rule that throws is a bug that must not take the node down.
-  result<outcome> load_and_decide(const wire::deliver& x, engine::time_ms now,
+  result<outcome> load_and_decide(const wire::deliver& x,
                                   const params::expression_evaluator* language) {
     try {
+      const auto now = deps.now();
       if (!memory) {
         auto loaded = Kind::load(id, *x.what, own);
         if (!loaded)
@@ -82,7 +81,9 @@ private:
       surroundings around{now, deps.make_uuid, deps.options.get(), &own, x.client, language};
       if (deps.protocol)
         around.protocol = &deps.protocol;
-      return Kind::ask(*memory, *x.what, around);
+      result<outcome> todo = Kind::ask(*memory, *x.what, around);
+      decide_ms += deps.now() - now;
+      return todo;
     } catch (const std::bad_alloc&) {
       return error{ec::overloaded, "this node is out of memory"};
     } catch (const std::exception& what) {
