@@ -22,7 +22,7 @@ void check_names(std::uint8_t count, Parse parse) {
 } // namespace
 
 TEST_CASE("each name of an enum reads back as its value") {
-  check_names<step_type>(12, parse_step_type);
+  check_names<step_type>(13, parse_step_type);
   check_names<step_kind>(5, parse_step_kind);
   check_names<failure_mode>(3, parse_failure_mode);
   check_names<criticality>(4, parse_criticality);
