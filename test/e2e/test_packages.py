@@ -129,7 +129,9 @@ def test_packages_are_installed_used_upgraded_and_removed(machine, example_servi
         {ana} tutti role grant run user:billing --on step-type:enrich
         TUTTI_CLIENT_TOKEN=$({ana} tutti client token --for billing) ./service credential 127.0.0.1:7071""")
 
-    machine.run("dpkg --install packages/tutti-server_*.deb")
+    # As if the user had been made by hand, without a group of its own.
+    machine.run("usermod --gid nogroup tutti; groupdel tutti; /var/lib/dpkg/info/tutti-server.postinst configure")
+    machine.run("getent group tutti; dpkg --install packages/tutti-server_*.deb")
     machine.run(f"kill {node}; dpkg --remove {PACKAGES}")
     assert machine.run("cat /etc/tutti/tutti.toml").endswith(options)
     assert "kept in /var/lib/tutti" in machine.run(f"dpkg --purge {PACKAGES}")
