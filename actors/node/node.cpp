@@ -1,5 +1,6 @@
 #include "actors/node/node.hpp"
 
+#include "actors/access/checks.hpp"
 #include "actors/access/grants.hpp"
 #include "actors/broker/job_broker.hpp"
 #include "actors/isolation/node_isolation.hpp"
@@ -309,6 +310,9 @@ std::shared_ptr<const engine::engine_options> node::engine_options() const {
   limits->role_on_workflow = [records = records_](const auto& user, const auto& id,
                                                   const auto& facts) {
     return http::role_of_user(*records, user, id, facts);
+  };
+  limits->require_of_user = [records = records_](const auto& user, const auto& right) {
+    return http::require_of_user(*records, user, right);
   };
   limits->retention = {.max_age_ms = options_.run_retention_ms == 0 ? model::forever_ms
                                                                     : options_.run_retention_ms,

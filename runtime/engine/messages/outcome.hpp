@@ -416,11 +416,13 @@ struct engine_options : workflow_limits {
   std::shared_ptr<const params::operator_defaults> default_params{};
   /// Null unless this node isolates all steps, or has rules for their users.
   std::shared_ptr<const run_as_policy> run_as{};
-  /// Both are null, or neither is. The second fails while the grants cannot be read.
+  /// All three are null, or none is. The last two fail while the grants cannot be read.
   std::function<bool()> login_required{};
   std::function<result<access::role>(const std::string& user, const std::string& workflow_id,
                                      const access::workflow_facts&)>
     role_on_workflow{};
+  /// `ec::forbidden` unless grants give the user a right that is not on a workflow.
+  std::function<status(const std::string& user, const access::right&)> require_of_user{};
 
   bool checks_rights() const { return login_required && login_required(); }
 };

@@ -276,6 +276,13 @@ model::signal_output dynamic_output(const model::param& x) {
   return out;
 }
 
+status require_signal_right(const engine_options& options, const std::string& owner,
+                            const std::string& name) {
+  if (!options.checks_rights())
+    return unit{};
+  return options.require_of_user(owner, {access::role::run, access::resource::signal, name});
+}
+
 } // namespace
 
 result<model::signal_output>
@@ -331,9 +338,17 @@ result<std::vector<model::signal_output>> step_processor::all_outputs() {
     for (auto& x : *all)
       if (auto ok = add(evaluate_output(x)); !ok)
         return ok.error();
-  for (auto& x : dynamic_outputs_)
+  for (auto& x : dynamic_outputs_) {
     if (auto ok = add(dynamic_output(x)); !ok)
       return ok.error();
+    // No push has seen this name, so the owner needs the right.
+    auto allowed = require_signal_right(*ctx_.options, mem_.run->properties().owner,
+                                        out.back().name);
+    if (!allowed && allowed.error().code != ec::forbidden)
+      broken_ = allowed.error();
+    if (!allowed)
+      return bad_request(allowed.error().message);
+  }
   return out;
 }
 
