@@ -26,6 +26,9 @@ result<std::string> read_secret_file(const std::string& path) {
   content.resize(static_cast<std::size_t>(in.gcount()));
   if (constexpr std::string_view bom = "\xEF\xBB\xBF"; content.starts_with(bom))
     content.erase(0, bom.size());
+  // UTF-16, as PowerShell writes it. These secrets are ASCII.
+  if (content.starts_with("\xFF\xFE") || content.starts_with("\xFE\xFF"))
+    std::erase(content.erase(0, 2), '\0');
   if (trimmed(content).empty())
     return bad_request(path + " is empty");
   return std::string{trimmed(content)};

@@ -184,6 +184,10 @@ error http_client::impl::why(const error_code& failure, std::string_view doing) 
     return {ec::unavailable, "cannot reach " + place()
                                + ": nothing listens there; start the server, or give the address "
                                  "of one that runs"};
+  if (failure.category() == asio::error::get_ssl_category() && !login_.cert_file.empty()
+      && ERR_GET_REASON(static_cast<unsigned long>(failure.value())) > SSL_AD_REASON_OFFSET)
+    return {ec::unauthorized, place() + " refuses the client certificate " + login_.cert_file + ": "
+                                + failure.message()};
   if (failure == beast::http::error::body_limit)
     return {ec::too_large,
             place() + ": the answer is longer than " + std::to_string(answer_max) + " bytes"};

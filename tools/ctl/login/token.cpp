@@ -1,7 +1,9 @@
 #include "actors/auth/names.hpp"
 #include "actors/node/shell/admin_socket.hpp"
 #include "config/options/values.hpp"
+#include "runtime/base/api_limits.hpp"
 #include "runtime/base/list_text.hpp"
+#include "runtime/base/text.hpp"
 #include "tools/ctl/login/verbs.hpp"
 
 namespace tutti::ctl {
@@ -16,6 +18,11 @@ constexpr std::string_view login_token_help
     "  of the cluster those of all. With --data, root or the user of the server needs no login:\n"
     "  that is the way to the first token.\n";
 
+/// Who has just granted a role to `user:bob` writes the same here.
+std::string without_kind(const std::string& name, std::string_view kind) {
+  return lower(name).starts_with(kind) ? name.substr(kind.size()) : name;
+}
+
 exit_code create_login_token(const invocation& call, const server_link& link) {
   const auto& given = call.given;
   if (!given.has("purpose"))
@@ -26,11 +33,15 @@ exit_code create_login_token(const invocation& call, const server_link& link) {
                            {"admin", given.has("admin")},
                            {"speaks_for_others", given.has("speaks-for-others")}};
   if (given.has("for"))
-    body["user"] = given.text("for");
-  if (const auto groups = given.all("group"); !groups.empty())
-    body["groups"] = boost::json::array(groups.begin(), groups.end());
+    body["user"] = without_kind(given.text("for"), "user:");
+  boost::json::array groups;
+  for (const auto& group : given.all("group"))
+    groups.emplace_back(without_kind(group, "group:"));
+  if (!groups.empty())
+    body["groups"] = std::move(groups);
   if (given.has("valid")) {
-    const auto valid_ms = config::read_duration(given.text("valid"), {1000, 3650LL * 86'400'000});
+    const auto valid_ms = config::read_duration(given.text("valid"),
+                                                {1000, policy::token_max_s * 1000});
     if (!valid_ms)
       return report_usage(call.err(), "token",
                           "--valid " + given.text("valid") + ": " + valid_ms.error().message);
@@ -59,10 +70,10 @@ std::string login_token_kind(const json_value& token) {
 }
 
 exit_code list_login_tokens(const invocation& call, const server_link& link) {
-  const auto filter
-    = call.given.has("for") ? "?for=" + client::percent_encode(call.given.text("for")) + "&" : "?";
+  const auto user = without_kind(call.given.text("for"), "user:");
+  const auto filter = call.given.has("for") ? "?for=" + client::percent_encode(user) + "&" : "?";
   const auto target = login_tokens_path + filter + "cursor=";
-  table page{{"ID", "USER", "KIND", "ENDS (UTC)", "PURPOSE"}, {}};
+  table page{{"ID", "USER", "GROUPS", "KIND", "ENDS (UTC)", "PURPOSE"}, {}};
   boost::json::array all;
   std::string cursor;
   do {
@@ -72,8 +83,8 @@ exit_code list_login_tokens(const invocation& call, const server_link& link) {
     for (const auto& x : elements_of(*part, "tokens")) {
       all.push_back(x);
       page.rows.push_back({one_line(text_of(x, "id")), one_line(text_of(x, "user")),
-                           login_token_kind(x), time_text(number_of(x, "expires_at")),
-                           one_line(text_of(x, "purpose"))});
+                           one_line(login_groups_text(x)), login_token_kind(x),
+                           time_text(number_of(x, "expires_at")), one_line(text_of(x, "purpose"))});
     }
     cursor = text_of(*part, "next_cursor");
   } while (!cursor.empty());

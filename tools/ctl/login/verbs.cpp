@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <iostream>
 
@@ -30,8 +31,8 @@ std::string whoami_page(const invocation& call, const json_value& who) {
     page += ", through " + via;
   if (const auto end = number_of(who, "expires_at"); end != 0)
     page += ", until " + time_text(end) + " UTC";
-  if (!elements_of(who, "groups").empty())
-    page += "\n  groups: " + text_of(who, "groups");
+  if (const auto groups = login_groups_text(who); !groups.empty())
+    page += "\n  groups: " + groups;
   return printable(page) + "\n";
 }
 
@@ -43,24 +44,44 @@ exit_code whoami_verb(const invocation& call) {
   return exit_code::ok;
 }
 
+bool crosses_network_in_clear(const std::string& server) {
+  constexpr std::array<std::string_view, 3> own{"http://127.", "http://localhost:", "http://[::1]"};
+  return server.starts_with("http://")
+         && std::ranges::none_of(own, [&](std::string_view x) { return server.starts_with(x); });
+}
+
+result<std::string> ask_for_token(const invocation& call) {
+  auto token = ask_for_secret(call, "Token: ");
+  if (token.empty())
+    return bad_request(
+      "no token was given; an admin of the cluster makes one with 'tutti token create'");
+  return token;
+}
+
 /// Empty where none is needed.
 result<std::string> token_to_log_in(const invocation& call) {
-  if (const auto file = call.given.text("token-file"); !file.empty())
-    return file == "-" ? ask_for_secret(call, "Token: ") : auth::read_secret_file(file);
-  if (call.given.has("cert") || call.server.starts_with("unix:"))
+  if (call.server.starts_with("unix:"))
     return std::string{};
-  if (!call.login.token.empty())
-    return call.login.token;
-  const server_link link{call.server, {}, {}, call.login};
+  // Without the token, which must not go to a mistyped address, or in the clear to a port with TLS.
+  auto login = call.login;
+  login.token.clear();
+  const server_link link{call.server, {}, {}, login};
   const auto offer = link.get("/auth/methods");
   if (!offer)
     return offer.error();
-  if (member(*offer, "login_required") == false || !call.login.cert_file.empty())
+  const auto required = member(*offer, "login_required") == true;
+  if (required && crosses_network_in_clear(call.server))
+    call.err() << "tutti: warning: without https:// your token crosses the network in the clear\n";
+  if (const auto file = call.given.text("token-file"); !file.empty())
+    return file == "-" ? ask_for_token(call) : auth::read_secret_file(file);
+  if (!call.given.has("cert") && !call.login.token.empty())
+    return call.login.token;
+  if (!required || !login.cert_file.empty())
     return std::string{};
   const auto& methods = elements_of(*offer, "methods");
   if (std::count(methods.begin(), methods.end(), json_value("oidc")) != 0)
     return log_in_by_browser(call, link);
-  return ask_for_secret(call, "Token: ");
+  return ask_for_token(call);
 }
 
 exit_code login_verb(const invocation& given_call) {
@@ -157,6 +178,14 @@ exit_code context_verb(const invocation& call) {
 }
 
 } // namespace
+
+std::string login_groups_text(const json_value& who) {
+  std::string out;
+  for (const auto& group : elements_of(who, "groups"))
+    if (group.is_string())
+      out.append(out.empty() ? "" : ", ").append(group.get_string().c_str());
+  return out;
+}
 
 std::string ask_for_secret(const invocation& call, std::string_view prompt) {
   termios shown{};
