@@ -19,7 +19,8 @@ namespace tutti::http {
 struct request;
 
 /// `ec::forbidden` names the right and who can give it. The audit log learns of the right.
-status require(const request& asked, const access::right& wanted);
+/// `purpose` follows "needed to".
+status require(const request& asked, const access::right& wanted, std::string purpose = {});
 
 /// For filters. False also if the answer cannot be read.
 bool may(const request& asked, const access::right& wanted);
@@ -33,6 +34,9 @@ std::function<bool()> still_allowed(const request& asked);
 
 /// The owner of a workflow while they are not there, with the groups that they last came with.
 result<access::identity> absent_user(actors::record_store& records, const std::string& user);
+
+/// Brings what `absent_user` knows up to date with a login, without waiting for the write.
+void note_groups(actors::record_store& records, access::identity who);
 
 /// Whether grants give such a user a right, such as `run` on a secret. Call it only where a login
 /// is needed. @pre the right is not on a workflow

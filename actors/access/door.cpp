@@ -29,8 +29,11 @@ status admit_caller(const deps_ptr& deps, request& asked) {
   return unit{};
 }
 
-error login_missing(const route* way) {
-  std::string text = "this request needs a login";
+error login_missing(const request& asked, const route* way) {
+  const auto& failure = asked.login_failure;
+  if (failure && failure->code != ec::unauthorized)
+    return *failure;
+  auto text = (failure ? failure->message + "; " : "") + "this request needs a login";
   if (way && way->needs.how != need::check::login)
     text += " and the right [" + need_text(way->needs) + "]";
   return {ec::unauthorized, text
@@ -49,7 +52,7 @@ status check_need(const request& asked, const route* way) {
   if (way && way->needs.how == need::check::nothing)
     return unit{};
   if (!asked.rights)
-    return login_missing(way);
+    return login_missing(asked, way);
   if (!way)
     return unit{};
   const auto& wanted = way->needs;
@@ -69,22 +72,10 @@ status check_need(const request& asked, const route* way) {
   return require(asked, {wanted.level, wanted.on, *name});
 }
 
-/// An issuer or proxy knows a user's groups as they are today; a token knows those of its making.
-void note_groups(const api_deps& deps, access::identity who) {
-  // Only a push to a workflow of their own hands an admin's rights to steps.
-  who.admin = false;
-  const auto current = who.method == access::login_method::oidc
-                       || who.method == access::login_method::proxy;
-  if (auto changes = remember_user(*deps.records, who, current); !changes.empty())
-    deps.records->write(std::move(changes), [](const result<std::int64_t>&) {
-      // If it failed, the user's next change tries again.
-    });
-}
-
-void end_audit(const access_deps::audit_end& end, const response& answer,
-               const std::shared_ptr<permissions>& rights) {
-  if (end)
-    end(answer, rights ? rights->required() : std::vector<std::string>{});
+void end_audit(const access_deps::audit_end& end, response answer,
+               const std::shared_ptr<permissions>& rights, const responder& to) {
+  const auto noted = rights ? rights->noted(answer.status == 403) : "";
+  end(std::move(answer), noted, to);
 }
 
 responder audited_answer(const api_deps& deps, const request& asked, const route* way,
@@ -92,16 +83,19 @@ responder audited_answer(const api_deps& deps, const request& asked, const route
   auto end = deps.rights.audit(asked, way);
   if (!end)
     return to;
-  return to.adding(
-    [end = std::move(end), rights = asked.rights](response& x) { end_audit(end, x, rights); });
+  return to.by_way_of([end = std::move(end), rights = asked.rights, to](response x) {
+    end_audit(end, std::move(x), rights, to);
+  });
 }
 
 /// For a request that is no change, but that its handler may refuse.
 responder audited_refusal(const deps_ptr& deps, const request& asked, const route* way,
                           const responder& to) {
-  return to.adding([deps, asked, way](response& x) {
+  return to.by_way_of([deps, asked, way, to](response x) {
     if (x.status == 403)
-      end_audit(deps->rights.audit(asked, way), x, asked.rights);
+      end_audit(deps->rights.audit(asked, way), std::move(x), asked.rights, to);
+    else
+      to(std::move(x));
   });
 }
 
@@ -132,7 +126,7 @@ void serve_checked(const route_table& routes, const deps_ptr& deps, request aske
   if (no_way)
     return answer(std::move(*no_way));
   if (asked.rights && is_change(way))
-    note_groups(*deps, asked.caller);
+    note_groups(*deps->records, asked.caller);
   way->serve(std::move(asked), std::move(answer));
 }
 

@@ -159,6 +159,24 @@ engine::views::json_result list_grants(const api_deps& deps, const request& aske
     boost::json::object{{"page_info", std::move(info)}, {"elements", std::move(elements)}});
 }
 
+/// Whether a user, any member of a `group:NAME`, or `everyone` has a right.
+status require_of_subject(const deps_ptr& deps, const std::string& name,
+                          const access::right& wanted) {
+  constexpr std::string_view group = "group:";
+  const auto subject = model::canonical_subject(name).value_or("");
+  if (subject != "everyone" && !subject.starts_with(group)) {
+    auto user = absent_user(*deps->records, name);
+    return user ? permissions{deps, std::move(*user)}.require({wanted, {}}) : user.error();
+  }
+  access::identity member;
+  if (subject.starts_with(group))
+    member.groups.push_back(subject.substr(group.size()));
+  const auto allowed = permissions{deps, std::move(member)}.allows(wanted);
+  if (allowed && !*allowed)
+    return error{ec::forbidden, "[" + subject + "] lacks the right [" + to_string(wanted) + "]"};
+  return allowed ? status{unit{}} : allowed.error();
+}
+
 engine::views::json_result check_right(const deps_ptr& deps, const request& asked) {
   const auto given = named_values::read(asked, {"role", "scope", "user"});
   const auto wanted = given ? access::parse_right(given->text("role"), given->text("scope"))
@@ -166,16 +184,12 @@ engine::views::json_result check_right(const deps_ptr& deps, const request& aske
   const auto grants = wanted ? all_grants(*deps) : wanted.error();
   if (!grants)
     return grants.error();
-  auto rights = asked.rights;
   const auto user = given->text("user");
-  if (!user.empty() && (!rights || user != asked.user)) {
-    const auto ok = require(asked, {access::role::admin, wanted->on, wanted->name});
-    auto other = ok ? absent_user(*deps->records, user) : ok.error();
-    if (!other)
-      return other.error();
-    rights = std::make_shared<permissions>(deps, std::move(*other));
-  }
-  const auto verdict = rights ? rights->require({*wanted, {}}) : unit{};
+  const auto of_other = !user.empty() && (!asked.rights || user != asked.user);
+  if (of_other)
+    if (auto ok = require(asked, {access::role::admin, wanted->on, wanted->name}); !ok)
+      return ok.error();
+  const auto verdict = of_other ? require_of_subject(deps, user, *wanted) : require(asked, *wanted);
   if (!verdict && verdict.error().code != ec::forbidden)
     return verdict.error();
   boost::json::object out{{"allowed", verdict.has_value()},
@@ -184,7 +198,7 @@ engine::views::json_result check_right(const deps_ptr& deps, const request& aske
                           {"scope", scope_text(*wanted)}};
   if (!verdict)
     out["message"] = verdict.error().message;
-  else if (!rights)
+  else if (!asked.rights && !of_other)
     out["message"] = "this node needs no login, so everybody may do everything";
   return boost::json::value(std::move(out));
 }
@@ -211,8 +225,6 @@ void add_grant_routes(route_table& to, const deps_ptr& deps) {
 
 responder erasing_grants(const api_deps& deps, const std::string& workflow_id,
                          const responder& to) {
-  if (!deps.rights.needs_login())
-    return to;
   const auto grants = all_grants(deps);
   if (!grants)
     return to;

@@ -99,6 +99,18 @@ std::vector<engine::record_change> remember_user(actors::record_store& records,
   return {{.table = known_users_table, .key = who.user, .value = std::move(value)}};
 }
 
+void note_groups(actors::record_store& records, access::identity who) {
+  // Only a push to a workflow of their own hands an admin's rights to steps.
+  who.admin = false;
+  // An issuer or proxy knows a user's groups as they are today; a token knows those of its making.
+  const auto current = who.method == access::login_method::oidc
+                       || who.method == access::login_method::proxy;
+  if (auto changes = remember_user(records, who, current); !changes.empty())
+    records.write(std::move(changes), [](const result<std::int64_t>&) {
+      // If it failed, the user's next change tries again.
+    });
+}
+
 status require_of_user(actors::record_store& records, const std::string& user,
                        const access::right& wanted) {
   const auto who = absent_user(records, user);

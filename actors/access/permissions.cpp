@@ -55,7 +55,9 @@ status permissions::require(access::demand what) {
     return allowed.error();
   {
     const std::lock_guard guard{lock_};
-    if (std::ranges::count(required_, wanted) == 0) {
+    if (!*allowed) {
+      missing_ = to_string(wanted);
+    } else if (std::ranges::count(required_, wanted) == 0) {
       required_.resize(std::min(required_.size(), noted_max - 1));
       required_.push_back(wanted);
     }
@@ -103,12 +105,13 @@ bool permissions::still_holds() {
   return true;
 }
 
-std::vector<std::string> permissions::required() const {
+std::string permissions::noted(bool missing) const {
   const std::lock_guard guard{lock_};
-  std::vector<std::string> out;
-  out.reserve(required_.size());
+  if (missing)
+    return missing_;
+  std::string out;
   for (const auto& x : required_)
-    out.push_back(to_string(x));
+    out.append(out.empty() ? "" : ", ").append(to_string(x));
   return out;
 }
 
@@ -142,8 +145,8 @@ engine::visibility visibility_for(const std::shared_ptr<permissions>& rights) {
   };
 }
 
-status require(const request& asked, const access::right& wanted) {
-  return asked.rights ? asked.rights->require({wanted, {}}) : unit{};
+status require(const request& asked, const access::right& wanted, std::string purpose) {
+  return asked.rights ? asked.rights->require({wanted, std::move(purpose)}) : unit{};
 }
 
 bool may(const request& asked, const access::right& wanted) {

@@ -30,7 +30,8 @@ public:
   /// Whether the credential and all required rights still hold. Looks twice a second at most.
   bool still_holds();
 
-  std::vector<std::string> required() const;
+  /// For the audit log: the rights that `require` has found, or the last that it has missed.
+  std::string noted(bool missing) const;
 
   const api_deps& deps() const { return *deps_; }
 
@@ -39,6 +40,7 @@ private:
   access::identity who_;
   mutable std::mutex lock_;
   std::vector<access::right> required_;
+  std::string missing_;
   std::optional<error> failure_;
   engine::time_ms held_at_ = 0;
 };

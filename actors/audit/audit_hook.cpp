@@ -20,9 +20,9 @@ constexpr std::size_t audit_body_max = std::size_t{64} << 10U;
 
 /// Members of queries, bodies and answers that say what was changed.
 constexpr std::string_view telling_members
-  = " access_control admin dead_after_ms dry_run for groups id job_type key_id max_allowed name "
-    "node owner purpose q replicas role run_as scope speaks_for_others subject tag user uses "
-    "version word workflow ";
+  = " access_control admin all changed dead_after_ms dry_run expires_at for groups id job_type "
+    "key_id max_allowed name node owner purpose q replicas role run_as scope speaks_for_others "
+    "status subject tag user uses version word workflow ";
 
 /// Valid UTF-8 of bounded size.
 std::string audit_text(std::string_view text, std::size_t size_max) {
@@ -33,27 +33,65 @@ std::string audit_text(std::string_view text, std::size_t size_max) {
   return header_text(text.substr(0, size_max)) + "...";
 }
 
-void add_audit_detail(std::string& to, std::string_view name, std::string_view value) {
-  const auto pair = std::string{name} + "=" + audit_text(value, audit_name_max);
-  const auto is_new = name == "word"
-                      || (" " + to + " ").find(" " + pair + " ") == std::string::npos;
-  if (is_new && to.size() < 2 * audit_text_max)
+/// A text with a blank gets quotes, so that it cannot pass for further members.
+std::string audit_word(std::string_view text) {
+  auto out = audit_text(text, audit_name_max);
+  if (out.find_first_of(" \t\r\n\"") == std::string::npos)
+    return out;
+  return boost::json::serialize(boost::json::value(boost::json::string{out}));
+}
+
+/// What stands within quotes does not count.
+bool has_audit_pair(std::string_view detail, std::string_view pair) {
+  auto quoted = false;
+  for (std::size_t begin = 0, at = 0; at <= detail.size(); ++at)
+    if (at == detail.size() || (detail[at] == ' ' && !quoted)) {
+      if (detail.substr(begin, at - begin) == pair)
+        return true;
+      begin = at + 1;
+    } else if (quoted && detail[at] == '\\') {
+      ++at;
+    } else if (detail[at] == '"') {
+      quoted = !quoted;
+    }
+  return false;
+}
+
+void add_audit_detail(std::string& to, std::string_view name, const std::string& word) {
+  const auto pair = std::string{name} + "=" + word;
+  if (name == "word" || !has_audit_pair(to, pair))
     to.append(to.empty() ? "" : " ").append(pair);
 }
 
 bool is_telling(std::string_view name) {
-  return telling_members.find(" " + std::string{name} + " ") != std::string_view::npos;
+  return name.find(' ') == std::string_view::npos
+         && telling_members.find(" " + std::string{name} + " ") != std::string_view::npos;
 }
 
 void add_telling_members(std::string& to, const std::string& body) {
   const auto members = body.size() <= audit_body_max ? auth::read_object(body) : std::nullopt;
   if (!members)
     return;
-  for (const auto& x : *members)
-    if (const std::string_view name{x.key()}; is_telling(name) && !x.value().is_null())
-      add_audit_detail(to, name,
-                       x.value().is_string() ? auth::text_claim(*members, name)
-                                             : boost::json::serialize(x.value()));
+  for (const auto& x : *members) {
+    const std::string_view name{x.key()};
+    if (!is_telling(name) || x.value().is_null())
+      continue;
+    if (x.value().is_string()) {
+      add_audit_detail(to, name, audit_word(auth::text_claim(*members, name)));
+      continue;
+    }
+    const auto text = boost::json::serialize(x.value());
+    add_audit_detail(to, name, text.size() <= audit_name_max ? text : audit_word(text));
+  }
+}
+
+/// The value of the first member of this name, if it is a number or a text without escapes.
+std::string_view first_member(std::string_view body, std::string_view key) {
+  const auto at = body.find(key);
+  if (at == std::string_view::npos)
+    return {};
+  body.remove_prefix(at + key.size());
+  return body.substr(0, key.ends_with('"') ? body.find('"') : digits_at(body, 0));
 }
 
 /// Which version or run was made. Starts are too frequent to parse their answers.
@@ -63,11 +101,37 @@ void add_run_numbers(std::string& to, std::string_view body) {
        {"instance", R"("workflow_instance_id":)"},
        {"run", R"("workflow_run_id":)"}};
   for (const auto& [name, key] : numbers)
-    if (const auto at = body.find(key); at != std::string_view::npos)
-      to.append(to.empty() ? "" : " ")
-        .append(name)
-        .append("=")
-        .append(body.substr(at + key.size(), digits_at(body, at + key.size())));
+    if (const auto number = first_member(body, key); !number.empty())
+      to.append(to.empty() ? "" : " ").append(name).append("=").append(number);
+}
+
+/// Where an entry takes its `detail` from, beside the query.
+enum class audit_source : std::uint8_t {
+  members,
+  run_numbers,
+  /// Also the id, which neither the path nor a right tells.
+  named_run_numbers,
+};
+
+audit_source audit_source_of(const request& asked, const route* by) {
+  if (!by || by->needs.on != access::resource::workflow || by->needs.how == need::check::filter
+      || by->pattern.ends_with("/properties"))
+    return audit_source::members;
+  return asked.path_vars.empty() && !asked.rights ? audit_source::named_run_numbers
+                                                  : audit_source::run_numbers;
+}
+
+/// These come by the thousand, and their answers do not wait for a second commit.
+bool is_frequent_change(const route* by) {
+  return by
+         && (by->pattern.ends_with("/actions/start") || by->needs.on == access::resource::signal);
+}
+
+/// Who sends a whole token in the place of its id must not leave it in the log.
+std::string_view without_token(std::string_view path) {
+  const auto at = path.find("/tokens/tutti_");
+  return at == std::string_view::npos ? path
+                                      : path.substr(0, path.find('_', path.find('_', at) + 1));
 }
 
 engine::audit_entry audit_entry_of(const request& asked) {
@@ -81,31 +145,33 @@ engine::audit_entry audit_entry_of(const request& asked) {
     out.via = step->workflow_id + "/" + std::to_string(step->instance_id) + "/" + step->step_id;
   out.credential = audit_text(who.credential, audit_name_max);
   out.from = asked.peer.address;
+  if (const auto& client = asked.peer.forwarded_for; !client.empty())
+    out.from = audit_word(client) + " via " + out.from;
   out.method = audit_text(asked.method, 10);
-  out.path = audit_text(asked.path, audit_text_max);
+  out.path = audit_text(without_token(asked.path), audit_text_max);
+  // A query may repeat a name without end; members are few, and always have room.
   for (const auto& [name, value] : asked.query)
-    if (is_telling(name))
-      add_audit_detail(out.detail, name, value);
+    if (is_telling(name) && !value.empty() && out.detail.size() < audit_text_max)
+      add_audit_detail(out.detail, name, audit_word(value));
   return out;
 }
 
-void complete_audit_entry(engine::audit_entry& x, const response& answer,
-                          const std::vector<std::string>& rights, bool of_runs) {
+void add_outcome(engine::audit_entry& x, const response& answer, audit_source source) {
   x.status = answer.status;
-  for (const auto& right : rights)
-    x.right.append(x.right.empty() ? "" : ", ").append(right);
-  x.right = audit_text(answer.status == 403 && !rights.empty() ? rights.back() : x.right,
-                       audit_text_max);
   if (answer.status == 401) {
     // Nothing that a stranger says is a fact, and it must take little room.
     x.user.clear();
     x.detail.clear();
     x.path = audit_text(x.path, audit_name_max / 2);
-  } else if (answer.status < 300 && of_runs) {
-    add_run_numbers(x.detail, answer.body);
-  } else if (answer.status < 300) {
-    add_telling_members(x.detail, answer.body);
   }
+  if (answer.status >= 300)
+    return;
+  if (source == audit_source::members)
+    return add_telling_members(x.detail, answer.body);
+  if (source == audit_source::named_run_numbers)
+    if (const auto id = first_member(answer.body, R"("workflow_id":")"); !id.empty())
+      add_audit_detail(x.detail, "workflow", audit_word(id));
+  add_run_numbers(x.detail, answer.body);
 }
 
 bool is_daily_work(const route* by) {
@@ -123,15 +189,22 @@ decltype(access_deps::audit) audit_hook(std::shared_ptr<actors::audit_log> to,
     if (!keeps_all() && asked.caller.method == access::login_method::none && is_daily_work(by))
       return nullptr;
     auto entry = audit_entry_of(asked);
-    const auto of_runs = is_daily_work(by) && !by->pattern.ends_with("/properties");
-    if (by && !of_runs && by->needs.on != access::resource::secret)
+    const auto source = audit_source_of(asked, by);
+    const auto frequent = is_frequent_change(by);
+    if (by && source == audit_source::members && !frequent
+        && by->needs.on != access::resource::secret)
       add_telling_members(entry.detail, asked.body);
-    return [to, of_runs, entry = std::move(entry)](const response& answer,
-                                                   const std::vector<std::string>& rights) {
-      auto whole = entry;
-      complete_audit_entry(whole, answer, rights, of_runs);
-      to->add(std::move(whole));
-    };
+    return
+      [to, source, frequent, entry = std::move(entry)](response answer, const std::string& rights,
+                                                       const std::function<void(response)>& send) {
+        auto whole = entry;
+        whole.right = audit_text(rights, audit_text_max);
+        add_outcome(whole, answer, source);
+        if (!frequent && answer.status < 400)
+          return to->add(std::move(whole), [send, held = std::move(answer)] { send(held); });
+        to->add(std::move(whole));
+        send(std::move(answer));
+      };
   };
 }
 

@@ -14,6 +14,7 @@ constexpr std::size_t audit_queue_bytes_max = std::size_t{64} << 20U;
 constexpr std::size_t audit_batch_bytes_max = std::size_t{256} << 10U;
 /// Between batches that are not full, so that a busy node pays few commits for its audit.
 constexpr std::chrono::milliseconds audit_pause{50};
+constexpr std::chrono::seconds audit_patience{3};
 constexpr std::chrono::seconds audit_retry_pause{1};
 constexpr std::chrono::seconds audit_gap_pause{10};
 /// For each user, and for all without a login together: a flood must not push out the history.
@@ -31,21 +32,47 @@ audit_log::~audit_log() {
   stop();
 }
 
-void audit_log::add(engine::audit_entry entry) {
+void audit_log::add(engine::audit_entry entry, std::function<void()> then) {
   entry.time = deps_.now();
-  const std::lock_guard guard{lock_};
+  std::unique_lock guard{lock_};
+  if (take(std::move(entry)) && then && !delayed_) {
+    awaited_ = queued_;
+    waiting_.emplace_back(queued_, std::move(then));
+    return changed_.notify_all();
+  }
+  guard.unlock();
+  if (then)
+    then();
+}
+
+/// False if the entry is only counted, or comes too late.
+bool audit_log::take(engine::audit_entry entry) {
   if (stopping_)
-    return;
+    return false;
   if (!thread_.joinable())
     thread_ = std::thread{[this] { run(); }};
   if (queue_.empty() || std::ssize(queue_) + 1 == engine::audit_batch_max)
     changed_.notify_all();
-  if (engine::audit_outcome(entry) == "refused" && !admits_refusal(entry))
+  const auto before = queued_;
+  const auto is_refusal = engine::audit_outcome(entry) == "refused"
+                          || (entry.user.empty() && entry.status >= 400);
+  if (is_refusal && !admits_refusal(entry))
     ++surplus_refusals_;
   else if (queue_bytes_ >= audit_queue_bytes_max)
     ++overflowed_;
   else
     enqueue(std::move(entry));
+  return queued_ != before;
+}
+
+void audit_log::release(std::int64_t up_to, std::unique_lock<std::mutex>& guard) {
+  while (!waiting_.empty() && waiting_.front().first <= up_to) {
+    auto then = std::move(waiting_.front().second);
+    waiting_.pop_front();
+    guard.unlock();
+    std::exchange(then, nullptr)();
+    guard.lock();
+  }
 }
 
 void audit_log::flush() {
@@ -53,7 +80,7 @@ void audit_log::flush() {
   enqueue_gap();
   const auto wanted = awaited_ = queued_;
   changed_.notify_all();
-  changed_.wait_for(guard, std::chrono::seconds{3}, [&] { return stopping_ || stored_ >= wanted; });
+  changed_.wait_for(guard, audit_patience, [&] { return stopping_ || stored_ >= wanted; });
 }
 
 void audit_log::stop() {
@@ -66,6 +93,8 @@ void audit_log::stop() {
   changed_.notify_all();
   if (thread_.joinable())
     thread_.join();
+  std::unique_lock guard{lock_};
+  release(queued_, guard);
 }
 
 bool audit_log::admits_refusal(const engine::audit_entry& entry) {
@@ -112,7 +141,9 @@ void audit_log::run() {
     if (!store(batch, guard))
       return;
     stored_ += std::ssize(batch.entries);
+    delayed_ = false;
     changed_.notify_all();
+    release(stored_, guard);
     changed_.wait_for(guard, audit_pause, [&] {
       return stopping_ || is_behind || awaited_ > stored_
              || std::ssize(queue_) >= engine::audit_batch_max;
@@ -147,7 +178,12 @@ bool audit_log::store(const engine::append_audit& batch, std::unique_lock<std::m
       }
     });
     guard.lock();
-    changed_.wait(guard, [&] { return stopping_ || answer_.has_value(); });
+    const auto has_answer = [&] { return stopping_ || answer_.has_value(); };
+    if (!changed_.wait_for(guard, audit_patience, has_answer) || (answer_ && !*answer_)) {
+      delayed_ = true;
+      release(queued_, guard);
+      changed_.wait(guard, has_answer);
+    }
     if (answer_ && answer_->has_value())
       return true;
     if (answer_ && is_first)

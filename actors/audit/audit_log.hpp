@@ -34,8 +34,9 @@ public:
   audit_log& operator=(const audit_log&) = delete;
   ~audit_log();
 
-  /// Sets the time of the entry. Never waits.
-  void add(engine::audit_entry entry);
+  /// Sets the time of the entry. Never waits. `then` is called once, on any thread: when the entry
+  /// is stored, or as soon as it is known that the log cannot be written in time.
+  void add(engine::audit_entry entry, std::function<void()> then = {});
 
   /// Waits until all that was added is stored, for three seconds at most.
   void flush();
@@ -46,6 +47,8 @@ public:
   std::int64_t retention_ms() const { return deps_.retention_ms; }
 
 private:
+  bool take(engine::audit_entry entry);
+  void release(std::int64_t up_to, std::unique_lock<std::mutex>& guard);
   bool admits_refusal(const engine::audit_entry& entry);
   void enqueue(engine::audit_entry entry);
   void enqueue_gap();
@@ -60,7 +63,10 @@ private:
   std::size_t queue_bytes_ = 0;
   std::int64_t queued_ = 0; ///< entries ever queued
   std::int64_t stored_ = 0;
-  std::int64_t awaited_ = 0; ///< a flush waits for `stored_` to reach it
+  std::int64_t awaited_ = 0; ///< somebody waits for `stored_` to reach it
+  /// What is to be called when `stored_` has reached a number.
+  std::deque<std::pair<std::int64_t, std::function<void()>>> waiting_;
+  bool delayed_ = false; ///< the present batch is overdue, so nobody waits for it
   std::int64_t overflowed_ = 0;
   std::int64_t surplus_refusals_ = 0;
   std::int64_t minute_ = 0;

@@ -20,6 +20,17 @@ using access::login_method;
 
 namespace {
 
+constexpr std::string_view address_header = "x-forwarded-for";
+
+/// The last address only: the proxy has seen that one, and its client has claimed those before.
+std::string forwarded_address(const http::request& asked) {
+  std::string_view last;
+  for (const auto& [name, value] : asked.headers)
+    if (name == address_header)
+      last = trimmed(std::string_view{value}.substr(value.rfind(',') + 1));
+  return std::string{last};
+}
+
 /// Empty for other schemes, which may be meant for a proxy.
 std::string_view bearer_of(const http::request& asked) {
   constexpr std::string_view scheme = "bearer ";
@@ -33,20 +44,15 @@ void add_challenge(http::response& x) {
     x.headers.emplace_back("WWW-Authenticate", R"(Bearer realm="tutti")");
 }
 
-http::responder explaining(const http::responder& answer, error why) {
-  return answer.adding([why = std::move(why)](http::response& x) {
-    if (x.status != 401)
-      return;
-    x = http::to_response(why);
-    add_challenge(x);
-  });
-}
-
 } // namespace
 
 status gate::check(const config::login_options& options) {
-  if (const auto proxies = proxy_list::parse(options.trusted_proxies); !proxies)
+  const auto proxies = proxy_list::parse(options.trusted_proxies);
+  if (!proxies)
     return proxies.error();
+  if (proxies->names_certificates() && options.tls_client_ca.empty())
+    return bad_request(
+      "trusted-proxies names a certificate, so tls-client-ca must name its authority");
   if (options.oidc_issuer.empty())
     return unit{};
   if (!options.oidc_client_secret_file.empty())
@@ -81,7 +87,7 @@ void gate::stop() {
 std::vector<std::string> gate::headers() const {
   if (options_.trusted_proxies.empty())
     return {std::string{scheme_header}};
-  return {std::string{scheme_header}, user_header_, groups_header_};
+  return {std::string{scheme_header}, std::string{address_header}, user_header_, groups_header_};
 }
 
 bool gate::still_valid(const identity& caller) const {
@@ -107,28 +113,35 @@ http::handler gate::in_front_of(http::handler api) {
 
 void gate::pass(const http::handler& api, http::request asked, http::responder answer,
                 result<identity> who) const {
+  if (is_proxy(asked.peer))
+    asked.peer.forwarded_for = forwarded_address(asked);
   if (!who)
-    return api(std::move(asked), explaining(answer, who.error()));
-  if (who->method == login_method::none)
+    asked.login_failure = who.error();
+  if (!who || who->method == login_method::none)
     return api(std::move(asked), answer.adding(add_challenge));
   asked.caller = std::move(*who);
   const auto applied = apply_user_header(asked);
   if (applied)
     return api(std::move(asked), std::move(answer));
-  auto refusal = http::to_response(applied.error());
-  audit(asked, asked.caller, refusal, "speak for others");
-  answer(std::move(refusal));
+  audit(asked, asked.caller, http::to_response(applied.error()), "speak for others", answer);
 }
 
-void gate::audit(http::request asked, const identity& who, const http::response& answer,
-                 const std::string& right) const {
+void gate::audit(http::request asked, const identity& who, http::response answer,
+                 const std::string& right, const std::function<void(http::response)>& send) const {
   asked.caller = who;
   asked.user = who.user;
   // They may hold the code of a login.
   asked.query.clear();
   asked.body.clear();
-  if (const auto record = deps_.rights.audit ? deps_.rights.audit(asked, nullptr) : nullptr)
-    record(answer, {right});
+  if (const auto end = deps_.rights.audit ? deps_.rights.audit(asked, nullptr) : nullptr)
+    end(std::move(answer), right, send);
+  else
+    send(std::move(answer));
+}
+
+bool gate::is_proxy(const http::peer_facts& peer) const {
+  return !options_.trusted_proxies.empty()
+         && (proxies_.has_address(peer.address) || proxies_.has_certificate(peer.certificate_user));
 }
 
 status gate::apply_user_header(http::request& asked) const {
@@ -161,8 +174,7 @@ status gate::apply_user_header(http::request& asked) const {
 std::optional<result<identity>> gate::identify(const http::request& asked) const {
   const auto& peer = asked.peer;
   if (const auto* named = http::find_value(asked.headers, user_header_);
-      named && !named->empty()
-      && (proxies_.has_address(peer.address) || proxies_.has_certificate(peer.certificate_user)))
+      named && !named->empty() && is_proxy(peer))
     return by_proxy(asked);
   if (const auto token = bearer_of(asked); !token.empty())
     return by_bearer(token);
@@ -193,7 +205,8 @@ result<identity> gate::by_proxy(const http::request& asked) const {
   identity who{.method = login_method::proxy};
   for (const auto& [name, value] : asked.headers) {
     // A proxy that adds to a header, instead of replacing it, passes on what its client claims.
-    if (name != scheme_header && &value != http::find_value(asked.headers, name))
+    if ((name == user_header_ || name == groups_header_)
+        && &value != http::find_value(asked.headers, name))
       return error{ec::unauthorized, "the proxy has sent the header " + name + " twice"};
     if (name == user_header_)
       who.user = value;

@@ -37,9 +37,9 @@ public:
   /// False once the caller's token is revoked.
   bool still_valid(const access::identity& caller) const;
 
-  /// Tells the audit log of what the route table does not see.
-  void audit(http::request asked, const access::identity& who, const http::response& answer,
-             const std::string& right) const;
+  /// Sends an answer that the route table does not see by way of the audit log.
+  void audit(http::request asked, const access::identity& who, http::response answer,
+             const std::string& right, const std::function<void(http::response)>& send) const;
 
   /// `gate_deps::run` is not used afterwards.
   void stop();
@@ -52,10 +52,13 @@ public:
 
   const token_store& tokens() const { return tokens_; }
 
+  actors::record_store& records() const { return *deps_.records; }
+
   /// Null without an issuer.
   oidc_client* oidc() const { return oidc_.get(); }
 
 private:
+  bool is_proxy(const http::peer_facts& peer) const;
   std::optional<result<access::identity>> identify(const http::request& asked) const;
   std::optional<result<access::identity>> by_bearer(std::string_view token) const;
   result<access::identity> by_proxy(const http::request& asked) const;

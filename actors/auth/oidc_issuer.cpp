@@ -14,6 +14,8 @@ constexpr std::chrono::minutes issuer_keys_fresh{5};
 /// While the issuer does not answer, its last keys are used for so long.
 constexpr std::chrono::hours issuer_keys_usable{24};
 constexpr std::chrono::seconds issuer_pause{1};
+/// Pauses are saved up for so long, so that a key that follows a fetch at once is not refused.
+constexpr std::chrono::seconds issuer_pauses_saved{5};
 constexpr std::int64_t issuer_timeout_ms = 10'000;
 /// Anybody can make a request wait for the issuer, so few may.
 constexpr std::size_t issuer_waiters_max = 512;
@@ -131,7 +133,7 @@ void oidc_issuer::finish(result<issuer_facts> found) {
   } else if (!std::exchange(failure_, found.error().message))
     log::warning("oidc-issuer-failed", {{"issuer", url_}, {"why", found.error().message}});
   fetching_ = false;
-  next_try_ = clock::now() + issuer_pause;
+  next_try_ = std::max(next_try_, clock::now() - issuer_pauses_saved) + issuer_pause;
   for (auto& one : std::exchange(waiting_, {}))
     run_([done = std::move(one), outcome = known()] { done(outcome); });
 }

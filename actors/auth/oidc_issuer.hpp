@@ -41,7 +41,8 @@ public:
 
   oidc_issuer(const config::login_options& options, task_runner run);
 
-  /// With `again` the issuer is asked although the keys are young, at most once a second.
+  /// With `again` the issuer is asked although the keys are young, on average once a second at
+  /// most.
   void facts(bool again, facts_handler done);
 
   void send(remote::http_request what, const answer_handler& done);

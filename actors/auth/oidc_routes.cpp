@@ -1,3 +1,4 @@
+#include "actors/access/checks.hpp"
 #include "actors/auth/cookies.hpp"
 #include "actors/auth/crypto.hpp"
 #include "actors/auth/routes.hpp"
@@ -65,18 +66,20 @@ void start_oidc(const gate_ptr& door, const http::request& asked, const http::re
                                   });
 }
 
+/// Calls `done` once the audit log has the login, or its failure.
 void redeem_for_session(const gate_ptr& door, const http::request& asked, const code_grant& grant,
                         const char* purpose,
                         const std::function<void(result<issued_token>)>& done) {
-  door->oidc()->redeem(grant, [door, asked, purpose, done](result<access::identity> who) {
+  const auto finish = [door, asked, done](const result<issued_token>& made) {
+    door->audit(asked, made ? made->record.holder : access::identity{},
+                made ? http::response{} : http::to_response(made.error()), "log in",
+                [done, made](const http::response&) { done(made); });
+  };
+  door->oidc()->redeem(grant, [door, purpose, finish](result<access::identity> who) {
     if (!who)
-      return done(who.error());
-    door->tokens().issue(session_of(*door, std::move(*who), purpose),
-                         [door, asked, done](const result<issued_token>& made) {
-                           if (made)
-                             door->audit(asked, made->record.holder, {}, "log in");
-                           done(made);
-                         });
+      return finish(who.error());
+    http::note_groups(door->records(), *who);
+    door->tokens().issue(session_of(*door, std::move(*who), purpose), finish);
   });
 }
 

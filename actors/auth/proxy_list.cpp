@@ -2,6 +2,7 @@
 
 #include "config/options/values.hpp"
 #include "runtime/base/list_text.hpp"
+#include "runtime/base/text.hpp"
 
 #include <arpa/inet.h>
 
@@ -30,8 +31,9 @@ std::optional<std::bitset<128>> address_bits(const std::string& text) {
 result<proxy_list> proxy_list::parse(std::string_view text) {
   proxy_list out;
   for (const auto& entry : split_list(text)) {
-    if (constexpr std::string_view mark = "cert:"; entry.starts_with(mark) && entry != mark) {
-      out.names_.push_back(entry.substr(mark.size()));
+    if (constexpr std::string_view mark = "cert:";
+        lower(entry).starts_with(mark) && entry.size() > mark.size()) {
+      out.names_.emplace_back(trimmed(std::string_view{entry}.substr(mark.size())));
       continue;
     }
     const auto slash = entry.find('/');

@@ -17,6 +17,8 @@ public:
   bool has_address(const std::string& address) const;
   bool has_certificate(const std::string& common_name) const;
 
+  bool names_certificates() const { return !names_.empty(); }
+
 private:
   /// IPv4 is mapped into IPv6.
   struct network {

@@ -1,10 +1,10 @@
 #include "actors/access/checks.hpp"
 #include "actors/access/grants.hpp"
-#include "actors/access/permissions.hpp"
 #include "actors/auth/names.hpp"
 #include "actors/auth/routes.hpp"
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
+#include "runtime/base/api_limits.hpp"
 
 #include <algorithm>
 #include <future>
@@ -16,7 +16,6 @@ namespace {
 constexpr std::int64_t token_day_s = 86'400;
 constexpr std::int64_t token_default_s = 30 * token_day_s;
 constexpr std::int64_t own_token_max_s = 90 * token_day_s;
-constexpr std::int64_t token_max_s = 3650 * token_day_s;
 constexpr std::size_t token_groups_max = 200;
 
 access::right right_to_all_tokens() {
@@ -56,8 +55,9 @@ status check_token_member(const boost::json::object& body, const std::string& na
     return bad_request(
       "unknown member [" + name
       + "]; a token has purpose, user, groups, valid_seconds, admin and speaks_for_others");
-  if (!value.is_int64() || value.get_int64() < 1 || value.get_int64() > token_max_s)
-    return bad_request("[valid_seconds] must be an integer in 1.." + std::to_string(token_max_s));
+  if (!value.is_int64() || value.get_int64() < 1 || value.get_int64() > policy::token_max_s)
+    return bad_request("[valid_seconds] must be an integer in 1.."
+                       + std::to_string(policy::token_max_s));
   return unit{};
 }
 
@@ -88,14 +88,19 @@ result<token_record> read_token_request(const http::request& asked, std::int64_t
   return token;
 }
 
-bool exceeds_caller(const token_record& token, const access::identity& caller) {
+/// What only an admin may ask for, as words that follow "needed to"; empty if there is nothing.
+std::string beyond_caller(const token_record& token, const access::identity& caller) {
   const auto& holder = token.holder;
-  const auto is_foreign = [&](const std::string& group) {
-    return std::count(caller.groups.begin(), caller.groups.end(), group) == 0;
-  };
-  return holder.user != caller.user || holder.admin || holder.speaks_for_others
-         || holder.expires_at - token.created_at > own_token_max_s * 1000
-         || std::any_of(holder.groups.begin(), holder.groups.end(), is_foreign);
+  if (holder.user != caller.user)
+    return "make a token for another user";
+  if (holder.admin || holder.speaks_for_others)
+    return "make a token that is an admin or speaks for others";
+  if (holder.expires_at - token.created_at > own_token_max_s * 1000)
+    return "make a token for more than " + std::to_string(own_token_max_s / token_day_s) + " days";
+  for (const auto& group : holder.groups)
+    if (std::ranges::count(caller.groups, group) == 0)
+      return "make a token with the group [" + group + "], which this login lacks";
+  return {};
 }
 
 status permit_token(const gate& door, const http::request& asked, token_record& token) {
@@ -103,8 +108,9 @@ status permit_token(const gate& door, const http::request& asked, token_record& 
   if (!caller.via.empty())
     return error{ec::forbidden,
                  caller.via + " speaks for " + caller.user + ", and makes no tokens that way"};
-  if (exceeds_caller(token, caller) || http::may(asked, right_to_all_tokens()))
-    return http::require(asked, right_to_all_tokens());
+  if (auto more = beyond_caller(token, caller);
+      !more.empty() || http::may(asked, right_to_all_tokens()))
+    return http::require(asked, right_to_all_tokens(), std::move(more));
   if (caller.method == access::login_method::certificate)
     token.holder.expires_at = std::min(token.holder.expires_at, caller.expires_at);
   if (caller.method == access::login_method::service)
@@ -127,10 +133,9 @@ result<T> await_token_store(const Begin& begin) {
 }
 
 /// Lets the workflows of a user act with the groups of a new token, also if others push them.
-status widen_owner(const http::request& asked, const access::identity& holder) {
-  if (!asked.rights || holder.groups.empty())
+status widen_owner(actors::record_store& records, const access::identity& holder) {
+  if (holder.groups.empty())
     return unit{};
-  auto& records = *asked.rights->deps().records;
   auto owner = http::absent_user(records, holder.user);
   if (!owner)
     return owner.error();
@@ -163,9 +168,7 @@ result<std::vector<access::identity>> other_logins(const gate& door, const acces
 /// again after a write, which may have overtaken that of another revocation.
 status narrow_owner(const gate& door, const http::request& asked, const access::identity& ending) {
   constexpr int rounds_max = 5;
-  if (!asked.rights)
-    return unit{};
-  auto& records = *asked.rights->deps().records;
+  auto& records = door.records();
   for (auto round = 0; round < rounds_max; ++round) {
     auto owner = http::absent_user(records, ending.user);
     const auto left = owner ? other_logins(door, asked.caller, ending) : owner.error();
@@ -194,7 +197,7 @@ void create_token(const gate& door, const http::request& asked, const http::resp
     [&](auto done) { door.tokens().issue(*token, std::move(done)); });
   // The token cannot be shown again, and the next push of its user mends a failure.
   if (made)
-    (void)widen_owner(asked, token->holder);
+    (void)widen_owner(door.records(), token->holder);
   to(issued_response(made));
 }
 
@@ -231,7 +234,8 @@ void revoke_token(const gate& door, const http::request& asked, const http::resp
   if (!token)
     return to(http::to_response(token.error()));
   if (token->holder.user != asked.caller.user)
-    if (auto ok = http::require(asked, right_to_all_tokens()); !ok)
+    if (auto ok = http::require(asked, right_to_all_tokens(), "revoke a token of another user");
+        !ok)
       return to(http::to_response(ok.error()));
   // Before, so that a request that fails can be repeated; after, for what has happened meanwhile.
   if (auto ok = narrow_owner(door, asked, token->holder); !ok)

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/access/identity.hpp"
+#include "runtime/base/error.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -28,6 +29,8 @@ struct peer_facts {
   std::string certificate_user{};
   std::vector<std::string> certificate_groups{};
   std::int64_t certificate_end = 0;
+  /// If the client is a trusted proxy: the address for which it says that it asks.
+  std::string forwarded_for{};
 };
 
 /// One request as the server read it. All decoded texts are valid UTF-8, except the body.
@@ -67,6 +70,8 @@ struct request {
   peer_facts peer{};
   /// Set by whoever has verified the credentials, before the request is routed.
   access::identity caller{};
+  /// Why the credential of the request has logged nobody in.
+  std::optional<error> login_failure{};
   /// Set when the request is routed. Null where no login is needed.
   std::shared_ptr<permissions> rights{};
 };

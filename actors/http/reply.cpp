@@ -169,20 +169,22 @@ std::string encode_event(std::string_view name, std::string_view data) {
 // -- the public ends ----
 
 void responder::operator()(response answer) const {
-  if (add_)
-    add_(answer);
-  to_->answer(std::move(answer));
+  if (detour_)
+    (*detour_)(std::move(answer));
+  else
+    to_->answer(std::move(answer));
 }
 
 responder responder::adding(std::function<void(response&)> what) const {
-  auto out = *this;
-  if (add_)
-    out.add_ = [first = std::move(what), then = add_](response& x) {
-      first(x);
-      then(x);
-    };
-  else
-    out.add_ = std::move(what);
+  return by_way_of([what = std::move(what), next = *this](response x) {
+    what(x);
+    next(std::move(x));
+  });
+}
+
+responder responder::by_way_of(std::function<void(response)> detour) const {
+  responder out{to_};
+  out.detour_ = std::make_shared<const std::function<void(response)>>(std::move(detour));
   return out;
 }
 

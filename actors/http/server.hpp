@@ -48,6 +48,9 @@ public:
   /// The same, with something that is done to the answer first, on the thread that answers.
   responder adding(std::function<void(response&)> what) const;
 
+  /// The same, but its answer goes to `detour`, which hands it to this responder when it sees fit.
+  responder by_way_of(std::function<void(response)> detour) const;
+
   /// Says that the answer may be long in coming. False if there is no room to wait: the request is
   /// answered then. `on_gone` is called at most once, on any thread, as soon as `client_gone`; it
   /// must neither wait nor own the responder.
@@ -61,7 +64,7 @@ public:
 
 private:
   std::shared_ptr<reply_token> to_;
-  std::function<void(response&)> add_;
+  std::shared_ptr<const std::function<void(response)>> detour_;
 };
 
 /// Called on a thread of the server, so it must not wait. Requests of one connection come

@@ -36,6 +36,9 @@ bool serves_host(const site_guard& guard, const request& asked) {
   if (is_fixed_host(name) || is_listed_host(guard.own_names, name)
       || is_listed_host(guard.allowed_names, name))
     return true;
+  // A browser gets through TLS only by a name of the certificate.
+  if (asked.peer.tls && guard.allowed_names.empty())
+    return true;
   if (!guard.allowed_names.empty() || !asked.origin.empty() || !asked.fetch_site.empty())
     return false;
   // Over plain HTTP a page reads from its own origin without either header, just as a script does.

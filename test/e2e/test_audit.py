@@ -5,7 +5,7 @@ import signal
 
 import pytest
 from login_harness import NOBODY, LoginNode, bearer
-from role_harness import User
+from role_harness import User, definition
 from secret_harness import Run, push_job, set_secret
 
 
@@ -52,6 +52,28 @@ def test_shell_acts_and_strangers_are_recorded_but_not_polls_or_values(node):
     assert token not in everything
 
 
+def test_an_entry_names_no_right_that_was_not_held_or_not_missed(node):
+    dora = User(node, "dora", "view namespace:d.", "run workflow:d.own")
+    for name in ("d.own", "d.seen"):
+        node.ok("POST", "/workflows", definition(name))
+    dora.ok("PUT", "/workflows/actions/pause?q=d.")
+    portal = bearer(node.token("portal", speaks_for_others=True)) | {"user": "dora"}
+    assert node.call("POST", "/tokens", {"purpose": "x"}, portal).status == 403
+    pause, refusal = export(node, "--by", "dora")
+    assert (pause["right"], pause["detail"]) == ("run on workflow:d.own", 'q=d. changed=["d.own"] dry_run=false')
+    assert (refusal["right"], refusal["via"]) == ("", "portal")
+    assert export(node, "--by", "portal") == [refusal]
+
+
+def test_what_a_caller_writes_neither_hides_nor_forges_a_detail(node):
+    padding = "&".join(f"q={n:0290}" for n in range(10))
+    made = node.ok("POST", f"/tokens?{padding}", {"user": "emil", "purpose": "x admin=true y", "admin": True})
+    node.call("DELETE", f"/tokens/{made['token']}")
+    making, ending = export(node, "--match", made["id"])
+    assert 'user=emil purpose="x admin=true y" admin=true' in making["detail"]
+    assert ending["path"] == f"/api/v3/tokens/tutti_{made['id']}"
+
+
 def test_a_flood_of_refusals_is_counted_and_pages_miss_nothing(node):
     last = export(node)[-1]["id"]
     for _ in range(400):
@@ -72,19 +94,24 @@ def test_an_open_node_records_only_administration_and_gives_no_token(start_node)
     node = start_node("--shards", 2)
     push_job(node, "plain", script='echo "[$TUTTI_TOKEN]"')
     assert Run(node, "plain").log() == "[]\n"
-    set_secret(node, "a", "value")
-    set_secret(node, "b", "value")
-    for how in (signal.SIGTERM, signal.SIGKILL):
+    names = []
+    for how in (signal.SIGKILL, signal.SIGTERM):
+        for _ in range(3):
+            names.append(f"s{len(names)}")
+            set_secret(node, names[-1], "value")
         node.stop(how)
         node = start_node(folder=node.folder)
-        assert [(x["id"], x["user"], x["detail"][:6]) for x in export(node)] == [(1, "ana", "name=a"), (2, "ana", "name=b")]
+        assert [(x["user"], x["detail"].split()[0]) for x in export(node)] == [("ana", f"name={x}") for x in names]
 
 
 def test_the_oldest_entries_go_when_the_log_is_full(start_node):
     node = start_node("--shards", 2, "--audit", "all", "--audit-max-bytes", "64KB")
+    node.ok("POST", "/workflows", definition("etl", properties={"owner": "ana"}))
+    node.ok("POST", "/signals", {"name": "db/x", "payload": {"workflow_run_id": 7}})
+    assert [x["detail"] for x in export(node)] == ["workflow=etl version=1", "name=db/x"]
     for _ in range(10):
         for _ in range(10):
             node.call("DELETE", "/workflows/" + "x" * 2000)
         ids = [x["id"] for x in node.get("/audit?first=200")["elements"]]
-    assert ids[0] == 100
+    assert ids[0] == 102
     assert 40 < len(ids) < 66

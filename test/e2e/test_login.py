@@ -10,6 +10,7 @@ import schemathesis
 from api_tour import operations
 from harness import PATIENCE, eventually
 from login_harness import NOBODY, LoginNode, bearer, tutti_at
+from secret_harness import serving
 
 PROXY = "127.0.0.9"
 NOOP = "workflow: {id: one, owner: ana, jobs: [{job: {id: a, type: noop}}]}"
@@ -29,14 +30,15 @@ def id_of(token):
 
 
 def test_a_token_is_made_listed_used_and_revoked_and_never_stored(node):
-    token = node.tutti("token", "create", "--for", "bob", "--group", "data", "--purpose", "nightly export",
+    token = node.tutti("token", "create", "--for", "user:bob", "--group", "group:data", "--purpose", "nightly export",
                        "--valid", "2h").stdout.strip()
     assert node.whoami(bearer(token)).json.items() >= {"user": "bob", "method": "token", "admin": False}.items()
     [listed] = json.loads(node.tutti("token", "list", token=token).stdout)["tokens"]
     assert (listed["groups"], listed["expires_at"] - listed["created_at"]) == (["data"], 7_200_000)
     assert "nightly export" in node.tutti("token", "-o", "text").stdout
     node.tutti("token", "revoke", token)
-    assert "revoked" in node.tutti("whoami", token=token, code=4).stderr
+    said = node.tutti("cluster", "status", token=token, code=4).stderr
+    assert all(x in said for x in ("revoked", "[view on cluster]", "from an admin"))
     stored = b"".join(x.read_bytes() for x in node.folder.rglob("*") if x.is_file())
     assert b"nightly export" in stored
     assert token.split("_")[2].encode() not in stored + json.dumps(listed).encode()
@@ -74,8 +76,10 @@ def test_a_bad_member_of_a_token_is_named(node, name, value):
 
 def test_users_make_no_token_that_exceeds_or_outlives_their_own(node):
     own = node.token("eve", ["data"], valid_seconds=3600)
-    for more in ({"user": "ana"}, {"admin": True}, {"speaks_for_others": True}, {"groups": ["ops"]}):
-        assert node.call("POST", "/tokens", {"purpose": "x"} | more, bearer(own)).status == 403
+    for more, why in (({"user": "ana"}, "another user"), ({"admin": True}, "is an admin"), ({"speaks_for_others": True}, "speaks"),
+                      ({"groups": ["ops"]}, "[ops]"), ({"valid_seconds": 91 * 86400}, "90 days")):
+        answer = node.call("POST", "/tokens", {"purpose": "x"} | more, bearer(own))
+        assert (answer.status, why in answer.json["message"]) == (403, True)
     assert node.call("DELETE", f"/tokens/{id_of(node.admin_token)}", headers=bearer(own)).status == 403
     child = node.call("POST", "/tokens", {"purpose": "x"}, bearer(own)).json["token"]
     assert node.whoami(bearer(child)).json == node.whoami(bearer(own)).json
@@ -127,9 +131,9 @@ def test_a_stream_ends_when_its_token_is_revoked(node):
 
 
 def test_the_header_of_a_proxy_counts_from_its_address_only(node):
-    def whoami(source, *headers):
+    def whoami(source, *headers, path="whoami"):
         with contextlib.closing(http.client.HTTPConnection(node.address, source_address=(source, 0))) as link:
-            link.putrequest("GET", "/api/v3/whoami")
+            link.putrequest("GET", f"/api/v3/{path}")
             for header in headers:
                 link.putheader(*header)
             link.endheaders()
@@ -140,6 +144,9 @@ def test_the_header_of_a_proxy_counts_from_its_address_only(node):
     assert (who["user"], who["groups"], who["method"]) == ("gil", ["a", "b"], "proxy")
     for refused in (whoami("127.0.0.12", named), whoami(PROXY), whoami(PROXY, named, named)):
         assert refused["status"] == "UNAUTHORIZED"
+    for source in (PROXY, "127.0.0.12"):
+        whoami(source, named, ("X-Forwarded-For", "192.0.2.1"), ("X-Forwarded-For", "192.0.2.2, 192.0.2.3"), path="audit")
+    assert [x["from"] for x in node.get("/audit?first=2")["elements"]] == ["127.0.0.12", f"192.0.2.3 via {PROXY}"]
 
 
 def test_contexts_keep_servers_and_their_logins_apart(node, start_node, tmp_path):
@@ -149,9 +156,11 @@ def test_contexts_keep_servers_and_their_logins_apart(node, start_node, tmp_path
     other = start_node("--shards", 1)
     file = tmp_path / "tutti/contexts.json"
     tutti_at(tmp_path, "login", node.url, stdin="tutti_wrong\n", code=4)
+    assert "no token" in tutti_at(tmp_path, "login", node.url, code=4).stderr
     assert not file.exists()
-    (tmp_path / "token").write_text(f"\ufeff{node.token('hal')}\r\n")
-    tutti_at(tmp_path, "login", node.url, "--context", "prod", "--token-file", "token")
+    for encoding in ("utf-8", "utf-16-le"):
+        (tmp_path / "token").write_text(f"\ufeff{node.token('hal')}\r\n", encoding)
+        tutti_at(tmp_path, "login", node.url, "--context", "prod", "--token-file", "token")
     assert (user(), user("-s", other.url), user(TUTTI_TOKEN=node.admin_token)) == ("hal", "local", "ana")
     assert file.stat().st_mode & 0o077 == 0
     tutti_at(tmp_path, "login", other.address, "--context", "dev")
@@ -165,6 +174,13 @@ def test_contexts_keep_servers_and_their_logins_apart(node, start_node, tmp_path
     assert user() == "ana"
     left = json.loads(tutti_at(tmp_path, "context", "remove", "prod").stdout)
     assert left == {"current": "", "contexts": [{"name": "dev", "server": other.url}]}
+
+
+def test_a_token_is_not_sent_to_an_address_that_is_no_server_of_tutti(tmp_path):
+    seen = []
+    with serving(lambda request, _: seen.append(request.headers["Authorization"]) or (404, "")) as url:
+        tutti_at(tmp_path, "login", url, "--token-file", "-", stdin="tutti_secret", code=4)
+    assert seen == [None]
 
 
 def test_a_login_in_the_environment_does_not_disturb_a_node_for_one_run(node, tmp_path):

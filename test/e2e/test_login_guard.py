@@ -57,6 +57,7 @@ def test_a_folder_of_an_earlier_release_goes_on_with_a_warning_until_it_has_had_
     ("--tls-client-ca a.pem", "needs TLS"),
     ("--trusted-proxies 0.0.0.0/0", "'0.0.0.0/0'"),
     ("--trusted-proxies beef", "'beef'"),
+    ("--trusted-proxies cert:edge", "tls-client-ca"),
     ("--login none --trusted-proxies ::1", "leave one"),
     ("--oidc-issuer http://id.invalid --oidc-client-id x", "https://"),
 ])

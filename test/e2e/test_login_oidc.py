@@ -109,7 +109,9 @@ def test_a_browser_logs_in_and_returns_to_a_page_of_this_site(node):
         assert browser.get(back, allow_redirects=False).headers["Location"] == reached
         who = browser.get(node.url + "/api/v3/whoami").json()
         assert (who["user"], who["groups"], who["session"]) == ("bob", ["data"], True)
-    eventually(lambda: "/auth/oidc/callback" in json.dumps(node.get("/audit")))
+    assert node.get("/audit?by=bob")["elements"][0]["path"] == "/auth/oidc/callback"
+    node.ok("POST", "/grants", {"subject": "group:data", "role": "view", "scope": "metrics"})
+    assert node.get("/grants/check?role=view&scope=metrics&user=bob")["allowed"]
 
 
 def test_a_refusal_of_the_issuer_is_shown(node):
@@ -123,6 +125,7 @@ def test_a_code_is_of_no_use_without_its_verifier(node):
     [code] = urllib.parse.parse_qs(back.partition("?")[2])["code"]
     answer = node.call("POST", "/auth/oidc/token", {"code": code, "verifier": "x" * 64}, base="")
     assert (answer.status, answer.json["message"]) == (401, "the code belongs to another login")
+    assert [x["outcome"] for x in node.get("/audit?q=/auth/oidc/token&first=1")["elements"]] == ["refused"]
 
 
 @pytest.mark.parametrize("flags", [[], ["--no-browser"]])
@@ -154,9 +157,11 @@ def test_keys_rotate_and_outlast_an_issuer_that_is_down(issuer, start_node, monk
     issuer.down = False
     assert eventually(lambda: whoami(old).json.get("groups")) == ["ops"]
     assert whoami(issuer.token(email="ana@example.com", email_verified=False)).status == 401
+    refused = json.loads(node.tutti("audit", "--outcome", "refused", "-s", f"unix:{node.data}/admin.sock").stdout)
+    assert len(refused["elements"]) == 1
     monkeypatch.setattr(issuer, "keys", [jwk.ECKey.generate_key(auto_kid=True)])
     new = issuer.token(alg="ES256", email="bob@example.com")
-    eventually(lambda: whoami(new).status == 200)
+    assert whoami(new).status == 200
     issuer.down = True
     eventually(lambda: whoami(old).status == 401 and node.log.read_text().count("oidc-issuer-failed") == 2)
     assert whoami(new).status == 200

@@ -11,7 +11,7 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
-from harness import PATIENCE, Node
+from harness import PATIENCE, Node, eventually
 from login_harness import bearer, first_token, tutti_at
 
 PEM = serialization.Encoding.PEM
@@ -99,12 +99,14 @@ def test_large_and_pipelined_messages_arrive_whole(node, version):
         assert b"".join(iter(lambda: link.sock.recv(65536), b"")).count(document) == 50
 
 
-def test_a_cookie_is_for_tls_only(node):
+def test_a_cookie_is_for_tls_only_and_any_name_of_the_server_serves_a_browser(node):
     with node.connect() as link:
         link.request("POST", "/api/v3/session", headers=bearer(first_token(node)))
         cookie = link.getresponse().headers["Set-Cookie"].split("; ")
     assert "Secure" in cookie
-    assert node.whoami(None, {"Cookie": cookie[0]})["user"] == "ana"
+    browser = {"Cookie": cookie[0], "Host": "tutti.example.com", "Sec-Fetch-Site": "same-origin"}
+    assert node.whoami(None, browser)["user"] == "ana"
+    assert node.whoami(None, browser | {"Sec-Fetch-Site": "cross-site"})["status"] == "FORBIDDEN"
 
 
 def test_a_client_certificate_names_user_and_groups(node, tmp_path):
@@ -134,6 +136,9 @@ def test_foreign_expired_and_revoked_certificates_are_refused(node, tmp_path):
         with pytest.raises((ssl.SSLError, ConnectionError)):
             node.whoami(client)
     assert node.whoami(good)["user"] == "good"
+    words = ("login", node.url, "--ca-file", authority.file, "--cert", lost.file, "--key", lost.key_file)
+    # The reset of the connection may overtake the alert.
+    eventually(lambda: "refuses the client certificate" in tutti_at(tmp_path, *words, code=None).stderr)
 
 
 def test_a_new_certificate_is_shown_as_soon_as_its_key_is_there_too(node, tmp_path):

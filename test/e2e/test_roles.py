@@ -73,6 +73,8 @@ def test_an_admin_of_a_namespace_grants_and_sees_only_within_it(node):
     member = User(node, "member", groups=["team"])
     assert member.get("/grants/check?role=run&scope=workflow:t.a.x")["allowed"]
     assert "user:lead" in member.get("/grants/check?role=edit&scope=workflow:t.a.x")["message"]
+    asked = ("group:team", "group:other", "everyone")
+    assert [lead.get(f"/grants/check?role=run&scope=workflow:t.a.x&user={x}")["allowed"] for x in asked] == [True, False, False]
     member.lacks("admin on cluster", "GET", "/grants/check?role=view&scope=cluster&user=lead")
     assert lead.call("DELETE", "/grants?subject=group:team&scope=namespace:t.a.&role=edit").status == 409
 
@@ -209,6 +211,18 @@ def test_a_definition_uses_only_the_signals_of_who_adds_them(node, olga):
         olga.ok("POST", "/workflows", body)
 
 
+def test_a_job_announces_only_the_signals_of_its_owner(node, olga):
+    signals = [{"type": "MAP", "evaluated_result": {"name": "${wanted}"}}]
+    outputs = {"params": {}, "artifacts": {"maestro_dynamic_output": {"type": "DYNAMIC_OUTPUT", "signal_outputs": signals}}}
+    script = texts(script=f"echo '{json.dumps(outputs)}' > $$TUTTI_OUTPUT")
+    olga.push("o.dynamic", step(type="Shell", params=script), params=texts(wanted=""))
+    assert olga.wait(olga.start("o.dynamic", wanted="o.own")) == "SUCCEEDED"
+    instance = olga.start("o.dynamic", wanted="foreign")
+    assert olga.wait(instance) == "FAILED"
+    assert "[run on signal:foreign]" in json.dumps(olga.get(f"{instance}/runs/1/steps/load/attempts/1")["timeline"])
+    assert [len(node.get(f"/signals?name={x}&first=1")["elements"]) for x in ("o.own", "foreign")] == [1, 0]
+
+
 def test_lists_and_streams_show_what_the_caller_may_view(node, olga):
     vera = User(node, "vera", "view namespace:o.shown", "view signal:o.both")
     yearly = [{"type": "CRON", "cron": "0 0 1 1 *", "timezone": "UTC"}]
@@ -253,12 +267,19 @@ def test_without_a_login_nothing_is_checked_and_grants_wait_for_one(start_node):
     free.ok("POST", "/workflows", definition("a", properties={"owner": "olga", "access_control": {"view": ["bob"]}}))
     free.ok("POST", "/workflows/a/versions/1/actions/start", MANUAL | {"run_params": texts(script="a; b")})
     grant(free, "bob", "run workflow:a")
+    grant(free, "group:data", "run secret:key")
+    free.ok("POST", "/tokens", {"user": "olga", "groups": ["data"], "purpose": "test"})
+    free.ok("POST", "/workflows", definition("gone", properties={"owner": "olga"}))
+    grant(free, "bob", "run workflow:gone")
+    free.ok("DELETE", "/workflows/gone")
+    eventually(lambda: not free.get("/grants?scope=workflow:gone")["elements"])
     free.stop(signal.SIGKILL)
     closed = LoginNode(free.folder)
     try:
         bob = User(closed, "bob")
         bob.start("a")
         bob.lacks("admin on workflow:a", "DELETE", "/workflows/a")
+        assert closed.get("/grants/check?role=run&scope=secret:key&user=olga")["allowed"]
     finally:
         closed.stop()
 

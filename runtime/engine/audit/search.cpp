@@ -13,7 +13,7 @@ constexpr std::size_t audit_examined_max = 20'000;
 bool is_selected(const audit_entry& x, const audit_query& query) {
   const auto has = [&](const std::string& in) { return in.find(query.text) != std::string::npos; };
   return x.time >= query.since && (!query.until || x.time < *query.until)
-         && (query.user.empty() || x.user == query.user)
+         && (query.user.empty() || x.user == query.user || x.via == query.user)
          && (query.outcome.empty() || audit_outcome(x) == query.outcome)
          && (has(x.path) || has(x.right) || has(x.detail));
 }

@@ -8,7 +8,7 @@ namespace tutti::engine {
 
 /// Empty members select all.
 struct audit_query {
-  std::string user{};
+  std::string user{}; ///< or the service that spoke for one
   std::string text{}; ///< in path, right or detail
   std::string outcome{};
   time_ms since = 0;

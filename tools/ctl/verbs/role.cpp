@@ -13,7 +13,7 @@ constexpr std::string_view role_help
   = "  list [SUBJECT]        your grants, and those that you may change\n"
     "  grant ROLE SUBJECT    replaces the role that the subject has on the scope\n"
     "  revoke ROLE SUBJECT\n"
-    "  check ROLE [USER]     exit code 0 if you, or that user, have the right; else 4\n"
+    "  check ROLE [SUBJECT]  exit code 0 if you, or that subject, have the right; else 4\n"
     "\n"
     "ROLE is view, run, edit or admin. SUBJECT is user:NAME, group:NAME or everyone.\n"
     "SCOPE is cluster, namespace:PREFIX, workflow:ID, signal:NAME, secret:NAME,\n"
@@ -83,7 +83,7 @@ exit_code role_verb(const invocation& call) {
   if (!changes && (words[0] != "check" || words.size() < 2))
     return report_usage(
       call.err(), "role",
-      "expected list [SUBJECT], grant ROLE SUBJECT, revoke ROLE SUBJECT or check ROLE [USER]");
+      "expected list [SUBJECT], grant ROLE SUBJECT, revoke ROLE SUBJECT or check ROLE [SUBJECT]");
   if (!call.given.has("on"))
     return report_usage(call.err(), "role",
                         "--on SCOPE is missing, such as --on workflow:etl or --on cluster");
