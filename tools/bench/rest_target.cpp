@@ -9,6 +9,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <deque>
+#include <latch>
 #include <mutex>
 #include <thread>
 #include <vector>
@@ -19,14 +20,16 @@ namespace {
 
 constexpr auto patience = std::chrono::seconds{65};
 
-/// A few threads with a connection each; work queues up for them.
+/// A few threads with a connection each, opened before any clock starts; work queues up for them.
 class rest_target final : public target {
 public:
   rest_target(std::string url, client::credentials login, std::size_t connections)
     : url_(std::move(url)),
-      login_(std::move(login)) {
+      login_(std::move(login)),
+      connected_(static_cast<std::ptrdiff_t>(connections)) {
     for (std::size_t i = 0; i < connections; ++i)
       threads_.emplace_back([this] { serve(); });
+    connected_.wait();
   }
 
   ~rest_target() override {
@@ -115,6 +118,9 @@ private:
   void serve() {
     // The address was good when the target was made.
     auto link = client::http_client::to(url_, login_);
+    // A failure shows again at the first work.
+    (void)call(*link, "GET", "/livez", {});
+    connected_.count_down();
     std::unique_lock guard{lock_};
     while (!stopping_) {
       if (queue_.empty()) {
@@ -178,6 +184,7 @@ private:
 
   std::string url_;
   client::credentials login_;
+  std::latch connected_;
   std::mutex lock_;
   std::condition_variable changed_;
   std::deque<work> queue_;
