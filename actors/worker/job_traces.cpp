@@ -18,4 +18,11 @@ void remove_traces(const step_order& order) {
     (void)remove_tree(path);
 }
 
+void remove_traces(const run_folder& folder, const std::string& step_uuid) {
+  const auto text = folder.read(file_name::started, spec_max_bytes);
+  if (const auto order = text ? decode_order(*text) : text.error();
+      order && order->step_uuid == step_uuid)
+    remove_traces(*order);
+}
+
 } // namespace tutti::worker

@@ -2,6 +2,7 @@
 
 #include "actors/worker/ended_runs.hpp"
 #include "actors/worker/job_order.hpp"
+#include "actors/worker/job_traces.hpp"
 #include "actors/worker/log_segments.hpp"
 #include "actors/worker/run_folder.hpp"
 #include "actors/worker/runner_loop.hpp"
@@ -53,6 +54,8 @@ result<run_folder> ended_folder(const runner_options& options, const std::string
     return folder;
   if (auto lock = folder->lock(); !lock)
     return lock.error();
+  // Its step may have gone on elsewhere, so that nobody has judged it here.
+  remove_traces(*folder, step_uuid);
   return folder;
 }
 

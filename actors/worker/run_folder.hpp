@@ -29,6 +29,8 @@ inline constexpr char supervisor_log[] = "supervisor.log";
 inline constexpr char work[] = "work";
 /// What a job in a sandbox sees as /tmp.
 inline constexpr char tmp[] = "tmp";
+/// An unused folder that becomes `tmp`, so that the job does not wait for a new one.
+inline constexpr char spare_tmp[] = "tmp.new";
 /// Where the job leaves its outputs.
 inline constexpr char out[] = "out";
 inline constexpr char output[] = "out/output.json";

@@ -481,9 +481,7 @@ result<job_report> runner_loop::deduce(const job& one, const run_folder& folder)
   const bool same_boot = !mark || mark->boot_id == options_.boot_id;
   if (same_boot && !kill_marked(environment_mark(folder), stray_rounds))
     report.result.message += "; some of its processes could not be killed";
-  if (auto order = text ? decode_order(*text) : text.error();
-      order && order->step_uuid == one.step_uuid)
-    remove_traces(*order);
+  remove_traces(folder, one.step_uuid);
   return report;
 }
 

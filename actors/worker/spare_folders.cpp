@@ -39,6 +39,10 @@ bool is_private_folder(int fd) {
   return ::fstat(fd, &info) == 0 && has_mode(info, S_IFDIR | 0700) && info.st_uid == ::geteuid();
 }
 
+bool renew_folder(const run_folder& folder, const char* name) {
+  return remove_tree(folder.path() + "/" + name) && folder.make_folder(name);
+}
+
 /// Makes the folder anew unless the job has left it as it was.
 bool blank_folder(const run_folder& folder, const char* name) {
   const unique_fd inner{
@@ -50,12 +54,15 @@ bool blank_folder(const run_folder& folder, const char* name) {
             || (left->size() == 1 && ::unlinkat(inner.get(), left->front().c_str(), 0) == 0)))
       return true;
   }
-  return remove_tree(folder.path() + "/" + name) && folder.make_folder(name);
+  return renew_folder(folder, name);
 }
 
 bool blank_entry(const run_folder& folder, const std::string& name) {
-  if (name == file_name::lock || name == file_name::work || name == file_name::out)
+  if (name == file_name::lock || name == file_name::work || name == file_name::out
+      || name == file_name::spare_tmp)
     return true;
+  if (name == file_name::tmp)
+    return remove_tree(folder.path() + "/" + name) && folder.make_folder(file_name::spare_tmp);
   // These two get the names under which the next attempt writes them.
   if (name == file_name::started)
     return blank_file(folder, file_name::started)
@@ -90,8 +97,11 @@ bool spare_folders::keep(const std::string& path, const std::vector<std::string>
   if (!folder || !is_private_folder(folder->fd()) || !folder->lock())
     return false;
   const auto blank = [&](const std::string& name) { return blank_entry(*folder, name); };
-  if (!std::all_of(names.begin(), names.end(), blank) || !blank_folder(*folder, file_name::work)
-      || !blank_folder(*folder, file_name::out))
+  // A job in a sandbox may have passed a descriptor of its folders to one that still runs.
+  const auto had_sandbox = std::find(names.begin(), names.end(), file_name::tmp) != names.end();
+  const auto clear = had_sandbox ? renew_folder : blank_folder;
+  if (!std::all_of(names.begin(), names.end(), blank) || !clear(*folder, file_name::work)
+      || !clear(*folder, file_name::out))
     return false;
   const std::scoped_lock guard{mutex_};
   if (paths_.size() >= spare_folders_max)

@@ -70,6 +70,25 @@ private:
   int failure_ = 0;
 };
 
+/// Runs `step_binary WORD DESCRIPTOR`, with its complaints in `log_path`.
+result<pid_t> spawn_step_binary(std::string program, std::string word, const std::string& log_path,
+                                int link) {
+  // Above all numbers that the plan fills, so that none is overwritten before its use.
+  const unique_fd moved{::fcntl(link, F_DUPFD_CLOEXEC, supervisor_link_fd + 1)};
+  if (!moved)
+    return io_error("cannot move a descriptor", errno);
+  spawn_plan plan;
+  plan.descriptors(log_path, moved.get());
+  plan.own_session_and_signals();
+  std::string number = std::to_string(supervisor_link_fd);
+  char* const argv[] = {program.data(), word.data(), number.data(), nullptr};
+  char* const no_env[] = {nullptr};
+  pid_t pid = -1;
+  if (const auto failure = plan.run(pid, program.c_str(), argv, no_env); failure != 0)
+    return io_error("cannot start " + program + " for " + word, failure);
+  return pid;
+}
+
 } // namespace
 
 result<supervisor_process> start_supervisor(const std::string& step_binary,
@@ -78,24 +97,13 @@ result<supervisor_process> start_supervisor(const std::string& step_binary,
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
     return io_error("cannot make a socket pair", errno);
   unique_fd ours{ends[0]};
-  const unique_fd low{ends[1]};
+  const unique_fd theirs{ends[1]};
   ::fcntl(ours.get(), F_SETFL, O_NONBLOCK);
-  // Above all numbers that the plan fills, so that none is overwritten before its use.
-  const unique_fd theirs{::fcntl(low.get(), F_DUPFD_CLOEXEC, supervisor_link_fd + 1)};
-  if (!theirs)
-    return io_error("cannot move a descriptor", errno);
-  spawn_plan plan;
-  plan.descriptors(folder + "/" + file_name::supervisor_log, theirs.get());
-  plan.own_session_and_signals();
-  std::string program = step_binary;
-  std::string path = folder;
-  std::string link = std::to_string(supervisor_link_fd);
-  char* const argv[] = {program.data(), path.data(), link.data(), nullptr};
-  char* const no_env[] = {nullptr};
-  pid_t pid = -1;
-  if (const auto failure = plan.run(pid, program.c_str(), argv, no_env); failure != 0)
-    return io_error("cannot start " + step_binary + " for " + folder, failure);
-  return supervisor_process{pid, std::move(ours)};
+  const auto pid = spawn_step_binary(step_binary, folder, folder + "/" + file_name::supervisor_log,
+                                     theirs.get());
+  if (!pid)
+    return pid.error();
+  return supervisor_process{*pid, std::move(ours)};
 }
 
 bool send_line(const unique_fd& link, const boost::json::object& message) {
@@ -128,18 +136,10 @@ status probe_order(const std::string& step_binary, const step_order& order) {
   const auto file = make_memory_file(question);
   if (!file)
     return file.error();
-  spawn_plan plan;
-  plan.descriptors("/dev/null", file->get());
-  plan.own_session_and_signals();
-  std::string program = step_binary;
-  std::string flag = probe_flag;
-  std::string link = std::to_string(supervisor_link_fd);
-  char* const argv[] = {program.data(), flag.data(), link.data(), nullptr};
-  char* const no_env[] = {nullptr};
-  pid_t pid = -1;
-  if (const auto failure = plan.run(pid, program.c_str(), argv, no_env); failure != 0)
-    return io_error("cannot start " + step_binary, failure);
-  while (::waitpid(pid, nullptr, 0) < 0 && errno == EINTR) {
+  const auto pid = spawn_step_binary(step_binary, probe_flag, "/dev/null", file->get());
+  if (!pid)
+    return pid.error();
+  while (::waitpid(*pid, nullptr, 0) < 0 && errno == EINTR) {
   }
   const auto answer = read_open_file(file->get()).erase(0, question.size());
   if (answer == probe_passed)

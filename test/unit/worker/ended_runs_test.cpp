@@ -1,12 +1,16 @@
 #include "actors/worker/ended_runs.hpp"
 #include "actors/worker/process_runner.hpp"
 #include "actors/worker/run_cleaner.hpp"
+#include "actors/worker/spare_folders.hpp"
+#include "actors/worker/step_files.hpp"
 #include "actors/worker/tree_removal.hpp"
 #include "test/support/places.hpp"
 
 #include <doctest/doctest.h>
 
 #include <sys/fsuid.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -163,6 +167,55 @@ TEST_CASE("what a job left read-only is removed, but nothing behind its links") 
   CHECK(worker::remove_tree(at.path / "work"));
   CHECK_FALSE(fs::exists(at.path / "work"));
   CHECK(fs::exists(at.path / "elsewhere/stdout.0"));
+}
+
+TEST_CASE("a tree deeper than any path is removed with few descriptors") {
+  folder at;
+  const auto top = at.make("work/.deep-0").parent_path();
+  // Grows from the top, since no path reaches its bottom.
+  for (auto depth = 0; depth < 100; ++depth) {
+    fs::create_directory(at.path / "above");
+    fs::rename(top, at.path / "above" / std::string(200, 'd'));
+    fs::rename(at.path / "above", top);
+  }
+  at.make("work/.deep-0");
+  rlimit before{};
+  ::getrlimit(RLIMIT_NOFILE, &before);
+  const rlimit few{64, before.rlim_max};
+  ::setrlimit(RLIMIT_NOFILE, &few);
+  const auto removed = worker::remove_tree(top);
+  ::setrlimit(RLIMIT_NOFILE, &before);
+  CHECK(removed);
+  CHECK_FALSE(fs::exists(top));
+}
+
+TEST_CASE("a folder that a sandbox has seen serves no other job") {
+  folder at;
+  const auto run = worker::run_folder::create(at.path / "spare");
+  REQUIRE(run);
+  const std::vector<std::string> names{"work", "out", "tmp"};
+  std::vector<worker::run_folder> held;
+  for (const auto& name : names)
+    held.push_back(std::move(*worker::run_folder::create(at.path / "spare" / name)));
+  CHECK(worker::spare_folders{at.path}.keep(run->path(), names));
+  for (const auto& one : held) {
+    struct stat info = {};
+    CHECK(::fstat(one.fd(), &info) == 0);
+    CHECK(info.st_nlink == 0);
+  }
+}
+
+TEST_CASE("a job that died unseen with its supervisor leaves no secret files when it is put away") {
+  folder at;
+  std::promise<void> ended;
+  worker::step_order order;
+  order.step_uuid = at.path.filename();
+  order.argv = {"true"};
+  order.has_secrets = true;
+  std::ofstream{at.make("runs/" + order.step_uuid) / "started.json"} << worker::encode(order);
+  REQUIRE(fs::create_directory(worker::secret_folder(order)));
+  CHECK(runner_in(at, ended)->put_away(order.step_uuid, 9));
+  CHECK_FALSE(fs::remove(worker::secret_folder(order)));
 }
 
 TEST_CASE("files of another user are set aside and hold up nothing"
