@@ -34,6 +34,18 @@ bool is_folder_name(const std::string& name) {
          && name.find('\0') == std::string::npos;
 }
 
+/// A link that another mount shows cannot be mounted on. What it leads to goes to its real place.
+void follow_shown_links(std::vector<worker::sandbox_mount>& mounts) {
+  for (auto& inner : mounts) {
+    const auto shows_link = [&](const worker::sandbox_mount& outer) {
+      return path_is_within(inner.target, outer.target)
+             && inner.source != outer.source + inner.target.substr(outer.target.size());
+    };
+    if (inner.target != inner.source && std::any_of(mounts.begin(), mounts.end(), shows_link))
+      inner.target = inner.source;
+  }
+}
+
 } // namespace
 
 result<host_view> host_view::make(const config::node_options& options,
@@ -103,6 +115,9 @@ status host_view::add_shares(const std::string& option, const std::string& list,
       return refusal("of which each sandbox has its own");
     if (is_private(source))
       return refusal("which is hidden from steps");
+    const auto shows_source = [&](const char* x) { return path_is_within(source, x); };
+    if (by_owner && std::ranges::any_of(worker::system_folders, shows_source))
+      return refusal("but every step sees that folder with those of all owners; choose another");
     shares_.push_back({{source, target, writable}, by_owner});
   }
   return unit{};
@@ -134,6 +149,7 @@ void host_view::fill(worker::sandbox_plan& plan, const std::string& owner) const
     if (!by_owner || (is_folder_name(owner) && ::access(source.c_str(), F_OK) == 0))
       plan.mounts.push_back({source, mount.target + last, mount.writable});
   }
+  follow_shown_links(plan.mounts);
   std::stable_sort(plan.mounts.begin(), plan.mounts.end(),
                    [](const auto& a, const auto& b) { return a.target < b.target; });
   auto hidden = private_;

@@ -2,6 +2,7 @@
 
 #include "actors/isolation/cgroup_parents.hpp"
 #include "actors/isolation/system_users.hpp"
+#include "actors/worker/kernel_files.hpp"
 #include "actors/worker/supervisor_process.hpp"
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/log.hpp"
@@ -55,6 +56,23 @@ std::string locate_program(const std::string& name) {
         ::access(path.c_str(), X_OK) == 0)
       return path;
   return {};
+}
+
+/// Empty if crun will do. It refuses machines that have controllers in both cgroup v1 and v2.
+std::string runc_if_needed() {
+  const auto mixed = worker::read_kernel_file("/sys/fs/cgroup/unified/cgroup.controllers");
+  return mixed.size() > 1 || locate_program("crun").empty() ? locate_program("runc") : "";
+}
+
+status try_sandbox(const std::string& step_binary, std::vector<std::string> argv,
+                   worker::sandbox_plan plan) {
+  if (::geteuid() == 0)
+    plan.uid = plan.gid = engine::nobody_id;
+  return worker::probe_order(step_binary, {.step_uuid = "probe-" + std::to_string(::getpid()),
+                                           .argv = std::move(argv),
+                                           .env = {},
+                                           .working_dir = "/",
+                                           .sandbox = std::move(plan)});
 }
 
 error refusal_of_step(const error& why) {
@@ -128,15 +146,9 @@ status node_isolation::choose_mode(bool has_login) {
 void node_isolation::probe_sandboxes(const std::string& step_binary) {
   constexpr std::int64_t trial_limit = 100;
   const auto trial = [&](bool network, std::vector<worker::cgroup_limit> limits) {
-    const auto id = is_root_ ? engine::nobody_id : -1;
-    worker::sandbox_plan plan{
-      .uid = id, .gid = id, .network = network, .limits = std::move(limits)};
+    worker::sandbox_plan plan{.network = network, .limits = std::move(limits)};
     view_.fill(plan, {});
-    return worker::probe_order(step_binary, {.step_uuid = "probe-" + std::to_string(::getpid()),
-                                             .argv = {"/bin/sh", "-c", ":"},
-                                             .env = {},
-                                             .working_dir = "/",
-                                             .sandbox = std::move(plan)});
+    return try_sandbox(step_binary, {"/bin/sh", "-c", ":"}, std::move(plan));
   };
   const auto note = [&](const char* label, const status& tried) {
     if (!tried)
@@ -169,27 +181,25 @@ void node_isolation::probe_podman(const std::string& step_binary) {
     if (const auto value = server_variable(name); !value.empty())
       podman_env_.push_back(name + ("=" + value));
   const auto name = options_.podman.empty() ? "podman" : options_.podman;
-  const auto program = name == "none" ? "" : locate_program(name);
-  const auto id = is_root_ ? engine::nobody_id : -1;
-  const worker::sandbox_plan plan{.uid = id,
-                                  .gid = id,
-                                  .image = worker::empty_image,
-                                  .podman = program,
-                                  .podman_env = podman_env_};
+  podman_ = name == "none" ? "" : locate_program(name);
+  runc_ = is_root_ && !podman_.empty() ? runc_if_needed() : "";
+  worker::sandbox_plan plan;
+  add_image(worker::empty_image, plan);
   status works = unit{};
-  if (program.empty())
+  if (podman_.empty())
     works = error{ec::io,
                   name == "none" ? "the option podman is none" : name + " is not installed"};
   else if (isolates_all_ || !options_.podman.empty())
-    works = worker::probe_order(step_binary, {.step_uuid = "probe-" + std::to_string(::getpid()),
-                                              .argv = {"/proc/self/exe", worker::probe_flag},
-                                              .env = {},
-                                              .working_dir = "/",
-                                              .sandbox = plan});
-  if (works)
-    podman_ = program;
-  else
+    works = try_sandbox(step_binary, {"/proc/self/exe", worker::probe_flag}, std::move(plan));
+  if (!works)
     lacking_[feature::images] = works.error().message;
+}
+
+void node_isolation::add_image(const std::string& image, worker::sandbox_plan& plan) const {
+  plan.image = image;
+  plan.podman = podman_;
+  plan.podman_env = podman_env_;
+  plan.runc = runc_;
 }
 
 status node_isolation::report(bool has_login) const {
@@ -269,7 +279,7 @@ status node_isolation::add_limits(const model::job_isolation& job,
 
 result<std::optional<worker::sandbox_plan>> node_isolation::plan(const model::job_isolation& job,
                                                                  bool cluster_has_login) const {
-  const auto in_image = !job.image.empty() && !podman_.empty();
+  const auto in_image = !job.image.empty() && !lacking_.contains(feature::images);
   if (!job.image.empty() && !in_image && !options_.container_ignore_image)
     return error{ec::io, lacking_.at(feature::images)};
   if (!in_image && !job.sandbox && !isolates_all_
@@ -279,11 +289,8 @@ result<std::optional<worker::sandbox_plan>> node_isolation::plan(const model::jo
   if (auto limited = made ? add_limits(job, *made) : made.error(); !limited)
     return refusal_of_step(limited.error());
   made->network = options_.sandbox_network && !job.no_network;
-  if (in_image) {
-    made->image = job.image;
-    made->podman = podman_;
-    made->podman_env = podman_env_;
-  }
+  if (in_image)
+    add_image(job.image, *made);
   view_.fill(*made, job.owner);
   return std::optional{std::move(*made)};
 }

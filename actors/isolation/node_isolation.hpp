@@ -36,6 +36,7 @@ private:
   void probe_podman(const std::string& step_binary);
   status report(bool has_login) const;
   result<worker::sandbox_plan> user_of(const model::job_isolation& job) const;
+  void add_image(const std::string& image, worker::sandbox_plan& plan) const;
   status add_limits(const model::job_isolation& job, worker::sandbox_plan& plan) const;
 
   config::isolation_options options_;
@@ -53,6 +54,7 @@ private:
   host_view view_;
   std::string podman_;
   std::vector<std::string> podman_env_;
+  std::string runc_;
 };
 
 } // namespace tutti::actors

@@ -1,5 +1,6 @@
 #include "actors/remote/http_caller.hpp"
 
+#include "actors/worker/outputs.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/text.hpp"
 
@@ -207,7 +208,7 @@ void http_caller::send(const engine::entity_id& step, const engine::call_http& w
     std::move(*request),
     [this, step, uuid = what.step_uuid, call = what.call, masks](result<http_response> answer) {
       if (answer && !masks.empty())
-        answer->body = masks.mask(answer->body);
+        answer->body = worker::mask_json(answer->body, masks);
       on_end(step, uuid, call, std::move(answer));
     },
     std::move(waits));

@@ -18,7 +18,7 @@ std::string_view whole(std::string_view text) {
 
 } // namespace
 
-void pod_log::feed(std::string_view bytes) {
+void pod_log::take(std::string_view bytes) {
   scanner_.feed(bytes);
   end_ += bytes;
   // Seldom, so that short pieces do not move all of it each time.
@@ -42,7 +42,8 @@ std::string pod_log::last_lines() const {
 result<std::string> pod_log::outputs() const {
   worker::job_report report;
   report.output_max_chars = output_chars_max;
-  report.token_text = scanner_.text();
+  if (const auto& text = scanner_.text())
+    report.token_text = worker::mask_json(*text, secrets_);
   report.token_text_too_large = scanner_.too_large();
   auto found = worker::merge_outputs(error{ec::not_found, {}}, report);
   if (!found.error.empty())

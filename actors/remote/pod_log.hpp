@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/worker/output_scanner.hpp"
+#include "runtime/base/masker.hpp"
 
 #include <string>
 #include <string_view>
@@ -10,7 +11,12 @@ namespace tutti::remote {
 /// Reads the output of a pod while it streams by, and keeps its end and its output data.
 class pod_log {
 public:
-  void feed(std::string_view bytes);
+  explicit pod_log(masker secrets = {}) : secrets_(std::move(secrets)) {}
+
+  void feed(std::string_view bytes) { take(secrets_.feed(bytes)); }
+
+  /// The log has ended.
+  void finish() { take(secrets_.finish()); }
 
   /// At most 128 lines and 10 KiB.
   std::string last_lines() const;
@@ -19,6 +25,9 @@ public:
   result<std::string> outputs() const;
 
 private:
+  void take(std::string_view bytes);
+
+  masker secrets_;
   std::string end_;
   worker::output_scanner scanner_{output_chars_max};
 

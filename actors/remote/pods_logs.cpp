@@ -23,20 +23,19 @@ void pods::read_next_logs() {
 
 void pods::request_log(const pod_seen& now, masker masks) {
   ++log_reads_;
-  auto text = std::make_shared<pod_log>();
-  auto stream = std::make_shared<masker>(std::move(masks));
-  auto ended = as_message<result<http_response>>(
-    [this, now, text, stream](const result<http_response>& answer) {
-      --log_reads_;
-      text->feed(stream->finish());
-      if (auto* x = reader_of(now))
-        is_good(answer) ? end_with_log(*x, now, *text) : on_log_failed(*x, now, answer);
-      read_next_logs();
-    });
+  auto text = std::make_shared<pod_log>(std::move(masks));
+  auto ended
+    = as_message<result<http_response>>([this, now, text](const result<http_response>& answer) {
+        --log_reads_;
+        text->finish();
+        if (auto* x = reader_of(now))
+          is_good(answer) ? end_with_log(*x, now, *text) : on_log_failed(*x, now, answer);
+        read_next_logs();
+      });
   // The log is the client's until its end has come.
   auto sent = deps_.client->stream(
-    read_log_request(link_.place, now.name),
-    [text, stream](std::string_view bytes) { text->feed(stream->feed(bytes)); }, ended);
+    read_log_request(link_.place, now.name), [text](std::string_view bytes) { text->feed(bytes); },
+    ended);
   if (!sent)
     ended(result<http_response>{sent.error()});
 }

@@ -4,8 +4,10 @@
 #include "actors/worker/run_folder.hpp"
 
 #include <fcntl.h>
+#include <sys/eventfd.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <charconv>
 #include <csignal>
@@ -59,11 +61,9 @@ status set_cgroup_limit(const cgroup_limit& limit, const std::string& group) {
 }
 
 void explain_memory(const cgroup_limit& limit, const std::string& group, job_result& ended) {
-  if (cgroup_counter(group + (limit.v2 ? "memory.events" : "memory.oom_control"), "oom_kill ") == 0)
-    return;
   const auto peak
     = cgroup_counter(group + (limit.v2 ? "memory.peak" : "memory.max_usage_in_bytes"));
-  // cgroup v1 kills one process only, and a script may go on without its work.
+  // With cgroup v1, a script may have gone on to its end without the process that was killed.
   ended.how = job_result::outcome::signalled;
   ended.exit_code = 0;
   ended.signal = SIGKILL;
@@ -96,10 +96,30 @@ result<std::vector<unique_fd>> job_cgroups::create() const {
   return entries;
 }
 
+unique_fd job_cgroups::watch_memory() const {
+  const auto limit = std::ranges::find(limits_, "memory", &cgroup_limit::controller);
+  if (limit == limits_.end() || limit->v2)
+    return {};
+  const auto group = limit->parent + name_;
+  unique_fd alarm{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+  const unique_fd control{::open((group + "memory.oom_control").c_str(), O_RDONLY | O_CLOEXEC)};
+  // If the kernel refuses, the kill is found when the job ends.
+  (void)write_kernel_file(group + "cgroup.event_control",
+                          std::to_string(alarm.get()) + " " + std::to_string(control.get()));
+  return alarm;
+}
+
+bool job_cgroups::has_memory_kill() const {
+  return std::any_of(limits_.begin(), limits_.end(), [&](const cgroup_limit& x) {
+    const auto file = x.parent + name_ + (x.v2 ? "memory.events" : "memory.oom_control");
+    return x.controller == "memory" && cgroup_counter(file, "oom_kill ") > 0;
+  });
+}
+
 void job_cgroups::explain(job_result& ended) const {
   for (const auto& limit : limits_) {
     const auto group = limit.parent + name_;
-    if (limit.controller == "memory")
+    if (limit.controller == "memory" && has_memory_kill())
       explain_memory(limit, group, ended);
     if (limit.controller == "pids" && (ended.exit_code != 0 || ended.signal != 0)
         && cgroup_counter(group + "pids.events", "max ") > 0)

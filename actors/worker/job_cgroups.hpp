@@ -19,6 +19,13 @@ public:
   /// Makes the groups. A process joins them by writing `0` to each of the descriptors.
   result<std::vector<unique_fd>> create() const;
 
+  /// cgroup v1 kills only one process of a job that is over its memory. Gives a descriptor that is
+  /// readable shortly before it may do so; none if the job has no such group.
+  unique_fd watch_memory() const;
+
+  /// Whether the kernel has killed a process of the job for memory.
+  bool has_memory_kill() const;
+
   /// Says in the result which limit the job ran into, if any.
   void explain(job_result& ended) const;
 

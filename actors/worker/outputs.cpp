@@ -1,6 +1,7 @@
 #include "actors/worker/outputs.hpp"
 
 #include "actors/worker/output_scanner.hpp"
+#include "runtime/base/text.hpp"
 
 #include <boost/json/object.hpp>
 #include <boost/json/parse.hpp>
@@ -13,11 +14,8 @@ namespace json = boost::json;
 namespace {
 
 std::string_view trim(std::string_view text) {
-  constexpr auto blank = " \t\r\n";
-  const auto first = text.find_first_not_of(blank);
-  if (first == std::string_view::npos)
-    return {};
-  return text.substr(first, text.find_last_not_of(blank) - first + 1);
+  constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
+  return trimmed(text.substr(text.starts_with(byte_order_mark) ? byte_order_mark.size() : 0));
 }
 
 result<json::object> parse_outputs(const char* source, std::string_view text) {
@@ -28,6 +26,10 @@ result<json::object> parse_outputs(const char* source, std::string_view text) {
       return error{ec::bad_request,
                    std::string{"outputs from "} + source + " are not JSON: they hold " + word
                      + ", which is no number in JSON; write it as a text, or let the step fail"};
+  if (failure && text.find(mask_text) != std::string_view::npos)
+    return error{ec::bad_request,
+                 std::string{"outputs from "} + source + " are not JSON: " + failure.message()
+                   + "; a secret becomes *** in them, so it must stand within quotes"};
   if (failure)
     return error{ec::bad_request,
                  std::string{"outputs from "} + source + " are not JSON: " + failure.message(),
@@ -86,6 +88,21 @@ job_outputs merge_outputs(const result<std::string>& file, const job_report& rep
   if (characters(text) > max_chars)
     return too_large("the job");
   return {std::move(text), {}};
+}
+
+std::string mask_json(std::string_view text, const masker& secrets) {
+  auto masked = secrets.mask(text);
+  if (secrets.empty() || masked.find('\\') == std::string::npos)
+    return masked;
+  boost::system::error_code failure;
+  const auto whole = trim(masked);
+  const auto value = json::parse({whole.data(), whole.size()}, failure);
+  if (failure)
+    return masked;
+  // Written anew it has only the escapes that JSON demands, and those the masker knows.
+  const auto plain = json::serialize(value);
+  auto again = secrets.mask(plain);
+  return again == plain ? masked : again;
 }
 
 } // namespace tutti::worker

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/worker/step_files.hpp"
+#include "runtime/base/masker.hpp"
 
 #include <string>
 
@@ -15,5 +16,8 @@ struct job_outputs {
 /// Joins the content of the output file (or why it cannot be read) with the text between the
 /// output tokens. Both are objects of objects; where both have a member, the file wins.
 job_outputs merge_outputs(const result<std::string>& file, const job_report& report);
+
+/// As `masker::mask`. If the text is JSON, it also finds values whatever their writer has escaped.
+std::string mask_json(std::string_view text, const masker& secrets);
 
 } // namespace tutti::worker

@@ -51,6 +51,8 @@ struct sandbox_plan {
   std::string image{};
   std::string podman{};
   std::vector<std::string> podman_env{};
+  /// The path of runc, if podman is to use it in place of crun.
+  std::string runc{};
 };
 
 } // namespace tutti::worker

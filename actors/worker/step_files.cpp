@@ -134,7 +134,8 @@ json::object encode_plan(const sandbox_plan& plan) {
           {"limits", std::move(limits)},
           {"image", plan.image},
           {"podman", plan.podman},
-          {"podman_env", array_of(plan.podman_env)}};
+          {"podman_env", array_of(plan.podman_env)},
+          {"runc", plan.runc}};
 }
 
 sandbox_plan decode_plan(const json::object& from) {
@@ -144,7 +145,8 @@ sandbox_plan decode_plan(const json::object& from) {
                     .hidden = texts_of(from, "hidden"),
                     .image = text_of(from, "image"),
                     .podman = text_of(from, "podman"),
-                    .podman_env = texts_of(from, "podman_env")};
+                    .podman_env = texts_of(from, "podman_env"),
+                    .runc = text_of(from, "runc")};
   for_objects_of(from, "groups",
                  [&](const auto& x) { plan.groups.push_back(int_of(x, "gid", -1)); });
   for_objects_of(from, "mounts", [&](const auto& x) {

@@ -72,17 +72,28 @@ std::string url_spelling(std::string_view text, std::string_view kept, std::stri
   return out;
 }
 
+/// With `escape` before each of the `special` characters.
+std::string quoted_spelling(std::string_view text, std::string_view special,
+                            std::string_view escape) {
+  std::string out;
+  for (const auto c : text)
+    out.append(special.find(c) == std::string_view::npos ? "" : escape).push_back(c);
+  return out;
+}
+
 void add_base64_spellings(std::string_view value, std::vector<std::string>& out) {
-  constexpr std::size_t line_chars = 76;
   constexpr std::size_t telling_chars = 8;
   const auto add = [&](std::string part) {
     if (part.size() >= telling_chars)
       out.push_back(std::move(part));
   };
   const auto whole = to_base64(value);
-  for (std::size_t at = 0; at < whole.size(); at += line_chars)
-    add(whole.substr(at, line_chars));
   add(whole);
+  // Lines as `base64` and `openssl` break them. What follows the value changes the last characters.
+  for (const auto& text : {whole, whole.substr(0, value.size() * 4 / 3)})
+    for (const auto line_chars : {std::size_t{76}, std::size_t{64}})
+      for (std::size_t at = 0; at < text.size(); at += line_chars)
+        add(text.substr(at, line_chars));
   // Within a longer text, such as `user:password`, the value has one of three alignments.
   for (std::size_t skip = 0; skip < 3; ++skip) {
     const auto rest = value.substr(skip);
@@ -96,11 +107,16 @@ void add_spellings(std::string_view value, std::vector<std::string>& out) {
     value = trimmed(value);
   out.emplace_back(value);
   for (const auto ascii_only : {false, true})
-    for (const auto* also : {"", "/", "<>&"})
+    for (const auto* also : {"", "/", "<>&", "<>&='"})
       out.push_back(json_spelling(value, ascii_only, also));
-  out.push_back(url_spelling(value, "-_.~", "%20"));
-  out.push_back(url_spelling(value, "-_.~/", "%20"));
-  out.push_back(url_spelling(value, "-_.~", "+"));
+  for (const auto* kept : {"-_.~", "-_.~/", "-_.*", "-_.~!*'()"})
+    for (const auto* blank : {"%20", "+"})
+      out.push_back(url_spelling(value, kept, blank));
+  // As Python's `repr`, a trace of bash, and SQL quote it.
+  out.push_back(quoted_spelling(value, "\\", "\\"));
+  out.push_back(quoted_spelling(value, "\\'", "\\"));
+  out.push_back(quoted_spelling(value, "'", "'\\'"));
+  out.push_back(quoted_spelling(value, "'", "'"));
   add_base64_spellings(value, out);
   for (std::size_t at = 0; at < value.size();) {
     const auto end = std::min(value.find_first_of("\r\n", at), value.size());

@@ -67,6 +67,17 @@ void mark_escaped_dollars(model::param_map& all) {
       x.meta.set("interpolate_once", "true");
 }
 
+/// Empty unless the entry seems to ask for isolation, and gets none.
+word isolation_advice(const entry& item, std::optional<model::step_kind> kind) {
+  const auto& key = item.key.text;
+  const auto is_job = kind == model::step_kind::step;
+  if (is_job && key == "sandbox" && lower(item.value.text) == "true")
+    return "this is an ordinary param; a job asks for a sandbox by sandbox: {network: true}";
+  if (!is_job && (key == "sandbox" || key == "container") && !item.value.entries.empty())
+    return "this is an ordinary param; sandbox and container count only on the job itself";
+  return {};
+}
+
 } // namespace
 
 std::optional<job> read_item(const node& item, const path& where, reading& in) {
@@ -169,7 +180,9 @@ void hint_at_key(const entry& item, const path& where, std::optional<model::step
     return;
   if (in.out.hints_full() || in.mentioned.contains(item.key.text))
     return;
-  if (auto text = near_key_text(item.key.text, kind); !text.empty())
+  if (const auto advice = isolation_advice(item, kind); !advice.empty())
+    in.out.hint(item.key.at, path{where, item.key.text}, std::string{advice});
+  else if (auto text = near_key_text(item.key.text, kind); !text.empty())
     in.out.hint(item.key.at, path{where, item.key.text}, std::move(text));
 }
 

@@ -18,10 +18,10 @@ IMAGE = {"image": "localhost/tiny"}
 @pytest.fixture(scope="module")
 def podman():
     need_namespaces()
-    if not shutil.which("podman") or not shutil.which("crun"):
-        pytest.skip("podman and crun are not installed")
-    if pathlib.Path("/sys/fs/cgroup/unified").exists():
-        pytest.skip("crun does not support cgroups in hybrid mode")
+    if not shutil.which("podman"):
+        pytest.skip("podman is not installed")
+    if pathlib.Path("/sys/fs/cgroup/unified").exists() and not shutil.which("runc"):
+        pytest.skip("crun does not support cgroups in hybrid mode, and runc is not installed")
     # Podman wants a short path.
     with tempfile.TemporaryDirectory() as name, pytest.MonkeyPatch.context() as patch:
         folder = pathlib.Path(name)

@@ -39,9 +39,11 @@ def walled(tmp_path_factory):
         (folder / name).write_text(text)
         (folder / name).chmod(0o755)
     (folder / "key").symlink_to("hidden")
+    (folder / "linked").symlink_to(tmp_path_factory.mktemp("linked"))
+    (folder / "linked").chmod(0o777)
     node = Node(folder, "--run-as", RULES, "--config", folder / "tutti.toml", "--sandbox-read", folder, "--shards", 4,
-                "--sandbox-write", f"{folder}/drop/, {folder}/own/{{owner}}", "--sandbox-hide", folder / "key",
-                "--papermill", folder / "papermill", "--podman", "none", "--process-slots", 4)
+                "--sandbox-write", f"{folder}/drop/, {folder}/linked, {folder}/own/{{owner}}", "--process-slots", 4,
+                "--sandbox-hide", folder / "key", "--papermill", folder / "papermill", "--podman", "none")
     yield node
     node.stop()
 
@@ -98,17 +100,26 @@ def test_even_root_sees_nothing_of_the_server(walled, tmp_path):
 
 def test_a_step_sees_nothing_of_one_beside_it_and_a_stop_reaches_all_its_processes(walled):
     look = "find /tmp /step /dev/shm -name mine | wc -l; ipcs -q | grep -c 0x; cat /proc/*/comm | grep -c sleep;"
+    look += "grep -rls 'horse-batter[y]' /proc/[0-9]*/environ /step /dev/shm /tmp/mine | cut -d/ -f2 | uniq;"
+    walled.ok("PUT", "/secrets?name=db", {"value": "horse-battery"})
+    secrets = {"WORD": {"secret": "db"}, "FILE": {"secret": "db", "as": "file"}}
     first = Step(walled, f"""touch mine /tmp/mine /dev/shm/mine; ipcmk -Q >&2; sleep 600 &
         until grep -q sleep /proc/$!/comm; do :; done; {look}
-        setsid sh -c 'trap "echo cleaned; exit" TERM; sleep 600 & echo ready; wait' & wait""").ready()
-    assert Step(walled, look + "true", "bob").output() == "0\n0\n0\n"
+        setsid sh -c 'trap "echo cleaned; exit" TERM; sleep 600 & echo ready; wait' & wait""", secrets=secrets).ready()
+    for owner in ("bob", "ana"):
+        assert Step(walled, look + "true", owner).output() == "0\n0\n0\n"
     first.stop()
-    assert first.log() == "3\n1\n1\nready\ncleaned\n"
+    assert first.log() == "3\n1\n1\nproc\nstep\nready\ncleaned\n"
 
 
 @pytest.mark.parametrize(("owner", "writable"), [("ana", "own/ana\n"), ("bob", "own/bob\n"), ("..", "")])
 def test_a_folder_by_owner_is_given_to_that_owner_only(walled, owner, writable):
     assert Step(walled, f"cd {walled.folder}; find own -writable", owner).output() == writable
+
+
+def test_a_shared_path_may_be_a_link_within_another(walled):
+    Step(walled, f"touch {walled.folder}/linked/made").output()
+    assert (walled.folder / "linked/made").exists()
 
 
 def test_without_network_a_step_has_only_a_loopback_of_its_own(walled):
@@ -140,9 +151,10 @@ def test_the_server_follows_no_link_that_a_step_leaves(request, tmp_path, server
 
 def test_a_step_over_its_memory_is_killed_and_told_so(walled):
     parent = need_cgroup("memory")
-    step = Step(walled, GREEDY + "; true", sandbox={"memory_mb": 32})
+    step = Step(walled, GREEDY + "; sleep 600", sandbox={"memory_mb": 32})
     assert "killed for memory: limit 32 MB, used 3" in step.end
     assert not list(parent.glob("*" + step.attempt()["step_uuid"]))
+    assert "killed for memory" in Step(walled, GREEDY + "; exit 0", sandbox={"memory_mb": 32}).end
     assert Step(walled, GREEDY, sandbox={"memory_mb": 300}).status == "SUCCEEDED"
 
 
@@ -184,6 +196,12 @@ def test_without_options_steps_run_as_before_and_the_new_names_stay_params(node)
                 run_as="etl", sandbox="dev", container={"name": "x"})
     assert step.output() == f'{os.geteuid()} etl dev {{"name":"x"}}\n'
     assert "run_as has no effect" in step.end
+
+
+def test_a_push_tells_of_wishes_that_isolate_nothing(node):
+    hints = node.push(definition("wishes", [job("true", sandbox=True)], container={"image": "a"})).stderr
+    assert "asks for a sandbox by" in hints
+    assert "count only on the job itself" in hints
 
 
 def test_behind_a_login_steps_are_isolated_and_get_their_secrets(tmp_path):
@@ -246,7 +264,7 @@ def test_a_push_refuses_what_cannot_be_obeyed(node, keys, words):
 @pytest.mark.parametrize(("options", "words"), [
     ("--run-as *=root", "gives root to '*'"), ("--run-as ana=no-such-user", "no user [no-such-user]"),
     ("--sandbox-read {}/data/runs", "hidden from steps"), ("--sandbox-write here", "an absolute path that exists"),
-    ("--sandbox off --sandbox-pids 9", "sandbox is off"),
+    ("--sandbox off --sandbox-pids 9", "sandbox is off"), ("--sandbox-write /usr/share/{{owner}}", "those of all owners"),
     ("--sandbox-memory 1GB --sandbox-cgroup {}", "memory limits, which this machine does not allow")])
 def test_a_node_does_not_start_with_options_that_it_cannot_obey(tmp_path, options, words):
     ended = subprocess.run([BIN / "tuttid", "--data", tmp_path / "data", "--http", "127.0.0.1:0", "--podman", "none",

@@ -52,6 +52,24 @@ def test_a_step_gets_variables_and_files_and_nothing_stores_them(node):
     eventually(lambda: files_with(node, MARK) == files_with(node, "second-line") == [])
 
 
+def test_a_secret_is_masked_as_programs_quote_it(node):
+    set_secret(node, "quoted", f"{MARK}'s \\\"(~*)+" + "long" * 20)
+    push_job(node, "quoting", interpreter="python3", secrets={"PW": {"secret": "quoted"}}, script="""if True:
+        import os, subprocess, urllib.parse
+        pw = os.environ["PW"]
+        print([pw], pw.replace("'", "''"), urllib.parse.quote(pw, safe="!*'()"))
+        subprocess.run(["bash", "-c", 'exec 2>&1; echo "$PW" | base64 | tail -n1; set -x; : "$PW"'])
+        escaped = "".join(f"\\\\u{ord(x):04X}" for x in pw)
+        open(os.environ["TUTTI_OUTPUT"], "w").write('{"filed": "%s"}' % escaped)
+        print(os.environ["MAESTRO_OUTPUT_START"], '{"printed": "%s"}' % escaped, os.environ["MAESTRO_OUTPUT_END"])""")
+    run = Run(node, "quoting")
+    quoted, encoded, traced = run.log().splitlines()[:3]
+    assert (quoted, encoded[:3], traced) == ("['***'] *** ***", "***", "+ : '***'")
+    assert [run.attempt()["params"][x]["evaluated_result"] for x in ("filed", "printed")] == ["***", "***"]
+    push_job(node, "bare", secrets=PASSWORD, script="""printf '{"n": %s}' "$PW" > $TUTTI_OUTPUT""")
+    assert "must stand within quotes" in Run(node, "bare").failure()
+
+
 def test_a_notebook_gets_secrets(node):
     push_job(node, "book", type="notebook", secrets=PASSWORD, notebook={"input_path": "in", "output_path": "out"})
     assert Run(node, "book").log() == hashed(VALUE) + "***\n"

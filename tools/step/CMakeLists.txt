@@ -18,6 +18,7 @@ add_executable(tutti-step
   ${PROJECT_SOURCE_DIR}/actors/worker/last_line.cpp
   ${PROJECT_SOURCE_DIR}/actors/worker/log_segments.cpp
   ${PROJECT_SOURCE_DIR}/actors/worker/output_scanner.cpp
+  ${PROJECT_SOURCE_DIR}/actors/worker/outputs.cpp
   ${PROJECT_SOURCE_DIR}/actors/worker/process_tree.cpp
   ${PROJECT_SOURCE_DIR}/actors/worker/run_folder.cpp
   ${PROJECT_SOURCE_DIR}/actors/worker/step_files.cpp

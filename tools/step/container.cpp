@@ -66,7 +66,6 @@ std::vector<std::string> podman_command(const worker::step_order& order,
                                  "--rm",
                                  "--quiet",
                                  "--name=tutti-" + order.step_uuid,
-                                 "--cgroups=disabled",
                                  "--cgroupns=host",
                                  "--log-driver=none",
                                  "--pid=private",
@@ -85,6 +84,11 @@ std::vector<std::string> podman_command(const worker::step_order& order,
                                    + ":mode=1777,notmpcopyup",
                                  "--preserve-fds=" + std::to_string(order_fd - STDERR_FILENO),
                                  "--entrypoint=" + in_container("init")};
+  // runc insists on groups of its own, which a job with limits leaves.
+  if (plan.runc.empty())
+    words.emplace_back("--cgroups=disabled");
+  else
+    words.insert(words.end(), {"--runtime=" + plan.runc, "--cgroups=no-conmon", "--pids-limit=-1"});
   if (plan.uid < 0)
     words.emplace_back("--userns=keep-id");
   words.push_back("--user=" + std::to_string(plan.uid < 0 ? ::geteuid() : plan.uid) + ":"

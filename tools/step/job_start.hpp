@@ -17,6 +17,8 @@ struct running_job {
   worker::unique_fd err;
   /// To process 1 of its sandbox, if it has one.
   worker::unique_fd channel{};
+  /// See `job_cgroups::watch_memory`.
+  worker::unique_fd memory_alarm{};
 };
 
 /// Runs the program of the order in a session of its own. The process inherits nothing: no

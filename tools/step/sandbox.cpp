@@ -25,6 +25,7 @@
 #include <array>
 #include <cerrno>
 #include <csignal>
+#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 
@@ -35,7 +36,8 @@ namespace {
 /// The run folder itself stays the server's, so these are all that a job can write to in it.
 status hand_over_folders(const worker::sandbox_plan& plan) {
   namespace file_name = worker::file_name;
-  if (::mkdir(file_name::tmp, 0700) != 0 && errno != EEXIST)
+  if (::rename(file_name::spare_tmp, file_name::tmp) != 0 && ::mkdir(file_name::tmp, 0700) != 0
+      && errno != EEXIST)
     return worker::io_error("cannot make the job's /tmp", errno);
   for (const auto* name : {file_name::work, file_name::out, file_name::tmp})
     if (plan.uid >= 0
@@ -155,9 +157,11 @@ result<running_job> start_sandboxed_job(const worker::step_order& order,
     return error{ec::corrupt, "its sandbox names no user"};
   if (auto handed = has_folder ? hand_over_folders(plan) : unit{}; !handed)
     return handed.error();
-  const auto cgroups = worker::job_cgroups{plan.limits, order.step_uuid}.create();
+  const worker::job_cgroups groups{plan.limits, order.step_uuid};
+  const auto cgroups = groups.create();
   if (!cgroups)
     return cgroups.error();
+  auto memory_alarm = groups.watch_memory();
   std::array<int, 2> ends{};
   if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0)
     return worker::io_error("cannot make a socket pair", errno);
@@ -174,8 +178,10 @@ result<running_job> start_sandboxed_job(const worker::step_order& order,
     return plan.image.empty() ? start_in_namespaces(order, secrets, passed, has_folder)
                               : start_container(order, secrets, passed);
   });
-  if (job)
+  if (job) {
     job->channel = std::move(ours);
+    job->memory_alarm = std::move(memory_alarm);
+  }
   return job;
 }
 

@@ -2,6 +2,7 @@
 
 #include "actors/worker/job_cgroups.hpp"
 #include "actors/worker/job_traces.hpp"
+#include "actors/worker/outputs.hpp"
 #include "actors/worker/process_tree.hpp"
 #include "tools/step/sandbox.hpp"
 #include "tools/step/sandbox_init.hpp"
@@ -37,6 +38,7 @@ constexpr auto kill_patience = 30s;
 constexpr auto kill_interval = 20ms;
 /// For podman to remove a container whose processes are gone.
 constexpr auto container_patience = 10s;
+constexpr auto memory_kill_patience = 5s;
 constexpr std::int64_t result_writes_min = 60;
 constexpr std::size_t read_bytes = 64 << 10;
 constexpr auto start_report_delay = 20ms;
@@ -85,6 +87,7 @@ supervisor::ending supervisor::run(const daemon_words& said) {
   while (!nothing_left_) {
     stay_reachable();
     wait_for_something();
+    watch_memory();
     watch_deadlines();
   }
   complete_result();
@@ -149,11 +152,12 @@ void supervisor::read_log(worker::unique_fd& from, masker& mask, worker::segment
 // -- while the job runs ---------------------------------------------------------------------------
 
 void supervisor::wait_for_something() {
-  std::array<pollfd, 5> ready{{{signals_, POLLIN, 0},
+  std::array<pollfd, 6> ready{{{signals_, POLLIN, 0},
                                {link_.listener(), POLLIN, 0},
                                {link_.peer(), POLLIN, 0},
                                {job_.out.get(), POLLIN, 0},
-                               {job_.err.get(), POLLIN, 0}}};
+                               {job_.err.get(), POLLIN, 0},
+                               {job_.memory_alarm.get(), POLLIN, 0}}};
   if (::poll(ready.data(), ready.size(), wait_ms()) <= 0)
     return;
   if (ready[3].revents)
@@ -164,6 +168,8 @@ void supervisor::wait_for_something() {
     report_start();
   else if (ready[2].revents)
     obey(link_.receive());
+  if (ready[5].revents)
+    take_memory_alarm();
   if (ready[0].revents)
     take_signals();
 }
@@ -174,6 +180,8 @@ int supervisor::wait_ms() const {
     until = clock::now() + kill_interval;
   else if (kill_at_)
     until = *kill_at_;
+  if (clock::now() < memory_kill_by_)
+    until = std::min(until, clock::now() + kill_interval);
   until = std::min({until, report_start_at_, listen_at_});
   if (!link_.connected() && !result_.terminated)
     until = std::min(until, alone_since_.value_or(clock::now())
@@ -273,6 +281,19 @@ void supervisor::watch_deadlines() {
     kill_all();
 }
 
+void supervisor::take_memory_alarm() {
+  std::uint64_t count = 0;
+  if (::read(job_.memory_alarm.get(), &count, sizeof count) > 0)
+    memory_kill_by_ = clock::now() + memory_kill_patience;
+}
+
+/// The rest of the job might wait for ever for the process that the kernel has killed.
+void supervisor::watch_memory() {
+  if (clock::now() < memory_kill_by_ && !result_.terminated
+      && worker::job_cgroups{order_.sandbox->limits, order_.step_uuid}.has_memory_kill())
+    kill_at_ = clock::now();
+}
+
 void supervisor::terminate(std::int64_t grace_ms, const std::string& why) {
   if (first_ended_ && !result_.terminated)
     return;
@@ -369,11 +390,13 @@ std::string supervisor::report() const {
                            .token_text_too_large = scanner_.too_large(),
                            .output_max_chars = order_.limits.output_max_chars,
                            .step_uuid = order_.step_uuid};
+  if (whole.token_text && !out_mask_.empty())
+    whole.token_text = worker::mask_json(*whole.token_text, out_mask_);
   auto text = folder_.read(worker::file_name::output, whole.output_max_bytes());
   if (text && out_mask_.empty()) {
     whole.file_text = std::move(*text);
   } else if (text) {
-    whole.file_text = out_mask_.mask(*text);
+    whole.file_text = worker::mask_json(*text, out_mask_);
     ::unlinkat(folder_.fd(), worker::file_name::output, 0);
   } else if (text.error().code == ec::not_found) {
     whole.file_text.emplace();

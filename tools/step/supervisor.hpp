@@ -56,6 +56,8 @@ private:
   void obey(const daemon_words& said);
   void stay_reachable();
   void watch_deadlines();
+  void take_memory_alarm();
+  void watch_memory();
   void terminate(std::int64_t grace_ms, const std::string& why);
   void kill_all();
   void report_start();
@@ -89,6 +91,8 @@ private:
   std::optional<time_point> killing_since_{};
   std::optional<time_point> alone_since_{};
   bool out_of_touch_ = false;
+  /// Until then the kernel may yet kill a process after an alarm for memory.
+  time_point memory_kill_by_{};
   /// This process was told to stop, or has children that it could not kill.
   bool spent_ = false;
   std::int64_t cpu_us_ = 0;
