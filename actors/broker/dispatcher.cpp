@@ -13,9 +13,6 @@ using engine::report_verdict;
 
 namespace {
 
-/// A worker soon hears of a heartbeat that did not count, yet one that repeats it does not spin.
-constexpr std::int64_t bad_heartbeat_pause_ms = 100;
-
 /// The receipts of one request return to the actor as one message.
 struct receipt_batch {
   std::vector<std::pair<std::size_t, engine::worker_receipt>> receipts;
@@ -141,12 +138,8 @@ void poll_dispatcher::on_receipts(std::uint64_t number) {
       continue;
     const auto& [ticket, receipt] = x.response.receipts[at];
     const auto reported = std::get<engine::worker_report>(*x.sent[at]).status;
-    rules_.settle(x.demand, ticket, reported, receipt.verdict);
-    if (reported != report_status::running || receipt.verdict == report_verdict::refused
-        || receipt.verdict == report_verdict::retry)
-      x.demand.wait_ms = reported == report_status::running
-                           ? std::min(x.demand.wait_ms, bad_heartbeat_pause_ms)
-                           : 0;
+    const auto wait_ms = rules_.settle(x.demand, ticket, reported, receipt.verdict);
+    x.demand.wait_ms = std::min(x.demand.wait_ms, wait_ms);
   }
   x.sent.clear();
   rules_.poll(number, x.demand);

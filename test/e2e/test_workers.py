@@ -10,7 +10,7 @@ import subprocess
 import sys
 
 import pytest
-from harness import ROOT, eventually
+from harness import ROOT, eventually, free_address
 from login_harness import LoginNode, bearer
 
 NUMBERS = itertools.count(1)
@@ -122,6 +122,12 @@ def test_capacity_and_labels_hold_jobs_back_and_why_says_so(node):
     assert len(worker.poll(reports=[ticket(x, status="succeeded") for x in jobs[:2]])["jobs"]) == 2
 
 
+@pytest.mark.parametrize("labels", ["'zone=eu, gpu'", "[gpu, 'zone=eu']"])
+def test_labels_are_a_list_or_a_text_with_commas(node, labels):
+    flow = Flow(node, f"worker_labels: {labels}").start()
+    assert Worker(flow, labels=["gpu", "zone=eu"]).take()["step_id"] == "a"
+
+
 def test_progress_and_log_lines_are_shown_once(node):
     flow = Flow(node).start()
     worker = Worker(flow)
@@ -129,7 +135,8 @@ def test_progress_and_log_lines_are_shown_once(node):
     for _ in range(2):
         worker.report(job, seq=1, progress=0.25, message="page 1", log=["one", "twö"])
     flow.says("25 % done: page 1")
-    worker.report(job, "succeeded", seq=2, log=["Error: three\n"])
+    worker.report(job, "succeeded", seq=2, log=["Error: three\n"], message="x" + "é" * 1000)
+    assert flow.attempt()["worker"]["message"] == "x" + "é" * 999
     assert node.tutti("logs", flow.name, 1, "a").stdout == "one\ntwö\nError: three\n"
     assert flow.get("/steps/a/attempts/1/logs?offset=5&limit=6")["text"] == "wö\nEr"
     assert [x["offset"] for x in flow.get("/steps/a/attempts/1/logs/matches?errors=true")["matches"]] == [9]
@@ -208,6 +215,18 @@ def test_a_stop_reaches_the_worker_and_the_queue(node):
     assert worker.poll()["jobs"] == []
 
 
+def test_a_stop_that_no_worker_confirms_names_what_may_still_run(node):
+    for status, lease_ms in (("released", LONG_LEASE), ("running", 1500)):
+        flow = Flow(node).start()
+        worker = Worker(flow)
+        job = worker.take()
+        worker.own["lease_ms"] = lease_ms
+        worker.report(job, status, external_id="spark-7")
+        node.tutti("stop", flow.name, 1)
+        flow.reaches("STOPPED")
+        assert "[spark-7] may still be running" in str(flow.attempt()["timeline"])
+
+
 def test_a_result_after_the_timeout_does_not_count(node):
     flow = Flow(node, "timeout: 1s").start()
     worker = Worker(flow)
@@ -282,6 +301,9 @@ def test_jobs_leases_and_masks_outlast_a_restart(start_node):
     node.stop(signal.SIGKILL)
     flow.node = worker.node = start_node(folder=node.folder)
     assert Worker(flow).take()["job"] != job["job"]
+    flow.node.ok("DELETE", "/secrets?name=db/password")
+    assert worker.report(job, progress=0.5) == "accepted"
+    flow.node.ok("PUT", "/secrets?name=db/password", {"value": "hunter-two"})
     assert worker.report(job, "succeeded", log=["after hunter-two"], outputs={"url": "db:hunter-two"}) == "accepted"
     assert flow.get("/steps/a/attempts/1/logs", instance)["text"] == "before ***\nafter ***\n"
     assert flow.get("/steps/a/attempts/1", instance)["params"]["url"]["evaluated_result"] == "db:***"
@@ -311,14 +333,14 @@ def test_a_worker_at_any_node_serves_all_shards_and_outlasts_its_node(cluster):
 
 @pytest.fixture
 def example_worker(node):
-    with subprocess.Popen([sys.executable, ROOT / "examples/enrich_worker.py"],
-                          env=os.environ | {"TUTTI_SERVER": node.url, "no_proxy": "*"}) as process:
+    with subprocess.Popen([sys.executable, ROOT / "examples/enrich_worker.py", free_address(), node.url],
+                          env=os.environ | {"no_proxy": "*"}) as process:
         yield
         process.kill()
 
 
 @pytest.mark.usefixtures("example_worker")
-def test_the_example_worker_succeeds_fails_and_stops(node):
+def test_the_example_worker_passes_over_a_dead_node_succeeds_fails_and_stops(node):
     node.tutti("run", ROOT / "examples/enrich.yaml")
     assert node.tutti("logs", "enrich-customer", 1, "report").stdout == "found Ada\n"
     Flow(node, job="job: {id: a, type: enrich}").start().says("KeyError")

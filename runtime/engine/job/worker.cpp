@@ -1,5 +1,6 @@
 #include "runtime/engine/job/worker.hpp"
 
+#include "runtime/base/list_text.hpp"
 #include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/rows/row_key.hpp"
 #include "runtime/engine/rows/rows.hpp"
@@ -41,8 +42,8 @@ result<std::vector<std::string>> worker_labels_of(const step_memory& memory) {
   const auto& given = *param->evaluated_result;
   if (const auto* list = given.as<std::vector<std::string>>()) {
     out = *list;
-  } else if (const auto* word = given.as<std::string>()) {
-    out.push_back(*word);
+  } else if (const auto* words = given.as<std::string>()) {
+    out = split_list(*words);
   } else if (const auto* texts = given.as<model::string_map>()) {
     for (const auto& [name, value] : *texts)
       out.emplace_back(name).append("=").append(value);

@@ -67,7 +67,7 @@ struct worker_report {
   std::string worker{};
   std::int64_t lease_ms = 0;
   std::int64_t held_ms = 0; ///< since the hand-out; 0 if that is not known
-  /// It holds no values of secrets. A step with secrets takes no other report.
+  /// It holds no values of secrets. A step with secrets takes texts only from such a report.
   bool masked = false;
   std::int64_t seq = 0;
   std::optional<std::int64_t> progress_permille{};

@@ -19,8 +19,25 @@ constexpr std::int64_t claim_grace_ms = 3000;
 constexpr std::int64_t deferred_pause_ms = 15'000;
 /// A job that kills its workers must not go round for ever.
 constexpr std::int64_t expired_leases_max = 5;
-/// A message is cut only here, after it was masked.
-constexpr std::size_t worker_message_max = 2000;
+
+/// A message is cut only here, after it was masked, and between two characters.
+std::string short_message(const worker_report& x) {
+  constexpr std::size_t bytes_max = 2000;
+  auto end = std::min(bytes_max, x.message.size());
+  while (end > 0 && (static_cast<unsigned char>(x.message[end]) & 0xC0U) == 0x80U)
+    --end;
+  return x.message.substr(0, end);
+}
+
+bool could_hold_secrets(const worker_report& x) {
+  return !x.message.empty() || !x.log.empty() || x.external_id || !x.outputs_json.empty()
+         || !x.artifacts_json.empty();
+}
+
+/// For a job that ends while no worker has it in hand.
+std::string left_running_note(const worker_state& job) {
+  return "No worker has confirmed the stop, so [" + job.external_id + "] may still be running";
+}
 
 /// The receipt for a report that changes nothing.
 std::optional<worker_receipt> screen_report(const step_memory& mem, const worker_report& x) {
@@ -36,7 +53,7 @@ std::optional<worker_receipt> screen_report(const step_memory& mem, const worker
     return refused("the job has fence " + std::to_string(job->fence) + " now");
   if (!mem.state.external)
     return refused("the step is " + std::string{to_string(mem.state.state.status)});
-  if (!x.masked && mem.definition().secrets)
+  if (!x.masked && mem.definition().secrets && could_hold_secrets(x))
     return worker_receipt{report_verdict::mask_first, {}, credentials_of(mem)};
   return std::nullopt;
 }
@@ -143,7 +160,7 @@ void step_processor::record_report(const worker_report& x) {
   if (x.progress_permille)
     job.progress_permille = x.progress_permille;
   if (!x.message.empty())
-    job.message = x.message.substr(0, worker_message_max);
+    job.message = short_message(x);
   if (x.external_id)
     job.external_id = *x.external_id;
   if (x.log.empty() || job.log_bytes > worker_log_max_bytes)
@@ -164,7 +181,7 @@ void step_processor::settle_job(const worker_report& x) {
     take_artifacts("{\"artifacts\":" + x.artifacts_json + "}");
   const auto failure = [&] {
     return "The job of worker [" + x.worker + "] has failed" + (x.message.empty() ? "" : ": ")
-           + x.message.substr(0, worker_message_max);
+           + short_message(x);
   };
   if (mem_.state.ending) {
     end_as_asked();
@@ -198,6 +215,8 @@ void step_processor::on_worker_timer() {
   void_fence();
   note(model::log_level::warn, "The lease of worker [" + job.holder + "] has expired (fence "
                                  + std::to_string(job.fence) + ")");
+  if (mem_.state.ending && !job.external_id.empty())
+    note(model::log_level::warn, left_running_note(job));
   if (mem_.state.ending)
     end_as_asked();
   else if (++job.expired_count < expired_leases_max)
@@ -217,8 +236,11 @@ void step_processor::resume_worker_job() {
 /// A known holder has the rest of its lease to confirm.
 void step_processor::stop_worker_job() {
   tell_broker(worker_order::kind_type::stop);
-  if (!mem_.state.worker->holder.empty())
+  const auto& job = *mem_.state.worker;
+  if (!job.holder.empty())
     return;
+  if (!job.external_id.empty())
+    note(model::log_level::warn, left_running_note(job));
   mem_.state.external = false;
   end_as_asked();
 }

@@ -63,8 +63,9 @@ public:
   status admit(const worker_demand& who);
   /// Completes a report for its step. False for a heartbeat too soon after the last one.
   bool screen(const worker_demand& who, step_report& report);
-  void settle(const worker_demand& who, const job_ticket& ticket, engine::report_status reported,
-              engine::report_verdict verdict);
+  /// Gives how long the request may still wait with this verdict in hand.
+  std::int64_t settle(const worker_demand& who, const job_ticket& ticket,
+                      engine::report_status reported, engine::report_verdict verdict);
   /// Leads to exactly one answer with this number. Numbers grow.
   void poll(std::uint64_t number, const worker_demand& who);
   /// Answers a poll at once, with nothing.
@@ -85,6 +86,7 @@ private:
     engine::time_ms until = 0;
     engine::time_ms quiet_until = 0; ///< heartbeats before this need not reach the step
     bool stopping = false;
+    bool had_stop_verdict = false;
     std::optional<masker> mask{};
   };
 

@@ -16,6 +16,8 @@ struct broker_limits {
   std::int64_t claim_after_ms = 100;
   /// A worker without a request or job counts as connected for so long.
   std::int64_t linger_ms = 5000;
+  /// A worker soon hears of a heartbeat that did not count, yet one that repeats it does not spin.
+  std::int64_t bad_heartbeat_wait_ms = 100;
   std::int64_t sweep_ms = 1000;
   /// How long a request waits for jobs from one other node.
   std::int64_t grant_patience_ms = 1000;

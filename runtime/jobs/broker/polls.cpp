@@ -52,26 +52,35 @@ bool broker::screen(const worker_demand& who, step_report& report) {
   return says_more || job.stopping || job.quiet_until <= now_;
 }
 
-void broker::settle(const worker_demand& who, const job_ticket& ticket, report_status reported,
-                    report_verdict verdict) {
+std::int64_t broker::settle(const worker_demand& who, const job_ticket& ticket,
+                            report_status reported, report_verdict verdict) {
+  const auto is_heartbeat = reported == report_status::running;
+  const auto short_wait_ms = is_heartbeat ? setup_.limits.bad_heartbeat_wait_ms : 0;
   if (verdict == report_verdict::retry)
-    return;
+    return short_wait_ms;
   if (verdict == report_verdict::refused)
     ++totals_.refused_total;
   else
     confirm(ticket, report_status::taken);
   auto& held = session_of(who).held;
   const auto at = held.find(ticket);
-  if (reported == report_status::running && verdict != report_verdict::refused) {
-    if (at != held.end() && verdict == report_verdict::accepted)
-      at->second.quiet_until = at->second.until - who.lease_ms
-                               + engine::lease_slack_ms(who.lease_ms);
-    return;
+  if (!is_heartbeat || verdict == report_verdict::refused) {
+    if (at == held.end() || !at->second.handed_at)
+      broadcast(broker_frame::kind_type::revoke, who.type, ticket);
+    if (at != held.end())
+      held.erase(at);
+    return short_wait_ms;
   }
-  if (at == held.end() || !at->second.handed_at)
-    broadcast(broker_frame::kind_type::revoke, who.type, ticket);
-  if (at != held.end())
-    held.erase(at);
+  if (at == held.end())
+    return verdict == report_verdict::stop ? short_wait_ms : who.wait_ms;
+  auto& job = at->second;
+  if (verdict == report_verdict::accepted) {
+    job.quiet_until = job.until - who.lease_ms + engine::lease_slack_ms(who.lease_ms);
+    return who.wait_ms;
+  }
+  // The order to stop may have gone to another node, or into a response that was lost.
+  job.stopping = true;
+  return std::exchange(job.had_stop_verdict, true) ? who.wait_ms : 0;
 }
 
 std::optional<masker>* broker::masker_of(const worker_demand& who, const job_ticket& ticket) {

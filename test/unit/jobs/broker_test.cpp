@@ -65,6 +65,22 @@ TEST_CASE("jobs that another node grants too late are released") {
   CHECK((front.take_output().reports.at(0).what.status == report_status::released));
 }
 
+TEST_CASE("the first verdict to stop ends a wait at once, and later ones do not") {
+  broker rules{broker_setup{}};
+  auto who = demand();
+  who.wait_ms = 5000;
+  step_report beat{offer_of(1).job.step, {.fence = 1}};
+  const auto wait_after = [&](engine::report_verdict verdict) {
+    rules.screen(who, beat);
+    return rules.settle(who, {beat.step, 1}, report_status::running, verdict);
+  };
+  CHECK(wait_after(engine::report_verdict::accepted) == 5000);
+  CHECK(!rules.screen(who, beat));
+  CHECK(wait_after(engine::report_verdict::stop) == 0);
+  CHECK(rules.screen(who, beat));
+  CHECK(wait_after(engine::report_verdict::stop) == 5000);
+}
+
 TEST_CASE("the jobs of a shard go with its lead") {
   broker rules{broker_setup{}};
   rules.carry_out({offer_of(1)});
