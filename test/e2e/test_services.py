@@ -73,7 +73,7 @@ def test_a_repeated_push_does_not_undo_a_later_one(service, node):
         return service.ask("push", definition=text, request_id=request_id)["version"]
 
     second = "\ufeff" + json.dumps({"workflow": {"id": "twice", "steps": [{"step": {"id": "b", "type": "NoOp"}}]}})
-    assert [push(definition("twice"), "one"), push(second, "two"), push(definition("twice"), "one")] == [1, 2, 1]
+    assert [push(definition("twice"), "one"), push(second, "two"), push("{" + definition("twice") + "}", "one")] == [1, 2, 1]
     assert node.get("/workflows/twice/versions/active")["metadata"]["workflow_version_id"] == 2
 
 
@@ -137,6 +137,8 @@ def test_a_token_serves_once_and_a_revocation_ends_what_it_brought(node, connect
                        ("", "no certificate"), ("x", "bad_request")):
         with pytest.raises(Refused, match=why):
             connect([node], wrong, "other.pem")
+    with pytest.raises(Refused, match=r"unavailable.*'service-listen'"):
+        Service([node.address], tmp_path / "other.pem", token, patience_ms=200)
     (tmp_path / "notes").write_text("mine")
     with pytest.raises(Refused, match="credential file"):
         connect([node], token, "notes")
@@ -203,8 +205,9 @@ def test_a_worker_reports_and_keeps_its_job_beyond_the_lease(service, node):
     job = service.next("job")
     assert job["params"]["depth"] == 3
     service.ask("report", **job | {"external_id": "spark-9"})
-    service.finish(job, "user_failed", message="bad row")
+    service.finish(job, "user_failed", message="bad row", latin1=True)
     job = service.next("job")
+    assert "bad row in K?ln" in str(node.get("/workflows/train/instances/1/runs/1/steps/a/attempts/1")["timeline"])
     assert (job["attempt"], job["external_id"]) == (2, "spark-9")
     service.ask("report", log=["half done"], **job)
     leaving = service.send("cancel", feed=feed)
@@ -241,11 +244,37 @@ def test_a_silent_worker_learns_that_its_job_is_lost_and_an_ending_one_gives_it_
     assert silent.next("stop")["lost"]
     with pytest.raises(Refused, match="conflict"):
         silent.ask("report", **first)
-    silent.close()
+    ending.ask("cancel", feed=ending.ask("subscribe")["feed"])  # The same actor has both feeds.
     ending.close()
     service.ask("work", type="moved", capacity=1, lease_ms=30000)
-    service.finish(service.next("job"))
+    service.finish(service.next("job"))  # The lost job still takes the only place of the silent one.
     assert end_of(service, run) == "SUCCEEDED"
+    silent.close()
+
+
+def test_a_stop_reaches_a_worker_that_leaves_although_its_node_has_forgotten_it(tmp_path, connect):
+    def answered_polls():
+        lines = node.call("GET", "/metrics", base="").body.decode().splitlines()
+        return sum(float(x.split()[-1]) for x in lines if x.startswith("tutti_http_requests_total") and "/poll" in x)
+
+    node = with_port(tmp_path, "--shards", 2)
+    try:
+        service = connect([node], admit(node, "shop"))
+        feed = service.ask("work", type="long", capacity=1, lease_ms=3600000)["feed"]
+        run = begin(service, "long", "type: long")
+        job = service.next("job")
+        eventually(lambda: answered_polls() >= 3)  # The third is the last heartbeat for a quarter of an hour.
+        node.stop(signal.SIGKILL)
+        node = with_port(tmp_path, *node.options)
+        eventually(lambda: [x["running"] for x in node.get("/workers")["step_types"]] == [1])
+        leaving = service.send("cancel", feed=feed)
+        service.ask("stop", **run)
+        assert not service.next("stop")["lost"]
+        service.finish(job, "released")
+        leaving.result(PATIENCE)
+        assert end_of(service, run) == "STOPPED"
+    finally:
+        node.stop()
 
 
 def test_a_node_without_replicas_serves_and_no_member_takes_the_certificate(start_cluster, connect, tmp_path):

@@ -178,6 +178,7 @@ void channel::on_up(link::link_no which) {
   if (which != link_)
     return;
   state_ = link_state::up;
+  ++link_count_;
   up_since_ = clock::now();
   link_trouble_.clear();
   for (const auto& x : calls_)

@@ -37,6 +37,9 @@ public:
   /// Ends a call that waits. An answer that is on its way still arrives.
   void cut_short(std::uint64_t number);
 
+  /// Changes with each new link, whose node may know nothing of this client.
+  std::uint64_t link_count() const { return link_count_; }
+
   void after(milliseconds pause, task what);
 
   void log(const std::string& line) const;
@@ -82,6 +85,7 @@ private:
   };
   link_state state_ = link_state::idle;
   link::link_no link_ = 0;
+  std::uint64_t link_count_ = 0;
   std::size_t node_ = 0;
   clock::time_point up_since_;
   milliseconds redial_pause_{0};

@@ -5,6 +5,8 @@
 #include <caf/send.hpp>
 #include <caf/typed_event_based_actor.hpp>
 
+#include <algorithm>
+
 namespace tutti::client {
 
 /// From the client to itself, and from the thread of its link.
@@ -126,7 +128,11 @@ private:
 
   void remove_feed(std::uint64_t id, const caf::error& why) {
     auto gone = std::move(feeds_.extract(id).mapped());
-    demonitor(gone.receiver.address());
+    // This ends all monitors of the receiver, which may have other feeds.
+    const auto receiver = gone.receiver.address();
+    if (std::none_of(feeds_.begin(), feeds_.end(),
+                     [&](const auto& x) { return x.second.receiver.address() == receiver; }))
+      demonitor(receiver);
     if (why)
       caf::anon_send(gone.receiver, ended{id, why});
     for (auto& x : gone.cancellations)

@@ -83,7 +83,9 @@ std::string request_uuid(const std::string& given) {
 
 void perform(channel& by, const push& x, const reply_to<pushed>& then) {
   const auto text = x.definition.substr(x.definition.starts_with("\xEF\xBB\xBF") ? 3 : 0);
-  const auto is_json = trimmed(text).starts_with('{');
+  // YAML may begin with a brace too, but then its first key is not quoted as a rule.
+  const auto head = trimmed(text);
+  const auto is_json = head.starts_with('{') && trimmed(head.substr(1)).starts_with('"');
   const std::string path = is_json ? "/api/v3/workflows" : "/api/v3/workflows/yaml";
   by.call({0, "POST", path + "?request_id=" + request_uuid(x.request_id), text,
            is_json ? "application/json" : "application/yaml"},

@@ -69,6 +69,13 @@ status write_credentials(const std::string& file, const service_credentials& x) 
             + x.request + x.identity.own.certificate + x.identity.authority);
 }
 
+/// The hints of a failed join name the option for members.
+std::string for_services(std::string why) {
+  if (const auto at = why.find("'listen'"); at != std::string::npos)
+    why.insert(at + 1, "service-");
+  return why;
+}
+
 caf::expected<link::node_identity> redeem(const options& with, const link::join_token& token,
                                           const link::key_request& key) {
   using std::chrono::milliseconds;
@@ -82,7 +89,7 @@ caf::expected<link::node_identity> redeem(const options& with, const link::join_
     if (got.error().code != ec::unavailable)
       return make_error(errc::unauthorized, got.error().message);
     if (std::chrono::steady_clock::now() >= until)
-      return make_error(errc::unavailable, got.error().message);
+      return make_error(errc::unavailable, for_services(got.error().message));
     std::this_thread::sleep_for(milliseconds{100});
   }
 }

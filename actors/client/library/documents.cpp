@@ -2,6 +2,7 @@
 
 #include "runtime/base/overload.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cmath>
 
@@ -55,7 +56,9 @@ errc code_of_status(std::uint64_t http_status) {
 
 document parse_document(std::string_view text) {
   boost::system::error_code failure;
-  return boost::json::parse(text, failure, {}, {.max_depth = 1100});
+  return boost::json::parse(text, failure,
+                            boost::json::make_shared_resource<boost::json::monotonic_resource>(),
+                            {.max_depth = 1100});
 }
 
 const document& member_of(const document& object, std::string_view name) {
@@ -83,6 +86,14 @@ const boost::json::array& list_in(const document& object, std::string_view name)
 run_name run_in(const document& object) {
   return {text_in(object, "workflow_id"), number_in(object, "workflow_instance_id"),
           number_in(object, "workflow_run_id")};
+}
+
+std::string readable_text(std::string text) {
+  const auto beyond_ascii = [](unsigned char c) { return c > 127; };
+  if (std::any_of(text.begin(), text.end(), beyond_ascii)
+      && parse_document(boost::json::serialize(boost::json::string_view{text})).is_null())
+    std::replace_if(text.begin(), text.end(), beyond_ascii, '?');
+  return text;
 }
 
 values to_values(const document& object, value_form form) {

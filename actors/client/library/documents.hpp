@@ -20,6 +20,9 @@ std::int64_t number_in(const document& object, std::string_view name);
 const boost::json::array& list_in(const document& object, std::string_view name);
 run_name run_in(const document& object);
 
+/// A node refuses JSON that is not UTF-8. In such a text each byte beyond ASCII becomes `?`.
+std::string readable_text(std::string text);
+
 /// Whether values stand for themselves, or inside a param with its type.
 enum class value_form : std::uint8_t {
   plain,

@@ -6,8 +6,8 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
-#include <deque>
 
 namespace tutti::client {
 
@@ -18,6 +18,7 @@ constexpr std::array job_status_names{"succeeded", "user_failed", "platform_fail
 
 /// One shard without a leader holds up the answer to a whole batch, while the other leases run.
 constexpr int open_beats_max = 16;
+constexpr std::int64_t take_max = 1000;
 
 job_id job_in(const document& x) {
   return {text_in(x, "job"), number_in(x, "fence")};
@@ -62,7 +63,6 @@ public:
                }
                then(registered{id});
                self->go_on();
-               self->tick();
              });
   }
 
@@ -92,12 +92,14 @@ public:
       then(make_error(errc::overloaded, "too many reports of this worker are under way"));
       return true;
     }
-    boost::json::object out{{"seq", ++at->second.seq},
-                            {"log", boost::json::array(x.log.begin(), x.log.end())}};
+    boost::json::array lines;
+    for (const auto& line : x.log)
+      lines.emplace_back(readable_text(line));
+    boost::json::object out{{"seq", ++at->second.seq}, {"log", std::move(lines)}};
     if (x.progress)
       out["progress"] = *x.progress;
     if (!x.message.empty())
-      out["message"] = x.message;
+      out["message"] = readable_text(x.message);
     if (x.external_id)
       out["external_id"] = *x.external_id;
     reports_->add(x.id, std::move(out), [self = shared_from_this(), id = x.id, then](auto& got) {
@@ -111,13 +113,13 @@ private:
   using clock = std::chrono::steady_clock;
 
   enum class phase : std::uint8_t {
-    waiting,
     working,
     ending
   };
 
   struct held_job {
-    phase now = phase::waiting;
+    std::uint64_t known_on = 0; ///< the `link_count` of its hand-out or last heartbeat
+    phase now = phase::working;
     /// The first heartbeat is early: it keeps a job whose hand-out was lost with a node.
     clock::time_point beat_due = clock::now() + milliseconds{200};
     std::int64_t seq = 0;
@@ -134,46 +136,58 @@ private:
     return out;
   }
 
-  /// A node knows neither of lost jobs that still run here nor, at first, of those that another
-  /// node gave. So it may give too many: they wait here, and no more are taken meanwhile.
-  void go_on() {
-    if (ended_)
-      return;
-    for (; !backlog_.empty() && (winding_down_ || working_ < capacity_); backlog_.pop_front()) {
-      const auto id = backlog_.front().id;
-      if (winding_down_) {
-        send_result(id, {job_status::released});
-        continue;
-      }
-      held_.at(id).now = phase::working;
-      ++working_;
-      to_.deliver(std::move(backlog_.front()),
-                  std::bind_front(&job_feed::on_result, shared_from_this(), id));
-    }
-    if (poll_ == 0 && winding_down_ && held_.empty())
-      end({});
-    else if (poll_ == 0 && !winding_down_ && backlog_.empty())
-      poll_ = by_.call({0, "POST", target_,
-                        head_ + R"("wait_ms":)" + std::to_string(poll_wait.count()) + "}"},
-                       std::bind_front(&job_feed::on_jobs, shared_from_this()), poll_wait);
+  /// The task queues behind the results in the mailbox, so that one poll asks for all their places.
+  void go_on(milliseconds pause = {}) {
+    if (!ended_ && !std::exchange(poll_planned_, true))
+      by_.after(pause, [self = shared_from_this()] { self->open_polls(); });
   }
 
-  void on_jobs(const call_result& got) {
-    poll_ = 0;
+  /// A node knows neither of lost jobs that still run here nor, at first, of those that another
+  /// node gave. So each poll says how many places are free.
+  void open_polls() {
+    poll_planned_ = false;
+    if (ended_ || poll_ != 0)
+      return;
+    if (winding_down_ && held_.empty())
+      end({});
+    else if (!winding_down_ && working_ < capacity_)
+      poll_ = poll(std::min(capacity_ - working_, take_max));
+    else if (stop_poll_ == 0 && working_ > 0)
+      stop_poll_ = poll(0);
+  }
+
+  std::uint64_t poll(std::int64_t take) {
+    return by_.call({0, "POST", target_,
+                     head_ + R"("take":)" + std::to_string(take) + R"(,"wait_ms":)"
+                       + std::to_string(poll_wait.count()) + "}"},
+                    std::bind_front(&job_feed::on_polled, shared_from_this(), take), poll_wait);
+  }
+
+  void on_polled(std::int64_t take, const call_result& got) {
+    (take == 0 ? stop_poll_ : poll_) = 0;
     if (!got && !is_transient(got.error()))
       end(got.error());
-    // After an error, the next tick polls again.
     if (!got || ended_)
-      return;
+      return go_on(feed_retry_pause);
     const auto answer = parse_document(*got);
     for (const auto& x : list_in(answer, "jobs"))
-      if (held_.try_emplace(job_in(x)).second)
-        backlog_.push_back(
-          {job_in(x), run_in(x), text_in(x, "step_id"), number_in(x, "step_attempt_id"),
-           to_values(member_of(x, "params"), value_form::plain), text_in(x, "external_id"),
-           to_values(member_of(x, "secrets"), value_form::plain)});
+      take_job(x);
     take_stops(answer);
+    plan_tick();
     go_on();
+  }
+
+  void take_job(const document& x) {
+    const auto id = job_in(x);
+    if (!held_.try_emplace(id, held_job{.known_on = by_.link_count()}).second)
+      return;
+    if (winding_down_)
+      return send_result(id, {job_status::released});
+    ++working_;
+    to_.deliver({id, run_in(x), text_in(x, "step_id"), number_in(x, "step_attempt_id"),
+                 to_values(member_of(x, "params"), value_form::plain), text_in(x, "external_id"),
+                 to_values(member_of(x, "secrets"), value_form::plain)},
+                std::bind_front(&job_feed::on_result, shared_from_this(), id));
   }
 
   void take_stops(const document& answer) {
@@ -189,10 +203,6 @@ private:
     held.lost = held.lost || lost;
     if (held.now == phase::working && !std::exchange(held.told_to_stop, true))
       to_.interrupt({id, lost});
-    if (held.now == phase::waiting && !ended_) {
-      std::erase_if(backlog_, [&](const job& x) { return x.id == id; });
-      send_result(id, {job_status::released});
-    }
   }
 
   /// Acts on a verdict. Gives the reason if the report has not counted.
@@ -244,7 +254,7 @@ private:
     boost::json::object out{{"status", job_status_names.at(static_cast<std::size_t>(x.status))},
                             {"seq", ++held.seq}};
     if (!x.message.empty())
-      out["message"] = x.message;
+      out["message"] = readable_text(x.message);
     caf::error flaw;
     if (x.status == job_status::succeeded)
       flaw = put_values(out, "outputs", x.outputs, value_form::plain);
@@ -255,14 +265,22 @@ private:
     reports_->add(id, std::move(out), settle);
   }
 
+  void plan_tick() {
+    if (!held_.empty() && !std::exchange(tick_planned_, true))
+      by_.after(std::min(lease_ / 8, milliseconds{500}),
+                [self = shared_from_this()] { self->tick(); });
+  }
+
   void tick() {
-    if (ended_)
-      return;
+    tick_planned_ = false;
     const auto self = shared_from_this();
     const auto now = clock::now();
     for (auto& [id, held] : held_) {
-      if (held.beat_due > now || held.lost || held.open_beats >= open_beats_max)
+      // A node passes on stops only for the jobs that it has heard of.
+      const auto due = held.beat_due <= now || held.known_on != by_.link_count();
+      if (!due || held.lost || held.open_beats >= open_beats_max)
         continue;
+      held.known_on = by_.link_count();
       ++held.open_beats;
       held.beat_due = now + lease_ / 4;
       reports_->add(id, {}, [self, id = id](const caf::expected<document>& got) {
@@ -272,14 +290,14 @@ private:
       });
     }
     reports_->push_on();
-    go_on();
-    by_.after(std::min(lease_ / 8, milliseconds{500}), [self] { self->tick(); });
+    plan_tick();
   }
 
   void end(const caf::error& why) {
     if (std::exchange(ended_, true))
       return;
     by_.cut_short(poll_);
+    by_.cut_short(stop_poll_);
     for (const auto& id : held_ids())
       interrupt(id, true);
     held_.clear();
@@ -295,9 +313,11 @@ private:
   worker_port to_;
   std::shared_ptr<report_queue> reports_;
   std::map<job_id, held_job> held_;
-  std::deque<job> backlog_;
   std::int64_t working_ = 0;
-  std::uint64_t poll_ = 0;
+  std::uint64_t poll_ = 0;      ///< the call that waits for jobs
+  std::uint64_t stop_poll_ = 0; ///< the one that waits for stops while no job is wanted
+  bool poll_planned_ = false;
+  bool tick_planned_ = false;
   bool winding_down_ = false;
   bool ended_ = false;
 };

@@ -96,6 +96,8 @@ private:
                    values_in(x, "artifacts"), text_in(x, "message")};
     if (member_of(x, "broken") == true)
       out.outputs["broken"] = "\xFF";
+    if (member_of(x, "latin1") == true)
+      out.message += " in K\xF6ln";
     jobs_.extract(job_in(x)).mapped().deliver(out);
   }
 
