@@ -5,7 +5,22 @@
 
 namespace tutti::http {
 
+namespace {
+
+void note_name(applied_changes::names& to, bool& partial, std::string_view name) {
+  constexpr std::size_t names_max = 1000;
+  if (to.contains(name))
+    return;
+  if (to.size() == names_max)
+    partial = true;
+  else
+    to.emplace(name);
+}
+
+} // namespace
+
 void change_feed::observe(const std::vector<storage::shard_write>& parts) {
+  steps.observe(parts);
   if (heads.wanted())
     for (const auto& part : parts)
       note_head(part);
@@ -41,14 +56,15 @@ void change_feed::note(const storage::row_op& row) {
     case 's':
       // Iterations show as progress of the step that has the loop.
       if (!engine::is_inline(key.substr(1)))
-        note_name(changes_.progressed, key.substr(0, key.find('\0') + 17));
+        note_name(changes_.progressed, changes_.progressed_partial,
+                  key.substr(0, key.find('\0') + 17));
       return;
     case 'b':
     case 'd':
     case 'Q':
-      return note_name(changes_.workflows, engine::rows::first_text(key));
+      return note_name(changes_.workflows, changes_.names_partial, engine::rows::first_text(key));
     case 'n':
-      return note_name(changes_.signals, engine::rows::first_text(key));
+      return note_name(changes_.signals, changes_.names_partial, engine::rows::first_text(key));
     default:
       return;
   }
@@ -58,7 +74,7 @@ void change_feed::note_run(const storage::row_op& row) {
   constexpr std::size_t runs_max = 50'000;
   namespace rows = engine::rows;
   if (changes_.runs.size() == runs_max)
-    changes_.overflow = true;
+    changes_.runs_partial = true;
   else if (auto begun = row.key[0] == 'A' ? rows::parse_run_key(row.key) : std::nullopt)
     changes_.runs.push_back(
       {.run = {std::move(begun->workflow_id), begun->instance_id, begun->run_id}});
@@ -68,14 +84,6 @@ void change_feed::note_run(const storage::row_op& row) {
        .status = x->status,
        .start_time = static_cast<engine::time_ms>(rows::read_number(row.value, 0)),
        .end_time = x->end_time});
-}
-
-void change_feed::note_name(applied_changes::names& to, std::string_view name) {
-  constexpr std::size_t names_max = 1000;
-  if (to.size() == names_max)
-    changes_.overflow = true;
-  else if (!to.contains(name))
-    to.emplace(name);
 }
 
 } // namespace tutti::http

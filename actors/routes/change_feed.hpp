@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/routes/change_heads.hpp"
+#include "actors/routes/step_writes.hpp"
 #include "runtime/engine/views/survey/survey.hpp"
 #include "storage/journal/shard_write.hpp"
 
@@ -17,11 +18,14 @@ namespace tutti::http {
 struct applied_changes {
   using names = std::set<std::string, std::less<>>;
 
-  std::vector<engine::views::survey::run_event> runs; ///< begun or ended
-  names progressed;                                   ///< keys of steps, cut behind their run
-  names workflows;
-  names signals;
-  bool overflow = false; ///< some were dropped
+  std::vector<engine::views::survey::run_event> runs{}; ///< begun or ended
+  names progressed{};                                   ///< keys of steps, cut behind their run
+  names workflows{};
+  names signals{};
+  // Which of the lists may lack some.
+  bool runs_partial = false;
+  bool progressed_partial = false;
+  bool names_partial = false;
 };
 
 /// Collects changes from the thread that writes the store, while somebody listens. It reads keys
@@ -38,12 +42,12 @@ public:
   std::function<std::vector<engine::shard_no>()> unseen_shards;
 
   change_heads heads;
+  step_writes steps;
 
 private:
   void note_head(const storage::shard_write& part);
   void note(const storage::row_op& row);
   void note_run(const storage::row_op& row);
-  void note_name(applied_changes::names& to, std::string_view name);
 
   std::atomic<bool> listening_{false};
   std::mutex lock_;

@@ -56,10 +56,10 @@ std::string event_data(const stream_event& event, const std::string& workflow_id
 void event_log::append(const applied_changes& changes, engine::time_ms since,
                        engine::time_ms horizon) {
   constexpr auto running = model::run_status::in_progress;
-  stream_event begun{.topic = "begun", .since = since};
-  stream_event progress{.topic = "progress", .since = since, .partial = changes.overflow};
-  stream_event ended{.topic = "ended", .since = since};
-  stream_event changed{.topic = "changed", .since = since};
+  stream_event begun{.topic = "begun", .since = since, .partial = changes.runs_partial};
+  stream_event progress{.topic = "progress", .since = since, .partial = changes.progressed_partial};
+  stream_event ended{.topic = "ended", .since = since, .partial = changes.runs_partial};
+  stream_event changed{.topic = "changed", .since = since, .partial = changes.names_partial};
   for (const auto& x : changes.runs) {
     // A quick run begins and ends in one batch, which shows only its end.
     if (x.status == running || x.start_time >= std::max(horizon, since - 1000))

@@ -131,13 +131,15 @@ private:
     const auto shards = unseen ? unseen() : std::vector<engine::shard_no>{};
     const auto now = deps_->now();
     if (!shards.empty()) {
-      changes.overflow = true;
+      // Only runs have an index by time.
+      changes.progressed_partial = changes.names_partial = true;
       const auto session = deps_->read_session(nullptr);
       const auto since = std::max(opened_at_, unseen_read_at_ - overlap_ms);
       const auto found = engine::views::survey::events_since(deps_->rows, shards, since);
       if (!found)
         return;
       changes.runs.insert(changes.runs.end(), found->runs.begin(), found->runs.end());
+      changes.runs_partial = changes.runs_partial || !found->complete;
     }
     unseen_read_at_ = now;
   }

@@ -2,6 +2,7 @@
 
 #include "actors/access/workflow_checks.hpp"
 #include "actors/http/errors.hpp"
+#include "actors/routes/change_feed.hpp"
 #include "actors/routes/gzip.hpp"
 #include "actors/routes/named_values.hpp"
 #include "runtime/engine/views/iterations/answers.hpp"
@@ -93,34 +94,79 @@ views::json_result loop_failures(const api_deps& deps, const request& asked, par
 // -- the stream -----------------------------------------------------------------------------------
 
 constexpr std::chrono::milliseconds loop_stream_pause{1'000};
-constexpr int loop_looks_per_ping = 15;
+constexpr int loop_ticks_per_ping = 15;
+
+/// Says at each tick of a stream whether its loop may have changed.
+class loop_watch {
+public:
+  loop_watch(std::shared_ptr<change_feed> changes, const iterations::loop_snapshot& loop)
+    : changes_(std::move(changes)) {
+    if (changes_) {
+      of_step_ = changes_->steps.watch(loop.step.workflow_id);
+      of_iterations_ = changes_->steps.watch(loop.inline_id);
+    }
+  }
+
+  bool take_change() {
+    if (!changes_ || (changes_->unseen_shards && !changes_->unseen_shards().empty()))
+      return true;
+    const auto writes = of_step_->load() + of_iterations_->load();
+    if (std::exchange(writes_, writes) != writes)
+      looks_left_ = looks_per_change;
+    if (looks_left_ == 0)
+      return false;
+    --looks_left_;
+    return true;
+  }
+
+private:
+  /// A feed tells that an iteration waits only when it finds it running for the second time.
+  static constexpr int looks_per_change = 2;
+
+  std::shared_ptr<change_feed> changes_;
+  step_writes::counter of_step_;
+  step_writes::counter of_iterations_;
+  std::uint64_t writes_ = 0;
+  int looks_left_ = looks_per_change;
+};
 
 struct loop_stream {
   deps_ptr deps;
+  loop_watch watch;
   iterations::feed changes;
   stream to;
   std::function<bool()> allowed;
-  int quiet_looks = 0;
+  int ticks = 0;
 };
 
-void send_loop_events(const std::shared_ptr<loop_stream>& x) {
-  const auto& deps = *x->deps;
-  if (x->to.client_gone() || !x->allowed() || deps.node->ending())
-    return x->to.close();
+/// False when the stream is over.
+bool send_loop_changes(loop_stream& x, bool ping) {
+  const auto& deps = *x.deps;
   const auto session = deps.read_session ? deps.read_session(nullptr) : nullptr;
-  const auto events = x->changes.look(deps.rows, deps.now());
+  const auto events = x.changes.look(deps.rows, deps.now());
   if (!events) {
     // Without an `end` the client connects again.
     if (events.error().code != ec::unavailable)
-      x->to.send_event("end", to_response(events.error()).body);
-    return x->to.close();
+      x.to.send_event("end", to_response(events.error()).body);
+    return false;
   }
   for (const auto& event : *events)
-    if (!x->to.send_event(event.name, event.data) || event.name == "end")
-      return x->to.close();
-  if (events->empty() && ++x->quiet_looks % loop_looks_per_ping == 0)
-    x->to.send_event("ping", {});
-  deps.later(loop_stream_pause, [x] { send_loop_events(x); });
+    if (!x.to.send_event(event.name, event.data) || event.name == "end")
+      return false;
+  if (ping && events->empty())
+    x.to.send_event("ping", {});
+  return true;
+}
+
+void tick_loop_stream(const std::shared_ptr<loop_stream>& x) {
+  if (x->to.client_gone() || !x->allowed() || x->deps->node->ending())
+    return x->to.close();
+  // A ping reads, too: a replica that is cut off or gets a snapshot applies no single rows.
+  x->ticks = (x->ticks + 1) % loop_ticks_per_ping;
+  const auto ping = x->ticks == 0;
+  if ((x->watch.take_change() || ping) && !send_loop_changes(*x, ping))
+    return x->to.close();
+  x->deps->later(loop_stream_pause, [x] { tick_loop_stream(x); });
 }
 
 void open_loop_stream(const deps_ptr& deps, const request& asked, const responder& to) {
@@ -128,8 +174,9 @@ void open_loop_stream(const deps_ptr& deps, const request& asked, const responde
   const auto call = read_loop_call(*deps, asked, read, {});
   if (read.refusal() || !call)
     return to(read.refusal() ? *read.refusal() : to_response(call.error()));
-  send_loop_events(
+  tick_loop_stream(
     std::make_shared<loop_stream>(loop_stream{.deps = deps,
+                                              .watch = loop_watch{deps->changes, call->loop},
                                               .changes = iterations::feed{call->loop},
                                               .to = to.open_stream(),
                                               .allowed = still_allowed(asked)}));

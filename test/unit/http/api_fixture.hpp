@@ -3,6 +3,7 @@
 #include "actors/http/api.hpp"
 #include "actors/http/reply.hpp"
 #include "actors/http/target.hpp"
+#include "actors/routes/change_feed.hpp"
 #include "test/support/engine_world.hpp"
 
 #include <deque>
@@ -56,6 +57,8 @@ public:
   bool ending = false;
   std::int64_t age_ms = 0; ///< of reads that may be old
   std::string log;
+  /// Hears only what a test tells it.
+  std::shared_ptr<http::change_feed> changes = std::make_shared<http::change_feed>();
   std::deque<std::pair<std::chrono::milliseconds, std::function<void()>>> waiting;
 
   bool hurry = false;                        ///< expressions have no time where they begin
@@ -171,6 +174,7 @@ private:
                         [this](params::slow_work work) { put_aside.push_back(std::move(work)); }});
     out.make_uuid = [this] { return world.make_uuid(); };
     out.node = &node_;
+    out.changes = changes;
     out.later = [this](std::chrono::milliseconds pause, std::function<void()> call) {
       waiting.emplace_back(pause, std::move(call));
     };
