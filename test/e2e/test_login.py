@@ -176,11 +176,12 @@ def test_contexts_keep_servers_and_their_logins_apart(node, start_node, tmp_path
     assert left == {"current": "", "contexts": [{"name": "dev", "server": other.url}]}
 
 
-def test_a_token_is_not_sent_to_an_address_that_is_no_server_of_tutti(tmp_path):
+@pytest.mark.parametrize(("status", "sent"), [(404, [None]), (401, [None, "Bearer secret"])])
+def test_a_token_is_sent_only_to_who_asks_for_a_login(tmp_path, status, sent):
     seen = []
-    with serving(lambda request, _: seen.append(request.headers["Authorization"]) or (404, "")) as url:
-        tutti_at(tmp_path, "login", url, "--token-file", "-", stdin="tutti_secret", code=4)
-    assert seen == [None]
+    with serving(lambda request, _: seen.append(request.headers["Authorization"]) or (status, "")) as url:
+        tutti_at(tmp_path, "login", url, "--token-file", "-", stdin="secret", code=4)
+    assert seen == sent
 
 
 def test_a_login_in_the_environment_does_not_disturb_a_node_for_one_run(node, tmp_path):

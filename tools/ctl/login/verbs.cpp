@@ -66,7 +66,10 @@ result<std::string> token_to_log_in(const invocation& call) {
   auto login = call.login;
   login.token.clear();
   const server_link link{call.server, {}, {}, login};
-  const auto offer = link.get("/auth/methods");
+  auto offer = link.get("/auth/methods");
+  // A proxy may want the token for every path. Over TLS, a wrong certificate still stops it.
+  if (!offer && offer.error().code == ec::unauthorized && call.given.has("token-file"))
+    offer = json_value(boost::json::object{{"login_required", true}});
   if (!offer)
     return offer.error();
   const auto required = member(*offer, "login_required") == true;
