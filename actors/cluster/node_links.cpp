@@ -77,8 +77,8 @@ std::vector<cluster::shard_view> newest_views(const std::vector<surveyed_node>& 
 }
 
 result<std::unique_ptr<link::transport>> over_sockets(link::hub_options options,
-                                                      link::hub_handlers handlers) {
-  auto made = link::hub::start(std::move(options), std::move(handlers));
+                                                      link::hub_listener& listener) {
+  auto made = link::hub::start(std::move(options), listener);
   if (!made)
     return made.error();
   return std::unique_ptr<link::transport>{std::move(*made)};
@@ -116,21 +116,7 @@ status node_links::open(link_targets targets) {
   options.self.incarnation = settings_.incarnation;
   options.self.version = settings_.version;
   options.self.address = settings_.reached_at;
-  link::hub_handlers handlers;
-  handlers.on_frame = [this](link::node_no from, link::frame_kind kind, std::string_view payload) {
-    on_frame(from, kind, payload);
-  };
-  handlers.on_up = [this](const link::hello& peer, std::uint64_t) { on_up(peer.node); };
-  handlers.on_down = [this](link::node_no peer, const std::string&) { on_down(peer); };
-  handlers.on_join = [this](const link::join_request& asked, link::join_reply answer) {
-    if (const auto to = this->targets())
-      to->listener->on_join(asked, std::move(answer));
-  };
-  handlers.on_removed = [this] {
-    if (const auto to = this->targets())
-      to->listener->on_removed();
-  };
-  auto made = settings_.connect(std::move(options), std::move(handlers));
+  auto made = settings_.connect(std::move(options), *this);
   if (!made)
     return made.error();
   {
@@ -520,6 +506,16 @@ void node_links::on_down(cluster::node_no peer) {
   caf::anon_send(to->log, wire::peer_seen{peer, false});
   caf::anon_send(to->gateway, wire::node_silent{peer});
   to->listener->on_down(peer);
+}
+
+void node_links::on_removed() {
+  if (const auto to = targets())
+    to->listener->on_removed();
+}
+
+void node_links::on_join(const link::join_request& asked, const link::join_reply& answer) {
+  if (const auto to = targets())
+    to->listener->on_join(asked, answer);
 }
 
 void node_links::on_frame(cluster::node_no from, link::frame_kind kind, std::string_view payload) {

@@ -25,11 +25,11 @@ namespace tutti::actors {
 
 /// Begins to listen.
 using transport_maker
-  = std::function<result<std::unique_ptr<link::transport>>(link::hub_options, link::hub_handlers)>;
+  = std::function<result<std::unique_ptr<link::transport>>(link::hub_options, link::hub_listener&)>;
 
 /// `link::hub::start`.
 result<std::unique_ptr<link::transport>> over_sockets(link::hub_options options,
-                                                      link::hub_handlers handlers);
+                                                      link::hub_listener& listener);
 
 /// Who this node is, and where others reach it.
 struct link_settings {
@@ -103,10 +103,10 @@ std::vector<cluster::shard_view> newest_views(const std::vector<surveyed_node>& 
 /// A node's words with the others about shards: who leads what, letters, questions, surveys.
 /// Translates between frames and actors; decides nothing. Frames may get lost, and everything here
 /// is repeated by those who need it. Any thread.
-class node_links : public std::enable_shared_from_this<node_links> {
+class node_links final : public std::enable_shared_from_this<node_links>, link::hub_listener {
 public:
   node_links(link_settings settings, engine::shard_no shards);
-  ~node_links();
+  ~node_links() override;
 
   node_links(const node_links&) = delete;
   node_links& operator=(const node_links&) = delete;
@@ -204,9 +204,11 @@ private:
   void tell_silence();
   void take_silence(cluster::node_no from, const silence_told& what);
   void send_letters_again(engine::shard_no shard);
-  void on_frame(cluster::node_no from, link::frame_kind kind, std::string_view payload);
-  void on_up(cluster::node_no peer);
-  void on_down(cluster::node_no peer);
+  void on_frame(cluster::node_no from, link::frame_kind kind, std::string_view payload) override;
+  void on_up(cluster::node_no peer) override;
+  void on_down(cluster::node_no peer) override;
+  void on_removed() override;
+  void on_join(const link::join_request& asked, const link::join_reply& answer) override;
   void learn(cluster::node_no node, engine::shard_no shard, std::uint64_t term);
   void take_letters(letters_carried what, std::size_t bytes);
   void take_request(cluster::node_no from, request_carried what);

@@ -60,7 +60,7 @@ void picture_courier::carry(wire::raft_mail what) {
   owed_report report{deps_, what.shard, what.to};
   if (!what.picture)
     return;
-  const auto now = deps_.now_ms();
+  const auto now = deps_.host->now_ms();
   {
     const std::lock_guard guard{mutex_};
     if (stopping_ || waiting_.size() >= limits_.waiting_max)
@@ -163,7 +163,7 @@ void picture_courier::drop_node(link::node_no node) {
 
 /// Repeats what could not be sent, and ends what waited too long.
 void picture_courier::look() {
-  const auto now = deps_.now_ms();
+  const auto now = deps_.host->now_ms();
   for (auto at = out_.begin(); at != out_.end();) {
     auto next = std::next(at);
     if (now - at->second.heard_ms >= limits_.silence_max_ms)
@@ -188,14 +188,14 @@ void picture_courier::look() {
 }
 
 bool picture_courier::say(link::node_no to, const picture_answer& what) const {
-  return deps_.send(to, link::lane::normal, kind_of(peer_word::picture_answer),
-                    model::encode(what));
+  return deps_.host->send(to, link::lane::normal, kind_of(peer_word::picture_answer),
+                          model::encode(what));
 }
 
 // -- out ------------------------------------------------------------------------------------------
 
 void picture_courier::start_waiting() {
-  const auto now = deps_.now_ms();
+  const auto now = deps_.host->now_ms();
   for (;;) {
     std::optional<waiting> next;
     {
@@ -217,20 +217,20 @@ void picture_courier::start_waiting() {
 void picture_courier::begin(waiting what) {
   const auto to = what.mail.to;
   const auto transfer = ++last_transfer_;
-  const auto now = deps_.now_ms();
+  const auto now = deps_.host->now_ms();
   outgoing made{outgoing_picture{std::move(what.mail), transfer, limits_}, std::move(what.report),
                 now, now};
   const auto at = out_.emplace(transfer, std::move(made)).first;
-  if (!deps_.send(to, link::lane::bulk, kind_of(peer_word::picture_begin),
-                  model::encode(at->second.picture.begin())))
+  if (!deps_.host->send(to, link::lane::bulk, kind_of(peer_word::picture_begin),
+                        model::encode(at->second.picture.begin())))
     give_up(at, node_name(to) + " cannot be reached now");
 }
 
 void picture_courier::push(outgoing_map::iterator at) {
   auto& picture = at->second.picture;
   auto ok = picture.push([&](std::string_view piece) {
-    return deps_.send(picture.mail().to, link::lane::bulk, kind_of(peer_word::picture_chunk),
-                      piece);
+    return deps_.host->send(picture.mail().to, link::lane::bulk, kind_of(peer_word::picture_chunk),
+                            piece);
   });
   if (!ok)
     give_up(at, ok.error().message);
@@ -271,7 +271,7 @@ void picture_courier::on_answer(link::node_no from, std::string_view payload) {
   log::info("picture-sent", {{"shard", std::to_string(mail.shard)},
                              {"node", std::to_string(from)},
                              {"pieces", std::to_string(said->pieces)},
-                             {"ms", std::to_string(deps_.now_ms() - at->second.since_ms)}});
+                             {"ms", std::to_string(deps_.host->now_ms() - at->second.since_ms)}});
   at->second.report.tell(true);
   out_.erase(at);
 }
@@ -281,7 +281,7 @@ void picture_courier::on_progress(outgoing_map::iterator at, std::uint32_t piece
   if (!news)
     give_up(at, news.error().message);
   else if (*news)
-    at->second.heard_ms = deps_.now_ms();
+    at->second.heard_ms = deps_.host->now_ms();
 }
 
 // -- in -------------------------------------------------------------------------------------------
@@ -300,7 +300,7 @@ void picture_courier::on_begin(link::node_no from, std::string_view payload) {
   auto made = incoming_picture::open(std::move(*what), from, deps_.self, deps_.folder, limits_);
   if (!made)
     return refuse(key, 0, made.error().message);
-  confirm(in_.emplace(key, incoming{std::move(*made), deps_.now_ms()}).first);
+  confirm(in_.emplace(key, incoming{std::move(*made), deps_.host->now_ms()}).first);
 }
 
 void picture_courier::on_piece(link::node_no from, std::string_view payload) {
@@ -315,7 +315,7 @@ void picture_courier::on_piece(link::node_no from, std::string_view payload) {
     return say_last(from, {piece->transfer, picture_stage::refused, 0,
                            node_name(deps_.self) + " does not expect it"});
   auto& picture = at->second.picture;
-  at->second.heard_ms = deps_.now_ms();
+  at->second.heard_ms = deps_.host->now_ms();
   if (auto ok = picture.take(*piece); !ok) {
     refuse(at->first, picture.pieces(), ok.error().message);
     in_.erase(at);
@@ -336,7 +336,7 @@ void picture_courier::complete(incoming_map::iterator at) {
   log::info("picture-received", {{"shard", std::to_string(at->second.picture.shard())},
                                  {"node", std::to_string(from)},
                                  {"pieces", std::to_string(pieces)}});
-  deps_.deliver(std::move(at->second.picture).finish());
+  deps_.host->deliver(std::move(at->second.picture).finish());
   in_.erase(at);
   say_last(from, {transfer, picture_stage::accepted, pieces, {}});
 }
@@ -350,7 +350,7 @@ void picture_courier::say_last(link::node_no to, picture_answer what) {
   if (say(to, what))
     return;
   if (unsaid_.size() < unsaid_max)
-    unsaid_.push_back({to, std::move(what), deps_.now_ms()});
+    unsaid_.push_back({to, std::move(what), deps_.host->now_ms()});
 }
 
 } // namespace tutti::actors

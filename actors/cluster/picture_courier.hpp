@@ -27,22 +27,30 @@
 
 namespace tutti::actors {
 
+/// What a courier needs from its node.
+class courier_host {
+public:
+  virtual ~courier_host() = default;
+
+  /// As `link::transport::send`.
+  virtual bool send(link::node_no to, link::lane on, link::frame_kind kind,
+                    std::string_view payload)
+    = 0;
+  /// Takes mail whose snapshot is complete and undamaged. On the courier's thread.
+  virtual void deliver(wire::raft_mail mail) = 0;
+  /// From any thread, also inside `carry` and the courier's destructor.
+  virtual void report(wire::picture_sent outcome) = 0;
+  /// The time of a steady clock. From any thread.
+  virtual std::int64_t now_ms() = 0;
+};
+
 struct courier_deps {
   link::node_no self = 0;
   /// Another one at each start of the process: answers to its forerunner find nothing.
   std::uint64_t incarnation = 0;
   /// Where pictures lie that come in; of this courier alone.
   std::filesystem::path folder;
-  /// `link::hub::send`.
-  std::function<bool(link::node_no to, link::lane on, link::frame_kind kind,
-                     std::string_view payload)>
-    send;
-  /// Takes mail whose picture is complete and undamaged. On the courier's thread.
-  std::function<void(wire::raft_mail)> deliver;
-  /// From any thread, also inside `carry` and the destructor.
-  std::function<void(wire::picture_sent)> report;
-  /// Of a steady clock; any thread.
-  std::function<std::int64_t()> now_ms;
+  std::shared_ptr<courier_host> host;
 };
 
 /// Tells once what became of a picture: undelivered, unless told otherwise before its end.
@@ -66,7 +74,7 @@ public:
 
   void tell(bool delivered) {
     if (const auto* deps = std::exchange(deps_, nullptr))
-      deps->report({shard_, member_, delivered});
+      deps->host->report({shard_, member_, delivered});
   }
 
 private:

@@ -75,7 +75,7 @@ void api::operator()(request asked, responder answer) const {
       x.headers.emplace_back("Age", std::to_string((*age_ms + 999) / 1000));
     });
   }
-  const auto session = deps_->read_session ? deps_->read_session(age_ms) : nullptr;
+  const auto session = deps_->read_session(age_ms);
   serve_checked(*routes_, deps_, std::move(asked), std::move(answer));
 }
 

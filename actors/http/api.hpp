@@ -18,6 +18,8 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 namespace tutti::engine {
 
@@ -82,17 +84,33 @@ public:
   virtual std::string describe_slots() const = 0;
 };
 
+using answer_handler = std::function<void(result<engine::answer>)>;
+
+/// How the API reaches the shards, wherever they are led.
+class shard_api {
+public:
+  virtual ~shard_api() = default;
+
+  /// Asks an entity; `done` is called once, on any thread.
+  virtual void ask(engine::entity_id to, engine::message_ptr what, answer_handler done) = 0;
+  /// What is read while the result lives sees all that was committed before. With `age_ms` it may
+  /// be older if no leader answers, and `age_ms` is set to how much older at most.
+  virtual std::shared_ptr<void> open_reads(std::shared_ptr<std::atomic<std::int64_t>> age_ms) = 0;
+};
+
 /// What the API is wired to. All of it may be called from any thread.
 struct api_deps {
-  /// Asks an entity; the last argument is called once, on any thread.
-  std::function<void(engine::entity_id, engine::message_ptr,
-                     std::function<void(result<engine::answer>)>)>
-    ask;
+  void ask(engine::entity_id to, engine::message_ptr what, answer_handler done) const {
+    shards->ask(std::move(to), std::move(what), std::move(done));
+  }
+
+  std::shared_ptr<void> read_session(std::shared_ptr<std::atomic<std::int64_t>> age_ms
+                                     = nullptr) const {
+    return shards->open_reads(std::move(age_ms));
+  }
+
+  shard_api* shards = nullptr;
   engine::shard_reader rows;
-  /// What is read while the result lives sees all that was committed before. Absent where that is
-  /// always so. With an age it may be older, if nobody can say what is new: for so many ms at most.
-  std::function<std::shared_ptr<void>(std::shared_ptr<std::atomic<std::int64_t>> age_ms)>
-    read_session{};
   /// Absent on a node alone.
   cluster_api* cluster = nullptr;
   std::function<engine::time_ms()> now;

@@ -127,8 +127,7 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
   if (!brief.over())
     return then(*x, std::move(verdict));
   deps->slow->run({[x](const params::hourglass& time_is_up) {
-                     const auto& session = x->deps->read_session;
-                     const auto open = session ? session(nullptr) : nullptr;
+                     const auto session = x->deps->read_session();
                      const params::timed_evaluator patient{*x->deps->language, time_is_up};
                      x->verdict = judge(*x, patient);
                      return !patient.over();

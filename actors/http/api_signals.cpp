@@ -144,9 +144,9 @@ void bypass(const api_deps& deps, const request& asked, const responder& to) {
 
 std::function<void(response)> behind_triggers(const api_deps& deps, std::string workflow_id,
                                               responder to) {
-  return [ask = deps.ask, id = std::move(workflow_id), to = std::move(to)](response with) {
-    ask(engine::triggers_entity(id), engine::make_message(engine::await_triggers{}),
-        [to, with = std::move(with)](const result<engine::answer>&) { to(with); });
+  return [shards = deps.shards, id = std::move(workflow_id), to = std::move(to)](response with) {
+    shards->ask(engine::triggers_entity(id), engine::make_message(engine::await_triggers{}),
+                [to, with = std::move(with)](const result<engine::answer>&) { to(with); });
   };
 }
 

@@ -40,9 +40,9 @@ status check(const hub_options& x) {
 
 class hub::impl final : public session_owner {
 public:
-  impl(hub_options options, hub_handlers handlers)
+  impl(hub_options options, hub_listener& listener)
     : options_(std::move(options)),
-      handlers_(std::move(handlers)),
+      listener_(listener),
       limits_{options_.queue_bytes_max, options_.frame_max, options_.ping_every,
               options_.silence_max, options_.handshake_max},
       acceptor_(context_),
@@ -132,7 +132,7 @@ private:
   }
 
   hub_options options_;
-  hub_handlers handlers_;
+  hub_listener& listener_;
   session_limits limits_;
   asio::io_context context_{1};
   tcp::acceptor acceptor_;
@@ -273,14 +273,13 @@ bool hub::impl::on_ready(session& of, std::string& why) {
     seen.state.last_error.clear();
   }
   log::info("link_up", {{"node", std::to_string(node)}, {"address", at->second.address}});
-  if (handlers_.on_up)
-    handlers_.on_up(of.peer(), of.protocol());
+  listener_.on_up(of.peer().node);
   return true;
 }
 
 void hub::impl::on_frame(session& of, frame_kind kind, std::string_view payload) {
-  if (of.as() == session::role::accepts && handlers_.on_frame)
-    handlers_.on_frame(of.peer().node, kind, payload);
+  if (of.as() == session::role::accepts)
+    listener_.on_frame(of.peer().node, kind, payload);
 }
 
 void hub::impl::on_closed(session& of, const std::string& why) {
@@ -290,8 +289,8 @@ void hub::impl::on_closed(session& of, const std::string& why) {
     log::debug("link_ended", {{"node", std::to_string(of.peer().node)}, {"reason", why}});
     return;
   }
-  if (of.removed() && handlers_.on_removed)
-    handlers_.on_removed();
+  if (of.removed())
+    listener_.on_removed();
   auto at = peers_.find(of.expected());
   if (at == peers_.end() || at->second.out != keep)
     return;
@@ -313,11 +312,7 @@ void hub::impl::on_join(session& of, const join_request& asked) {
       }
     });
   };
-  if (handlers_.on_join)
-    return handlers_.on_join(asked, reply);
-  join_answer no;
-  no.refused = "nobody can join at this node";
-  reply(no);
+  listener_.on_join(asked, reply);
 }
 
 // -- dialling ----------------------------------------------------------------------
@@ -478,8 +473,7 @@ void hub::impl::say_down(node_no to, const std::string& why) {
     shown_[to].state.last_error = why;
   }
   log::warning("link_down", {{"node", std::to_string(to)}, {"reason", why}});
-  if (handlers_.on_down)
-    handlers_.on_down(to, why);
+  listener_.on_down(to);
 }
 
 void hub::impl::close_all() {
@@ -509,10 +503,16 @@ hub::hub(std::unique_ptr<impl> content) : impl_(std::move(content)) {}
 
 hub::~hub() = default;
 
-result<std::unique_ptr<hub>> hub::start(hub_options options, hub_handlers handlers) {
+void hub_listener::on_join(const join_request&, const join_reply& answer) {
+  join_answer no;
+  no.refused = "nobody can join at this node";
+  answer(no);
+}
+
+result<std::unique_ptr<hub>> hub::start(hub_options options, hub_listener& listener) {
   // Threads and contexts may fail to come to be; nothing of that leaves as an exception.
   try {
-    auto content = std::make_unique<impl>(std::move(options), std::move(handlers));
+    auto content = std::make_unique<impl>(std::move(options), listener);
     if (auto ok = content->start(); !ok)
       return ok.error();
     return std::unique_ptr<hub>{new hub{std::move(content)}};

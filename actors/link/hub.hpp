@@ -47,16 +47,22 @@ struct hub_options {
 /// Answers one request to join, once, from any thread.
 using join_reply = std::function<void(join_answer)>;
 
-/// Called on the thread of the hub: they must not wait.
-struct hub_handlers {
-  std::function<void(node_no from, frame_kind kind, std::string_view payload)> on_frame;
-  /// Frames can be sent to it; `protocol` is what both speak.
-  std::function<void(const hello& peer, std::uint64_t protocol)> on_up;
-  std::function<void(node_no peer, const std::string& why)> on_down;
+/// Receives what happens on the links, on the thread of the hub: no function may wait. It outlives
+/// its transport.
+class hub_listener {
+public:
+  virtual ~hub_listener() = default;
+
+  virtual void on_frame(node_no from, frame_kind kind, std::string_view payload) = 0;
+  /// Frames can be sent to `peer` from now on.
+  virtual void on_up(node_no peer) = 0;
+  virtual void on_down(node_no peer) = 0;
+
   /// A member says that this node was taken out of the cluster. May come more than once.
-  std::function<void()> on_removed;
-  /// May be absent: then nobody can join here.
-  std::function<void(const join_request& asked, join_reply answer)> on_join;
+  virtual void on_removed() {}
+
+  /// Refuses every newcomer unless it is overridden.
+  virtual void on_join(const join_request& asked, const join_reply& answer);
 };
 
 struct peer_state {
@@ -78,7 +84,7 @@ public:
   transport(const transport&) = delete;
   transport& operator=(const transport&) = delete;
 
-  /// Cuts all links: no handler is called any more. Not from a handler.
+  /// Cuts all links: the listener is not called any more. Not from the listener.
   virtual ~transport() = default;
 
   /// Whom to keep a link to, from now on; others are cut, in both directions: a node that is not
@@ -103,7 +109,7 @@ class hub final : public transport {
 public:
   /// Listens. `unavailable` if the port is taken, `bad_request` for links in the clear on an
   /// address that others can reach, or certificates that are none.
-  static result<std::unique_ptr<hub>> start(hub_options options, hub_handlers handlers);
+  static result<std::unique_ptr<hub>> start(hub_options options, hub_listener& listener);
 
   /// Joins its thread too.
   ~hub() override;

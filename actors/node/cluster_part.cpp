@@ -17,6 +17,32 @@ namespace {
 
 constexpr std::size_t fills_max = 8;
 
+/// Connects the snapshot courier to the links and the log writer.
+class node_courier_host final : public courier_host {
+public:
+  node_courier_host(std::shared_ptr<node_links> links, wire::log_actor writer,
+                    std::shared_ptr<node_clock> clock)
+    : links_(std::move(links)),
+      writer_(std::move(writer)),
+      clock_(std::move(clock)) {}
+
+  bool send(link::node_no to, link::lane on, link::frame_kind kind,
+            std::string_view payload) override {
+    return links_->send(to, on, kind, payload);
+  }
+
+  void deliver(wire::raft_mail mail) override { caf::anon_send(writer_, std::move(mail)); }
+
+  void report(wire::picture_sent outcome) override { caf::anon_send(writer_, outcome); }
+
+  std::int64_t now_ms() override { return clock_->steady_ms(); }
+
+private:
+  std::shared_ptr<node_links> links_;
+  wire::log_actor writer_;
+  std::shared_ptr<node_clock> clock_;
+};
+
 link_settings settings_of(const cluster_seat& seat, const config::node_options& options,
                           node_host& host) {
   link_settings out;
@@ -130,13 +156,7 @@ status cluster_part::start_courier(const wire::log_actor& log) {
   carrying.self = seat_.node;
   carrying.incarnation = static_cast<std::uint64_t>(host_->wall_ms());
   carrying.folder = std::filesystem::path{options_.data} / "pictures";
-  carrying.send = [links = links_](link::node_no to, link::lane on, link::frame_kind kind,
-                                   std::string_view payload) {
-    return links->send(to, on, kind, payload);
-  };
-  carrying.deliver = [log](wire::raft_mail mail) { caf::anon_send(log, std::move(mail)); };
-  carrying.report = [log](wire::picture_sent what) { caf::anon_send(log, what); };
-  carrying.now_ms = [host = host_] { return host->steady_ms(); };
+  carrying.host = std::make_shared<node_courier_host>(links_, log, host_);
   picture_limits limits;
   limits.keep_free_bytes = static_cast<std::uint64_t>(options_.reserve_disk_bytes);
   auto made = host_->start_carrier(std::move(carrying), limits);

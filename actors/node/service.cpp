@@ -35,7 +35,7 @@ namespace tutti::actors {
 
 namespace {
 
-class node_service final : public service, http::node_api, http::cluster_api {
+class node_service final : public service, http::node_api, http::shard_api, http::cluster_api {
 public:
   explicit node_service(const ::tutti::config::node_options& options) : options_(options) {}
 
@@ -170,17 +170,11 @@ private:
 
   http::api_deps api_deps() {
     http::api_deps deps;
-    deps.ask = [this](engine::entity_id to, engine::message_ptr what,
-                      std::function<void(result<engine::answer>)> done) {
-      node_->ask(std::move(to), std::move(what), std::move(done));
-    };
+    deps.shards = this;
     deps.rows.shards = node_->shards();
     if (auto* cluster = node_->cluster()) {
       deps.rows.rows = [cluster](engine::shard_no shard) -> const engine::row_reader& {
         return cluster->rows().rows(shard);
-      };
-      deps.read_session = [cluster](std::shared_ptr<std::atomic<std::int64_t>> age_ms) {
-        return std::make_shared<read_session>(&cluster->rows(), std::move(age_ms));
       };
       deps.cluster = this;
     } else
@@ -218,6 +212,17 @@ private:
       later_(pause, [this, call = std::move(call)] { (*waiting_calls_)(call); });
     };
     return deps;
+  }
+
+  void ask(engine::entity_id to, engine::message_ptr what, http::answer_handler done) override {
+    node_->ask(std::move(to), std::move(what), std::move(done));
+  }
+
+  std::shared_ptr<void> open_reads(std::shared_ptr<std::atomic<std::int64_t>> age_ms) override {
+    // On a node alone, all that is committed is applied.
+    if (auto* cluster = node_->cluster())
+      return std::make_shared<read_session>(&cluster->rows(), std::move(age_ms));
+    return nullptr;
   }
 
   void describe(std::function<void(boost::json::object)> done) override {

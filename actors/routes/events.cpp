@@ -133,7 +133,7 @@ private:
     if (!shards.empty()) {
       // Only runs have an index by time.
       changes.progressed_partial = changes.names_partial = true;
-      const auto session = deps_->read_session(nullptr);
+      const auto session = deps_->read_session();
       const auto since = std::max(opened_at_, unseen_read_at_ - overlap_ms);
       const auto found = engine::views::survey::events_since(deps_->rows, shards, since);
       if (!found)
@@ -177,7 +177,7 @@ private:
   void on_tick() {
     if (--rest_ticks_ <= 0)
       collect();
-    const auto session = deps_->read_session ? deps_->read_session(nullptr) : nullptr;
+    const auto session = deps_->read_session();
     const std::lock_guard guard{lock_};
     ticks_ = (ticks_ + 1) % ping_ticks;
     for (auto& client : clients_)

@@ -142,7 +142,7 @@ struct loop_stream {
 /// False when the stream is over.
 bool send_loop_changes(loop_stream& x, bool ping) {
   const auto& deps = *x.deps;
-  const auto session = deps.read_session ? deps.read_session(nullptr) : nullptr;
+  const auto session = deps.read_session();
   const auto events = x.changes.look(deps.rows, deps.now());
   if (!events) {
     // Without an `end` the client connects again.

@@ -97,7 +97,7 @@ private:
     if (answered_)
       return true;
     woken_ = false;
-    const auto session = deps_->read_session ? deps_->read_session(nullptr) : nullptr;
+    const auto session = deps_->read_session();
     // A caller who has lost the right gets nothing here, and the reason with the next request.
     const auto allowed = allowed_();
     auto page = allowed ? read_changes(*deps_, asked_, wanted_, cursor_) : change_page{};

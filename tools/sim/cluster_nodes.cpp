@@ -271,9 +271,9 @@ void cluster_world::take_picture(node_no from, const std::shared_ptr<wire::raft_
       copy.picture = copy_of(*mail->picture);
       ok = copy.picture != nullptr;
       if (ok)
-        at->deps().deliver(std::move(copy));
+        at->deps().host->deliver(std::move(copy));
     }
-  source->deps().report({mail->shard, mail->to, ok});
+  source->deps().host->report({mail->shard, mail->to, ok});
 }
 
 } // namespace tutti::sim

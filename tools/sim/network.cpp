@@ -44,11 +44,11 @@ private:
 
 actors::transport_maker network::maker() {
   return [this](link::hub_options options,
-                link::hub_handlers handlers) -> result<std::unique_ptr<link::transport>> {
+                link::hub_listener& listener) -> result<std::unique_ptr<link::transport>> {
     const auto self = options.self.node;
     auto made = std::make_unique<endpoint>();
     made->options = std::move(options);
-    made->handlers = std::move(handlers);
+    made->listener = &listener;
     endpoints_[self] = std::move(made);
     return std::unique_ptr<link::transport>{std::make_unique<simulated_link>(*this, self)};
   };
@@ -192,7 +192,7 @@ bool network::deliver_one() {
   at->heard = now_;
   if (watch)
     watch(on.to, next.kind, next.payload);
-  find(on.to)->handlers.on_frame(on.from, next.kind, next.payload);
+  find(on.to)->listener->on_frame(on.from, next.kind, next.payload);
   return true;
 }
 
@@ -215,17 +215,16 @@ void network::look_from(node_no self, node_no peer) {
     return;
   }
   // The end of a connection is a word too.
-  if (!open && reaches && !paused_.contains(peer))
-    down(self, peer, "closed");
-  else if (now_ - mine->heard > find(self)->options.silence_max.count())
-    down(self, peer, "silent");
+  const auto closed = !open && reaches && !paused_.contains(peer);
+  if (closed || now_ - mine->heard > find(self)->options.silence_max.count())
+    down(self, peer);
 }
 
-void network::down(node_no self, node_no peer, const std::string& why) {
+void network::down(node_no self, node_no peer) {
   auto* mine = view_of(self, peer);
   mine->up = false;
   mine->session = 0;
-  find(self)->handlers.on_down(peer, why);
+  find(self)->listener->on_down(peer);
 }
 
 /// A connection to somebody who is too old ends with the next look.
@@ -254,8 +253,8 @@ void network::dial(node_no one, node_no other) {
   *b = {true, last_session_, now_, find(one)->options.self.incarnation};
   auto first = dice(2) == 0 ? one : other;
   auto second = first == one ? other : one;
-  find(first)->handlers.on_up(find(second)->options.self, 1);
-  find(second)->handlers.on_up(find(first)->options.self, 1);
+  find(first)->listener->on_up(second);
+  find(second)->listener->on_up(first);
 }
 
 } // namespace tutti::sim

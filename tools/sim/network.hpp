@@ -72,7 +72,7 @@ private:
 
   struct endpoint {
     link::hub_options options;
-    link::hub_handlers handlers;
+    link::hub_listener* listener = nullptr;
     std::map<node_no, view> peers; ///< who is wanted
   };
 
@@ -113,7 +113,7 @@ private:
   void look_from(node_no self, node_no peer);
   void dial(node_no one, node_no other);
   void raise_protocol(node_no self, std::uint64_t least);
-  void down(node_no self, node_no peer, const std::string& why);
+  void down(node_no self, node_no peer);
   bool deliver_one();
 
   std::mt19937_64& random_;

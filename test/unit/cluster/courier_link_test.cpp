@@ -14,32 +14,41 @@ using namespace tutti::actors::test;
 
 namespace {
 
+class hub_host final : public recording_host {
+public:
+  hub_host(told& heard, const std::unique_ptr<link::hub>& hub) : recording_host(heard), hub_(hub) {}
+
+  bool send(link::node_no to, link::lane on, link::frame_kind kind,
+            std::string_view payload) override {
+    return hub_->send(to, on, kind, payload);
+  }
+
+  std::int64_t now_ms() override {
+    return std::chrono::duration_cast<std::chrono::milliseconds>(
+             std::chrono::steady_clock::now().time_since_epoch())
+      .count();
+  }
+
+private:
+  const std::unique_ptr<link::hub>& hub_;
+};
+
 /// A hub and its courier, wired as a node does it.
-class linked_node {
+class linked_node final : public link::hub_listener {
 public:
   linked_node(link::node_no number, std::filesystem::path folder) : number_(number) {
     courier_deps deps;
     deps.self = number;
     deps.incarnation = number;
     deps.folder = std::move(folder);
-    deps.send = [this](link::node_no to, link::lane on, link::frame_kind kind,
-                       std::string_view payload) { return hub_->send(to, on, kind, payload); };
-    deps.deliver = [this](wire::raft_mail x) {
-      note([&] { heard.mails.push_back(std::move(x)); });
-    };
-    deps.report = [this](wire::picture_sent x) { note([&] { heard.reports.push_back(x); }); };
-    deps.now_ms = [] {
-      return std::chrono::duration_cast<std::chrono::milliseconds>(
-               std::chrono::steady_clock::now().time_since_epoch())
-        .count();
-    };
+    deps.host = std::make_shared<hub_host>(heard, hub_);
     picture_limits limits;
     limits.keep_free_bytes = 0;
     courier_ = must(picture_courier::start(std::move(deps), limits));
     start_hub();
   }
 
-  ~linked_node() {
+  ~linked_node() override {
     // Each speaks to the other: the courier falls silent before the hub goes.
     courier_->stop();
     hub_.reset();
@@ -60,24 +69,24 @@ public:
   told heard;
 
 private:
-  void note(const std::function<void()>& what) {
+  void on_frame(link::node_no from, link::frame_kind kind, std::string_view x) override {
+    courier_->on_frame(from, kind, x);
+  }
+
+  void on_up(link::node_no) override {
     const std::lock_guard guard{heard.mutex};
-    what();
+    ++ups_;
     heard.changed.notify_all();
   }
+
+  void on_down(link::node_no peer) override { courier_->on_down(peer); }
 
   void start_hub() {
     link::hub_options options;
     options.self = {1, 1, "test", number_, 0, ""};
     // The machine may be busy: only the test cuts links.
     options.silence_max = std::chrono::seconds{60};
-    link::hub_handlers handlers;
-    handlers.on_frame = [this](link::node_no from, link::frame_kind kind, std::string_view x) {
-      courier_->on_frame(from, kind, x);
-    };
-    handlers.on_up = [this](const link::hello&, std::uint64_t) { note([&] { ++ups_; }); };
-    handlers.on_down = [this](link::node_no peer, const std::string&) { courier_->on_down(peer); };
-    hub_ = must(link::hub::start(options, handlers));
+    hub_ = must(link::hub::start(options, *this));
   }
 
   link::node_no number_;

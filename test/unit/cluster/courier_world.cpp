@@ -54,27 +54,31 @@ result<std::size_t> count_rows(storage::shard_snapshot& from) {
   return count;
 }
 
+class courier_world::host final : public recording_host {
+public:
+  host(courier_world& world, link::node_no self)
+    : recording_host(world.heard[self]),
+      world_(world),
+      self_(self) {}
+
+  bool send(link::node_no to, link::lane, link::frame_kind kind,
+            std::string_view payload) override {
+    return world_.carry(self_, to, kind, std::string{payload});
+  }
+
+  std::int64_t now_ms() override { return world_.now_ms.load(); }
+
+private:
+  courier_world& world_;
+  link::node_no self_;
+};
+
 void courier_world::start(link::node_no node) {
-  auto& ears = heard[node];
   courier_deps deps;
   deps.self = node;
   deps.incarnation = ++incarnation_;
   deps.folder = folder(node);
-  deps.send = [this, node](link::node_no to, link::lane, link::frame_kind kind,
-                           std::string_view payload) {
-    return carry(node, to, kind, std::string{payload});
-  };
-  deps.deliver = [&ears](wire::raft_mail x) {
-    const std::lock_guard guard{ears.mutex};
-    ears.mails.push_back(std::move(x));
-    ears.changed.notify_all();
-  };
-  deps.report = [&ears](wire::picture_sent x) {
-    const std::lock_guard guard{ears.mutex};
-    ears.reports.push_back(x);
-    ears.changed.notify_all();
-  };
-  deps.now_ms = [this] { return now_ms.load(); };
+  deps.host = std::make_shared<host>(*this, node);
   couriers_[node] = must(picture_courier::start(std::move(deps), limits));
   const std::lock_guard guard{mutex_};
   reachable_[node] = couriers_[node].get();

@@ -88,6 +88,27 @@ struct told {
   std::vector<wire::raft_mail> mails;
 };
 
+/// Keeps what a courier delivers and reports.
+class recording_host : public courier_host {
+public:
+  explicit recording_host(told& heard) : heard_(heard) {}
+
+  void deliver(wire::raft_mail x) override {
+    const std::lock_guard guard{heard_.mutex};
+    heard_.mails.push_back(std::move(x));
+    heard_.changed.notify_all();
+  }
+
+  void report(wire::picture_sent x) override {
+    const std::lock_guard guard{heard_.mutex};
+    heard_.reports.push_back(x);
+    heard_.changed.notify_all();
+  }
+
+private:
+  told& heard_;
+};
+
 /// Couriers, and a network between them whose faults the test decides. What `send` takes has
 /// arrived. Time stands still until the test moves it.
 class courier_world {
@@ -156,6 +177,8 @@ public:
   std::atomic<std::int64_t> now_ms{1'000'000};
 
 private:
+  class host;
+
   bool carry(link::node_no from, link::node_no to, link::frame_kind kind, std::string payload);
 
   scratch_folder folder_;

@@ -150,23 +150,32 @@ private:
     const api_fixture& of;
   };
 
-  http::api_deps deps() {
-    http::api_deps out;
-    out.ask = [this](engine::entity_id to, engine::message_ptr what, auto done) {
-      asked_entity = to;
-      asked_message = what;
-      auto got = answers ? *answers : world.ask(to, what);
-      if (!answers && !got && got.error().code == ec::internal)
-        unanswered = done;
+  struct fake_shards final : http::shard_api {
+    explicit fake_shards(api_fixture& fixture) : of(fixture) {}
+
+    void ask(engine::entity_id to, engine::message_ptr what, http::answer_handler done) override {
+      of.asked_entity = to;
+      of.asked_message = what;
+      auto got = of.answers ? *of.answers : of.world.ask(to, what);
+      if (!of.answers && !got && got.error().code == ec::internal)
+        of.unanswered = done;
       else
         done(std::move(got));
-    };
-    out.rows = world.reader();
-    out.read_session = [this](const std::shared_ptr<std::atomic<std::int64_t>>& age) {
+    }
+
+    std::shared_ptr<void> open_reads(std::shared_ptr<std::atomic<std::int64_t>> age) override {
       if (age)
-        *age = age_ms;
-      return std::shared_ptr<void>{};
-    };
+        *age = of.age_ms;
+      return nullptr;
+    }
+
+    api_fixture& of;
+  };
+
+  http::api_deps deps() {
+    http::api_deps out;
+    out.shards = &shards_;
+    out.rows = world.reader();
     out.now = [this] { return world.now; };
     out.language = world.language();
     out.slow = std::make_shared<const params::slow_lane>(
@@ -182,6 +191,7 @@ private:
   }
 
   fake_node node_{*this};
+  fake_shards shards_{*this};
   http::api api_;
 };
 

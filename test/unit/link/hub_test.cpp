@@ -42,7 +42,7 @@ node_identity member(const credential& authority, std::uint64_t node,
 }
 
 /// A hub and what it has heard.
-class node {
+class node final : public hub_listener {
 public:
   explicit node(std::uint64_t number, std::optional<node_identity> who = {}) {
     options.self = {1, 1, "test", number, 0, ""};
@@ -53,10 +53,10 @@ public:
     options.handshake_max = 500ms;
   }
 
-  ~node() { hub_.reset(); }
+  ~node() override { hub_.reset(); }
 
   void start() {
-    auto made = hub::start(options, handlers());
+    auto made = hub::start(options, *this);
     REQUIRE_MESSAGE(made, (made ? "" : made.error().message));
     hub_ = std::move(*made);
     options.port = hub_->port();
@@ -100,7 +100,7 @@ public:
   }
 
   hub_options options;
-  std::function<void(const join_request&, join_reply)> on_join;
+  std::function<void(const join_request&, join_reply)> answer_join;
   std::mutex mutex;
   std::condition_variable changed;
   std::vector<std::string> frames;
@@ -116,18 +116,29 @@ private:
     changed.notify_all();
   }
 
-  hub_handlers handlers() {
-    hub_handlers made;
-    made.on_frame = [this](node_no, frame_kind, std::string_view x) {
-      if (before_frame)
-        before_frame();
-      note([&] { frames.emplace_back(x); });
-    };
-    made.on_up = [this](const hello&, std::uint64_t) { note([&] { ++ups; }); };
-    made.on_down = [this](node_no, const std::string&) { note([&] { ++downs; }); };
-    made.on_removed = [this] { note([&] { ++removals; }); };
-    made.on_join = on_join;
-    return made;
+  void on_frame(node_no, frame_kind, std::string_view x) override {
+    if (before_frame)
+      before_frame();
+    note([&] { frames.emplace_back(x); });
+  }
+
+  void on_up(node_no) override {
+    note([&] { ++ups; });
+  }
+
+  void on_down(node_no) override {
+    note([&] { ++downs; });
+  }
+
+  void on_removed() override {
+    note([&] { ++removals; });
+  }
+
+  void on_join(const join_request& asked, const join_reply& answer) override {
+    if (answer_join)
+      answer_join(asked, answer);
+    else
+      hub_listener::on_join(asked, answer);
   }
 
   std::unique_ptr<hub> hub_;
@@ -202,7 +213,7 @@ TEST_CASE("an entry as large as consensus allows fits into a frame") {
 TEST_CASE("links in the clear are for loopback addresses only") {
   node a{1};
   a.options.address = "0.0.0.0";
-  auto made = hub::start(a.options, {});
+  auto made = hub::start(a.options, a);
   REQUIRE_FALSE(made);
   CHECK(made.error().message
         == "links without certificates are for one machine only: '0.0.0.0' can be reached by "
@@ -488,7 +499,7 @@ TEST_CASE("a newcomer with the token gets a certificate that the members take") 
   const auto authority = new_authority();
   const join_token token{std::string(32, 'a'), fingerprint_of(authority.certificate).value()};
   node a{1, member(authority, 1)};
-  a.on_join = [&](const join_request& asked, const join_reply& answer) {
+  a.answer_join = [&](const join_request& asked, const join_reply& answer) {
     join_answer x;
     auto made = issue(authority, asked.key_request, {"test", 2}, around_now());
     if (!same_secret(asked.secret, token.secret) || !made)
