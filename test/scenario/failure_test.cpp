@@ -270,6 +270,58 @@ TEST_CASE("a new version keeps iterations and their steps, unless their loop val
   CHECK(w.leaf_count() == 6);
 }
 
+TEST_CASE("the rollup forgets the iterations that a new version drops") {
+  world w;
+  auto push_with = [&](const std::string& values) {
+    w.push(jobs_in_a_row(loop_over(values, "job: {id: p, type: noop}, " + job_named("s"))));
+  };
+  push_with("1, 2, 3");
+  w.start();
+  end_iterations_as(w, "++-");
+  push_with("1");
+  restart_in_version(w);
+  CHECK(w.run() == "SUCCEEDED");
+  CHECK(model::to_text(w.loop("f").at("foreach_overview").at("rollup"))
+        == R"({"total_leaf_count":2,"overview":{"SUCCEEDED":{"cnt":2}}})");
+  CHECK(w.leaf_count() == 2);
+}
+
+TEST_CASE("a loop that shrinks by several chunks and grows again counts each step once") {
+  world w;
+  auto push_with = [&](int count) {
+    std::string values = "1";
+    for (auto i = 2; i <= count; ++i)
+      values += ", " + std::to_string(i);
+    w.push(jobs_in_a_row("foreach: {id: f, loop_params: {i: [" + values + "]}, jobs: ["
+                         + job_named("s") + "]}"));
+  };
+  push_with(140);
+  w.start();
+  for (auto i = 2; i <= 140; ++i)
+    w.done("s", w.iteration("f", i));
+  end_iterations_as(w, "-");
+  CHECK(w.leaf_count() == 140);
+  push_with(3);
+  restart_in_version(w);
+  end_iterations_as(w, "-");
+  CHECK(w.leaf_count() == 3);
+  push_with(5);
+  restart_in_version(w);
+  for (auto i : {1, 4, 5})
+    w.done("s", w.iteration("f", i));
+  CHECK(w.run() == "SUCCEEDED");
+  CHECK(w.leaf_count() == 5);
+}
+
+TEST_CASE("a status whose steps were all taken back is no longer counted") {
+  leaf_counts loop;
+  loop.add(model::step_status::completed_with_error, 1);
+  leaf_counts report;
+  report.subtract(loop);
+  loop.add(report);
+  CHECK(loop.by_status.empty());
+}
+
 TEST_CASE("a restart that names a version brings the mended subworkflow along") {
   world w;
   const run_at child{1, 0, "child"};

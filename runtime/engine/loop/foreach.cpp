@@ -290,8 +290,8 @@ std::int64_t running_count(const foreach_state& loop) {
 
 bool loop_is_over(const step_memory& mem) {
   auto& loop = *mem.state.loop;
-  return loop.running.empty()
-         && (loop.next == loop.total || failure_limit_reached(loop) || mem.state.ending);
+  const auto done = !loop.dropping && (loop.next == loop.total || failure_limit_reached(loop));
+  return loop.running.empty() && (done || mem.state.ending);
 }
 
 } // namespace tutti::engine

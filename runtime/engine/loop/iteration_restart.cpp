@@ -112,13 +112,26 @@ result<leaf_counts> leaves_taken_back(const loop_ptr& loop, const earlier_run& b
   return out;
 }
 
-/// All leaves of iterations that begin anew behind the one that is asked for: those that the loop
-/// has counted and this shard knows.
-result<leaf_counts> leaves_behind(const loop_ptr& loop, std::int64_t iteration, std::int64_t run,
-                                  const row_reader& reader) {
+/// A retry repeats ignored failures too. Where those lie below the steps of an iteration that has
+/// succeeded, all of it runs again.
+void widen_for_retry(iteration_restart& x, iteration_retry retry, const leaf_counts& leaves) {
+  constexpr auto ignored = model::step_status::completed_with_error;
+  for (const auto& step : x.carried)
+    if (step.status == ignored)
+      x.start_steps.push_back(step.step_id);
+  x.complete = x.complete && retry == iteration_retry::failed_steps && x.start_steps.empty()
+               && !leaves.by_status.contains(to_string(ignored));
+  if (retry == iteration_retry::all_steps || (x.start_steps.empty() && !x.complete))
+    x.policy = model::run_policy::restart_from_beginning;
+}
+
+} // namespace
+
+result<leaf_counts> leaves_of_iterations(const loop_ptr& loop, std::int64_t first,
+                                         std::int64_t last, std::int64_t run,
+                                         const row_reader& reader) {
   leaf_counts out;
-  auto last = std::min(loop->spec.ancestor_iterations, last_of_chunk(iteration));
-  for (auto i = iteration + 1; i <= last; ++i) {
+  for (auto i = first; i <= last; ++i) {
     auto earlier = read_earlier(loop, i, run, reader);
     if (!earlier)
       return earlier.error();
@@ -135,21 +148,6 @@ result<leaf_counts> leaves_behind(const loop_ptr& loop, std::int64_t iteration, 
   }
   return out;
 }
-
-/// A retry repeats ignored failures too. Where those lie below the steps of an iteration that has
-/// succeeded, all of it runs again.
-void widen_for_retry(iteration_restart& x, iteration_retry retry, const leaf_counts& leaves) {
-  constexpr auto ignored = model::step_status::completed_with_error;
-  for (const auto& step : x.carried)
-    if (step.status == ignored)
-      x.start_steps.push_back(step.step_id);
-  x.complete = x.complete && retry == iteration_retry::failed_steps && x.start_steps.empty()
-               && !leaves.by_status.contains(to_string(ignored));
-  if (retry == iteration_retry::all_steps || (x.start_steps.empty() && !x.complete))
-    x.policy = model::run_policy::restart_from_beginning;
-}
-
-} // namespace
 
 result<std::optional<iteration_restart>>
 restart_of_iteration(const loop_ptr& loop, std::int64_t iteration, std::int64_t run,
@@ -190,7 +188,9 @@ restart_of_iteration(const loop_ptr& loop, std::int64_t iteration, std::int64_t 
     return again.error();
   out.taken_back = std::move(*again);
   if (restart && loop->spec.initiator.type == model::initiator_type::while_) {
-    auto behind = leaves_behind(loop, iteration, run, reader);
+    // The iterations behind it begin anew; this shard knows those of its chunk.
+    const auto last = std::min(loop->spec.ancestor_iterations, last_of_chunk(iteration));
+    auto behind = leaves_of_iterations(loop, iteration + 1, last, run, reader);
     if (!behind)
       return behind.error();
     out.taken_back.add(*behind);

@@ -33,4 +33,9 @@ result<std::optional<iteration_restart>>
 restart_of_iteration(const loop_ptr& loop, std::int64_t iteration, std::int64_t run,
                      iteration_retry retry, const row_reader& reader);
 
+/// What the loop has counted, before run `run`, of the iterations `first..last` of one chunk.
+result<leaf_counts> leaves_of_iterations(const loop_ptr& loop, std::int64_t first,
+                                         std::int64_t last, std::int64_t run,
+                                         const row_reader& reader);
+
 } // namespace tutti::engine

@@ -20,9 +20,24 @@ status loop_processor::on(const run_iterations& x) {
     return ok;
   if (x.spec)
     write_row(rows::loop(mem_.id.workflow_id, mem_.id.run_id), *x.spec);
+  if (x.dropped)
+    return report_dropped(x);
   for (auto i = x.first; i <= x.last; ++i)
     if (auto ok = launch(mem_.loop, i, x.values, x.retry); !ok)
       return ok;
+  out_.at_rest = mem_.state.launched == mem_.state.ended && !mem_.state.reporting;
+  return unit{};
+}
+
+status loop_processor::report_dropped(const run_iterations& x) {
+  auto leaves = leaves_of_iterations(mem_.loop, x.first, x.last, mem_.id.run_id, *ctx_.rows);
+  if (!leaves)
+    return leaves.error();
+  iterations_ended report;
+  report.chunk = mem_.id.instance_id;
+  report.first_dropped = x.first;
+  report.leaves = std::move(*leaves);
+  send(mem_.loop->spec.parent, std::move(report));
   out_.at_rest = mem_.state.launched == mem_.state.ended && !mem_.state.reporting;
   return unit{};
 }

@@ -33,6 +33,7 @@ private:
   status launch(const loop_ptr& loop, std::int64_t iteration, const model::value_map& values,
                 iteration_retry retry);
   status launch_retried(const run_iterations& x);
+  status report_dropped(const run_iterations& x);
   status relaunch(const loop_ptr& loop, std::int64_t first, std::int64_t last,
                   iteration_retry retry);
   void take_over(run_spec& spec, const loop_spec& loop, std::int64_t iteration,

@@ -2,6 +2,7 @@
 
 #include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/loop/seed.hpp"
+#include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/messages/interval_algebra.hpp"
 
 #include <algorithm>
@@ -39,7 +40,7 @@ void order_retries(step_memory& mem, std::int64_t first, std::int64_t last, cons
     spec.policy = model::run_policy::restart_from_incomplete;
     spec.restart.reset();
   }
-  out.sends.push_back({std::move(to), make_message(std::move(order))});
+  send(out, std::move(to), std::move(order));
   for (auto i = first; i <= last; ++i)
     forget_end(loop, i);
   loop.again.add(first, last);

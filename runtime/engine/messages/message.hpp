@@ -476,13 +476,16 @@ struct run_iterations {
   model::value_map values;
   iteration_retry retry = iteration_retry::none;
   std::int64_t retry_run = 0; ///< with `retry`: the run that they get, and that `spec` is of
+  /// Launches nothing: they lie beyond the end of a loop that a new version has shortened.
+  bool dropped = false;
 
   template <class self = run_iterations>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "first", &self::first), field(2, "last", &self::last),
                       field(3, "spec", &self::spec), field(4, "values", &self::values),
-                      field(60, "retry", &self::retry), field(61, "retry_run", &self::retry_run));
+                      field(60, "retry", &self::retry), field(61, "retry_run", &self::retry_run),
+                      field(62, "dropped", &self::dropped));
   }
 };
 
@@ -497,6 +500,8 @@ struct iterations_ended {
   /// Of a while: the loop values after the iteration, or of one that did not succeed.
   model::value_map values;
   std::uint64_t with_errors = 0; ///< those of `succeeded` with an ignored failure
+  /// If not 0, none has ended: `leaves` are those of the dropped iterations from this one on.
+  std::int64_t first_dropped = 0;
 
   template <class self = iterations_ended>
   static constexpr auto fields() {
@@ -505,7 +510,8 @@ struct iterations_ended {
                       field(3, "failed", &self::failed), field(4, "stopped", &self::stopped),
                       field(5, "timed_out", &self::timed_out), field(6, "leaves", &self::leaves),
                       field(7, "values", &self::values),
-                      field(70, "with_errors", &self::with_errors));
+                      field(70, "with_errors", &self::with_errors),
+                      field(71, "first_dropped", &self::first_dropped));
   }
 };
 

@@ -31,7 +31,8 @@ struct leaf_counts {
 
   void add(const leaf_counts& other) {
     for (const auto& [name, n] : other.by_status)
-      by_status[name] += n;
+      if ((by_status[name] += n) == 0)
+        by_status.erase(name);
   }
 
   void subtract(const leaf_counts& other) {

@@ -1,3 +1,4 @@
+#include "runtime/engine/loop/dropped.hpp"
 #include "runtime/engine/loop/failures.hpp"
 #include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/loop/foreach_again.hpp"
@@ -87,6 +88,7 @@ void step_processor::begin_foreach() {
   arm_timeout();
   launch_target(mem_, ctx_, out_);
   launch_iterations(mem_, ctx_, out_);
+  ask_for_dropped(mem_, ctx_, out_);
   if (loop_is_over(mem_))
     finish_foreach();
 }
@@ -95,7 +97,10 @@ void step_processor::on_foreach_iterations(const iterations_ended& x) {
   auto& loop = *mem_.state.loop;
   auto failed_before = failure_limit_reached(loop);
   auto too_many_before = too_many_leaves();
-  count_iterations(loop, x);
+  if (x.first_dropped != 0)
+    subtract_dropped(mem_, x, ctx_, out_);
+  else
+    count_iterations(loop, x);
   changed_ = true;
   if (!too_many_before && too_many_leaves())
     refuse_leaves();

@@ -73,6 +73,8 @@ struct foreach_state {
   /// What `max_failures` stands for; 0 = the definition has none.
   std::int64_t failures_max = 0;
   std::optional<retry_queue> retries; ///< stays when it is empty
+  /// `leaves` still counts the iterations from `total + 1` to `ancestor_iterations`.
+  bool dropping = false;
 
   bool operator==(const foreach_state&) const = default;
 
@@ -90,7 +92,8 @@ struct foreach_state {
       field(14, "ancestor_iterations", &self::ancestor_iterations),
       field(15, "target", &self::target), field(30, "again", &self::again),
       field(31, "last_run", &self::last_run), field(70, "with_errors", &self::with_errors),
-      field(71, "failures_max", &self::failures_max), field(60, "retries", &self::retries));
+      field(71, "failures_max", &self::failures_max), field(60, "retries", &self::retries),
+      field(72, "dropping", &self::dropping));
   }
 };
 
