@@ -124,7 +124,8 @@ result<value> from_subworkflow(const run_answers& in, const arguments& args) {
   return evaluated(in.in_subworkflow ? in.in_subworkflow(args[0], args[1], args[2]) : nullptr,
                    "getFromSubworkflow",
                    "the subworkflow of step " + quoted(args[0]) + " has no step " + quoted(args[1])
-                     + " with an evaluated param " + quoted(args[2]) + ", or was deleted");
+                     + " with an evaluated param " + quoted(args[2])
+                     + ", or was deleted or removed by retention");
 }
 
 // -- dispatch -------------------------------------------------------------------------

@@ -151,6 +151,42 @@ TEST_CASE("a child stays while its parent runs, and a later restart makes a new 
   CHECK(w.run({2, 0, "child"}) == "SUCCEEDED");
 }
 
+TEST_CASE("a step that reads a value of an expired child says so") {
+  world w;
+  w.push(one_noop("v: 1"), {.workflow = "child"});
+  retain(w, R"({"max_age":10})", "child");
+  w.push(R"~(
+    dag: sequential
+    jobs:
+      - subworkflow: {id: s, workflow_id: child}
+      - job: {id: slow, type: shell, command: work}
+      - job: {id: use, type: noop, "!x": "params.getFromSubworkflow('s', 'a', 'v')"})~");
+  w.start();
+  w.kill();
+  w.pass(100);
+  REQUIRE(w.restart() == "CREATED");
+  w.done("slow");
+  CHECK(w.step_tells("use", "removed by retention"));
+}
+
+TEST_CASE("the restart of a child whose parent has expired says why it is refused") {
+  world w;
+  w.push(one_noop(), {.workflow = "child"});
+  w.push("jobs: [{subworkflow: {id: child}}]");
+  retain(w, R"({"max_age":10})");
+  w.start();
+  w.pass(100);
+  model::restart_config wanted;
+  wanted.restart_path.push_back({"child", 1, std::nullopt});
+  const auto point = views::find_restart_point(w.reader(), wanted);
+  REQUIRE_FALSE(point);
+  CHECK(code(point.error()) == "404");
+  CHECK(point.error().message
+        == "Cannot restart workflow instance [child][1], because its restart begins at its parent: "
+           "workflow instance [wf][1] had ended and was removed by retention; ended runs are now "
+           "kept for 10s. Start a new run instead");
+}
+
 TEST_CASE("copies of a version go with its last run, and come back with the next") {
   world w;
   auto start_first_version = [&] {

@@ -70,6 +70,18 @@ status check_node(const shard_reader& from, const run_view& view, const model::r
   return unit{};
 }
 
+/// `why` is the reason that the last instance of `path` could not be read.
+error explain_lost_parent(error why, const std::vector<model::restart_node>& path) {
+  if (why.code != ec::not_found || path.size() < 2)
+    return why;
+  const auto& child = path.front();
+  why.message = "Cannot restart workflow instance [" + child.workflow_id.value_or("") + "]["
+                + std::to_string(child.instance_id)
+                + "], because its restart begins at its parent: " + why.message
+                + ". Start a new run instead";
+  return why;
+}
+
 restart_point point_at(run_name run, model::restart_config config) {
   restart_point out{std::move(run), {}};
   out.order.policy = policy_at_end(config);
@@ -88,7 +100,7 @@ result<restart_point> find_restart_point(const shard_reader& from, model::restar
   for (;;) {
     auto view = run_of_node(from, wanted.restart_path.back());
     if (!view)
-      return view.error();
+      return explain_lost_parent(view.error(), wanted.restart_path);
     if (auto ok = check_node(from, *view, wanted.restart_path.back()); !ok)
       return ok.error();
     if (!is_terminal(view->state.status) || !has_parent(*view))
