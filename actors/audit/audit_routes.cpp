@@ -2,6 +2,7 @@
 
 #include "actors/audit/audit_log.hpp"
 #include "actors/routes/filters.hpp"
+#include "runtime/base/api_limits.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/engine/audit/search.hpp"
 
@@ -25,7 +26,7 @@ result<engine::audit_query> audit_query_of(const request& asked, engine::time_ms
   out.oldest_first = read.flag("oldest_first");
   if (!read.text("cursor").empty())
     out.cursor = read.number("cursor", 0, 0, endless);
-  out.size = static_cast<std::size_t>(read.number("first", 50, 1, 1000));
+  out.size = static_cast<std::size_t>(read.number("first", 50, 1, policy::audit_page_max));
   if (auto ok = read.check(); !ok)
     return ok.error();
   return out;

@@ -1,6 +1,7 @@
 #include "actors/routes/filters.hpp"
 #include "actors/services/client_registry.hpp"
 #include "actors/services/routes.hpp"
+#include "runtime/base/api_limits.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/base/units.hpp"
 
@@ -35,15 +36,16 @@ boost::json::object client_json(const actors::client_record& x) {
 
 json_result make_client_token(const api_deps& deps, const request& asked) {
   constexpr std::int64_t day_s = 86'400;
+  constexpr auto longest_s = policy::client_credential_max_s;
   const auto now = deps.now();
   filter_reader read{asked, now};
   actors::client_record wanted{
     .name = read.text("name"),
     .created_by = asked.user,
     .create_time = now,
-    .token_end = now + read.number("valid_s", 3600, 1, 365 * day_s) * ms_per_s,
+    .token_end = now + read.number("valid_s", 3600, 1, longest_s) * ms_per_s,
     .uses_max = read.number("uses", 1, 1, 1000),
-    .certificate_ms = read.number("certificate_s", 90 * day_s, 5, 365 * day_s) * ms_per_s};
+    .certificate_ms = read.number("certificate_s", 90 * day_s, 5, longest_s) * ms_per_s};
   if (!is_service_name(wanted.name))
     return bad_request("the name [" + wanted.name
                        + "] must have 1 to 64 letters, digits, '.', '_' and '-', and begin with a "

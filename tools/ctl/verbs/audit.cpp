@@ -1,4 +1,5 @@
 #include "config/options/values.hpp"
+#include "runtime/base/api_limits.hpp"
 #include "tools/ctl/verbs/secrets.hpp"
 
 #include <algorithm>
@@ -9,7 +10,7 @@ namespace tutti::ctl {
 
 namespace {
 
-constexpr std::int64_t audit_page_max = 1000;
+using policy::audit_page_max;
 
 /// Calls `take` for up to `count` entries. Gives the `page_info` of the last page.
 result<json_value> each_audit_entry(const invocation& call, std::int64_t count,

@@ -1,6 +1,7 @@
 #include "tools/ctl/verbs/client.hpp"
 
 #include "config/options/values.hpp"
+#include "runtime/base/api_limits.hpp"
 #include "runtime/base/units.hpp"
 
 namespace tutti::ctl {
@@ -10,7 +11,7 @@ namespace {
 const std::string clients_path = "/api/v3/clients";
 
 exit_code make_client_token(const invocation& call) {
-  constexpr auto longest_ms = ms_per_s * 86'400 * 365;
+  constexpr auto longest_ms = ms_per_s * policy::client_credential_max_s;
   auto target = clients_path + "?name=" + client::percent_encode(call.given.text("for"))
                 + "&uses=" + client::percent_encode(call.given.text("uses"));
   for (const std::string name : {"valid", "certificate"}) {
