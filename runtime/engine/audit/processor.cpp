@@ -27,6 +27,7 @@ public:
       append(x);
     if (auto ok = expire(x); !ok)
       return ok;
+    invariant(mem_.erased_id <= mem_.last_id && mem_.bytes >= 0, "only stored entries are erased");
     write_row(rows::audit_head(), mem_);
     out_.answer = workflow_acted{};
     return unit{};

@@ -43,6 +43,7 @@ status count_record_change(records_memory& head, const record_change& x,
   table.count += (x.value ? 1 : 0) - (old ? 1 : 0);
   table.bytes += x.value ? std::ssize(x.key) + std::ssize(*x.value) : 0;
   table.bytes -= old ? std::ssize(x.key) + std::ssize(old->value) : 0;
+  invariant(table.count >= 0 && table.bytes >= 0, "the head of a table counts its records");
   if (table.count > table_records_max || table.bytes > table_bytes_max)
     return error{ec::too_large, "there is no room for more " + x.table + ": at most "
                                   + std::to_string(table_records_max) + " with "

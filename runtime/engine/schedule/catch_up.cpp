@@ -6,6 +6,8 @@
 #include <optional>
 #include <utility>
 
+/// Each time at which a trigger in force fires starts one run, however late: the oldest first,
+/// `runs_per_look` at a time. Times before the triggers came into force start none.
 namespace tutti::engine {
 
 namespace {
