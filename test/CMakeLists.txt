@@ -29,13 +29,13 @@ function(tutti_test_folder name label folder)
 endfunction()
 
 tutti_test_folder(model_test unit unit/model COMPUTES USES tutti_engine)
-tutti_test_folder(dsl_test unit unit/dsl USES tutti_runtime)
+tutti_test_folder(dsl_test unit unit/dsl COMPUTES USES tutti_runtime)
 tutti_test_folder(params_test unit unit/params COMPUTES USES tutti_codec tutti_runtime)
-tutti_test_folder(sel_test unit unit/sel USES tutti_codec tutti_runtime)
+tutti_test_folder(sel_test unit unit/sel COMPUTES USES tutti_codec tutti_runtime)
 tutti_test_folder(engine_test unit unit/engine COMPUTES USES tutti_engine_world tutti_engine tutti_storage)
-tutti_test_folder(config_test unit unit/config USES tutti_config)
+tutti_test_folder(config_test unit unit/config COMPUTES USES tutti_config)
 tutti_test_folder(storage_test unit unit/storage USES tutti_storage TIMEOUT 300)
-tutti_test_folder(raft_test unit unit/raft USES tutti_storage TIMEOUT 300)
+tutti_test_folder(raft_test unit unit/raft COMPUTES USES tutti_storage)
 tutti_test_folder(journal_test unit unit/journal USES tutti_engine_world tutti_actors TIMEOUT 300)
 tutti_test_folder(node_test node unit/node USES tutti_actors)
 tutti_test_folder(http_test node unit/http USES tutti_engine_world tutti_actors
@@ -58,6 +58,10 @@ tutti_test_folder(sim_test sim sim COMPUTES USES tutti_sim_kit tutti_actors)
 tutti_test_folder(cluster_test cluster cluster USES tutti_actors TIMEOUT 1800
   PARTS -sf=*/three_nodes_test.cpp -sfe=*/three_nodes_test.cpp
   WITH ${CMAKE_CURRENT_SOURCE_DIR}/support/*.cpp)
+
+# COST: the longest tests begin first. Two cores bear one of these clusters beside those of e2e, but not both.
+set_tests_properties(cluster_test_0 cluster_test_1 PROPERTIES COST 850 RESOURCE_LOCK cluster)
+set_tests_properties(sim_test PROPERTIES COST 700)
 
 add_subdirectory(fuzz)
 
@@ -88,7 +92,6 @@ if(Python3_FOUND)
   add_test(NAME e2e
            COMMAND build/lint/bin/pytest -q -rsf -p no:cacheprovider test/e2e
            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  # COST: the longest tests begin first, side by side.
   set_tests_properties(e2e PROPERTIES LABELS e2e TIMEOUT 2400 COST 900
     ENVIRONMENT TUTTI_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   add_executable(tutti-test-service e2e/service/main.cpp)
@@ -99,7 +102,10 @@ if(Python3_FOUND)
     add_test(NAME web_browser COMMAND ${NPM} run test:browser WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/web)
     set_tests_properties(web_check web_browser PROPERTIES LABELS web TIMEOUT 1500
       ENVIRONMENT TUTTI_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-    set_tests_properties(web_browser PROPERTIES RUN_SERIAL ON)
+    set_tests_properties(web_check PROPERTIES COST 600)
+    # The browser takes both cores, so it follows the tests that run in real time. Those that only compute yield to it.
+    set_tests_properties(web_browser PROPERTIES COST 500 DEPENDS
+      "e2e;web_check;cluster_test_0;cluster_test_1;replay_test_0;replay_test_1;replay_test_2;replay_test_3")
     tutti_label(web tuttid tutti tutti-step)
   endif()
   add_test(NAME layers
