@@ -142,7 +142,10 @@ private:
 
   error why(const error_code& failure, std::string_view doing) const;
 
-  std::string place() const {
+  /// For messages.
+  std::string place() const { return base_.unix_socket.empty() ? authority() : base_.unix_socket; }
+
+  std::string authority() const {
     const bool v6 = base_.host.find(':') != std::string::npos;
     return (v6 ? "[" + base_.host + "]" : base_.host) + ":" + base_.port;
   }
@@ -239,6 +242,8 @@ status http_client::impl::shake_hands(clock::time_point until) {
     trust_.emplace(std::move(made));
   }
   tls_.emplace(stream_, *trust_);
+  // Asio would allocate and free 16 KB for each record.
+  SSL_clear_mode(tls_->native_handle(), SSL_MODE_RELEASE_BUFFERS);
   if (auto ok = expect_host(tls_->native_handle(), base_.host); !ok)
     return ok;
   const auto failure
@@ -395,7 +400,7 @@ result<wire_request> http_client::impl::make_request(std::string_view method, st
   asked.version(11);
   asked.method_string({method.data(), method.size()});
   asked.target(base_.prefix + std::string{path});
-  asked.set(beast::http::field::host, place());
+  asked.set(beast::http::field::host, authority());
   if (!login_.token.empty())
     asked.set(beast::http::field::authorization, "Bearer " + login_.token);
   for (const auto& [name, value] : extra) {
