@@ -1,5 +1,6 @@
 #include "actors/sql/query.hpp"
 
+#include "actors/sql/bounded_printf.hpp"
 #include "actors/sql/virtual_table.hpp"
 
 #include <boost/json/value.hpp>
@@ -50,7 +51,9 @@ int confine(sqlite3* db, scan_control& control) {
   // Otherwise a mistyped "column" is taken for a text.
   sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, nullptr);
   sqlite3_drop_modules(db, nullptr);
-  const auto code = sqlite3_exec(db, "pragma temp_store = memory", nullptr, nullptr, nullptr);
+  auto code = sqlite3_exec(db, "pragma temp_store = memory", nullptr, nullptr, nullptr);
+  if (code == SQLITE_OK)
+    code = bound_printf(db);
   sqlite3_progress_handler(
     db, instructions_per_check,
     [](void* data) { return static_cast<scan_control*>(data)->time_is_up() ? 1 : 0; }, &control);
@@ -69,6 +72,9 @@ error failure_of(sqlite3* db, int code, const query& asked) {
   if (code == SQLITE_NOMEM)
     return {ec::unprocessable,
             "the query needs more than " + std::to_string(heap_mb_max) + " MB of memory" + advice};
+  if (code == SQLITE_TOOBIG)
+    return {ec::unprocessable,
+            "a value of the query has more than " + std::to_string(value_bytes_max >> 10) + " KB"};
   if (code == SQLITE_AUTH)
     return not_a_select();
   const auto offset = sqlite3_error_offset(db);

@@ -1,14 +1,16 @@
 """The admin shell on one node: looks, SQL, acts, scripts and the terminal."""
 
 import json
+import os
 import re
 import shutil
 import signal
 import stat
+import subprocess
 import termios
 
 import pytest
-from admin_shell import Terminal, ask, refusal, rows, shell, tracing
+from admin_shell import Terminal, ask, command_line, refusal, rows, shell, tracing
 from harness import ROOT, Node, eventually
 
 ETL = """workflow:
@@ -153,6 +155,12 @@ def test_stat_counts_what_happens_between_two_lines(node):
     assert node.call("GET", "/shell/stat?cursor=1.x").status == 400
 
 
+def test_stat_counts_from_the_start_of_a_node_that_is_younger_than_the_last_line(node):
+    found = node.get("/shell/stat?cursor=" + ".".join(["86400000"] + ["0"] * 7))
+    line = dict(zip(found["columns"], found["rows"][0], strict=True))
+    assert line["cpu"] <= 100 * os.cpu_count()
+
+
 def test_sql_counts_steps_with_those_of_loops_and_attempts_apart(node):
     assert rows(node, "sql select status, count(*) from steps where workflow = 'etl' group by 1") == [("SUCCEEDED", 144)]
     assert rows(node, "select instance, max(iteration) from steps where workflow = 'etl' group by 1") == [(1, 70), (2, 70)]
@@ -205,6 +213,13 @@ def test_a_query_over_a_limit_fails_and_gives_no_partial_aggregate(node):
     assert rows(node, "sql --max 1 select count(*) from steps where workflow = 'etl'") == [(144,)]
 
 
+def test_printf_works_but_cannot_outlast_the_time_limit(node):
+    assert rows(node, "select printf('%d%% %.*c %.1f', 50000, 3, '#', 0.26), format('%s', 'é'), printf(null)") == [
+        ("50000% ### 0.3", "é", None)]
+    for call in ("printf('%d %*.*c', 1, 2, 2e9, 'x')", "format('%.2000000000c', 'x')"):
+        assert "more than 32 KB" in refusal(node, "select " + call)
+
+
 def test_odd_values_stay_json_and_cannot_steer_a_terminal(node):
     query = "select 0.5 a, 1e999 a, null, x'ff', char(27) || '[2Jé&'"
     assert rows(node, query) == [(0.5, "Inf", None, "\ufffd", "\x1b[2Jé&")]
@@ -215,6 +230,7 @@ def test_the_manual_has_all_commands_and_tables_and_its_queries_run(node):
     manual = (ROOT / "docs/operate/shell.md").read_text()
     catalog = node.get("/shell/help")["value"]
     assert {*catalog["tables"], *(x["name"] for x in catalog["commands"])} <= set(re.findall(r"`([\w-]+)", manual))
+    assert "Tables:" in shell(node, "-e", "help SELECT").stdout
     shell(node, script=re.search(r"```sql\n(.*?)```", manual, re.DOTALL)[1])
 
 
@@ -227,6 +243,13 @@ def test_the_manual_has_all_commands_and_tables_and_its_queries_run(node):
     ("actor", 4, "expects ACTOR"),
     ("actor step:etl/1", 4, "step:WORKFLOW/INSTANCE/RUN/STEP"),
     ("actor workflow:nope", 4, "no actor workflow:nope"),
+    ("actors etl", 4, "such as *etl*"),
+    ("mailbox run:etl", 4, "run:WORKFLOW/INSTANCE/RUN"),
+    ("actor signal:nope", 4, "no actor signal:nope"),
+    ("actor schedule:nope", 4, "no actor schedule:nope"),
+    ("status; shards", 2, "one command"),
+    ("where workflow = 'etl'", 2, "after a backslash"),
+    ("--yes", 2, "unknown command"),
     ("select stauts from steps", 4, "no such column: stauts (at byte 8)"),
     ("attach 2", 4, "no node 2"),
     ("drain --yes", 4, "alone"),
@@ -243,6 +266,22 @@ def test_a_script_runs_commands_and_verbs_until_its_first_error(node):
     assert "SUCCEEDED" in done.stdout
     assert "late" not in done.stdout
     assert "line 7" in done.stderr
+
+
+@pytest.mark.parametrize("script", [
+    "config  # all of them\nselect 1",
+    "-- options\nCONFIG;\n\ufeffselect 1;\n",
+    "# options\rconfig\rtutti select \\\r  1\r",
+])
+def test_a_script_means_the_same_however_it_is_written(node, script):
+    assert shell(node, script=script).stdout == shell(node, "-e", "config", "-e", "select 1").stdout
+
+
+def test_no_command_and_no_result_is_lost_in_silence(node):
+    assert rows(node, "\ufeff# a file\r\n-- of SQL\r\nselect\r\n  1;\r\n") == [(1,)]
+    assert "UTF-16" in shell(node, script="status".encode("utf-16-le").decode(), code=2).stderr
+    with open("/dev/full", "w") as full:
+        assert subprocess.run(command_line(node, "-e", "status"), stdout=full, check=False).returncode == 5
 
 
 def test_an_act_needs_a_confirmation_and_is_logged_at_any_level(start_node):
@@ -306,6 +345,27 @@ def test_lines_are_edited_completed_and_remembered(node, open_terminal, tmp_path
     assert open_terminal(node).type("\x1b[A\n").endswith("\né42")
 
 
+def test_a_command_may_have_several_lines_and_two_shells_share_their_history(node, open_terminal, tmp_path):
+    one, other = open_terminal(node), open_terminal(node)
+    for end, runs in (("\x03", False), ("\n", True)):
+        one.type("SELECT 6 * \\\n", until="...> ")
+        assert one.type("7 * count(*) from workf\twhere owner = 'bob'" + end).endswith("\n42") == runs
+    other.type("queues\n")
+    assert re.search("SELECT.*bob.*queues", (tmp_path / "tutti/shell_history").read_text(), re.DOTALL)
+
+
+def test_ctrl_c_does_not_wait_for_a_node_that_hangs(node, open_terminal):
+    terminal = open_terminal(node)
+    node.process.send_signal(signal.SIGSTOP)
+    try:
+        terminal.type("shards\n", until="shards\n")
+        eventually(lambda: len(os.listdir(f"/proc/{terminal.process.pid}/task")) > 2)
+        assert "tutti:" not in terminal.type("\x03")
+    finally:
+        node.process.send_signal(signal.SIGCONT)
+    assert "OLDEST_MS" in terminal.type("queues\n")
+
+
 def test_ctrl_c_ends_a_command_or_a_verb_but_not_the_shell(node, open_terminal):
     terminal = open_terminal(node)
     for line, shown in (("stat --every 100ms", "RSS_MB"), ("every 1h queues", "OLDEST_MS"), ("watch nap", "RUNNING")):
@@ -323,7 +383,9 @@ def test_the_prompt_asks_before_an_act_and_outlives_a_crash_of_the_node(start_no
         assert "Write a snapshot of node 1" in terminal.type("snapshot s\n", until="[y/N] ")
         terminal.type(reply)
         assert (node.data / "snapshots/s").exists() == acted
+    node.process.send_signal(signal.SIGSTOP)
+    terminal.type("status\n", until="status\n")
     node.stop(signal.SIGKILL)
-    assert "tutti: " in terminal.type("status\n")
+    assert "admin.sock: " in terminal.type("")
     start_node(folder=node.folder)
     assert "uptime_ms" in terminal.type("status\n")

@@ -112,4 +112,8 @@ result<engine::entity_id> parse_actor_name(const std::string& name) {
   return bad_request(wrong + type + (form->parts.empty() ? "" : ":") + std::string{form->parts});
 }
 
+bool is_actor_pattern(const std::string& name) {
+  return name.find_first_of("*?[") != std::string::npos;
+}
+
 } // namespace tutti::shell

@@ -13,4 +13,7 @@ std::string actor_name(const engine::entity_id& id);
 
 result<engine::entity_id> parse_actor_name(const std::string& name);
 
+/// Whether it has wildcards.
+bool is_actor_pattern(const std::string& name);
+
 } // namespace tutti::shell

@@ -13,6 +13,42 @@ namespace {
 
 using state_result = result<boost::json::value>;
 
+/// Tells whether a loader found any row: without one it makes up an empty state.
+class noting_reader final : public engine::row_reader {
+public:
+  using visitor = std::function<bool(std::string_view, std::string_view)>;
+
+  explicit noting_reader(const engine::row_reader& rows) : rows_(rows) {}
+
+  result<std::optional<std::string>> get(std::string_view key) const override {
+    auto value = rows_.get(key);
+    found_ = found_ || (value && value->has_value());
+    return value;
+  }
+
+  status scan(std::string_view from, std::string_view to, const visitor& visit) const override {
+    return rows_.scan(from, to, noting(visit));
+  }
+
+  status scan_back(std::string_view from, std::string_view to,
+                   const visitor& visit) const override {
+    return rows_.scan_back(from, to, noting(visit));
+  }
+
+  bool found() const { return found_; }
+
+private:
+  visitor noting(const visitor& visit) const {
+    return [this, &visit](std::string_view key, std::string_view value) {
+      found_ = true;
+      return visit(key, value);
+    };
+  }
+
+  const engine::row_reader& rows_;
+  mutable bool found_ = false;
+};
+
 template <class Memory>
 state_result state_in(const result<Memory>& loaded) {
   return loaded ? state_result{state_json(loaded->state)} : loaded.error();
@@ -53,9 +89,7 @@ state_result state_of_step(const engine::entity_id& id, const engine::row_reader
   return loaded->attempt == 0 ? boost::json::value{} : state_json(*loaded);
 }
 
-} // namespace
-
-state_result actor_state(const engine::entity_id& id, const engine::row_reader& rows) {
+state_result load_state(const engine::entity_id& id, const engine::row_reader& rows) {
   using kind = engine::entity_kind;
   switch (id.kind) {
     case kind::workflow:
@@ -85,6 +119,16 @@ state_result actor_state(const engine::entity_id& id, const engine::row_reader& 
     default:
       return boost::json::value("not shown");
   }
+}
+
+} // namespace
+
+state_result actor_state(const engine::entity_id& id, const engine::row_reader& rows) {
+  const noting_reader reader{rows};
+  auto state = load_state(id, reader);
+  if (state && !state->is_string() && !reader.found() && id.kind != engine::entity_kind::permits)
+    return boost::json::value{};
+  return state;
 }
 
 } // namespace tutti::shell

@@ -2,6 +2,7 @@
 #include "actors/node/shell/command.hpp"
 #include "actors/node/shell/context.hpp"
 #include "actors/node/shell/snapshot.hpp"
+#include "runtime/base/text.hpp"
 #include "runtime/model/enum_text.hpp"
 
 #include <boost/json.hpp>
@@ -51,7 +52,7 @@ result<cluster::node_record> find_member(context& ctx, const std::string& name) 
     return answered.error();
   if (const auto* members = std::get_if<engine::cluster_changed>(&*answered))
     for (const auto& x : members->nodes)
-      if (const auto number = std::to_string(x.node); name == number || name == "n" + number)
+      if (const auto number = std::to_string(x.node); name == number || lower(name) == "n" + number)
         return x;
   return error{ec::not_found, "there is no node " + name};
 }

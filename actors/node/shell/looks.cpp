@@ -49,7 +49,21 @@ answer list_table(context& ctx, const arguments& given) {
   return list_rows(ctx, given, "select * from " + given.command);
 }
 
+/// An empty list must not come from a word that can match nothing.
+result<std::string> pattern_in(const arguments& given) {
+  auto word = given.word_or("*");
+  if (is_actor_pattern(word))
+    return word;
+  const auto id = parse_actor_name(word);
+  if (!id)
+    return bad_request(id.error().message + "; or a pattern, such as *" + word + "*");
+  return actor_name(*id);
+}
+
 answer list_actors(context& ctx, const arguments& given) {
+  const auto pattern = pattern_in(given);
+  if (!pattern)
+    return pattern.error();
   const ordered_map<std::string> orders{
     {"mailbox", "mailbox"}, {"age", "age_ms"}, {"idle", "idle_ms"}, {"handled", "handled"}};
   const auto* order = orders.find(given.text("top"));
@@ -63,7 +77,7 @@ answer list_actors(context& ctx, const arguments& given) {
   return list_rows(ctx, given,
                    "select * from actors where actor glob ?1 and ?2 in ('', type) order by "
                      + *order + " desc, idle_ms",
-                   sql::make_row(given.word_or("*"), type));
+                   sql::make_row(*pattern, type));
 }
 
 answer list_types(context& ctx, const arguments& given) {
@@ -73,9 +87,12 @@ answer list_types(context& ctx, const arguments& given) {
 }
 
 answer list_mailbox(context& ctx, const arguments& given) {
+  const auto pattern = pattern_in(given);
+  if (!pattern)
+    return pattern.error();
   return list_rows(ctx, given,
                    "select * from messages where actor glob ?1 order by age_ms desc, number",
-                   sql::make_row(given.word_or("*")));
+                   sql::make_row(*pattern));
 }
 
 answer list_timers(context& ctx, const arguments& given) {
@@ -136,10 +153,11 @@ answer show_actor(context& ctx, const arguments& given) {
 object node_summary(context& ctx) {
   const auto gauges = ctx.node.gauges();
   const auto& keepers = *ctx.node.counters().keepers;
+  const auto trouble = ctx.node.trouble();
   object out{{"node", ctx.node.id()},
              {"version", actors::program_version},
              {"uptime_ms", gauges.uptime_ms},
-             {"ready", ctx.node.serving()},
+             {"ready", ctx.node.serving() && !trouble},
              {"shards", ctx.node.shards()},
              {"shards_led", keepers.serving.load()},
              {"actors", keepers.active.load()},
@@ -147,8 +165,8 @@ object node_summary(context& ctx) {
              {"free_disk_bytes", gauges.free_disk_bytes}};
   if (const auto* cluster = ctx.node.cluster())
     out["cluster"] = cluster->seat().cluster;
-  if (const auto why = ctx.node.trouble())
-    out["trouble"] = why->message;
+  if (trouble)
+    out["trouble"] = trouble->message;
   return out;
 }
 

@@ -76,12 +76,13 @@ answer run_stat(context& ctx, const arguments& given) {
   auto now = read_totals(ctx.node, gauges);
   array rows;
   if (!given.cursor.empty()) {
-    const auto before = read_cursor(given.cursor, total::count);
+    auto before = read_cursor(given.cursor, total::count);
     if (!before)
       return before.error();
-    const auto grown = [&](std::size_t i) {
-      return std::max<std::int64_t>(0, now[i] - (*before)[i]);
-    };
+    // The node has started anew, and so have its counters.
+    if (!std::equal(now.begin(), now.begin() + total::lines, before->begin(), std::greater_equal{}))
+      std::fill_n(before->begin(), total::lines, 0);
+    const auto grown = [&](std::size_t i) { return now[i] - (*before)[i]; };
     const auto ratio = [&](std::size_t i, std::int64_t scale, std::size_t per = total::uptime_ms) {
       return (grown(i) * scale + grown(per) / 2) / std::max<std::int64_t>(1, grown(per));
     };
@@ -104,7 +105,7 @@ answer run_stat(context& ctx, const arguments& given) {
 
 /// A pattern is traced in all shards that are led here, one actor in its own.
 result<actors::keeper_query> trace_target(context& ctx, const std::string& name) {
-  if (name.find_first_of("*?[") != std::string::npos) {
+  if (is_actor_pattern(name)) {
     const auto matches = [name](const engine::entity_id& id) {
       return ::fnmatch(name.c_str(), actor_name(id).c_str(), 0) == 0;
     };
@@ -183,7 +184,8 @@ answer run_trace(context& ctx, const arguments& given) {
     return rows.error();
   out["rows"] = std::move(*rows);
   if (begins)
-    out["message"] = "Tracing for " + given.text("for") + " or " + given.text("max") + " messages.";
+    out["message"] = "Tracing on node " + std::to_string(ctx.node.id()) + " for "
+                     + given.text("for") + " or " + given.text("max") + " messages.";
   return out;
 }
 

@@ -25,15 +25,18 @@ json_value cell_at(const json_value& row, std::size_t index) {
   return row.is_array() && index < row.get_array().size() ? row.get_array()[index] : json_value{};
 }
 
-std::string cell_text(const std::string& column, const json_value& x) {
+std::string cell_text(const std::string& column, const json_value& x, bool streaming) {
   // A query may also give such a name to a duration, which is far smaller.
   constexpr std::int64_t year_2001 = 1'000'000'000'000;
   if (x.is_string())
     return one_line(x.get_string());
   const auto ms = x.is_int64() ? x.get_int64() : 0;
-  if (ms >= year_2001 && ms < 10 * year_2001 && column.ends_with("time"))
-    return column == "time" ? time_text(ms).substr(sizeof "2001-01-01") : time_text(ms);
-  return x.is_null() ? "-" : compact(x);
+  if (ms < year_2001 || ms >= 10 * year_2001 || !lower(column).ends_with("time"))
+    return x.is_null() ? "-" : compact(x);
+  if (!streaming)
+    return time_text(ms);
+  return time_text(ms).substr(sizeof "2001-01-01") + "."
+         + std::to_string(1000 + ms % 1000).substr(1);
 }
 
 } // namespace
@@ -75,7 +78,7 @@ void answer_printer::print_text(const texts& names, const boost::json::array& ro
   for (std::size_t i = 0; i < names.size(); ++i) {
     head.push_back(upper(one_line(names[i])));
     for (std::size_t row = 0; row < rows.size(); ++row)
-      cells[row].push_back(cell_text(names[i], cell_at(rows[row], i)));
+      cells[row].push_back(cell_text(names[i], cell_at(rows[row], i), streaming_));
   }
   if (format_ == shell_format::expanded)
     print_expanded(head, cells);

@@ -27,7 +27,7 @@ std::string help_line(std::string_view usage, std::string_view summary) {
 } // namespace
 
 status attachment::attach(const std::string& node) {
-  const auto number = node.substr(node.starts_with('n') ? 1 : 0);
+  const auto number = node.substr(lower(node).starts_with('n') ? 1 : 0);
   if (!node.empty() && (number.empty() || digits_at(number, 0) != number.size()))
     return bad_request("'" + node + "' is no node: expected its number, as in 'cluster status'");
   const auto answer = link.get("/api/v3/shell/help?node=" + number);
@@ -70,7 +70,7 @@ std::vector<flag> attachment::flags_of(const json_value& command) {
 }
 
 std::vector<std::string> attachment::first_words() const {
-  std::vector<std::string> out{"version"};
+  std::vector<std::string> out{"version", "select"};
   for (const auto& x : elements_of(catalog, "commands"))
     out.push_back(text_of(x, "name"));
   for (const auto& [usage, summary] : session_commands)

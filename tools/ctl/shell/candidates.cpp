@@ -1,3 +1,4 @@
+#include "runtime/base/text.hpp"
 #include "tools/ctl/shell/attachment.hpp"
 #include "tools/ctl/shell/words.hpp"
 #include "tools/ctl/verbs.hpp"
@@ -62,7 +63,7 @@ candidates sql_candidates(const attachment& to, const std::string& before,
                           const std::string& word) {
   if (before.ends_with('\''))
     return values_in(to, "workflow", "workflows", word);
-  const auto wants_table = before.ends_with("from ") || before.ends_with("join ");
+  const auto wants_table = lower(before).ends_with("from ") || lower(before).ends_with("join ");
   auto out = alternatives_in(wants_table ? ""
                                          : "select|from|where|group|order|limit|join|count(*)");
   for (const auto& entry : object_of(to.catalog, "tables")) {
@@ -110,9 +111,11 @@ candidates verb_candidates(const attachment& to, const verb& of, const std::stri
 
 candidates attachment::complete(const std::string& before, const std::string& word) const {
   std::string_view rest = before;
-  auto first = take_first_word(rest);
-  if (first == "every" && !take_first_word(rest).empty())
-    first = take_first_word(rest);
+  const auto first = lower(take_first_word(rest));
+  if (first == "tutti" || (first == "every" && !take_first_word(rest).empty()))
+    return complete(rest.empty() ? "" : before.substr(before.rfind(rest)), word);
+  if (begins_query(first))
+    return sql_candidates(*this, before, word);
   if (first.empty() || first == "help")
     return first_words();
   if (first == "format")

@@ -24,6 +24,14 @@ struct line_editor::state {
   std::unique_ptr<EditLine, decltype(&el_end)> editor{el_init("tutti", stdin, stderr, stderr),
                                                       el_end};
 
+  void load_history() const {
+    HistEvent event{};
+    if (::access(history_file.c_str(), R_OK | W_OK) != 0)
+      return;
+    history(lines.get(), &event, H_CLEAR);
+    history(lines.get(), &event, H_LOAD, history_file.c_str());
+  }
+
   static state& of(EditLine* editor) {
     void* data = nullptr;
     el_get(editor, EL_CLIENTDATA, &data);
@@ -80,7 +88,7 @@ line_editor::line_editor(const std::string& history_file, const completer& compl
   HistEvent event{};
   history(state_->lines.get(), &event, H_SETSIZE, history_max);
   history(state_->lines.get(), &event, H_SETUNIQUE, 1);
-  history(state_->lines.get(), &event, H_LOAD, history_file.c_str());
+  state_->load_history();
   auto* editor = state_->editor.get();
   el_set(editor, EL_CLIENTDATA, state_.get());
   el_set(editor, EL_EDITOR, "emacs");
@@ -118,7 +126,12 @@ std::optional<std::string> line_editor::read(const std::string& prompt) {
   return std::nullopt;
 }
 
+bool line_editor::cancelled() const {
+  return state_->cancelled;
+}
+
 void line_editor::remember(const std::string& line) {
+  state_->load_history();
   HistEvent event{};
   history(state_->lines.get(), &event, H_ENTER, line.c_str());
   history(state_->lines.get(), &event, H_SAVE, state_->history_file.c_str());

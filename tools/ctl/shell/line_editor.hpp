@@ -25,6 +25,10 @@ public:
   /// Nothing at the end of the input; an empty line after Ctrl-C.
   std::optional<std::string> read(const std::string& prompt);
 
+  /// Whether Ctrl-C ended the last line.
+  bool cancelled() const;
+
+  /// Adds to the history, and keeps what other shells have added to its file meanwhile.
   void remember(const std::string& line);
 
 private:

@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <thread>
 
 namespace tutti::ctl {
 
@@ -36,6 +37,13 @@ exit_code run_self(std::vector<std::string> words, bool with_input) {
   return WIFEXITED(how) ? static_cast<exit_code>(WEXITSTATUS(how)) : exit_code::interrupted;
 }
 
+std::string hint_for(const std::string& unknown, const std::vector<std::string>& known) {
+  for (const auto* word : {"from", "where", "and", "or", "join", "group", "order", "limit"})
+    if (unknown == word)
+      return "; a query goes on in the next line only after a backslash";
+  return config::did_you_mean(unknown, known);
+}
+
 } // namespace
 
 shell_session::shell_session(const invocation& call, attachment& to, asker ask)
@@ -46,43 +54,71 @@ shell_session::shell_session(const invocation& call, attachment& to, asker ask)
 
 exit_code shell_session::run(std::string_view line) {
   {
-    const std::lock_guard guard{mutex_};
-    interrupted_ = false;
+    const std::lock_guard guard{wakeup_->mutex};
+    wakeup_->interrupted = false;
   }
-  const auto code = dispatch(line);
-  call_.out().flush();
+  if (line.find('\0') != std::string_view::npos)
+    return misused("the line has a zero byte; if the script is UTF-16, save it as UTF-8");
+  const auto code = dispatch(without_leading_comments(line));
+  if (!call_.out().flush())
+    return report(call_, {ec::io, "the output cannot be written"});
   return code;
 }
 
 void shell_session::interrupt() {
-  const std::lock_guard guard{mutex_};
-  interrupted_ = true;
-  changed_.notify_all();
+  const std::lock_guard guard{wakeup_->mutex};
+  wakeup_->interrupted = true;
+  wakeup_->changed.notify_all();
 }
 
 bool shell_session::pause(std::int64_t ms) {
-  std::unique_lock lock{mutex_};
-  return call_.out().flush() && !changed_.wait_for(lock, std::chrono::milliseconds{ms}, [this] {
-    return interrupted_;
-  });
+  if (!call_.out().flush())
+    return false;
+  std::unique_lock lock{wakeup_->mutex};
+  return !wakeup_->changed.wait_for(lock, std::chrono::milliseconds{ms},
+                                    [this] { return wakeup_->interrupted; });
+}
+
+std::optional<result<json_value>> shell_session::request(std::string_view method,
+                                                         const std::string& target) {
+  const auto answer = std::make_shared<std::optional<result<json_value>>>();
+  std::thread sender{[link = to_.link, wake = wakeup_, answer, method, target] {
+    auto got = link.send(method, target);
+    const std::lock_guard guard{wake->mutex};
+    answer->emplace(std::move(got));
+    wake->changed.notify_all();
+  }};
+  std::unique_lock lock{wakeup_->mutex};
+  wakeup_->changed.wait(lock, [&] { return answer->has_value() || wakeup_->interrupted; });
+  if (answer->has_value()) {
+    sender.join();
+    return std::move(*answer);
+  }
+  sender.detach();
+  to_.link = to_.link.separate();
+  return std::nullopt;
 }
 
 exit_code shell_session::dispatch(std::string_view line) {
   auto rest = line;
-  auto name = lower(take_first_word(rest));
+  const auto first = lower(take_first_word(rest));
   // Advice such as "Next: tutti why etl" can be pasted as it is.
-  if (name == "tutti")
-    name = take_first_word(rest);
-  ended_ = name == "quit" || name == "exit";
-  if (ended_ || name.empty() || name.starts_with('#'))
-    return exit_code::ok;
-  if (name == "select" || name == "with")
-    return dispatch("sql " + std::string{line});
-  if (name == "every")
+  if (first == "tutti")
+    return dispatch(rest);
+  if (first == "every")
     return repeat(rest);
-  const auto words = name == "sql" ? split_sql_line(rest) : split_shell_words(rest);
+  if (const auto* sql = to_.find("sql"); sql && (first == "sql" || begins_query(first)))
+    return run_on_node(*sql, split_sql_line(first == "sql" ? rest : line));
+  auto words = split_shell_words(line);
   if (!words)
     return misused(words.error().message);
+  if (words->empty())
+    return exit_code::ok;
+  const auto name = lower(words->front());
+  words->erase(words->begin());
+  ended_ = name == "quit" || name == "exit";
+  if (ended_)
+    return exit_code::ok;
   if (name == "help")
     return show_help(*words);
   if (name == "format")
@@ -106,11 +142,12 @@ exit_code shell_session::repeat(std::string_view rest) {
 }
 
 exit_code shell_session::set_format(const texts& words) {
-  if (words == texts{"text"})
+  const auto form = words.size() == 1 ? lower(words[0]) : "";
+  if (form == "text")
     format_ = shell_format::text;
-  else if (words == texts{"json"})
+  else if (form == "json")
     format_ = shell_format::json;
-  else if (words == texts{"expanded"})
+  else if (form == "expanded")
     format_ = shell_format::expanded;
   else
     return misused("expected format text, json or expanded");
@@ -125,12 +162,12 @@ exit_code shell_session::attach(const texts& words) {
 }
 
 exit_code shell_session::show_help(const texts& words) {
-  const auto topic = words.empty() ? "help" : words[0];
+  const auto topic = words.empty() ? "help" : lower(words[0]);
   const auto of_session = std::any_of(session_commands.begin(), session_commands.end(),
                                       [&](const auto& x) { return x.first.starts_with(topic); });
   if (topic == "help" || of_session)
     call_.out() << printable(to_.help());
-  else if (const auto* known = to_.find(topic))
+  else if (const auto* known = to_.find(begins_query(topic) ? "sql" : topic))
     call_.out() << printable(to_.help(*known));
   else
     return run_in_child(topic, {"--help"});
@@ -147,45 +184,51 @@ exit_code shell_session::run_on_node(const json_value& command, const texts& wor
   const auto target = to_.target(name, *given);
   const auto acts = member(command, "acts") == true;
   if (acts && given->text("yes") != "true" && call_.given.text("yes") != "true")
-    if (const auto ok = confirm(target); !ok)
-      return report(call_, ok.error());
+    if (const auto code = confirm(target); code != exit_code::ok)
+      return code;
   answer_printer printer{call_.out(), call_.err(), format_};
-  auto answer = acts ? to_.link.send("POST", target) : to_.link.get(target);
-  while (answer) {
-    printer.print(*answer);
-    if (member(*answer, "truncated") == true)
+  auto got = request(acts ? "POST" : "GET", target);
+  while (got) {
+    if (!*got)
+      return report(call_, got->error());
+    const auto& answer = **got;
+    printer.print(answer);
+    if (member(answer, "truncated") == true)
       return report(call_,
                     {ec::too_large, "the result is cut off after "
-                                      + counted(std::ssize(elements_of(*answer, "rows")), "row")
-                                      + "; add a LIMIT, or raise --max (at most 4 MB)"});
-    const auto cursor = text_of(*answer, "cursor");
+                                      + counted(std::ssize(elements_of(answer, "rows")), "row")
+                                      + "; add a LIMIT, or use sql --max N (at most 4 MB)"});
+    const auto cursor = text_of(answer, "cursor");
     if (cursor.empty())
       return exit_code::ok;
-    if (!pause(number_of(*answer, "wait_ms")))
-      return exit_code::interrupted;
-    answer = to_.link.get(target + "&cursor=" + client::percent_encode(cursor));
+    if (!pause(number_of(answer, "wait_ms")))
+      break;
+    got = request("GET", target + "&cursor=" + client::percent_encode(cursor));
   }
-  return report(call_, answer.error());
+  if (acts)
+    call_.err() << " The node may go on with it; its log has the result.";
+  return exit_code::interrupted;
 }
 
-status shell_session::confirm(const std::string& target) {
-  const auto answer = to_.link.get(target);
-  if (!answer)
-    return answer.error();
-  const auto question = one_line(text_of(*answer, "question"));
+exit_code shell_session::confirm(const std::string& target) {
+  const auto got = request("GET", target);
+  if (!got)
+    return exit_code::interrupted;
+  if (!*got)
+    return report(call_, got->error());
+  const auto question = one_line(text_of(**got, "question"));
   if (!ask_)
-    return bad_request(question + " Nothing was done; confirm with --yes");
+    return report(call_, bad_request(question + " Nothing was done; confirm with --yes"));
   call_.err() << question << "\n";
   const auto reply = lower(trimmed(ask_("[y/N] ")));
-  if (reply != "y" && reply != "yes")
-    return bad_request("nothing was done");
-  return unit{};
+  return reply == "y" || reply == "yes" ? exit_code::ok
+                                        : report(call_, bad_request("nothing was done"));
 }
 
 /// Ctrl-C ends the process of a verb, so it must not be that of the shell.
 exit_code shell_session::run_in_child(const std::string& name, const texts& words) {
   if (const auto known = to_.first_words(); std::count(known.begin(), known.end(), name) == 0)
-    return misused("unknown command '" + name + "'" + config::did_you_mean(name, known));
+    return misused("unknown command '" + name + "'" + hint_for(name, known));
   texts all{"tutti", name};
   for (const auto& x : common_flags())
     if (call_.given.has(x.name))

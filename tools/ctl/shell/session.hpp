@@ -5,6 +5,7 @@
 #include "tools/ctl/verb.hpp"
 
 #include <condition_variable>
+#include <memory>
 #include <mutex>
 
 namespace tutti::ctl {
@@ -20,7 +21,7 @@ public:
 
   exit_code run(std::string_view line);
 
-  /// Ends the command that runs, at its next pause. Any thread.
+  /// Ends the command that runs, as far as this program goes. Any thread.
   void interrupt();
 
   bool ended() const { return ended_; }
@@ -28,13 +29,22 @@ public:
 private:
   using texts = std::vector<std::string>;
 
+  /// Shared with the thread of a request, which may outlive the session.
+  struct wakeup {
+    std::mutex mutex;
+    std::condition_variable changed;
+    bool interrupted = false;
+  };
+
   exit_code dispatch(std::string_view line);
   exit_code repeat(std::string_view rest);
   exit_code set_format(const texts& words);
   exit_code attach(const texts& words);
   exit_code show_help(const texts& words);
   exit_code run_on_node(const json_value& command, const texts& words);
-  status confirm(const std::string& target);
+  exit_code confirm(const std::string& target);
+  /// Nothing if it was interrupted; the node may still be at it.
+  std::optional<result<json_value>> request(std::string_view method, const std::string& target);
   exit_code run_in_child(const std::string& name, const texts& words);
   exit_code misused(const std::string& why) const;
   /// False if it was interrupted.
@@ -45,9 +55,7 @@ private:
   asker ask_;
   shell_format format_;
   bool ended_ = false;
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  bool interrupted_ = false; ///< guarded by `mutex_`
+  std::shared_ptr<wakeup> wakeup_ = std::make_shared<wakeup>();
 };
 
 } // namespace tutti::ctl

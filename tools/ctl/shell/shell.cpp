@@ -11,6 +11,7 @@
 
 #include <filesystem>
 #include <iostream>
+#include <sstream>
 
 namespace tutti::ctl {
 
@@ -49,19 +50,34 @@ std::string prepare_history_file(const surroundings& around) {
 }
 
 bool belongs_in_history(std::string_view line) {
-  if (line.starts_with(' ') || line.find("--token") != std::string_view::npos)
+  if (line.find("--token") != std::string_view::npos)
     return false;
   auto first = lower(take_first_word(line));
   if (first == "tutti")
-    first = take_first_word(line);
+    first = lower(take_first_word(line));
   return !first.empty() && first != "secret" && first != "login";
+}
+
+/// Appends lines to `command` until it is whole; Ctrl-C drops them all. False at the end of the
+/// input.
+bool read_command(line_editor& editor, const std::string& prompt, std::string& command) {
+  auto line = editor.read(prompt);
+  const auto is_private = line && line->starts_with(' ');
+  while (line && !add_line(command, *line))
+    line = editor.read("...> ");
+  if (editor.cancelled())
+    command.clear();
+  if (line && !is_private && belongs_in_history(command))
+    editor.remember(command);
+  return line.has_value();
 }
 
 exit_code converse(const invocation& call, attachment& to) {
   termios modes{};
   ::tcgetattr(STDIN_FILENO, &modes);
+  std::string command;
   line_editor editor{prepare_history_file(call.around), [&](const auto& before, const auto& word) {
-                       return to.complete(before, word);
+                       return to.complete(command + before, word);
                      }};
   shell_session session{call, to, [&](const std::string& prompt) {
                           return editor.read(prompt).value_or("");
@@ -72,36 +88,40 @@ exit_code converse(const invocation& call, attachment& to) {
   call.err() << "Tutti " << one_line(text_of(to.catalog, "version")) << ", up "
              << duration_text(number_of(to.catalog, "uptime_ms"))
              << ". 'help' lists the commands.\n";
-  while (!session.ended()) {
-    const auto line = editor.read(to.name() + "> ");
-    if (!line)
-      break;
-    if (belongs_in_history(*line))
-      editor.remember(*line);
-    if (session.run(*line) == exit_code::interrupted)
+  while (!session.ended() && read_command(editor, to.name() + "> ", command))
+    if (session.run(std::exchange(command, {})) == exit_code::interrupted)
       call.err() << "\n";
-  }
   interrupts.divert({});
   interrupts.clear();
   return exit_code::ok;
 }
 
+/// A line ends with LF, CRLF or CR. `rest` holds what was read beyond it.
+bool read_script_line(std::istringstream& rest, std::string& line) {
+  if (std::getline(rest, line, '\r'))
+    return true;
+  if (!std::getline(std::cin, line))
+    return false;
+  rest = std::istringstream{line};
+  std::getline(rest, line, '\r');
+  return true;
+}
+
 exit_code run_input(const invocation& call, shell_session& session) {
-  std::string whole;
+  std::string command;
+  std::istringstream rest;
   std::size_t number = 0;
-  for (std::string line; !session.ended() && std::getline(std::cin, line);) {
-    if (constexpr std::string_view mark = "\xEF\xBB\xBF"; ++number == 1 && line.starts_with(mark))
-      line.erase(0, mark.size());
-    whole += trimmed(line);
-    if (whole.ends_with('\\') && !whole.starts_with('#')) {
-      whole.back() = '\n';
-    } else if (const auto code = session.run(std::exchange(whole, {})); code != exit_code::ok) {
+  for (std::string line; !session.ended() && read_script_line(rest, line);) {
+    ++number;
+    if (!add_line(command, line))
+      continue;
+    if (const auto code = session.run(std::exchange(command, {})); code != exit_code::ok) {
       call.err() << "tutti shell: stopped at line " << number << "\n";
       return code;
     }
   }
-  return whole.empty() ? exit_code::ok
-                       : report_usage(call.err(), "shell", "the input ends behind a backslash");
+  return command.empty() ? exit_code::ok
+                         : report_usage(call.err(), "shell", "the input ends behind a backslash");
 }
 
 exit_code run_script(const invocation& call, attachment& to, bool attended) {

@@ -2,15 +2,44 @@
 
 #include "runtime/base/text.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace tutti::ctl {
+
+namespace {
+
+std::size_t line_end(std::string_view text, std::size_t from = 0) {
+  return std::min(text.find_first_of("\r\n", from), text.size());
+}
+
+/// As in `sh` or in SQL. A stray option is no comment.
+bool begins_comment(std::string_view text) {
+  const auto next = text.size() > 2 ? lower(text[2]) : ' ';
+  return text.starts_with('#') || (text.starts_with("--") && (next < 'a' || next > 'z'));
+}
+
+/// Whether a backslash takes the next character as it is.
+bool escapes(char quote, std::string_view next) {
+  return !next.empty() && (quote == 0 || (quote == '"' && (next == "\"" || next == "\\")));
+}
+
+} // namespace
 
 std::string take_first_word(std::string_view& line) {
   line = trimmed(line);
   std::string word{line.substr(0, line.find_first_of(" \t\r\n"))};
   line = trimmed(line.substr(word.size()));
   return word;
+}
+
+std::string_view without_leading_comments(std::string_view text) {
+  if (constexpr std::string_view mark = "\xEF\xBB\xBF"; text.starts_with(mark))
+    text.remove_prefix(mark.size());
+  text = trimmed(text);
+  while (begins_comment(text))
+    text = trimmed(text.substr(line_end(text)));
+  return text;
 }
 
 result<std::vector<std::string>> split_shell_words(std::string_view line) {
@@ -23,11 +52,19 @@ result<std::vector<std::string>> split_shell_words(std::string_view line) {
       in_word = false;
       continue;
     }
+    if (!in_word && c == '#') {
+      i = line_end(line, i);
+      continue;
+    }
+    if (quote == 0 && c == ';') {
+      if (without_leading_comments(line.substr(i + 1)).empty())
+        break;
+      return bad_request("a line has one command; put a ; that is part of a word in quotes");
+    }
     if (!std::exchange(in_word, true))
       words.emplace_back();
     const auto next = line.substr(i + 1, 1);
-    const auto escapable = quote == 0 || (quote == '"' && (next == "\"" || next == "\\"));
-    if (c == '\\' && !next.empty() && escapable)
+    if (c == '\\' && escapes(quote, next))
       words.back() += line[++i];
     else if (c == quote)
       quote = 0;
@@ -54,6 +91,18 @@ std::vector<std::string> split_sql_line(std::string_view line) {
   if (!line.empty())
     words.insert(words.end(), {"--", std::string{line}});
   return words;
+}
+
+bool begins_query(std::string_view word) {
+  return word == "select" || word == "with";
+}
+
+bool add_line(std::string& command, std::string_view line) {
+  command += command.empty() ? without_leading_comments(line) : trimmed(line);
+  if (!command.ends_with('\\'))
+    return true;
+  command.back() = '\n';
+  return false;
 }
 
 } // namespace tutti::ctl
