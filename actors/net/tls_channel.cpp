@@ -40,7 +40,9 @@ void tls_channel::receive(std::string_view bytes) {
 
 tls_channel::reading tls_channel::read(std::span<char> room) {
   std::size_t filled = 0;
-  ERR_clear_error();
+  // A look is cheaper than clearing an empty queue.
+  if (ERR_peek_error() != 0)
+    ERR_clear_error();
   while (filled < room.size() && !ended_ && !failed_) {
     std::size_t got = 0;
     if (SSL_read_ex(ssl_.get(), room.data() + filled, room.size() - filled, &got) != 1) {
