@@ -14,6 +14,7 @@ namespace tutti::worker {
 namespace {
 
 constexpr std::size_t spare_folders_max = 128;
+constexpr off_t kept_bytes_max = 4096;
 
 constexpr std::array<std::string_view, 6> reused_files{file_name::params, file_name::script,
                                                        "stdout.0",        "stderr.0",
@@ -30,7 +31,10 @@ bool blank_file(const run_folder& folder, const char* name) {
   if (::fstatat(folder.fd(), name, &info, AT_SYMLINK_NOFOLLOW) != 0
       || !has_mode(info, S_IFREG | 0600) || info.st_nlink != 1)
     return false;
-  return info.st_size == 0
+  // Each attempt writes these two anew, and nobody reads them before.
+  const auto is_rewritten = std::string_view{name} == file_name::params
+                            || std::string_view{name} == file_name::result;
+  return info.st_size <= (is_rewritten ? kept_bytes_max : 0)
          || unique_fd{::openat(folder.fd(), name, O_WRONLY | O_TRUNC | O_CLOEXEC | O_NOFOLLOW)};
 }
 

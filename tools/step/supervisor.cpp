@@ -392,7 +392,9 @@ std::string supervisor::report() const {
                            .step_uuid = order_.step_uuid};
   if (whole.token_text && !out_mask_.empty())
     whole.token_text = worker::mask_json(*whole.token_text, out_mask_);
-  auto text = folder_.read(worker::file_name::output, whole.output_max_bytes());
+  auto text = folder_.lacks(worker::file_name::output)
+                ? error{ec::not_found, {}}
+                : folder_.read(worker::file_name::output, whole.output_max_bytes());
   if (text && out_mask_.empty()) {
     whole.file_text = std::move(*text);
   } else if (text) {
