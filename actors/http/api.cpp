@@ -198,9 +198,12 @@ error body_error(const error& why) {
 
 result<boost::json::value> read_json_body(const request& asked, const char* type) {
   error missing{ec::bad_request, std::string{"Required request body is missing: "} + type};
-  if (asked.body.find_first_not_of(" \t\r\n") == std::string::npos)
+  std::string_view text = asked.body;
+  if (constexpr std::string_view bom = "\xEF\xBB\xBF"; text.starts_with(bom))
+    text.remove_prefix(bom.size());
+  if (text.find_first_not_of(" \t\r\n") == std::string_view::npos)
     return missing;
-  auto value = model::parse_text(asked.body);
+  auto value = model::parse_text(text);
   if (!value)
     return body_error(value.error());
   if (value->is_null())

@@ -257,6 +257,7 @@ def test_bad_reports_change_nothing(node):
         assert node.call("POST", worker.path, body).status == 400
     for name in ("nope/1/1/a", f"{flow.name}/1/1/nope", f"{flow.name}/9/1/a", "maestro_foreach/1/1/a") * 2:
         assert worker.report({"job": name, "fence": 1}, "succeeded") == "refused"
+    assert node.call("POST", worker.path, '\ufeff{"worker": "saved"}\r\n').status == 200
     assert Worker(Flow(node)).report(job, "succeeded") == "refused"
     assert worker.report(job) == "accepted"
 
