@@ -3,21 +3,27 @@ import {
   createRoute,
   createRouter,
   lazyRouteComponent,
+  type RouteComponent,
 } from '@tanstack/react-router';
-import type { ReactNode } from 'react';
 import { Frame } from './frame/Frame';
 import { queryString } from './lib/links';
 import { browserHistory } from './lib/url';
 import { Page } from './frame/Page';
+import ClusterPage from './pages/cluster/ClusterPage';
+import HomePage from './pages/home/HomePage';
+import ListPage from './pages/list/ListPage';
+import RunRoute from './pages/run/RunRoute';
+import SignalsPage from './pages/signals/SignalsPage';
+import WorkflowPage from './pages/workflow/WorkflowPage';
 import { Empty, ErrorNote } from './ui/states';
 
 const root = createRootRoute({ component: Frame });
 
-function page(path: string, load: () => Promise<{ default: () => ReactNode }>) {
+function page(path: string, component: RouteComponent) {
   return createRoute({
     getParentRoute: () => root,
     path,
-    component: lazyRouteComponent(load),
+    component,
     // The router's own params cannot tell a slash from one that is encoded in a loop param.
     beforeLoad: () => ({ rawPath: browserHistory().location.pathname }),
     remountDeps: ({ params }) => params,
@@ -28,14 +34,21 @@ function page(path: string, load: () => Promise<{ default: () => ReactNode }>) {
 export const router = createRouter({
   history: browserHistory(),
   routeTree: root.addChildren([
-    page('/', () => import('./pages/home/HomePage')),
-    page('/w', () => import('./pages/list/ListPage')),
-    page('/w/$workflow', () => import('./pages/workflow/WorkflowPage')),
-    page('/w/$workflow/$instance/$', () => import('./pages/run/RunRoute')),
-    page('/s/$', () => import('./pages/signals/SignalsPage')),
-    page('/edit/$', () => import('./pages/editor/EditorPage')),
-    page('/new/$', () => import('./pages/new/NewPage')),
-    page('/cluster', () => import('./pages/cluster/ClusterPage')),
+    page('/', HomePage),
+    page('/w', ListPage),
+    page('/w/$workflow', WorkflowPage),
+    page('/w/$workflow/$instance/$', RunRoute),
+    page('/s/$', SignalsPage),
+    // These two bring the editor and a YAML library.
+    page(
+      '/edit/$',
+      lazyRouteComponent(() => import('./pages/editor/EditorPage')),
+    ),
+    page(
+      '/new/$',
+      lazyRouteComponent(() => import('./pages/new/NewPage')),
+    ),
+    page('/cluster', ClusterPage),
   ]),
   parseSearch: (text) => Object.fromEntries(new URLSearchParams(text)),
   stringifySearch: queryString,

@@ -114,8 +114,22 @@ workflow:
   await page.getByRole('searchbox').fill('store=318 sku=1042');
   await page.keyboard.press('Enter');
   await expect(page).toHaveURL(/zoom=.*at=521319/);
+  const picture = () => mosaic(page).evaluate((canvas: HTMLCanvasElement) => canvas.toDataURL());
   await page.reload();
   await expect(page.getByRole('status').getByText('store=318, sku=1042')).toBeVisible();
+  // A worker paints what moves, and without its file the page does.
+  const closeUp = await picture();
+  for (const blocked of [false, true]) {
+    if (blocked) {
+      await page.context().route('**/paintWorker*', (route) => route.abort());
+      await page.reload();
+    }
+    await mosaic(page).press('-');
+    await expect.poll(picture).not.toBe(closeUp);
+    await mosaic(page).press('+');
+    await expect.poll(picture).toBe(closeUp);
+    expect(page.workers().filter((each) => /paint/.test(each.url()))).toHaveLength(blocked ? 0 : 1);
+  }
   await mosaic(page).press('0');
   await expect(page).not.toHaveURL(/zoom=/);
 

@@ -1,5 +1,7 @@
+import { execSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { button, expect, expectAccessible, link, region, test } from './support';
+import { BIN } from './support/node';
 
 test('a run says why it waits, its buttons end each wait, and a stop asks first', async ({
   page,
@@ -67,6 +69,22 @@ workflow:
   await writeFile(`${node.folder}/mended`, '');
   await page.keyboard.press('r');
   await expect(region(page, 'Came out')).toContainText('rows41');
+
+  // An earlier run offers no action, which would hit the latest one.
+  await page.goto('/w/talks/1.1/load?q=OSError&stream=stderr');
+  await expect(link(page, 'Go to the latest run')).toBeVisible();
+  await expect(button(page, /Retry|Skip…/)).toHaveCount(0);
+  await expect(page.locator('#log')).toBeVisible();
+  const command = String(await button(page, 'Copy as CLI').getAttribute('title'));
+  const env = { PATH: BIN, TUTTI_SERVER: node.server };
+  expect(String(execSync(command, { env }))).toBe('OSError: attempt 2\n');
+
+  // What the user may no longer see leaves the page.
+  await page.route('**/progress', (route) =>
+    route.fulfill({ status: 403, json: { message: 'no right' } }),
+  );
+  await node.run('talks');
+  await expect(page.getByRole('alert')).toContainText('no right');
 });
 
 test('text of users stays text in pages, addresses and commands', async ({ page, node }) => {

@@ -23,3 +23,13 @@ test('a signal shows which event is missing, and what announcing it starts', asy
   expect(await node.ended('sig_waits', 1)).toBe('SUCCEEDED');
   await expectAccessible(page);
 });
+
+test('a signal whose name is no clean path has its page', async ({ page, node }) => {
+  const name = 's3://odd/../a=1&b+c/';
+  await node.call('POST', '/signals', { name, params: { day: 7 } });
+  await page.goto('/s?q=s3://odd');
+  await page.getByRole('link', { name }).click();
+  await page.reload();
+  await expect(page.locator('h1')).toHaveText(name);
+  await expect(page.getByRole('region', { name: 'Last events' })).toContainText('day=7');
+});

@@ -42,6 +42,10 @@ export class ApiError extends Error {
 
 export const isForbidden = (error: unknown) => error instanceof ApiError && error.status === 403;
 
+/** What was read before is deleted, or is no longer the user's to see. */
+export const isGone = (error: unknown) =>
+  error instanceof ApiError && [403, 404].includes(error.status);
+
 /** Who is signed in; undefined on a server without a login. */
 export const account = createStore<Caller | undefined>(undefined);
 export const signedOut = createStore(false);

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
+import { cli, operand } from './cli';
 import { longestWay } from './dag';
 import { duration, percent } from './format';
 import { parsePlace, placeHref, placeName } from './links';
 import { choicesOf, defaultText, parseValue, readParams } from './params';
-import { describeTrigger, everyMorning, triggerOf } from './schedule';
+import { describeTrigger, everyMorning, rhythmOf, triggerOf } from './schedule';
 import { hasEnded, statusOf } from './status';
 
 test('durations carry over instead of showing 60 of a unit', () => {
@@ -25,6 +26,18 @@ test('a name and its address mean the same place', () => {
   expect(parsePlace(placeName(place))).toEqual(place);
   expect(placeHref({ ...place, run: 2 })).toBe('/w/w/212.2/fit/file=a%2Fb,n=1/model');
   expect(parsePlace('sales/daily')).toBeUndefined();
+});
+
+test('a name that begins with a dash is no option of a command', () => {
+  expect(cli('permits', ...operand('--remove'), 2)).toBe('tutti permits -- --remove 2');
+});
+
+test('a rhythm has no time of day, which would be that of another zone', () => {
+  expect(['0 7 * * *', '30 6 * * 1-5', '*/15 * * * *'].map((cron) => rhythmOf({ cron }))).toEqual([
+    'Daily',
+    'Monday through Friday',
+    'Every 15 minutes',
+  ]);
 });
 
 test('a failed attempt waits for its retry until the next one is there', () => {

@@ -31,8 +31,14 @@ export interface Crumb {
 
 export const workflowHref = (id: string, query?: Query) => `/w/${encode(id)}${queryString(query)}`;
 export const editorHref = (id: string, query?: Query) => `/edit/${encode(id)}${queryString(query)}`;
-export const signalHref = (name: string, query?: Query) =>
-  `/s/${name.split('/').map(encode).join('/')}${queryString(query)}`;
+
+/** A path loses segments that are empty or dots, so a name like `s3://lake/` goes into the query. */
+export function signalHref(name: string, query?: Query) {
+  const segments = name.split('/');
+  return segments.some((segment) => /^\.{0,2}$/.test(segment))
+    ? `/s${queryString({ name, ...query })}`
+    : `/s/${segments.map(encode).join('/')}${queryString(query)}`;
+}
 
 const runNumber = ({ instance, run }: Place) => (run ? `${instance}.${run}` : `${instance}`);
 

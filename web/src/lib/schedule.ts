@@ -15,6 +15,12 @@ export function describeTrigger({ cron, expression, interval }: TimeTrigger) {
   }
 }
 
+/** How often it fires, without the time of day: that is in the zone of the trigger, not the reader's. */
+export const rhythmOf = (trigger: TimeTrigger) =>
+  describeTrigger(trigger)
+    .replace(/^Daily at .*/, 'Daily')
+    .replace(/^At \d+:[\d:]+, (only )?/, '');
+
 export const RHYTHMS = {
   day: 'Every day',
   weekday: 'Monday to Friday',

@@ -11,6 +11,10 @@ export const edgesOf = (steps: WrappedStep[]) =>
     Object.keys(step.transition?.successors ?? {}).map((to) => ({ from: step.id, to })),
   );
 
+/** A width for a column of step ids in which the longest is whole, within bounds. */
+export const idColumnPx = (steps: { step_id: string }[], least: number) =>
+  Math.min(300, Math.max(least, ...steps.map(({ step_id }) => 8.2 * step_id.length)));
+
 export const isLoop = (type: string) => /^(foreach|while)$/i.test(type);
 
 export const typeWord = (type: string) =>

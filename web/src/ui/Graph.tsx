@@ -85,6 +85,8 @@ export function Graph({
       <Loaded query={layout}>
         {({ width, height, corners, lines }) => (
           <div
+            // Another width scales the graph, so its main box is looked for again.
+            key={Math.round(room.width / 100)}
             ref={room.width ? showMainBox : undefined}
             className="graph"
             style={{

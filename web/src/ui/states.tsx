@@ -1,6 +1,6 @@
 import type { UseQueryResult } from '@tanstack/react-query';
 import { useState, type ReactNode } from 'react';
-import { account, ApiError, isForbidden } from '../api/client';
+import { account, ApiError, isForbidden, isGone } from '../api/client';
 
 /** Says what would be here, and how it gets there. */
 export function Empty({ title, children }: { title: string; children?: ReactNode }) {
@@ -66,8 +66,7 @@ export function Loaded<T>({
   // A query without data forgets its error while it tries again, which would flicker.
   const [error, setError] = useState(query.error);
   if (query.error && query.error !== error) setError(query.error);
-  const gone = query.error instanceof ApiError && [403, 404].includes(query.error.status);
-  if (query.data !== undefined && !gone) return children(query.data);
+  if (query.data !== undefined && !isGone(query.error)) return children(query.data);
   if (!error || !query.errorUpdateCount) return <Loading />;
   return (
     <div className="pad">

@@ -1,7 +1,7 @@
 import { request } from '../../api/client';
 import { useApi } from '../../api/queries';
 import type { Paged } from '../../api/types';
-import { cli } from '../../lib/cli';
+import { cli, operand } from '../../lib/cli';
 import { count } from '../../lib/format';
 import { hrefWith, useUrlQuery } from '../../lib/url';
 import { ActionButton } from '../../ui/actions';
@@ -86,7 +86,7 @@ function Raise({ tag, max_allowed }: Tag) {
     <ActionButton
       label="Raise"
       className="small"
-      cli={cli('permits', tag, String(raised))}
+      cli={cli('permits', ...operand(tag), String(raised))}
       run={async () => {
         await request('POST', '/tag-permits', { body: { tag, max_allowed: raised } });
         return `The limit of ${tag} is ${count(raised)} now`;

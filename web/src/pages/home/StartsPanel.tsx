@@ -1,6 +1,6 @@
 import type { UseQueryResult } from '@tanstack/react-query';
 import { workflowHref } from '../../lib/links';
-import { describeTrigger } from '../../lib/schedule';
+import { describeTrigger, rhythmOf } from '../../lib/schedule';
 import { Panel } from '../../ui/Panel';
 import { Empty, Loaded } from '../../ui/states';
 import { Time } from '../../ui/Time';
@@ -23,9 +23,7 @@ export function StartsPanel({ query, aside }: { query: UseQueryResult<Starts>; a
                     <Time at={time} />
                   </span>
                   <span className="cut strong">{workflow_id}</span>
-                  <span className="note cut num">
-                    {paused ? 'Paused' : describeTrigger(trigger)}
-                  </span>
+                  <span className="note cut num">{paused ? 'Paused' : rhythmOf(trigger)}</span>
                 </a>
               ))}
             </div>

@@ -5,6 +5,7 @@ import { editorHref, placeName, placeWords } from '../../lib/links';
 import { hasEnded } from '../../lib/status';
 import { hrefWith, useUrlQuery } from '../../lib/url';
 import { ActionButton } from '../../ui/actions';
+import { LatestRun } from '../run/LatestRun';
 import { useNewerVersion } from '../run/queries';
 import type { RunView } from '../run/resolve';
 import { restart } from '../run/restart';
@@ -12,6 +13,7 @@ import { restart } from '../run/restart';
 export function RunActions(view: RunView) {
   const { compare } = useUrlQuery();
   const former = view.place.instance - 1;
+  const Actions = hasEnded(view.run.status) ? Restarts : Stop;
   return (
     <div className="acts">
       {!view.loop && former > 0 && (
@@ -19,7 +21,7 @@ export function RunActions(view: RunView) {
           {compare ? 'End comparison' : `Compare with ${former}`}
         </a>
       )}
-      {hasEnded(view.run.status) ? <Restarts {...view} /> : <Stop {...view} />}
+      {view.superseded ? <LatestRun place={view.place} /> : <Actions {...view} />}
     </div>
   );
 }

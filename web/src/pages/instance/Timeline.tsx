@@ -1,8 +1,9 @@
+import type { CSSProperties } from 'react';
 import type { Reason, StepProgress } from '../../api/types';
 import { clock, clockSeconds, count, day, duration, percent } from '../../lib/format';
 import { below, placeHref } from '../../lib/links';
 import { statusOf } from '../../lib/status';
-import { typeWord } from '../../lib/steps';
+import { idColumnPx, typeWord } from '../../lib/steps';
 import { useUrlQuery } from '../../lib/url';
 import { SearchField } from '../../ui/SearchField';
 import { Status } from '../../ui/status';
@@ -79,7 +80,11 @@ export function Timeline({
     );
   };
   return (
-    <section className="panel timeline" aria-label="Steps and timeline">
+    <section
+      className="panel timeline"
+      aria-label="Steps and timeline"
+      style={{ '--ids': `${idColumnPx(run.steps, 168)}px` } as CSSProperties}
+    >
       {(run.steps.length > 15 || q) && (
         <header>
           <SearchField name="q" label="Find steps by name or status" />
@@ -95,6 +100,7 @@ export function Timeline({
         <span className="num">Took</span>
         <div className="tl wide">
           {ticksOf({ start, end })
+            .filter(({ time }) => time - start > (end - start) / 30)
             .filter(({ time }) => run.end_time ?? Math.abs(time - now) > (end - start) / 10)
             .map(({ time, label }) => (
               <span key={time} style={{ left: share(time - start) }}>

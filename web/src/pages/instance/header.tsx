@@ -59,15 +59,6 @@ export function Origin({ place, run, loop, details }: RunView & { details: RunDe
           </a>
         </>
       )}
-      {place.run && (
-        <>
-          {' '}
-          ·{' '}
-          <a className="link" href={placeHref({ ...place, run: undefined })}>
-            latest run
-          </a>
-        </>
-      )}
     </span>
   );
 }

@@ -1,8 +1,9 @@
-import { useLayoutEffect, useMemo, useRef, type ComponentProps } from 'react';
+import { useLayoutEffect, useRef, type ComponentProps } from 'react';
 import { theme, token } from '../../lib/settings';
 import { useStore } from '../../lib/store';
 import type { Frame, View } from './geometry';
-import { paint, paletteOf } from './paint';
+import { paletteOf } from './paint';
+import { Painter } from './painter';
 
 interface Props extends ComponentProps<'canvas'> {
   tones: Uint8Array;
@@ -21,17 +22,19 @@ export function Canvas({
 }: Props) {
   const canvas = useRef<HTMLCanvasElement>(null);
   const themeName = useStore(theme);
-  const image = useMemo(() => new ImageData(width, height), [width, height]);
+  const painter = useRef<Painter>(undefined);
   useLayoutEffect(() => {
-    const palette = (palettes[themeName] ??= paletteOf(token));
-    paint(
-      new Uint32Array(image.data.buffer),
+    const made = canvas.current ? new Painter(canvas.current) : undefined;
+    painter.current = made;
+    return () => made?.close();
+  }, []);
+  useLayoutEffect(() => {
+    painter.current?.show({
       tones,
-      palette,
-      { rows, columns, width: image.width, height: image.height },
-      { zoom, x, y },
-    );
-    canvas.current?.getContext('2d')?.putImageData(image, 0, 0);
-  }, [image, tones, themeName, rows, columns, zoom, x, y]);
+      palette: (palettes[themeName] ??= paletteOf(token)),
+      frame: { rows, columns, width, height },
+      view: { zoom, x, y },
+    });
+  }, [tones, themeName, rows, columns, width, height, zoom, x, y]);
   return <canvas {...rest} ref={canvas} width={width} height={height} />;
 }

@@ -14,6 +14,7 @@ export interface RetryTarget {
   place: Place;
   /** The version to go on with; absent for that of the run. */
   version?: number;
+  superseded: boolean;
 }
 
 /** Retries one cause, or without one all failures. */
@@ -21,6 +22,7 @@ export function RetryButton({
   route,
   place,
   version,
+  superseded,
   cause,
   failed,
 }: RetryTarget & { cause?: Cause; failed: number }) {
@@ -28,6 +30,7 @@ export function RetryButton({
     <ActionButton
       label={`Retry ${cause ? '' : 'all '}${count(failed)}`}
       className={cause ? 'small' : 'primary'}
+      disabled={superseded}
       shortcut={!cause && 'r'}
       cli={cli(
         'restart',

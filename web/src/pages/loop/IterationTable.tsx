@@ -26,22 +26,27 @@ interface Props {
   everyMs: number | false;
 }
 
+export function pageQuery(route: string, filter: Query, page: number) {
+  const query = { ...filter, first: PAGE_ROWS, offset: page * PAGE_ROWS };
+  return {
+    queryKey: [`${route}/iterations`, query],
+    queryFn: ({ signal }: { signal: AbortSignal }) =>
+      get<Paged<Iteration>>(`${route}/iterations`, query, signal),
+    staleTime: 1000,
+    gcTime: 0,
+  };
+}
+
 /** Holds only the pages with the rows `first` to `last`. */
 function useRows({ route, filter }: Props, first: number, last: number, everyMs: number | false) {
   const from = useDebounced(Math.floor(first / PAGE_ROWS), 60);
   const to = useDebounced(Math.floor(last / PAGE_ROWS), 60);
   const isPaused = useStore(paused);
   const pages = useQueries({
-    queries: Array.from({ length: clamp(to - from + 1, 1, 4) }, (_, i) => {
-      const query = { ...filter, first: PAGE_ROWS, offset: (from + i) * PAGE_ROWS };
-      return {
-        queryKey: [`${route}/iterations`, query],
-        queryFn: ({ signal }: { signal: AbortSignal }) =>
-          get<Paged<Iteration>>(`${route}/iterations`, query, signal),
-        refetchInterval: !isPaused && everyMs,
-        gcTime: 0,
-      };
-    }),
+    queries: Array.from({ length: clamp(to - from + 1, 1, 4) }, (_, i) => ({
+      ...pageQuery(route, filter, from + i),
+      refetchInterval: !isPaused && everyMs,
+    })),
   });
   return {
     total: pages[0]?.data?.total_count ?? undefined,

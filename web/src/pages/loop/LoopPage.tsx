@@ -1,3 +1,4 @@
+import { useQuery, type UseQueryResult } from '@tanstack/react-query';
 import { useState } from 'react';
 import { instancePath, path, request, stepPath } from '../../api/client';
 import { useApi } from '../../api/queries';
@@ -11,10 +12,11 @@ import { ActionButton } from '../../ui/actions';
 import { Empty, Loaded } from '../../ui/states';
 import { Status } from '../../ui/status';
 import { Time } from '../../ui/Time';
+import { LatestRun } from '../run/LatestRun';
 import type { StepView } from '../run/resolve';
 import { Causes, RetryButton, type RetryTarget } from './Causes';
 import { Histogram } from './Histogram';
-import { IterationTable } from './IterationTable';
+import { IterationTable, pageQuery } from './IterationTable';
 import './loop.css';
 import { Mosaic } from './Mosaic';
 import { Progress } from './Progress';
@@ -26,9 +28,16 @@ const QUICK_TO_DRAW = 50_000;
 /** Durations and causes cost the server a row for 64 iterations, so a large loop asks less often. */
 const scanEveryMs = (total: number) => RENEW_MS + Math.round(total / 50_000) * 1000;
 
-function tally(loop?: Loop) {
+function tally(loop?: Pick<Loop, 'counts'>) {
   const { fail = 0, run = 0, wait = 0, retry = 0 } = sharesOf(loop?.counts ?? {});
   return { failed: fail, running: run + wait + retry };
+}
+
+/** Unless the URL says what to list, the page opens with the failures if there are any. */
+function filterOf(url: ReturnType<typeof useUrlQuery>, withFailures: boolean) {
+  const { status, cause, where, sort } = url;
+  const implied = cause || (withFailures && !where && !sort) ? 'failed' : '';
+  return { status: status || implied, sort: sort || 'iteration', cause, where };
 }
 
 /** The version that starts use, if it is newer than that of the ended instance. */
@@ -47,16 +56,27 @@ function useNewerVersion({ place }: StepView, wanted: boolean) {
 }
 
 export default function LoopPage(view: StepView) {
-  const { place, run, step } = view;
+  const { place, run, step, superseded } = view;
   const route = stepPath(run, step.step_id);
   const { query, pace, settled } = useLoop(route, step.attempt);
   const url = useUrlQuery();
+  const everyMs = !!query.data && !hasEnded(query.data.status) && scanEveryMs(query.data.total);
+  // Causes and the first rows are asked for together with the statuses, not after them.
+  const failures = useApi<Failures>(`${route}/failures`, {
+    live: false,
+    everyMs: everyMs && Math.max(RENEW_MS, everyMs / 4),
+  });
+  const [firstFilter] = useState(filterOf(url, tally(step.foreach).failed > 0));
+  useQuery({ ...pageQuery(route, firstFilter, 0), enabled: query.isPending });
   const flags = ['status', 'cause', 'where', 'sort'].map(
     (name) => url[name] && `--${name}=${url[name]}`,
   );
-  const newer = useNewerVersion(view, hasEnded(run.status) && tally(query.data).failed > 0);
+  const newer = useNewerVersion(
+    view,
+    !superseded && hasEnded(run.status) && tally(query.data).failed > 0,
+  );
   const [takesNewer, setTakesNewer] = useState(true);
-  const target = { route, place, version: takesNewer ? newer : undefined };
+  const target = { route, place, superseded, version: takesNewer ? newer : undefined };
   return (
     <Page
       className="p-loop tight"
@@ -81,7 +101,7 @@ export default function LoopPage(view: StepView) {
           loop.total ? (
             <>
               <Progress loop={loop} pace={pace} />
-              <Iterations loop={loop} settled={settled} target={target} />
+              <Iterations {...{ loop, settled, everyMs, failures, target }} />
             </>
           ) : (
             <Empty title="This loop has no iterations">
@@ -143,7 +163,11 @@ function Title({
             }}
           />
         )}
-        {failed > 0 && <RetryButton {...target} failed={failed} />}
+        {target.superseded ? (
+          <LatestRun place={place} />
+        ) : (
+          failed > 0 && <RetryButton {...target} failed={failed} />
+        )}
       </div>
     </div>
   );
@@ -152,24 +176,23 @@ function Title({
 function Iterations({
   loop,
   settled,
+  everyMs,
+  failures,
   target,
 }: {
-  settled: boolean;
   loop: Loop;
+  settled: boolean;
+  everyMs: number | false;
+  failures: UseQueryResult<Failures>;
   target: RetryTarget;
 }) {
   const { route, place } = target;
   const { cause } = useUrlQuery();
   const [hovered, setHovered] = useState<string>();
-  const everyMs = !hasEnded(loop.status) && scanEveryMs(loop.total);
   const took = useApi<Durations>(
     (settled || loop.total < QUICK_TO_DRAW) && `${route}/iterations/durations`,
     { live: false, everyMs },
   ).data;
-  const failures = useApi<Failures>(`${route}/failures`, {
-    live: false,
-    everyMs: everyMs && Math.max(RENEW_MS, everyMs / 4),
-  });
   const { failed = 0, cause_count = 0, groups = [] } = failures.data ?? {};
   const highlight = groups.find(({ id }) => id === (hovered ?? cause));
   return (
@@ -204,19 +227,16 @@ function Iterations({
 }
 
 function List({ loop, target: { route, place } }: { loop: Loop; target: RetryTarget }) {
-  const { status, cause, where, sort } = useUrlQuery();
   const { failed, running } = tally(loop);
-  // Unless the URL says what to list, the page opens with the failures if there are any.
   const [opensWithFailures] = useState(failed > 0);
-  const implied = cause || (opensWithFailures && failed && !where && !sort) ? 'failed' : '';
-  const filter = { status: status || implied, sort: sort || 'iteration', cause, where };
+  const filter = filterOf(useUrlQuery(), opensWithFailures && failed > 0);
   const tabs = [
     { label: 'Failed', n: failed, status: 'failed', sort: '' },
     { label: 'Running', n: running, status: 'running', sort: '' },
     { label: 'Slowest', status: '', sort: '-duration' },
     { label: 'All', n: loop.total, status: '', sort: 'iteration' },
   ];
-  const scans = cause || filter.sort.endsWith('duration');
+  const scans = filter.cause || filter.sort.endsWith('duration');
   return (
     <section className="panel" aria-label="Iterations">
       <header>

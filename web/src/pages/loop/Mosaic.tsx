@@ -108,7 +108,7 @@ export function Mosaic(props: Props) {
             <Axes {...{ axes, total, frame, view }} />
             <Marks {...{ causes, mark, frame, view }} />
           </svg>
-          {view.zoom > 1.3 && <Minimap {...{ tones, frame, view }} />}
+          <Minimap {...{ tones, frame, view }} />
           {point && (
             <div
               className="tip"

@@ -1,9 +1,11 @@
+import { useState } from 'react';
 import { Canvas } from './Canvas';
 import { cellSize, pointOf, WHOLE, type Frame, type View } from './geometry';
 import type { Axis, Cause } from './types';
 
 const LETTER_PX = 6.5;
 const BADGES_MAX = 5;
+const MINIMAP_FROM_ZOOM = 1.3;
 const short = (text = '', length = 9) =>
   text.length > length ? `${text.slice(0, length - 1)}…` : text;
 
@@ -105,6 +107,11 @@ export function Marks({ causes, mark, frame, view }: Props & { causes: Cause[]; 
 }
 
 export function Minimap({ tones, frame, view }: Props & { tones: Uint8Array }) {
+  // Drawing it reads all cells, so it keeps its picture while it is hidden.
+  const shown = view.zoom > MINIMAP_FROM_ZOOM;
+  const [drawn, setDrawn] = useState<Uint8Array>();
+  if (shown && drawn !== tones) setDrawn(tones);
+  if (!drawn) return null;
   const small = {
     ...frame,
     width: Math.ceil(frame.width / 7),
@@ -113,8 +120,8 @@ export function Minimap({ tones, frame, view }: Props & { tones: Uint8Array }) {
   const [w, h] = cellSize(frame, view.zoom);
   const [dx, dy] = cellSize(small, 1);
   return (
-    <div className="minimap" aria-hidden="true">
-      <Canvas tones={tones} frame={small} view={WHOLE} />
+    <div className="minimap" aria-hidden="true" hidden={!shown}>
+      <Canvas tones={drawn} frame={small} view={WHOLE} />
       <i
         style={{
           left: view.x * dx,

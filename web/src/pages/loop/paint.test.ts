@@ -41,6 +41,24 @@ test('a pixel shows the cell that needs most attention', () => {
   expect(picture('111310000000', 2, 3, 1)).toEqual(['ro.']);
 });
 
+test('the highest cell wins wherever it lies under a pixel', () => {
+  for (let i = 0; i < 33; i++)
+    expect(picture('1'.repeat(i) + '3' + '0'.repeat(32 - i), 11, 1, 1)).toEqual(['r']);
+});
+
+test('each cell has the tone that it would have alone', () => {
+  const cells = cellsOf('180118011801311');
+  const durations = Uint8Array.of(10, 255, 0, 200, 10, 255, 0, 200, 10, 99, 0, 200, 0, 130, 90);
+  const tones = (from: number, to: number) => [
+    ...tonesOf(cells.subarray(from, to), {
+      byDuration: true,
+      durations: durations.subarray(from, to),
+      scale: [10, 255],
+    }),
+  ];
+  expect(tones(0, 15)).toEqual([...cells].flatMap((_, i) => tones(i, i + 1)));
+});
+
 test('one failure has four pixels wherever it lies', () => {
   for (let i = 0; i < 391; i++) {
     const codes = '5'.repeat(i) + '8' + '1'.repeat(390 - i);

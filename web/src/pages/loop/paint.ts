@@ -45,13 +45,35 @@ function toneOf(
   return tone === TONE.ok ? tone + shade(OK_SHADES) : tone;
 }
 
+const viewOf = (bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+
+/** Replaces each duration in `bytes` by what the table has for it and its status. */
+function lookUp(bytes: Uint8Array, cells: Uint8Array, table: Uint8Array) {
+  const [out, codes] = [viewOf(bytes), viewOf(cells)];
+  let i = 0;
+  // Four at a time, and not again where they repeat.
+  for (let lastCode = -1, lastTook = -1, four = 0; i + 4 <= cells.length; i += 4) {
+    const code = codes.getInt32(i, true);
+    const took = out.getInt32(i, true);
+    if (code !== lastCode || took !== lastTook)
+      four =
+        (table[((code & 0xff) << 8) | (took & 0xff)] ?? 0) |
+        ((table[(code & 0xff00) | ((took >> 8) & 0xff)] ?? 0) << 8) |
+        ((table[((code >> 8) & 0xff00) | ((took >> 16) & 0xff)] ?? 0) << 16) |
+        ((table[((code >> 16) & 0xff00) | (took >>> 24)] ?? 0) << 24);
+    out.setInt32(i, four, true);
+    lastCode = code;
+    lastTook = took;
+  }
+  for (; i < cells.length; i++) bytes[i] = table[((cells[i] ?? 0) << 8) | (bytes[i] ?? 0)] ?? 0;
+}
+
 export function tonesOf(cells: Uint8Array, how: Colouring) {
   const table = new Uint8Array(STATUSES.length * 256).map((_, i) => toneOf(i >> 8, i & 255, how));
   // It holds the durations first, which spares the loop a test for their end.
   const tones = new Uint8Array(cells.length);
   tones.set(how.durations?.subarray(0, cells.length) ?? []);
-  for (let i = 0; i < cells.length; i++)
-    tones[i] = table[((cells[i] ?? 0) << 8) | (tones[i] ?? 0)] ?? 0;
+  lookUp(tones, cells, table);
   if (!how.ranges) return tones;
   const chosen = tones.map((tone) => Math.min(tone, TONE.dimmed));
   for (const [first, last] of how.ranges)
@@ -69,23 +91,63 @@ function spans(pixels: number, start: number, size: number, cells: number, gaps:
   return { from, to };
 }
 
-/** Raises each pixel of a column to the highest of its cells in one column of the grid. */
-function raise(
+/** Raises the first `count` bytes of `highest` to the cells from `start` on. */
+function raise(highest: DataView, cells: DataView, start: number, count: number) {
+  let i = 0;
+  // Four at a time. Tones are below 128, so the top bit of a byte can tell which one is higher.
+  for (; i + 4 <= count; i += 4) {
+    const held = highest.getInt32(i, true);
+    const other = cells.getInt32(start + i, true);
+    const wins = ((held | 0x80808080) - other) & 0x80808080;
+    const mask = (wins - (wins >>> 7)) | 0;
+    highest.setInt32(i, (held & mask) | (other & ~mask), true);
+  }
+  for (; i < count; i++)
+    highest.setUint8(i, Math.max(highest.getUint8(i), cells.getUint8(start + i)));
+}
+
+/**
+ * Gives each pixel the highest tone from its first to its last row. No pixel has more than
+ * `between` rows between those. Nothing here branches by the data: that would cost more.
+ */
+function shrink(
   column: Uint8Array,
-  cells: Uint8Array,
-  { from, to }: ReturnType<typeof spans>,
-  base: number,
+  byRow: Uint8Array,
+  first: Int32Array,
+  last: Int32Array,
+  between: number,
 ) {
   for (let y = 0; y < column.length; y++) {
-    let highest = column[y] ?? 0;
-    const end = Math.min(cells.length, base + (to[y] ?? 0));
-    for (let i = base + (from[y] ?? 0); i < end; i++) {
-      // A maximum without a branch, which mixed shades would mispredict all the time.
-      const lead = highest - (cells[i] ?? 0);
-      highest -= lead & (lead >> 31);
-    }
-    column[y] = highest;
+    const other = byRow[last[y] ?? 0] ?? 0;
+    const lead = (byRow[first[y] ?? 0] ?? 0) - other;
+    column[y] = other + (lead & ~(lead >> 31));
   }
+  for (let i = 1; i <= between; i++)
+    for (let y = 0; y < column.length; y++) {
+      const held = column[y] ?? 0;
+      const lead = (byRow[Math.min((first[y] ?? 0) + i, last[y] ?? 0)] ?? 0) - held;
+      column[y] = held + (lead & ~(lead >> 31));
+    }
+}
+
+/** Returns a function that gives the tones of the pixels that show the columns `from` up to `to`. */
+function columnReader(tones: Uint8Array, rows: number, down: ReturnType<typeof spans>) {
+  const top = down.from[0] ?? 0;
+  const count = Math.min(rows, Math.max(...down.to)) - top;
+  // Its last byte stays a gap, for the pixels without a row.
+  const byRow = new Uint8Array(count + 1);
+  const first = down.from.map((row, y) => (row < (down.to[y] ?? 0) ? row - top : count));
+  const last = down.to.map((end, y) => (first[y] === count ? count : end - 1 - top));
+  const between = Math.max(...last.map((row, y) => row - (first[y] ?? 0))) - 1;
+  const [highest, cells] = [viewOf(byRow), viewOf(tones)];
+  const column = new Uint8Array(first.length);
+  return (from: number, to: number) => {
+    byRow.fill(TONE.gap);
+    for (let start = from * rows + top; start < to * rows; start += rows)
+      raise(highest, cells, start, Math.min(count, tones.length - start));
+    shrink(column, byRow, first, last, between);
+    return column;
+  };
 }
 
 /** Fills `pixels`, row by row, with colours of the palette. */
@@ -100,15 +162,14 @@ export function paint(
   const [w, h] = cellSize(frame, view.zoom);
   const across = spans(width, view.x, w, frame.columns, w >= GAP_FROM_PX);
   const down = spans(height, view.y, h, rows, h >= GAP_FROM_PX);
-  const column = new Uint8Array(height);
+  const readColumn = columnReader(tones, rows, down);
+  let column = readColumn(0, 0);
   const [retries, failures]: [number[], number[]] = [[], []];
   const widenFrom = w < 2 || h < 2 ? TONE.retry : 256;
   for (let x = 0; x < width; x++) {
     const [first = 0, end = 0] = [across.from[x], across.to[x]];
-    if (!x || first !== across.from[x - 1] || end !== across.to[x - 1]) {
-      column.fill(TONE.gap);
-      for (let i = first; i < end; i++) raise(column, tones, down, i * rows);
-    }
+    if (!x || first !== across.from[x - 1] || end !== across.to[x - 1])
+      column = readColumn(first, end);
     for (let y = 0, at = x; y < height; y++, at += width) {
       const tone = column[y] ?? 0;
       pixels[at] = palette[tone] ?? 0;

@@ -1,5 +1,6 @@
 import './run.css';
 import { useQuery } from '@tanstack/react-query';
+import { isGone } from '../../api/client';
 import { paused } from '../../api/queries';
 import { hasEnded } from '../../lib/status';
 import { useStore } from '../../lib/store';
@@ -32,7 +33,7 @@ export default function RunRoute() {
       2000,
   });
   const view = query.data;
-  if (!view)
+  if (!view || isGone(query.error))
     return (
       <Page className="tight" crumbs={placeCrumbs(place)} cli={cli('get', ...placeWords(place))}>
         <div className="title">

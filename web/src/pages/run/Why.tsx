@@ -6,7 +6,7 @@ import { Time } from '../../ui/Time';
 
 /** One reason, with the command and the button that end it. `place` is that of the run. */
 export function Why({ reason, place, failed }: { reason: Reason; place: Place; failed?: boolean }) {
-  const { step_id, message, until, position, command } = reason;
+  const { step_id, until, position, command } = reason;
   const subject = step_id ? below(place, step_id) : place;
   const ahead = reason.ahead?.[0];
   const kind = failed ? 'fail' : reason.waits_for === 'nothing' ? 'pause' : 'wait';
@@ -21,10 +21,7 @@ export function Why({ reason, place, failed }: { reason: Reason; place: Place; f
         ) : (
           <b>This run</b>
         )}
-        :{' '}
-        <Message
-          text={ahead && reason.waits_for === 'permit' ? message.replace(/; now .*/s, '') : message}
-        />{' '}
+        : <Message text={withoutRepeats(reason)} />{' '}
         <span className="soft">
           {until && (
             <>
@@ -61,6 +58,12 @@ export function Why({ reason, place, failed }: { reason: Reason; place: Place; f
       )}
     </div>
   );
+}
+
+/** The message without what the link and the command beside it say too. */
+function withoutRepeats({ message, waits_for, ahead, command }: Reason) {
+  if (ahead?.length && waits_for === 'permit') return message.replace(/; now .*/s, '');
+  return message.replace(`; '${command}' announces one`, '');
 }
 
 /** The server puts names between brackets; here they are set as code. */

@@ -10,6 +10,8 @@ export interface RunView {
   run: Progress;
   /** The loop around `run`, if that is an iteration. */
   loop?: { run: Progress; step: StepProgress; iteration: Iteration };
+  /** A restart has made a later run. Actions would hit that one, so none is offered. */
+  superseded: boolean;
 }
 
 export interface StepView extends RunView {
@@ -37,16 +39,16 @@ export async function resolve(named: Place, signal: AbortSignal): Promise<RunVie
   const place = await fromTop(named);
   const progress = (instance: string, run?: number) =>
     get<Progress>(`${instance}/runs/${run ?? 'latest'}/progress`, {}, signal);
-  let run = await progress(
-    instancePath({ workflow_id: place.workflow, workflow_instance_id: place.instance }),
-    place.run,
-  );
+  const top = instancePath({ workflow_id: place.workflow, workflow_instance_id: place.instance });
+  let run = await progress(top);
+  const superseded = !!place.run && place.run !== run.workflow_run_id;
+  if (superseded) run = await progress(top, place.run);
   let loop: RunView['loop'];
   for (let i = 0; i < place.path.length; i += 2) {
     const [id, where] = place.path.slice(i);
     const step = run.steps.find(({ step_id }) => step_id === id);
     if (!step) throw new Error(`This run has no step ${id}.`);
-    if (where === undefined) return { place, run, loop, step };
+    if (where === undefined) return { place, run, loop, step, superseded };
     const found = await get<Paged<Iteration>>(
       `${stepPath(run, step.step_id)}/iterations`,
       { where, first: 1 },
@@ -58,5 +60,5 @@ export async function resolve(named: Place, signal: AbortSignal): Promise<RunVie
     loop = { run, step, iteration };
     run = await progress(instancePath(iteration), iteration.workflow_run_id);
   }
-  return { place, run, loop };
+  return { place, run, loop, superseded };
 }

@@ -1,7 +1,7 @@
 import { useState } from 'react';
 import { perform } from '../../api/actions';
 import { request } from '../../api/client';
-import { cli } from '../../lib/cli';
+import { cli, operand } from '../../lib/cli';
 import { useCommands } from '../../lib/commands';
 import { userName } from '../../lib/settings';
 import { Dialog } from '../../ui/Dialog';
@@ -22,7 +22,7 @@ export function Announce(props: Props) {
     <>
       <button
         className="btn primary"
-        title={cli('signal', props.name)}
+        title={cli('signal', ...operand(props.name))}
         onClick={() => setOpen(true)}
       >
         Announce…

@@ -17,7 +17,7 @@ function box(node: LineageNode, { focus, nodes, edges }: Lineage): GraphNode {
     height: 44,
     width: Math.min(220, Math.max(142, ...column.map((each) => 52 + each.name.length * 8.2))),
   };
-  const me = id === focus ? 'me' : '';
+  const me = id === focus ? 'n-on' : '';
   if (node.kind === 'signal')
     return {
       ...shared,

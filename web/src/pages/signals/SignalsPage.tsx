@@ -14,8 +14,8 @@ import { SignalList } from './SignalList';
 import './signals.css';
 
 export default function SignalsPage() {
-  const signal = useSegments().join('/');
-  const { workflow } = useUrlQuery();
+  const { workflow, name } = useUrlQuery();
+  const signal = useSegments().join('/') || name;
   if (signal) return <LineagePage key={signal} kind="signal" name={signal} />;
   return workflow ? <LineagePage kind="workflow" name={workflow} /> : <SignalList />;
 }

@@ -124,6 +124,7 @@ export function Failure(view: StepView) {
           </a>
           <ActionButton
             className="small"
+            disabled={view.superseded}
             label={`Retry ${count(cause.count)}${version ? ` with version ${version}` : ''}`}
             cli={cli(
               'restart',

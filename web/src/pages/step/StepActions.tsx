@@ -7,6 +7,7 @@ import { editorHref, placeWords } from '../../lib/links';
 import { hasEnded, statusOf } from '../../lib/status';
 import { ActionButton } from '../../ui/actions';
 import { blocksSuccessors } from '../instance/estimate';
+import { LatestRun } from '../run/LatestRun';
 import { useNewerVersion } from '../run/queries';
 import type { StepView } from '../run/resolve';
 import { restart } from '../run/restart';
@@ -16,6 +17,12 @@ export function StepActions({ params, ...view }: StepView & { params: Params }) 
   const { place, run, step } = view;
   const id = step.step_id;
   const version = useNewerVersion(view);
+  if (view.superseded)
+    return (
+      <div className="acts">
+        <LatestRun place={place} />
+      </div>
+    );
   if (step.status === 'NOT_CREATED') return null;
 
   const route = instancePath(run) + path`/steps/${id}`;

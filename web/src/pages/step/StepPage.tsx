@@ -36,7 +36,7 @@ function useAttempts({ run, step }: StepView, number?: string) {
 
 export default function StepPage(view: StepView) {
   const { place, run, step, loop } = view;
-  const { attempt: number, stream } = useUrlQuery();
+  const { attempt: number, stream, q } = useUrlQuery();
   const { last, shown } = useAttempts(view, number);
   const params = { ...paramsOf(useDetails(view).data), ...shown.data?.params };
   const { kind } = statusOf(step.status, 'step');
@@ -47,16 +47,18 @@ export default function StepPage(view: StepView) {
     everyMs: !hasEnded(run.status) && 5000,
   });
   const words = placeWords(place);
+  const logFlags = [
+    !!place.run && last && `--run=${last.workflow_run_id}`,
+    number && `--attempt=${number}`,
+    (stream === 'stdout' || stream === 'stderr') && `--${stream}`,
+    q && `--find=${q}`,
+  ];
   const child = step.subworkflow;
   return (
     <Page
       className="p-step tight"
       crumbs={placeCrumbs(place)}
-      cli={
-        hasLog
-          ? cli('logs', ...words, number && '--attempt', number, stream === 'stderr' && '--stderr')
-          : cli('get', ...words)
-      }
+      cli={hasLog ? cli('logs', ...words, ...logFlags) : cli('get', ...words)}
     >
       <div className="title">
         <h1>{step.step_id}</h1>

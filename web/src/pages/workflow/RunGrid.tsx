@@ -3,7 +3,7 @@ import { useCommands } from '../../lib/commands';
 import { duration, moment } from '../../lib/format';
 import { runHref } from '../../lib/links';
 import { statusOf, type Kind } from '../../lib/status';
-import { isLoop } from '../../lib/steps';
+import { idColumnPx, isLoop } from '../../lib/steps';
 import { hrefWith, navigate, useUrlQuery } from '../../lib/url';
 import { Panel } from '../../ui/Panel';
 import { Empty } from '../../ui/states';
@@ -59,7 +59,15 @@ export function RunGrid({ grid }: { grid: Grid }) {
   const labelEvery = Math.ceil(runs.length / 5);
   return (
     <Panel title={title} hint="height is how long a run took" aside={<Tally runs={runs} />}>
-      <div className="run-grid" style={{ '--runs': Math.max(runs.length, 16) } as CSSProperties}>
+      <div
+        className="run-grid"
+        style={
+          {
+            '--runs': Math.max(runs.length, 16),
+            '--ids': `${idColumnPx(grid.steps, 116)}px`,
+          } as CSSProperties
+        }
+      >
         <div className="line bars">
           <span className="note">
             {duration(top)}

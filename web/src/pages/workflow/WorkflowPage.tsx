@@ -79,8 +79,8 @@ function Summary({ overview, version: { workflow, metadata } }: Props) {
   const { workflow_id: id, paused } = overview;
   const { CREATED: queued = 0, IN_PROGRESS: running = 0 } = overview.nonterminal_instances ?? {};
   const pinned = useStore(pins).split(' ').includes(id);
-  const about = (workflow.description ?? workflow.name)?.trim().replace(/\.?$/, '. ') ?? '';
-  const text = `${about}Owner ${nameOf(overview.properties_snapshot.owner)}, version ${metadata.workflow_version_id} of ${day(metadata.create_time)}.`;
+  const about = (workflow.description ?? workflow.name)?.trim() ?? '';
+  const text = `Owner ${nameOf(overview.properties_snapshot.owner)}, version ${metadata.workflow_version_id} of ${day(metadata.create_time)}. ${about}`;
   const act = (verb: string, toast: string) => async () => {
     await request('PUT', path`/workflows/${id}/actions/${verb}`);
     return toast;
