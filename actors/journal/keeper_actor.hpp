@@ -16,6 +16,7 @@
 #include <deque>
 #include <list>
 #include <map>
+#include <optional>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -85,9 +86,9 @@ struct batch {
   std::vector<std::uint64_t> leaving;                           ///< slots at rest
   std::vector<std::uint64_t> again;                             ///< deliveries to repeat
   std::size_t outcomes = 0;
-  int lingerings = 0;       ///< pauses that it has begun, to wait for entities
   std::size_t admitted = 0; ///< outcomes of due work
   std::size_t bytes = 0; ///< of its rows, with those that its messages may still become
+  std::optional<caf::actor_clock::time_point> lingers_since; ///< waiting for entities
   caf::actor_clock::time_point closed{};
 
   bool says_nothing() const { return letters.empty() && work.empty() && replies.empty(); }
@@ -263,7 +264,7 @@ private:
   std::size_t backlog_bytes_ = 0; ///< of all of them
   bool flush_sent_ = false;
   std::size_t letters_at_work_ = 0; ///< messages inside the shard that entities handle now
-  bool lingers_ = false;            ///< the open batch waits for them
+  bool lingers_ = false;            ///< a timer will look at the open batch
   bool sweep_planned_ = false;
   bool post_check_planned_ = false;
   int outbox_failures_ = 0; ///< reads of letters that have failed in a row

@@ -217,20 +217,24 @@ void shard_keeper::on_flush(const wire::flush& x) {
 /// the cause, then: a run of quick steps is one entry of the log, not one for each step. The batch
 /// does not grow for long, nor wait for an entity that thinks.
 void shard_keeper::propose_soon() {
-  constexpr auto linger = std::chrono::milliseconds{10};
-  // In a wave entities queue for a thread, and every message would be written as a pending row.
-  const auto patient = letters_at_work_ > 0 && open_.replies.empty() && in_wave();
-  const std::size_t enough = patient ? 512 : 64;
-  const auto time_is_up = !lingers_ && open_.lingerings >= (patient ? 25 : 1);
-  if (letters_at_work_ == 0 || open_.outcomes >= enough || time_is_up) {
+  // Each commit of an entity leads here, so a timer is needed only if none comes. It is coarse,
+  // because it wakes two threads and cannot be cancelled.
+  constexpr auto backstop = std::chrono::milliseconds{100};
+  if (letters_at_work_ == 0) {
     propose();
     return;
   }
-  if (lingers_)
-    return;
-  lingers_ = true;
-  ++open_.lingerings;
-  delayed_send(this, linger, wire::flush{epoch_, true});
+  // In a wave entities queue for a thread, and every message would be written as a pending row.
+  const auto patient = open_.replies.empty() && in_wave();
+  const std::size_t enough = patient ? 512 : 64;
+  const auto linger = std::chrono::milliseconds{patient ? 250 : 10};
+  const auto now = clock().now();
+  if (!open_.lingers_since)
+    open_.lingers_since = now;
+  if (open_.outcomes >= enough || now - *open_.lingers_since >= linger)
+    propose();
+  else if (!std::exchange(lingers_, true))
+    delayed_send(this, backstop, wire::flush{epoch_, true});
 }
 
 void shard_keeper::propose() {
@@ -264,7 +268,7 @@ void shard_keeper::close_batch() {
     book_.write_inbox(open_.rows);
   if (open_.rows.empty() && open_.says_nothing() && open_.leaving.empty()) {
     open_.bytes = open_.outcomes = open_.admitted = 0;
-    open_.lingerings = 0;
+    open_.lingers_since.reset();
     return;
   }
   book_.write_confirmed(open_.rows, erased_letters_max);
