@@ -10,6 +10,7 @@
 #include "actors/node/default_params.hpp"
 #include "actors/node/kubernetes_place.hpp"
 #include "actors/node/remote_dispatch.hpp"
+#include "actors/node/scheduler_policy.hpp"
 #include "actors/node/uuid.hpp"
 #include "actors/node/version.hpp"
 #include "actors/node/workflow_sizes.hpp"
@@ -27,6 +28,7 @@
 #include "storage/rocks/rocks_store.hpp"
 
 #include <caf/actor_cast.hpp>
+#include <caf/scheduler/coordinator.hpp>
 #include <caf/send.hpp>
 
 #include <algorithm>
@@ -104,8 +106,7 @@ constexpr std::int64_t bytes_per_mb = 1LL << 20;
 } // namespace
 
 node::config::config(const ::tutti::config::node_options& options) {
-  // Work stealing polls while idle; sharing sleeps, and wakes faster.
-  set("scheduler.policy", caf::atom("sharing"));
+  load<caf::scheduler::coordinator<scheduler_policy>>();
   // Without a bound, an actor that always has mail keeps its thread for ever.
   set("scheduler.max-throughput", std::size_t{200});
   auto threads = options.workers > 0
