@@ -115,20 +115,24 @@ workflow:
   await page.keyboard.press('Enter');
   await expect(page).toHaveURL(/zoom=.*at=521319/);
   const picture = () => mosaic(page).evaluate((canvas: HTMLCanvasElement) => canvas.toDataURL());
-  await page.reload();
-  await expect(page.getByRole('status').getByText('store=318, sku=1042')).toBeVisible();
+  const open = async (address: string) => {
+    await page.goto(address);
+    await expect(page.getByRole('status').getByText('store=318, sku=1042')).toBeVisible();
+  };
+  const closeUp = page.url();
+  await mosaic(page).press('-');
+  await expect(page).not.toHaveURL(closeUp);
+  await open(page.url());
+  const zoomedOut = await picture();
   // A worker paints what moves, and without its file the page does.
-  const closeUp = await picture();
   for (const blocked of [false, true]) {
-    if (blocked) {
-      await page.context().route('**/paintWorker*', (route) => route.abort());
-      await page.reload();
-    }
+    if (blocked) await page.context().route('**/paintWorker*', (route) => route.abort());
+    await open(closeUp);
+    expect(await picture()).not.toBe(zoomedOut);
     await mosaic(page).press('-');
-    await expect.poll(picture).not.toBe(closeUp);
-    await mosaic(page).press('+');
-    await expect.poll(picture).toBe(closeUp);
-    expect(page.workers().filter((each) => /paint/.test(each.url()))).toHaveLength(blocked ? 0 : 1);
+    await expect.poll(picture).toBe(zoomedOut);
+    const painters = () => page.workers().filter((each) => /paint/.test(each.url()));
+    await expect.poll(painters).toHaveLength(blocked ? 0 : 1);
   }
   await mosaic(page).press('0');
   await expect(page).not.toHaveURL(/zoom=/);
