@@ -1,8 +1,10 @@
 #include "actors/access/permissions.hpp"
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
+#include "actors/routes/change_feed.hpp"
 
 #include <algorithm>
+#include <atomic>
 
 /// Our own additions: progress as an answer and as a stream, and reasons.
 namespace tutti::http {
@@ -15,18 +17,9 @@ using views::json_result;
 namespace {
 
 constexpr milliseconds stream_pause{250};
-constexpr milliseconds ping_pause{15'000};
+constexpr int ping_pause_s = 15;
 
 // -- progress -------------------------------------------------------------------------------------
-
-struct progress_stream {
-  deps_ptr deps;
-  views::run_name name;
-  stream to;
-  std::function<bool()> allowed;
-  std::string last{}; ///< what was sent, without the time of sending
-  milliseconds quiet{0};
-};
 
 bool has_ended(const json::object& progress) {
   auto& status = progress.at("status").as_string();
@@ -34,41 +27,59 @@ bool has_ended(const json::object& progress) {
   return read && is_terminal(*read);
 }
 
-/// Sends what changed; false when the stream is over.
-bool send_progress(progress_stream& x) {
-  auto now = views::progress(x.deps->rows, x.name, x.deps->now());
-  if (!now) {
-    x.to.send_event("end", to_response(now.error()).body);
+class progress_stream final : public run_follower {
+public:
+  progress_stream(deps_ptr deps, views::run_name name, stream to, std::function<bool()> allowed)
+    : deps_(std::move(deps)),
+      name_(std::move(name)),
+      to_(std::move(to)),
+      allowed_(std::move(allowed)) {}
+
+  next_look look() override {
+    if (is_wanted() && send_progress())
+      return next_look::after_write;
+    to_.close();
+    return next_look::none;
+  }
+
+  bool tick() override { return ++quiet_s_ >= ping_pause_s || !is_wanted(); }
+
+private:
+  bool is_wanted() const { return !to_.client_gone() && allowed_(); }
+
+  /// Sends what changed; false when the stream is over.
+  bool send_progress() {
+    auto now = views::progress(deps_->rows, name_, deps_->now());
+    if (!now) {
+      to_.send_event("end", to_response(now.error()).body);
+      return false;
+    }
+    auto content = now->as_object();
+    content.erase("now");
+    if (auto text = model::to_text(content); text != last_) {
+      if (!to_.send_event("progress", model::to_text(*now)))
+        return false;
+      last_ = std::move(text);
+      quiet_s_ = 0;
+    } else if (quiet_s_ >= ping_pause_s) {
+      if (!to_.send_event("ping", {}))
+        return false;
+      quiet_s_ = 0;
+    }
+    if (!has_ended(content))
+      return true;
+    json::object end{{"status", content.at("status")}};
+    to_.send_event("end", model::to_text(end));
     return false;
   }
-  auto content = now->as_object();
-  content.erase("now");
-  if (auto text = model::to_text(content); text != x.last) {
-    if (!x.to.send_event("progress", model::to_text(*now)))
-      return false;
-    x.last = std::move(text);
-    x.quiet = milliseconds{0};
-  } else if (x.quiet >= ping_pause) {
-    if (!x.to.send_event("ping", {}))
-      return false;
-    x.quiet = milliseconds{0};
-  }
-  if (!has_ended(content))
-    return true;
-  json::object end{{"status", content.at("status")}};
-  x.to.send_event("end", model::to_text(end));
-  return false;
-}
 
-void go_on(std::shared_ptr<progress_stream> x) {
-  if (x->to.client_gone() || !x->allowed() || !send_progress(*x)) {
-    x->to.close();
-    return;
-  }
-  x->quiet += stream_pause;
-  auto& later = x->deps->later;
-  later(stream_pause, [x = std::move(x)] { go_on(x); });
-}
+  deps_ptr deps_;
+  views::run_name name_;
+  stream to_;
+  std::function<bool()> allowed_;
+  std::string last_; ///< what was sent, without the time of sending
+  std::atomic<int> quiet_s_{0};
+};
 
 void open_progress(const deps_ptr& deps, const request& asked, const responder& to) {
   param_reader read{asked};
@@ -82,8 +93,9 @@ void open_progress(const deps_ptr& deps, const request& asked, const responder& 
   if (!now)
     return reply(to, now);
   name->run_id = now->as_object().at("workflow_run_id").as_int64();
-  go_on(std::make_shared<progress_stream>(
-    progress_stream{deps, std::move(*name), to.open_stream(), still_allowed(asked)}));
+  auto x = std::make_shared<progress_stream>(deps, *name, to.open_stream(), still_allowed(asked));
+  if (x->look() != next_look::none)
+    deps->changes->followers.add(deps, *name, stream_pause, std::move(x));
 }
 
 // -- reasons --------------------------------------------------------------------------------------

@@ -1,5 +1,6 @@
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
+#include "actors/routes/change_feed.hpp"
 
 #include <boost/json.hpp>
 
@@ -20,9 +21,13 @@ constexpr std::int64_t first_pause_ms = 50;
 constexpr std::int64_t longest_pause_ms = 1000;
 
 /// Waits for the end of a run. The run tells it; in case it left memory meanwhile and forgot who
-/// waits, its row is looked at with growing pauses as well.
-struct run_wait {
+/// waits, its row is looked at as well: a few times with growing pauses, then after writes.
+struct run_wait final : run_follower {
   explicit run_wait(responder whom) : to(std::move(whom)) {}
+
+  next_look look() override;
+
+  bool tick() override { return answered; }
 
   deps_ptr deps;
   views::run_name name;
@@ -55,12 +60,28 @@ bool answer_if_due(run_wait& x) {
   return true;
 }
 
+next_look run_wait::look() {
+  return answered || answer_if_due(*this) ? next_look::none : next_look::after_write;
+}
+
+void follow_writes(const std::shared_ptr<run_wait>& x) {
+  x->deps->changes->followers.add(x->deps, x->name, milliseconds{longest_pause_ms}, x);
+  x->deps->later(milliseconds{x->left_ms.load()}, [weak = std::weak_ptr{x}] {
+    if (const auto wait = weak.lock()) {
+      wait->left_ms = 0;
+      wait->look();
+    }
+  });
+}
+
 void look(std::shared_ptr<run_wait> x) {
-  if (x->answered || answer_if_due(*x))
+  if (x->look() == next_look::none)
     return;
+  if (x->pause_ms > longest_pause_ms)
+    return follow_writes(x);
   auto pause = std::min<std::int64_t>(x->pause_ms, x->left_ms);
   x->left_ms -= pause;
-  x->pause_ms = std::min(x->pause_ms * 2, longest_pause_ms);
+  x->pause_ms *= 2;
   auto& later = x->deps->later;
   later(milliseconds{pause}, [x = std::move(x)] { look(x); });
 }

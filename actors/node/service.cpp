@@ -101,6 +101,7 @@ public:
   ~node_service() override {
     service_port_.reset();
     changes_->heads.close();
+    changes_->followers.close();
     request_meter_.set_server(nullptr);
     login_.stop();
     // Its responses use the server and `later_`.

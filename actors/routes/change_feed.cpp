@@ -21,6 +21,7 @@ void note_name(applied_changes::names& to, bool& partial, std::string_view name)
 
 void change_feed::observe(const std::vector<storage::shard_write>& parts) {
   steps.observe(parts);
+  followers.observe(parts);
   if (heads.wanted())
     for (const auto& part : parts)
       note_head(part);

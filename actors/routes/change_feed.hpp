@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/routes/change_heads.hpp"
+#include "actors/routes/run_followers.hpp"
 #include "actors/routes/step_writes.hpp"
 #include "runtime/engine/views/survey/survey.hpp"
 #include "storage/journal/shard_write.hpp"
@@ -43,6 +44,7 @@ public:
 
   change_heads heads;
   step_writes steps;
+  run_followers followers;
 
 private:
   void note_head(const storage::shard_write& part);

@@ -1,9 +1,11 @@
 #include "actors/http/api_parts.hpp"
 #include "actors/http/errors.hpp"
+#include "actors/routes/change_feed.hpp"
 #include "runtime/engine/views/worker.hpp"
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cctype>
 
 /// The logs of an attempt: read in pieces, followed, and searched.
@@ -14,7 +16,7 @@ namespace {
 constexpr std::int64_t log_limit_default = 65'536;
 constexpr std::int64_t log_limit_max = 1'048'576;
 constexpr std::int64_t log_wait_max_ms = 60'000;
-constexpr std::int64_t log_pause_ms = 100;
+constexpr std::chrono::milliseconds log_pause{100};
 /// One search reads so many pieces; the client goes on from `next_offset`.
 constexpr int searched_pieces_max = 20;
 constexpr std::size_t match_bytes_max = 1000;
@@ -140,20 +142,62 @@ boost::json::value log_json(log_text piece, bool over, bool with_times) {
   return out;
 }
 
-void answer_log(log_request x, const responder& to) {
-  // The status comes first, so that all that an ended attempt wrote is there.
-  const auto attempt = engine::views::attempt(x.deps->rows, x.name, x.step_id, x.attempt);
-  auto piece = attempt ? read_log_piece(x, *attempt) : attempt.error();
-  if (!piece)
-    return to(to_response(piece.error()));
-  const auto over = model::is_terminal(attempt->status);
-  if (!piece->text.empty() || over || x.wait_ms <= 0 || x.deps->node->ending() || to.client_gone())
-    return to(json_response(log_json(std::move(*piece), over, x.with_times)));
-  if (!to.begin_wait())
+/// A request for a piece of a log, until it is answered.
+class log_wait final : public run_follower {
+public:
+  log_wait(log_request asked, responder to)
+    : asked_(std::move(asked)),
+      to_(std::move(to)),
+      may_wait_(asked_.wait_ms > 0) {}
+
+  next_look look() override {
+    if (answered_)
+      return next_look::none;
+    // The status comes first, so that all that an ended attempt wrote is there.
+    const auto& x = asked_;
+    const auto attempt = engine::views::attempt(x.deps->rows, x.name, x.step_id, x.attempt);
+    auto piece = attempt ? read_log_piece(x, *attempt) : attempt.error();
+    if (!piece)
+      return answer(to_response(piece.error()));
+    const auto over = model::is_terminal(attempt->status);
+    if (!piece->text.empty() || over || !may_wait_ || x.deps->node->ending() || to_.client_gone())
+      return answer(json_response(log_json(std::move(*piece), over, x.with_times)));
+    // A process writes to a file, on any node.
+    const auto in_file = !attempt->worker_log_bytes
+                         && attempt->status >= model::step_status::starting;
+    return in_file ? next_look::after_pause : next_look::after_write;
+  }
+
+  bool tick() override { return answered_ || to_.client_gone(); }
+
+  /// May come during a look: the second answer is ignored.
+  void expire() {
+    may_wait_ = false;
+    look();
+  }
+
+private:
+  next_look answer(response with) {
+    answered_ = true;
+    to_(std::move(with));
+    return next_look::none;
+  }
+
+  log_request asked_;
+  responder to_;
+  std::atomic<bool> may_wait_;
+  std::atomic<bool> answered_{false};
+};
+
+void answer_log(const log_request& x, const responder& to) {
+  const auto wait = std::make_shared<log_wait>(x, to);
+  if (wait->look() == next_look::none || !to.begin_wait())
     return;
-  const auto pause = std::min(log_pause_ms, x.wait_ms);
-  x.wait_ms -= pause;
-  x.deps->later(std::chrono::milliseconds{pause}, [x, to] { answer_log(x, to); });
+  x.deps->changes->followers.add(x.deps, x.name, log_pause, wait);
+  x.deps->later(std::chrono::milliseconds{x.wait_ms}, [weak = std::weak_ptr{wait}] {
+    if (const auto late = weak.lock())
+      late->expire();
+  });
 }
 
 // -- searching ------------------------------------------------------------------------------------
@@ -250,7 +294,7 @@ void add_log_routes(route_table& to, const deps_ptr& deps) {
             auto x = read_log_request(deps, read);
             if (read.refusal() || !x)
               return answer(read.refusal() ? *read.refusal() : to_response(x.error()));
-            answer_log(std::move(*x), answer);
+            answer_log(*x, answer);
           }});
   add_read(to, needs::view_workflow, logs + "/matches",
            [deps](param_reader& read) { return search_log(deps, read); });

@@ -1,6 +1,7 @@
 """Steps whose jobs go to workers, over HTTP."""
 
 import concurrent.futures
+import contextlib
 import http.client
 import itertools
 import json
@@ -308,6 +309,27 @@ def test_jobs_leases_and_masks_outlast_a_restart(start_node):
     assert worker.report(job, "succeeded", log=["after hunter-two"], outputs={"url": "db:hunter-two"}) == "accepted"
     assert flow.get("/steps/a/attempts/1/logs", instance)["text"] == "before ***\nafter ***\n"
     assert flow.get("/steps/a/attempts/1", instance)["params"]["url"]["evaluated_result"] == "db:***"
+
+
+def test_a_stream_at_each_node_tells_of_iterations_in_other_shards(cluster):
+    loop = "foreach: {id: each, concurrency: 200, ranges: {i: {from: 0, to: 130}}, jobs: [{job}]}"
+    flow = Flow(cluster[0], job=loop).start()
+    worker = Worker(flow, capacity=200)
+
+    def await_line(text):
+        for stream in streams:
+            assert any(text in line for line in stream)
+
+    with contextlib.ExitStack() as stack:
+        streams = []
+        for node in cluster:
+            connection = stack.enter_context(contextlib.closing(http.client.HTTPConnection(node.address, timeout=60)))
+            connection.request("GET", f"/api/v3/workflows/{flow.name}/instances/1/runs/1/progress/stream")
+            streams.append(connection.getresponse())
+        for count, text in ((70, b'"SUCCEEDED":70'), (60, b"event: end")):
+            for _ in range(count // 10):
+                worker.poll(take=0, reports=[{"job": x["job"], "fence": x["fence"], "status": "succeeded"} for x in worker.take(10)])
+            await_line(text)
 
 
 def test_a_worker_at_any_node_serves_all_shards_and_outlasts_its_node(cluster):

@@ -6,6 +6,7 @@
 #include "actors/routes/change_feed.hpp"
 #include "test/support/engine_world.hpp"
 
+#include <algorithm>
 #include <deque>
 #include <memory>
 #include <optional>
@@ -64,7 +65,14 @@ public:
   bool hurry = false;                        ///< expressions have no time where they begin
   std::deque<params::slow_work> put_aside{}; ///< what waits for a thread that has time
 
+  std::size_t read_sessions = 0;
+
   api_fixture() : api_{deps()} {}
+
+  api_fixture(const api_fixture&) = delete;
+  api_fixture& operator=(const api_fixture&) = delete;
+
+  ~api_fixture() { changes->followers.close(); }
 
   std::shared_ptr<fake_client> open(const std::string& method, const std::string& target,
                                     std::string body = {}, std::string content_type = {}) {
@@ -122,6 +130,26 @@ public:
     return next.first.count();
   }
 
+  /// Runs all that gets due within `ms`, in the order of time.
+  void pass(fake_client& client, std::int64_t ms) {
+    std::chrono::milliseconds left{ms};
+    for (auto due = true; due;) {
+      const auto next = std::ranges::min_element(waiting, {}, [](auto& x) { return x.first; });
+      due = next != waiting.end() && next->first <= left;
+      const auto step = due ? next->first : left;
+      left -= step;
+      world.now += step.count();
+      for (auto& x : waiting)
+        x.first -= step;
+      if (due) {
+        const auto call = std::move(next->second);
+        waiting.erase(next);
+        call();
+      }
+    }
+    client.receive();
+  }
+
   std::optional<std::string> user = "tester";
   std::string accept;
 
@@ -164,6 +192,7 @@ private:
     }
 
     std::shared_ptr<void> open_reads(std::shared_ptr<std::atomic<std::int64_t>> age) override {
+      ++of.read_sessions;
       if (age)
         *age = of.age_ms;
       return nullptr;

@@ -1,3 +1,4 @@
+#include "runtime/engine/rows/rows.hpp"
 #include "test/unit/http/api_fixture.hpp"
 
 using namespace tutti;
@@ -18,6 +19,22 @@ struct running_api : api_fixture {
   }
 
   void end_job() { world.job(engine::step_entity("w", 1, 1, "a"), phase::ended); }
+
+  void note_write(const std::string& key) const {
+    changes->observe({storage::shard_write{.apply = {storage::put_row(key, "")}}});
+  }
+
+  void note_step(std::int64_t instance = 1) const {
+    note_write(engine::rows::step(engine::step_entity("w", instance, 1, "a"), 1));
+  }
+
+  /// Opens a request, and lets it fall asleep.
+  std::shared_ptr<test::fake_client> follow(const std::string& rest) {
+    auto client = open("GET", run + rest);
+    pass(*client, 4100);
+    read_sessions = 0;
+    return client;
+  }
 };
 
 std::size_t count(const std::string& text, std::string_view part) {
@@ -62,24 +79,32 @@ TEST_CASE("a node that ends answers who waits for a run or a log") {
     auto client = api.open("GET", run + what);
     CHECK_FALSE(client->response);
     api.ending = true;
-    api.wake(*client);
+    api.pass(*client, 100);
     REQUIRE(client->response);
     CHECK(client->response->status == 200);
   }
 }
 
-TEST_CASE("pauses grow to a second, and no wait is longer than a minute") {
+TEST_CASE("no wait is longer than a minute") {
   running_api api;
   auto client = api.open("GET", run + "?wait_ms=999999");
-  std::int64_t sum = 0;
-  std::int64_t longest = 0;
-  while (!client->response) {
-    auto pause = api.wake(*client);
-    sum += pause;
-    longest = std::max(longest, pause);
-  }
-  CHECK(sum == 60'000);
-  CHECK(longest == 1000);
+  api.pass(*client, 59'999);
+  CHECK_FALSE(client->response);
+  api.pass(*client, 1);
+  CHECK(client->response);
+  api.pass(*client, 2000);
+  CHECK(api.waiting.empty());
+}
+
+TEST_CASE("a long wait for a run reads only after a write") {
+  running_api api;
+  auto client = api.follow("?wait_ms=60000");
+  api.end_job();
+  api.pass(*client, 10'000);
+  CHECK_FALSE(client->response);
+  api.note_write(engine::rows::run_state("w", 1, 1));
+  api.pass(*client, 0);
+  CHECK(client->response);
 }
 
 TEST_CASE("a wait for a run that does not exist is answered at once") {
@@ -112,29 +137,78 @@ TEST_CASE("a stream sends what changes, and says when the run has ended") {
   auto client = api.open("GET", run + "/progress/stream");
   CHECK(client->streaming);
   CHECK(count(client->events, "event: progress\n") == 1);
-  CHECK(api.wake(*client) == 250);
+  api.pass(*client, 250);
   CHECK(count(client->events, "event: progress\n") == 1);
   api.world.job(engine::step_entity("w", 1, 1, "a"), phase::started);
-  api.wake(*client);
+  api.note_step();
+  api.pass(*client, 250);
   CHECK(count(client->events, "event: progress\n") == 2);
-  CHECK_FALSE(client->finished);
   api.end_job();
-  api.wake(*client);
+  api.note_step();
+  api.pass(*client, 249);
+  CHECK_FALSE(client->finished);
+  api.pass(*client, 1);
   CHECK(count(client->events, "event: progress\n") == 3);
   CHECK(client->events.ends_with("event: end\ndata: {\"status\":\"SUCCEEDED\"}\n\n"));
   CHECK(client->finished);
+  api.pass(*client, 1000);
   CHECK(api.waiting.empty());
+}
+
+TEST_CASE("streams sleep on one timer until a row of their run is written") {
+  running_api api;
+  auto other = api.follow("/progress/stream");
+  auto client = api.follow("/progress/stream");
+  api.end_job();
+  api.note_step(2);
+  api.note_write(engine::rows::run_state("w2", 1, 1));
+  api.pass(*client, 5000);
+  CHECK(api.read_sessions == 0);
+  CHECK(api.waiting.size() == 1);
+  SUBCASE("of a step") {
+    api.note_step();
+  }
+  SUBCASE("of the run") {
+    api.note_write(engine::rows::run_state("w", 1, 1));
+  }
+  SUBCASE("of its summary, which is all that a queued run has") {
+    api.note_write(engine::rows::summary("w", 1, 1));
+  }
+  api.pass(*client, 0);
+  other->receive();
+  CHECK(client->finished);
+  CHECK(other->finished);
+}
+
+TEST_CASE("a stream finds what no write has announced") {
+  running_api api;
+  auto client = api.follow("/progress/stream");
+  std::int64_t within_ms = 15'000;
+  SUBCASE("by its next ping") {}
+  SUBCASE("on a node that lacks its shard") {
+    api.changes->unseen_shards = [&] {
+      return std::vector{shard_of(engine::instance_entity("w", 1, 1), api.world.reader().shards)};
+    };
+    api.pass(*client, 1000);
+    within_ms = 250;
+  }
+  SUBCASE("on a node that was cut off") {
+    api.not_ready = error{ec::unavailable, "cut off"};
+    api.pass(*client, 1000);
+    api.not_ready.reset();
+    within_ms = 1000;
+  }
+  api.end_job();
+  api.pass(*client, within_ms);
+  CHECK(client->finished);
 }
 
 TEST_CASE("time alone is no change, but a quiet stream is kept alive") {
   running_api api;
   auto client = api.open("GET", run + "/progress/stream");
-  for (int i = 0; i < 60; ++i) {
-    api.world.now += 250;
-    api.wake(*client);
-  }
+  api.pass(*client, 30'000);
   CHECK(count(client->events, "event: progress\n") == 1);
-  CHECK(count(client->events, "event: ping\n") == 1);
+  CHECK(count(client->events, "event: ping\n") == 2);
 }
 
 TEST_CASE("a stream of an ended run has one state and the end") {
@@ -154,9 +228,9 @@ TEST_CASE("a stream of an unknown run is not opened") {
 
 TEST_CASE("a stream ends when its client goes") {
   running_api api;
-  auto client = api.open("GET", run + "/progress/stream");
+  auto client = api.follow("/progress/stream");
   client->stream->gone = true;
-  api.wake(*client);
+  api.pass(*client, 2000);
   CHECK(api.waiting.empty());
 }
 
@@ -187,12 +261,30 @@ TEST_CASE("a log can be waited for") {
   running_api api;
   auto client = api.open("GET", run + "/steps/a/attempts/1/logs?wait_ms=1000");
   CHECK_FALSE(client->response);
-  api.wake(*client);
+  api.pass(*client, 300);
   CHECK_FALSE(client->response);
   api.log = "news";
-  api.wake(*client);
+  api.pass(*client, 100);
   REQUIRE(client->response);
   CHECK(client->response->body.starts_with(R"({"text":"news")"));
+}
+
+TEST_CASE("a wait for a log that no process writes reads only after a write, and ends in time") {
+  running_api api;
+  api.world.push(R"({"id":"v","steps":[{"step":{"id":"a","type":"Worker","sub_type":"enrich"}}]})");
+  api.world.start("v");
+  auto client = api.open(
+    "GET", "/api/v3/workflows/v/instances/1/runs/latest/steps/a/attempts/1/logs?wait_ms=5050");
+  api.pass(*client, 1000);
+  api.read_sessions = 0;
+  api.pass(*client, 2000);
+  CHECK(api.read_sessions == 0);
+  api.note_write(engine::rows::step(engine::step_entity("v", 1, 1, "a"), 1));
+  api.pass(*client, 2049);
+  CHECK(api.read_sessions == 1);
+  CHECK_FALSE(client->response);
+  api.pass(*client, 1);
+  CHECK(client->response);
 }
 
 TEST_CASE("a bad question for a log is refused") {
