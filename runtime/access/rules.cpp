@@ -1,5 +1,7 @@
 #include "runtime/access/rules.hpp"
 
+#include "runtime/base/shell_word.hpp"
+
 #include <algorithm>
 
 namespace tutti::access {
@@ -24,18 +26,6 @@ void add_signal_rights(std::vector<right>& out, const std::vector<model::step>& 
     if (step.steps)
       add_signal_rights(out, *step.steps);
   }
-}
-
-/// Commands in messages get pasted into shells.
-std::string shell_word(const std::string& text) {
-  constexpr std::string_view safe
-    = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.:/@-";
-  if (text.find_first_not_of(safe) == std::string::npos)
-    return text;
-  std::string out = "'";
-  for (const auto c : text)
-    out += c == '\'' ? std::string{"'\\''"} : std::string(1, c);
-  return out + "'";
 }
 
 } // namespace

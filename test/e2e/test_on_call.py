@@ -4,6 +4,7 @@ import contextlib
 import datetime
 import http.client
 import json
+import shlex
 
 import pytest
 from harness import eventually
@@ -156,6 +157,27 @@ def test_the_action_of_each_reason_lifts_its_wait(node):
         act(node, found)
     settle(node, "hurdles")
     assert column(node, "/runs?workflow=hurdles", "status") == ["SUCCEEDED"]
+
+
+def test_suggested_commands_work_for_names_that_look_like_options(node):
+    push(node, "dashes", {"type": "noop", "wait_for": {"--list it": {"day": -1}}, "tags": ["-h"]})
+    node.tutti("permits", "--", "-h", 0)
+    start(node, "dashes")
+    for waits_for in ("signal", "permit"):
+        node.tutti(*shlex.split(reason(node, "dashes", 1, waits_for)["command"])[1:])
+    settle(node, "dashes")
+    advice = node.tutti("signal", "-n", 0, "--list", "--", "--list it", code=None).stderr.partition("Next: tutti")[2]
+    assert "day=-1" in node.tutti("-o", "text", *shlex.split(advice)).stdout
+
+
+def test_no_command_is_suggested_for_a_signal_that_only_steps_can_announce(node):
+    push(node, "umlaut", {"type": "noop", "wait_for": {"größe": {}}})
+    start(node, "umlaut")
+    found = reason(node, "umlaut", 1, "signal")
+    assert "command" not in found
+    assert found["message"].endswith("only a step can announce a signal of this name")
+    act(node, found)
+    settle(node, "umlaut")
 
 
 def test_a_loop_that_goes_on_after_a_failure_needs_attention_and_says_the_cause(node):

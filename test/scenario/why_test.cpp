@@ -101,9 +101,9 @@ TEST_CASE("why of a time trigger tells what would keep its next run in the queue
 
 TEST_CASE("the command that why offers for a signal runs nothing of its name") {
   world w;
-  w.push(one_noop(), {.dependencies = {{"a", R"([{"name":"`date`"}])"}}});
+  w.push(one_noop(), {.dependencies = {{"a", R"x([{"name":"$(date)"}])x"}}});
   w.start();
-  CHECK(why_step(w, "a") == doctest::Contains("tutti signal '`date`'"));
+  CHECK(why_step(w, "a") == doctest::Contains("tutti signal '$(date)'"));
 }
 
 } // namespace tutti::scenario

@@ -1,5 +1,7 @@
 #include "tools/ctl/verb.hpp"
 
+#include "runtime/base/shell_word.hpp"
+
 #include <chrono>
 
 namespace tutti::ctl {
@@ -44,7 +46,7 @@ std::string next_after_push(std::string_view verb_name, const definition_file& f
   const auto at_fault = why.code == ec::bad_request || why.code == ec::unprocessable
                         || why.code == ec::too_large;
   return (at_fault ? "correct " + file.name : "tutti node") + ", then: tutti "
-         + std::string{verb_name} + " " + file.name;
+         + std::string{verb_name} + " " + shell_operand(file.name);
 }
 
 void print(const invocation& call, const json_value& answer, const std::string& page) {

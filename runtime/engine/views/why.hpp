@@ -58,9 +58,6 @@ void offer_resume(json::object& out, const entity_id& step, std::int64_t attempt
 /// The three members that name a run.
 json::object run_json(const run_name& run);
 
-/// Quoted where a shell would change it.
-std::string shell_word(const std::string& text);
-
 /// The arguments of `tutti` that announce the first signal that an attempt lacks.
 std::string signal_command(const step_state& attempt);
 

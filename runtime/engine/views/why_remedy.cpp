@@ -1,3 +1,4 @@
+#include "runtime/base/shell_word.hpp"
 #include "runtime/engine/permit/rows.hpp"
 #include "runtime/engine/permit/state.hpp"
 #include "runtime/engine/views/why.hpp"
@@ -92,7 +93,7 @@ status add_permit_remedy(json::object& out, const shard_reader& from, const atte
     return ok;
   out["position"] = position;
   const auto limit = (*use)->used + position;
-  offer(out, "permits " + shell_word(tag) + " " + std::to_string(limit),
+  offer(out, "permits " + shell_operand(tag) + " " + std::to_string(limit),
         "Raise the limit to " + std::to_string(limit), "POST", "/api/v3/tag-permits");
   out["action"].as_object()["body"] = json::object{{"tag", text(tag)}, {"max_allowed", limit}};
   return ok;

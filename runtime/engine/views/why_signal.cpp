@@ -1,4 +1,6 @@
+#include "runtime/base/shell_word.hpp"
 #include "runtime/engine/views/why.hpp"
+#include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
 
 namespace tutti::engine::views::reasons {
@@ -34,32 +36,25 @@ std::string fitting_text(const model::signal_match_param& wanted) {
 
 /// Words for a shell.
 std::string command_text(const model::signal_dependency& x) {
-  auto out = shell_word(x.name);
+  std::string options;
   if (x.match_params)
     for (auto& [name, wanted] : *x.match_params)
-      out += " -p " + shell_word(name + "=" + fitting_text(wanted));
-  return out;
+      options += " -p " + shell_word(name + "=" + fitting_text(wanted));
+  return shell_operand(x.name, options);
+}
+
+/// Steps announce signals of any name; the API does not.
+std::string advice_text(const model::signal_dependency& x) {
+  return model::name_flaw(x.name) ? "only a step can announce a signal of this name"
+                                  : "'tutti signal " + command_text(x) + "' announces one";
 }
 
 } // namespace
 
-std::string shell_word(const std::string& text) {
-  auto plain = text.find_first_not_of("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                      "0123456789_-./=")
-               == std::string::npos;
-  if (text.find_first_of("$`\"\\!") == std::string::npos)
-    return plain ? text : "\"" + text + "\"";
-  // A shell would expand these inside double quotes.
-  std::string quoted = "'";
-  for (const char c : text)
-    quoted += c == '\'' ? std::string{"'\\''"} : std::string(1, c);
-  return quoted + "'";
-}
-
 std::string signal_command(const step_state& attempt) {
   for (const auto& x : *attempt.dependencies->dependencies)
     if (x.status == model::signal_match_status::pending)
-      return "signal " + command_text(x);
+      return model::name_flaw(x.name) ? "" : "signal " + command_text(x);
   return {};
 }
 
@@ -70,7 +65,7 @@ std::string signals_text(const step_state& attempt) {
   for (auto& x : *attempt.dependencies->dependencies)
     if (x.status == model::signal_match_status::pending && ++count <= shown_max)
       out += (out.empty() ? "it waits for signal [" : "; and for signal [") + x.name + "]"
-             + conditions_text(x) + "; 'tutti signal " + command_text(x) + "' announces one";
+             + conditions_text(x) + "; " + advice_text(x);
   if (count > shown_max)
     out += "; and for " + std::to_string(count - shown_max) + " more";
   return out;

@@ -1,3 +1,4 @@
+#include "runtime/base/shell_word.hpp"
 #include "runtime/dsl/schema.hpp"
 #include "runtime/dsl/write.hpp"
 #include "runtime/model/json.hpp"
@@ -17,7 +18,8 @@ exit_code write_yaml(const invocation& call, const std::string& file,
                      const model::workflow_create_request& request) {
   auto written = dsl::write_workflow(request);
   if (!written)
-    return report(call, written.error(), "correct " + file + ", then: tutti convert " + file);
+    return report(call, written.error(),
+                  "correct " + file + ", then: tutti convert " + shell_operand(file));
   call.out() << *written;
   return exit_code::ok;
 }
@@ -36,7 +38,7 @@ exit_code convert_verb(const invocation& call) {
   if (!request) {
     auto why = request.error();
     why.message = name + ": " + why.message;
-    return report(call, why, "correct " + name + ", then: tutti convert " + name);
+    return report(call, why, "correct " + name + ", then: tutti convert " + shell_operand(name));
   }
   if (!file->json)
     say_hints(call, *file);

@@ -1,3 +1,4 @@
+#include "runtime/base/shell_word.hpp"
 #include "tools/ctl/start_run.hpp"
 #include "tools/ctl/verb.hpp"
 
@@ -84,7 +85,7 @@ void say(const invocation& call, const check_result& x, bool remote) {
   for (const auto& one : x.hints)
     call.err() << printable(x.file + ": hint: " + one) << "\n";
   if (!remote && needs_templates(x))
-    call.err() << "Next: tutti validate --remote " << printable(x.file)
+    call.err() << "Next: tutti validate --remote " << printable(shell_operand(x.file))
                << ", which knows the server's job templates\n";
 }
 

@@ -1,4 +1,5 @@
 #include "config/options/values.hpp"
+#include "runtime/base/shell_word.hpp"
 #include "tools/ctl/paging.hpp"
 #include "tools/ctl/run_param.hpp"
 #include "tools/ctl/verb.hpp"
@@ -38,17 +39,20 @@ std::string line_of(const json_value& x) {
   return out;
 }
 
+std::string list_command(const std::string& name) {
+  return "tutti signal " + shell_operand(name, " --list");
+}
+
 exit_code list_signals(const invocation& call, const std::string& name) {
   const auto number = call.given.has("number") ? call.given.text("number") : std::string{"20"};
-  const auto next = "tutti signal " + name;
   const auto count = config::read_integer(number, {1, 200});
   if (!count)
     return report(call, {ec::bad_request, "-n " + number + ": " + count.error().message},
-                  next + " --list");
+                  list_command(name));
   auto answer = get_list(call.link(), signals_path + "?name=" + client::percent_encode(name),
                          *count);
   if (!answer)
-    return report(call, answer.error(), next);
+    return report(call, answer.error(), "tutti signal " + shell_operand(name));
   std::string page;
   const auto* elements = member(*answer, "elements").if_array();
   for (std::size_t i = 0; elements && i < elements->size(); ++i)
@@ -75,7 +79,7 @@ exit_code signal_verb(const invocation& call) {
     body["request_id"] = json::string_view{call.given.text("id")};
   auto answer = call.link().send("POST", signals_path, json::serialize(body), "application/json");
   if (!answer)
-    return report(call, answer.error(), "tutti signal " + name + " --list");
+    return report(call, answer.error(), list_command(name));
   print(call, *answer, "Announced " + one_line(name) + "  " + line_of(*answer) + "\n");
   return exit_code::ok;
 }
