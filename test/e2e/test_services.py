@@ -3,7 +3,9 @@
 import json
 import signal
 import socket
+import socketserver
 import ssl
+import threading
 import time
 
 import pytest
@@ -246,7 +248,7 @@ def test_a_silent_worker_learns_that_its_job_is_lost_and_an_ending_one_gives_it_
         silent.ask("report", **first)
     ending.ask("cancel", feed=ending.ask("subscribe")["feed"])  # The same actor has both feeds.
     ending.close()
-    service.ask("work", type="moved", capacity=1, lease_ms=30000)
+    service.ask("work", type="moved", capacity=1)
     service.finish(service.next("job"))  # The lost job still takes the only place of the silent one.
     assert end_of(service, run) == "SUCCEEDED"
     silent.close()
@@ -292,8 +294,18 @@ def test_a_node_without_replicas_serves_and_no_member_takes_the_certificate(star
         link.recv(1)
 
 
-def test_a_dead_address_is_passed_over(node, tmp_path):
-    service = Service([free_address(), node.port], tmp_path / "own.pem", admit(node, "shop"))
+def test_a_token_is_offered_to_a_failing_node_with_growing_pauses(node, tmp_path):
+    calls = []
+    with socketserver.TCPServer(("127.0.0.1", 0), lambda *call: calls.append(call)) as failing:
+        threading.Thread(target=failing.serve_forever, args=(0.05,), daemon=True).start()
+        with pytest.raises(Refused, match="unavailable"):
+            Service([f"127.0.0.1:{failing.server_address[1]}"], tmp_path / "own.pem", admit(node, "shop"), patience_ms=1200)
+        failing.shutdown()
+    assert 0 < len(calls) <= 8
+
+
+def test_a_dead_address_is_passed_over_and_so_are_blanks_around_one(node, tmp_path):
+    service = Service([free_address(), f" {node.port}\r\n"], tmp_path / "own.pem", admit(node, "shop"))
     try:
         assert end_of(service, begin(service, "passed")) == "SUCCEEDED"
     finally:

@@ -1,5 +1,6 @@
 #include "actors/client/library/feed.hpp"
 #include "actors/link/address.hpp"
+#include "runtime/base/text.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/send.hpp>
@@ -195,6 +196,8 @@ std::string flaw_of(const options& x) {
 } // namespace
 
 caf::expected<handle> connect(caf::actor_system& system, options with) {
+  for (auto& node : with.nodes)
+    node = std::string{trimmed(node)};
   if (const auto flaw = flaw_of(with); !flaw.empty())
     return make_error(errc::bad_request, flaw);
   try {

@@ -6,6 +6,7 @@
 
 #include <sys/file.h>
 
+#include <algorithm>
 #include <charconv>
 #include <cstdio>
 #include <filesystem>
@@ -80,6 +81,7 @@ caf::expected<link::node_identity> redeem(const options& with, const link::join_
                                           const link::key_request& key) {
   using std::chrono::milliseconds;
   const auto until = std::chrono::steady_clock::now() + with.patience;
+  milliseconds pause{20};
   for (std::size_t turn = 0;; ++turn) {
     auto got = link::join_cluster(with.nodes[turn % with.nodes.size()], token,
                                   {.address = {}, .version = {}, .key = key},
@@ -88,9 +90,11 @@ caf::expected<link::node_identity> redeem(const options& with, const link::join_
       return std::move(got->identity);
     if (got.error().code != ec::unavailable)
       return make_error(errc::unauthorized, got.error().message);
-    if (std::chrono::steady_clock::now() >= until)
+    const auto now = std::chrono::steady_clock::now();
+    if (now >= until)
       return make_error(errc::unavailable, for_services(got.error().message));
-    std::this_thread::sleep_for(milliseconds{100});
+    std::this_thread::sleep_until(std::min(until, now + pause));
+    pause = std::min(2 * pause, milliseconds{1000});
   }
 }
 

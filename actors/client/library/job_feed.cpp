@@ -28,11 +28,13 @@ job_id job_in(const document& x) {
 std::string introduction(const register_worker& x) {
   std::array<char, 65> host{};
   ::gethostname(host.data(), host.size() - 1);
-  auto text = serialize(boost::json::object{
-    {"worker", host.data() + ("-" + std::to_string(::getpid())) + request_uuid({}).substr(23)},
-    {"capacity", x.capacity},
-    {"labels", boost::json::array(x.labels.begin(), x.labels.end())},
-    {"lease_ms", x.lease.count()}});
+  boost::json::object members{{"worker", host.data() + ("-" + std::to_string(::getpid()))
+                                           + request_uuid({}).substr(23)},
+                              {"capacity", x.capacity},
+                              {"labels", boost::json::array(x.labels.begin(), x.labels.end())}};
+  if (x.lease)
+    members["lease_ms"] = x.lease->count();
+  auto text = serialize(members);
   text.back() = ',';
   return text;
 }
@@ -45,7 +47,6 @@ public:
       target_("/api/v3/workers/" + percent_encode(what.step_type) + "/poll"),
       head_(introduction(what)),
       capacity_(what.capacity),
-      lease_(what.lease),
       to_(std::move(to)) {}
 
   /// The first request takes nothing; it shows whether the node accepts this worker.
@@ -179,6 +180,7 @@ private:
 
   void take_job(const document& x) {
     const auto id = job_in(x);
+    lease_ = milliseconds{number_in(x, "lease_ms")};
     if (!held_.try_emplace(id, held_job{.known_on = by_.link_count()}).second)
       return;
     if (winding_down_)
@@ -309,7 +311,7 @@ private:
   std::string target_;
   std::string head_;
   std::int64_t capacity_;
-  milliseconds lease_;
+  milliseconds lease_{0}; ///< as the jobs say
   worker_port to_;
   std::shared_ptr<report_queue> reports_;
   std::map<job_id, held_job> held_;

@@ -129,10 +129,13 @@ caf::message message_of(const document& x, const caf::actor& to) {
   if (op == "subscribe")
     return make_message(subscribe{caf::actor_cast<subscriber>(to), run.workflow, text_in(x, "tag"),
                                   texts_in(x, "statuses"), text_in(x, "cursor")});
-  if (op == "work")
-    return make_message(register_worker{caf::actor_cast<worker>(to), text_in(x, "type"),
-                                        number_in(x, "capacity"), texts_in(x, "labels"),
-                                        milliseconds{number_in(x, "lease_ms")}});
+  if (op == "work") {
+    register_worker what{caf::actor_cast<worker>(to), text_in(x, "type"), number_in(x, "capacity"),
+                         texts_in(x, "labels")};
+    if (const auto lease_ms = number_in(x, "lease_ms"); lease_ms != 0)
+      what.lease = milliseconds{lease_ms};
+    return make_message(std::move(what));
+  }
   if (op == "report")
     return make_message(
       report_job{job_in(x), 0.5, {}, texts_in(x, "log"), text_in(x, "external_id")});

@@ -57,7 +57,7 @@ struct register_worker {
   std::string step_type;
   std::int64_t capacity = 1;
   std::vector<std::string> labels{};
-  std::chrono::milliseconds lease{30'000};
+  std::optional<std::chrono::milliseconds> lease{}; ///< absent: the default of the protocol
 };
 
 struct registered {
