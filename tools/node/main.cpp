@@ -1,3 +1,4 @@
+#include "actors/net/readiness.hpp"
 #include "actors/node/cluster_part.hpp"
 #include "actors/node/log_sink.hpp"
 #include "actors/node/service.hpp"
@@ -107,6 +108,8 @@ int serve(const config::node_options& options, const sigset_t& signals) {
                         {"node", std::to_string(node.id())}});
     std::cout << "ready http=" << (*service)->address()
               << " data=" << std::filesystem::absolute(options.data).string() << std::endl;
+    if (auto told = net::tell_readiness(); !told)
+      log::warning("readiness-not-told", {{"why", told.error().message}});
   }
   stop->signal.wait(0);
   log::info("draining", {{"signal", std::to_string(stop->signal)}});
