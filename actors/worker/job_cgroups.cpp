@@ -69,6 +69,9 @@ void explain_memory(const cgroup_limit& limit, const std::string& group, job_res
   ended.signal = SIGKILL;
   ended.message = "killed for memory: limit " + std::to_string(limit.value) + " MB, used "
                   + std::to_string((peak > 0 ? peak : ended.max_rss_bytes) / cgroup_mb) + " MB";
+  // Counts only the times that this group's own limit was the cause.
+  if (limit.v2 && cgroup_counter(group + "memory.events", "oom ") == 0)
+    ended.message += "; the machine, or a cgroup above the step, had no more";
 }
 
 } // namespace
