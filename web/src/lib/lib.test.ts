@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { cli, operand } from './cli';
 import { longestWay } from './dag';
-import { duration, percent } from './format';
+import { duration, gist, percent } from './format';
 import { parsePlace, placeHref, placeName } from './links';
-import { choicesOf, defaultText, parseValue, readParams } from './params';
+import { choicesOf, defaultText, parseValue, readParams, typeWords } from './params';
 import { describeTrigger, everyMorning, rhythmOf, triggerOf } from './schedule';
 import { hasEnded, statusOf } from './status';
 
@@ -19,6 +19,23 @@ test('durations carry over instead of showing 60 of a unit', () => {
 
 test('only what is complete has 100 %', () => {
   expect(percent(999_999, 1e6)).toBe('99 %');
+});
+
+test('the gist of a failure keeps its cause, and the exit code only if that is all', () => {
+  const exit = 'The process ended with exit code 1';
+  expect(gist(`iteration 19, step [model] is FATALLY_FAILED: ${exit}: KeyError: 'a'`)).toBe(
+    "iteration 19, model: KeyError: 'a'",
+  );
+  expect(gist(exit)).toBe(exit);
+});
+
+test('types have plain words', () => {
+  expect(['LONG', 'STRING_ARRAY', 'BOOLEAN_ARRAY', 'STRING_MAP'].map(typeWords)).toEqual([
+    'whole number',
+    'list of texts',
+    'list of true or false',
+    'JSON',
+  ]);
 });
 
 test('a name and its address mean the same place', () => {

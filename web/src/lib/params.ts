@@ -9,6 +9,20 @@ export const isRequired = (param: Param) =>
 
 export const isFixed = (param: Param) => /^(CONSTANT|IMMUTABLE)$/i.test(param.mode ?? '');
 
+const TYPE_WORDS: Record<string, string> = {
+  STRING: 'text',
+  LONG: 'whole number',
+  DOUBLE: 'number',
+  BOOLEAN: 'true or false',
+};
+
+/** A type as people call it who do not program. */
+export function typeWords(type: string) {
+  const item = TYPE_WORDS[type.replace(/_ARRAY$/, '')];
+  if (!item) return 'JSON';
+  return type.endsWith('_ARRAY') ? `list of ${item}${type === 'BOOLEAN_ARRAY' ? '' : 's'}` : item;
+}
+
 /** The default of a param as its field shows it. */
 export function defaultText({ value }: Param) {
   if (value == null) return '';

@@ -1,6 +1,14 @@
 import { useId } from 'react';
 import type { Param, Params } from '../api/types';
-import { choicesOf, defaultText, entriesOf, isFixed, isRequired, type Texts } from '../lib/params';
+import {
+  choicesOf,
+  defaultText,
+  entriesOf,
+  isFixed,
+  isRequired,
+  typeWords,
+  type Texts,
+} from '../lib/params';
 
 interface Props {
   params: Params;
@@ -60,8 +68,8 @@ function ParamField({ name, param, text, error, onChange }: FieldProps) {
     <div>
       <label className="l cut" htmlFor={id}>
         {name}{' '}
-        <span className="dim">
-          {param.type}
+        <span className="dim" title={param.type}>
+          {typeWords(param.type)}
           {param.expression && ', computed if empty'}
           {isFixed(param) && ', fixed'}
         </span>
@@ -78,7 +86,7 @@ function ParamField({ name, param, text, error, onChange }: FieldProps) {
       ) : (
         <input {...control} placeholder={placeholder} />
       )}
-      <div id={`${id}-notes`}>
+      <div id={`${id}-notes`} className="below-field">
         {error && (
           <p className="mistake" role="alert">
             {error}

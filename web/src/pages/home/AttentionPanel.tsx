@@ -1,5 +1,5 @@
 import type { UseQueryResult } from '@tanstack/react-query';
-import { count, duration, plural, relative } from '../../lib/format';
+import { count, duration, gist, plural, relative } from '../../lib/format';
 import { queryString, runHref, workflowHref } from '../../lib/links';
 import { statusOf, type Kind } from '../../lib/status';
 import { isLoop } from '../../lib/steps';
@@ -74,7 +74,7 @@ function ConcernRow({ concern, gone }: { concern: Concern; gone: boolean }) {
               <code>{step_id}</code>:{' '}
             </>
           )}
-          {message}
+          {message && gist(message)}
         </p>
       </div>
       <div className="row" style={{ visibility: gone ? 'hidden' : undefined }}>
