@@ -7,25 +7,29 @@ import {
 } from '@tanstack/react-router';
 import { Frame } from './frame/Frame';
 import { queryString } from './lib/links';
-import { browserHistory } from './lib/url';
+import { browserHistory, segmentsOf } from './lib/url';
 import { Page } from './frame/Page';
 import ClusterPage from './pages/cluster/ClusterPage';
 import HomePage from './pages/home/HomePage';
 import ListPage from './pages/list/ListPage';
-import RunRoute from './pages/run/RunRoute';
+import RunRoute, { readRunAhead } from './pages/run/RunRoute';
 import SignalsPage from './pages/signals/SignalsPage';
 import WorkflowPage from './pages/workflow/WorkflowPage';
 import { Empty, ErrorNote } from './ui/states';
 
 const root = createRootRoute({ component: Frame });
 
-function page(path: string, component: RouteComponent) {
+function page(path: string, component: RouteComponent, readAhead?: typeof readRunAhead) {
   return createRoute({
     getParentRoute: () => root,
     path,
     component,
-    // The router's own params cannot tell a slash from one that is encoded in a loop param.
-    beforeLoad: () => ({ rawPath: browserHistory().location.pathname }),
+    beforeLoad: ({ search }) => {
+      // The router's own params cannot tell a slash from one that is encoded in a loop param.
+      const rawPath = browserHistory().location.pathname;
+      const ready = readAhead?.(segmentsOf(rawPath), search);
+      return ready ? ready.then(() => ({ rawPath })) : { rawPath };
+    },
     remountDeps: ({ params }) => params,
   });
 }
@@ -37,7 +41,7 @@ export const router = createRouter({
     page('/', HomePage),
     page('/w', ListPage),
     page('/w/$workflow', WorkflowPage),
-    page('/w/$workflow/$instance/$', RunRoute),
+    page('/w/$workflow/$instance/$', RunRoute, readRunAhead),
     page('/s/$', SignalsPage),
     // These two bring the editor and a YAML library.
     page(

@@ -69,6 +69,20 @@ test('a cause shows in mosaic and table, and keys lead to its step', async ({ pa
   await expect(page).toHaveURL(/fit\/store=2,sku=b\/model$/);
 });
 
+test('the mosaic is of statuses that were asked for before the address was resolved', async ({
+  page,
+  node,
+}) => {
+  await node.push(forecast('loop-early'));
+  await node.run('loop-early');
+  await page.route('**/runs/1/steps/fit/iterations/status', (route) => route.abort());
+  const statuses = page.waitForResponse('**/iterations/status');
+  await page.route('**/progress', (route) => statuses.then(() => route.continue()));
+  await page.goto('/w/loop-early/1/fit');
+  await expect(rows(page)).toHaveCount(4);
+  expect(await drawn(page)).toBe('... FFF ..F');
+});
+
 test('one cause is retried with the mended version, then the rest', async ({ page, node }) => {
   await openForecast(page, node, 'loop-mend');
   await node.push(forecast('loop-mend', true));

@@ -1,4 +1,11 @@
-import { keepPreviousData, QueryClient, useQuery } from '@tanstack/react-query';
+import {
+  keepPreviousData,
+  QueryClient,
+  queryOptions,
+  useQuery,
+  type FetchQueryOptions,
+  type QueryKey,
+} from '@tanstack/react-query';
 import type { Query } from '../lib/links';
 import { createStore, useStore } from '../lib/store';
 import { get, isForbidden } from './client';
@@ -9,7 +16,20 @@ export const queryClient = new QueryClient({
   },
 });
 
+/** An answer that was read ahead of its page is not asked for again within this time. */
+export const FRESH_MS = 1000;
+
 export const paused = createStore(false);
+
+/**
+ * Asks for an answer that is neither cached nor on its way. `useQuery` asks only once its page has
+ * been rendered and laid out, which takes longer than most answers.
+ */
+export function askEarly<T, Key extends QueryKey>(options: FetchQueryOptions<T, Error, T, Key>) {
+  return queryClient.getQueryState(options.queryKey)
+    ? undefined
+    : queryClient.prefetchQuery(options);
+}
 
 interface Options {
   query?: Query;
@@ -22,21 +42,27 @@ interface Options {
   everyMs?: number | false;
   /** Shows the former answer while that for a new route or query is on its way. */
   keep?: boolean;
+  /** For so long a cached answer is not read again when a page begins to show it. */
+  freshMs?: number;
 }
 
+export const apiQuery = <T>(route: string, { query, live }: Options = {}) =>
+  queryOptions({
+    queryKey: [route, query],
+    queryFn: ({ signal }) => get<T>(route, query, signal),
+    meta: { live: live ?? /^\/workflows\/(?!maestro_|steps\/)([^/]+)/.exec(route)?.[1] ?? true },
+  });
+
 /** Reads a route and keeps the answer current. Without a route it reads nothing. */
-export function useApi<T>(
-  route: string | false | undefined,
-  { query, live, everyMs, keep }: Options = {},
-) {
+export function useApi<T>(route: string | false | undefined, options: Options = {}) {
   const isPaused = useStore(paused);
-  const target = route || '';
+  const query = apiQuery<T>(route || '', options);
+  if (route) void askEarly(query);
   return useQuery({
-    queryKey: [target, query],
-    queryFn: ({ signal }) => get<T>(target, query, signal),
+    ...query,
     enabled: !!route,
-    meta: { live: live ?? /^\/workflows\/(?!maestro_|steps\/)([^/]+)/.exec(target)?.[1] ?? true },
-    refetchInterval: ({ state }) => !isPaused && !isForbidden(state.error) && everyMs,
-    placeholderData: keep ? keepPreviousData : undefined,
+    staleTime: options.freshMs,
+    refetchInterval: ({ state }) => !isPaused && !isForbidden(state.error) && options.everyMs,
+    placeholderData: options.keep ? keepPreviousData : undefined,
   });
 }

@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'react';
+import { useCallback, useEffect, useState } from 'react';
 
 /** The time, renewed every `everyMs` unless that is false. */
 export function useNow(everyMs: number | false = 1000) {
@@ -20,15 +20,27 @@ export function useDebounced<T>(value: T, delayMs = 200) {
   return settled;
 }
 
-/** A ref for an element, and the size of that element's content. */
+function contentSize(element: Element) {
+  const { paddingLeft, paddingRight, paddingTop, paddingBottom } = getComputedStyle(element);
+  return {
+    width: element.clientWidth - parseFloat(paddingLeft) - parseFloat(paddingRight),
+    height: element.clientHeight - parseFloat(paddingTop) - parseFloat(paddingBottom),
+  };
+}
+
+/** A ref for an element, and the size of that element's content, known before it is painted. */
 export function useSize() {
-  const [element, setElement] = useState<Element | null>(null);
   const [size, setSize] = useState({ width: 0, height: 0 });
-  useEffect(() => {
+  const ref = useCallback((element: Element | null) => {
     if (!element) return;
-    const observer = new ResizeObserver(([entry]) => entry && setSize(entry.contentRect));
+    let known = contentSize(element);
+    setSize(known);
+    const observer = new ResizeObserver(() => {
+      const now = contentSize(element);
+      if (now.width !== known.width || now.height !== known.height) setSize((known = now));
+    });
     observer.observe(element);
     return () => observer.disconnect();
-  }, [element]);
-  return [setElement, size] as const;
+  }, []);
+  return [ref, size] as const;
 }

@@ -10,4 +10,5 @@ export const parseJson = (text: string): unknown =>
 export const toJson = (value: unknown, indent?: number) => stringify(value, null, indent) ?? '';
 
 /** A text as it is, any other value as JSON. */
-export const valueText = (value: unknown) => (typeof value === 'string' ? value : toJson(value));
+export const valueText = (value: unknown) =>
+  typeof value === 'string' || Number.isFinite(value) ? String(value) : toJson(value);

@@ -22,12 +22,17 @@ export function hrefWith(changes: Query) {
 export const setQuery = (changes: Query, options?: { replace?: boolean }) =>
   navigate(hrefWith(changes), options);
 
-export const useUrlQuery = (): Record<string, string | undefined> => useSearch({ strict: false });
+export type UrlQuery = Record<string, string | undefined>;
+
+export const useUrlQuery = (): UrlQuery => useSearch({ strict: false });
 
 /** The decoded segments behind the first one: `['sales', 'daily']` for `/s/sales/daily`. */
+export const segmentsOf = (rawPath: string) =>
+  rawPath.replace(/\/$/, '').split('/').slice(2).map(decodeURIComponent);
+
 export function useSegments() {
   const { rawPath }: { rawPath: string } = useRouteContext({ strict: false });
-  return rawPath.replace(/\/$/, '').split('/').slice(2).map(decodeURIComponent);
+  return segmentsOf(rawPath);
 }
 
 /** Lets the router follow plain `<a href>` elements, which cost nothing in lists of thousands. */

@@ -2,6 +2,7 @@ import { expect } from '@playwright/test';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
+import { Agent } from 'node:http';
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -104,6 +105,8 @@ async function serveLocalBuild(target: string) {
   if (!outDir) return undefined;
   const { preview } = await import('vite');
   const policy = (await fetch(target)).headers.get('Content-Security-Policy') ?? '';
+  // Like the node, the proxy keeps connections open.
+  const agent = new Agent({ keepAlive: true });
   const server = await preview({
     configFile: false,
     logLevel: 'silent',
@@ -112,11 +115,14 @@ async function serveLocalBuild(target: string) {
       host: '127.0.0.1',
       port: 0,
       headers: { 'Content-Security-Policy': policy },
-      proxy: { '^/(api|auth)/': { target } },
+      proxy: { '^/(api|auth)/': { target, agent } },
     },
   });
   const { port } = server.httpServer.address() as AddressInfo;
-  return { url: `http://127.0.0.1:${port}`, close: () => server.close() };
+  return {
+    url: `http://127.0.0.1:${port}`,
+    close: () => server.close().then(() => agent.destroy()),
+  };
 }
 
 export async function freeAddress() {

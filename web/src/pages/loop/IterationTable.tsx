@@ -1,7 +1,7 @@
 import { useQueries } from '@tanstack/react-query';
 import { useEffect, useRef, useState } from 'react';
 import { get } from '../../api/client';
-import { paused } from '../../api/queries';
+import { FRESH_MS, paused } from '../../api/queries';
 import type { Iteration, Paged } from '../../api/types';
 import { useCommands } from '../../lib/commands';
 import { count, duration } from '../../lib/format';
@@ -32,7 +32,7 @@ export function pageQuery(route: string, filter: Query, page: number) {
     queryKey: [`${route}/iterations`, query],
     queryFn: ({ signal }: { signal: AbortSignal }) =>
       get<Paged<Iteration>>(`${route}/iterations`, query, signal),
-    staleTime: 1000,
+    staleTime: FRESH_MS,
     gcTime: 0,
   };
 }

@@ -1,13 +1,13 @@
 import { useQuery, type UseQueryResult } from '@tanstack/react-query';
 import { useState } from 'react';
 import { instancePath, path, request, stepPath } from '../../api/client';
-import { useApi } from '../../api/queries';
+import { apiQuery, askEarly, FRESH_MS, useApi } from '../../api/queries';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { count, plural } from '../../lib/format';
 import { placeCrumbs, placeHref, placeWords, queryString } from '../../lib/links';
 import { hasEnded, sharesOf } from '../../lib/status';
-import { hrefWith, useUrlQuery } from '../../lib/url';
+import { hrefWith, useUrlQuery, type UrlQuery } from '../../lib/url';
 import { ActionButton } from '../../ui/actions';
 import { Empty, Loaded } from '../../ui/states';
 import { Status } from '../../ui/status';
@@ -20,8 +20,9 @@ import { IterationTable, pageQuery } from './IterationTable';
 import './loop.css';
 import { Mosaic } from './Mosaic';
 import { Progress } from './Progress';
+import type { Guess } from './statuses';
 import type { Durations, Failures, Loop } from './types';
-import { useLoop } from './useLoop';
+import { loopQuery, useLoop } from './useLoop';
 
 const RENEW_MS = 2000;
 const QUICK_TO_DRAW = 50_000;
@@ -34,10 +35,21 @@ function tally(loop?: Pick<Loop, 'counts'>) {
 }
 
 /** Unless the URL says what to list, the page opens with the failures if there are any. */
-function filterOf(url: ReturnType<typeof useUrlQuery>, withFailures: boolean) {
+function filterOf(url: UrlQuery, withFailures: boolean) {
   const { status, cause, where, sort } = url;
   const implied = cause || (withFailures && !where && !sort) ? 'failed' : '';
   return { status: status || implied, sort: sort || 'iteration', cause, where };
+}
+
+/** Reads what the page shows first, so that it is rendered once. */
+export function readLoopAhead({ run, step }: StepView, url: UrlQuery, guess?: Guess) {
+  const route = stepPath(run, step.step_id);
+  const filter = filterOf(url, tally(step.foreach).failed > 0);
+  return Promise.all([
+    askEarly({ ...pageQuery(route, filter, 0), gcTime: FRESH_MS }),
+    askEarly(apiQuery(`${route}/failures`, { live: false })),
+    askEarly(loopQuery(route, step.attempt, { guess })),
+  ]);
 }
 
 /** The version that starts use, if it is newer than that of the ended instance. */
@@ -64,6 +76,7 @@ export default function LoopPage(view: StepView) {
   // Causes and the first rows are asked for together with the statuses, not after them.
   const failures = useApi<Failures>(`${route}/failures`, {
     live: false,
+    freshMs: FRESH_MS,
     everyMs: everyMs && Math.max(RENEW_MS, everyMs / 4),
   });
   const [firstFilter] = useState(filterOf(url, tally(step.foreach).failed > 0));

@@ -1,25 +1,22 @@
-import { useMemo } from 'react';
+import { useMemo, useRef } from 'react';
 import { get } from '../../api/client';
-import { useApi } from '../../api/queries';
 import type { Iteration, Paged } from '../../api/types';
 import { useCommands } from '../../lib/commands';
 import { toast } from '../../lib/feedback';
-import { count, duration, plural } from '../../lib/format';
-import { useDebounced, useSize } from '../../lib/hooks';
+import { count, plural } from '../../lib/format';
+import { useSize } from '../../lib/hooks';
 import type { Place } from '../../lib/links';
 import { statusOf } from '../../lib/status';
 import { navigate, setQuery, useUrlQuery } from '../../lib/url';
 import { SearchField } from '../../ui/SearchField';
-import { Status } from '../../ui/status';
-import { Canvas } from './Canvas';
-import { durationCode, FILTERS, fromBase64, nextFailure, STATUSES } from './cells';
-import { clamp, frameOf, gridOf, pointOf } from './geometry';
+import { durationCode, FILTERS, fromBase64, nextFailure } from './cells';
+import { CELL_MAX_PX, frameOf, gridOf } from './geometry';
 import { hrefOf, labelOf } from './iteration';
-import { Axes, Marks, Minimap } from './Overlay';
 import { tonesOf } from './paint';
+import { Plot, type PlotControls } from './Plot';
 import type { Cause, Durations, Loop } from './types';
-import { useGestures } from './useGestures';
-import { closeUp, useViewport } from './useViewport';
+
+const HEIGHTS_PX = [190, 380];
 
 interface Props {
   route: string;
@@ -48,40 +45,36 @@ function useTones({ loop: { cells }, took, highlight }: Props) {
 
 export function Mosaic(props: Props) {
   const { route, place, loop, causes } = props;
-  const total = loop.cells.length;
-  const axes = loop.loop_params.filter(({ size }) => size > 1);
-  const [measure, { width }] = useSize();
-  const frame = frameOf(gridOf(total, axes), width, clamp(width / 4.1, 190, 380));
+  const { cells, loop_params } = loop;
+  const axes = useMemo(() => loop_params.filter(({ size }) => size > 1), [loop_params]);
+  const grid = gridOf(cells.length, axes);
+  // The style sheet gives the height, so the table below knows its own from the start.
+  const [minHeight, maxHeight] = HEIGHTS_PX.map((px) => Math.min(px, grid.rows * CELL_MAX_PX));
+  const [measure, { width, height }] = useSize();
+  const frame = frameOf(grid, width, height);
   const tones = useTones(props);
-  const viewport = useViewport(frame, total);
-  const { view, mark, change } = viewport;
+  const plot = useRef<PlotControls>(null);
 
   const find = (where: string | number, then: (first: Iteration) => void) =>
-    get<Paged<Iteration>>(`${route}/iterations`, { where, first: 1 }).then(
+    void get<Paged<Iteration>>(`${route}/iterations`, { where, first: 1 }).then(
       ({ elements: [first] }) => (first ? then(first) : toast(`No iteration has ${where}`)),
       (error: Error) => toast(error.message),
     );
-  const { area, handlers, hover, zoom, fit } = useGestures(
-    frame,
-    total,
-    viewport,
-    (index) =>
-      void find(index + 1, (it) => {
-        const href = hrefOf(place, it);
-        return href ? navigate(href) : toast(`${labelOf(it)} has not begun`);
-      }),
-  );
-  const goTo = (index: number) => {
-    if (index < 0) return toast('No iteration has failed');
-    change(closeUp(frame, index));
-    area.current?.querySelector('canvas')?.focus();
-  };
+  const open = (index: number) =>
+    find(index + 1, (it) => {
+      const href = hrefOf(place, it);
+      return href ? navigate(href) : toast(`${labelOf(it)} has not begun`);
+    });
+  const goTo = (index: number) =>
+    index < 0 ? toast('No iteration has failed') : plot.current?.goTo(index);
   useCommands([
-    { label: 'Next failure', key: 'f', run: () => goTo(nextFailure(loop.cells, mark)) },
+    {
+      label: 'Next failure',
+      key: 'f',
+      run: () => goTo(nextFailure(cells, plot.current?.mark ?? -1)),
+    },
   ]);
 
-  const told = hover >= 0 ? hover : mark;
-  const point = pointOf(frame, view, told);
   const counts = Object.entries(loop.counts).map(
     ([status, n]) => `${statusOf(status).word}: ${count(n)}.`,
   );
@@ -89,36 +82,19 @@ export function Mosaic(props: Props) {
     <section className="panel mos" aria-label="All iterations">
       <Header
         loop={loop}
-        zoom={zoom}
-        fit={fit}
-        search={(where) => void find(where, (it) => goTo(it.iteration - 1))}
+        zoom={(factor) => plot.current?.zoom(factor)}
+        fit={() => plot.current?.fit()}
+        search={(where) => find(where, (it) => goTo(it.iteration - 1))}
       />
-      <div ref={measure} className="plot">
-        <div ref={area} style={{ width: frame.width, height: frame.height }}>
-          {width > 0 && (
-            <Canvas
-              {...{ tones, frame, view, ...handlers }}
-              tabIndex={0}
-              role="img"
-              style={{ touchAction: view.zoom > 1 ? 'none' : 'pan-y' }}
-              aria-label={`Mosaic of ${plural(total, 'iteration')}. ${counts.join(' ')} Arrow keys move, plus and minus zoom, Enter opens. The table below has the same data.`}
-            />
-          )}
-          <svg aria-hidden="true">
-            <Axes {...{ axes, total, frame, view }} />
-            <Marks {...{ causes, mark, frame, view }} />
-          </svg>
-          <Minimap {...{ tones, frame, view }} />
-          {point && (
-            <div
-              className="tip"
-              role="status"
-              style={{ left: Math.min(point[0] + 14, width - 260), top: point[1] + 18 }}
-            >
-              <Tip route={route} index={told} status={STATUSES[loop.cells[told] ?? 0] ?? ''} />
-            </div>
-          )}
-        </div>
+      <div ref={measure} className="plot" style={{ minHeight, maxHeight }}>
+        {width > 0 && (
+          <Plot
+            ref={plot}
+            {...{ route, cells, tones, axes, causes, frame, open }}
+            room={width}
+            label={`Mosaic of ${plural(cells.length, 'iteration')}. ${counts.join(' ')} Arrow keys move, plus and minus zoom, Enter opens. The table below has the same data.`}
+          />
+        )}
       </div>
     </section>
   );
@@ -175,22 +151,5 @@ function Header({ loop: { total, loop_params: axes }, zoom, fit, search }: Heade
         </div>
       </div>
     </header>
-  );
-}
-
-function Tip({ route, index, status }: { route: string; index: number; status: string }) {
-  const rests = useDebounced(index, 80) === index;
-  const it = useApi<Paged<Iteration>>(rests && `${route}/iterations`, {
-    query: { where: index + 1 },
-  }).data?.elements[0];
-  return (
-    <>
-      <b className="mono">{it ? labelOf(it) : `iteration ${index + 1}`}</b>
-      <p>
-        <Status status={status} />
-        {it?.duration_ms !== undefined && ` · ${duration(it.duration_ms)}`}
-      </p>
-      {it?.message}
-    </>
   );
 }

@@ -1,9 +1,13 @@
-import { useState } from 'react';
+import { useMemo, useState } from 'react';
 import { Canvas } from './Canvas';
 import { cellSize, pointOf, WHOLE, type Frame, type View } from './geometry';
+import { Labels, type Label } from './Labels';
 import type { Axis, Cause } from './types';
 
 const LETTER_PX = 6.5;
+const LABEL_LETTERS_MAX = 14;
+/** Left of the picture, as in loop.css. */
+const MARGIN_PX = 72;
 const BADGES_MAX = 5;
 const MINIMAP_FROM_ZOOM = 1.3;
 const short = (text = '', length = 9) =>
@@ -31,12 +35,15 @@ interface Props {
 export function Axes({ axes, total, frame, view }: Props & { axes: Axis[]; total: number }) {
   const [w, h] = cellSize(frame, view.zoom);
   const [first, last] = [axes[0], axes.at(-1)];
+  const letters = useMemo(
+    () => Math.min(LABEL_LETTERS_MAX, Math.max(0, ...(last?.values ?? []).map((x) => x.length))),
+    [last],
+  );
   if (!first || !last) return null;
   // With one param a column has many values, with three a value has many columns.
   const columns = total / frame.rows / last.size;
   const centre = (at: number, i: number) =>
     columns < 1 ? (Math.floor((i + 0.5) * columns) + 0.5 - view.x) * w : at;
-  const letters = last.values.reduce((most, text) => Math.max(most, short(text, 14).length), 0);
   const room = letters * LETTER_PX + (w < 20 ? 50 : 10);
   const labelled =
     columns < 1 && last.values_step === 1
@@ -46,34 +53,36 @@ export function Axes({ axes, total, frame, view }: Props & { axes: Axis[]; total
           values_step: frame.rows,
         }
       : last;
+  const y = frame.height + 13;
+  const below: Label[] = [
+    { text: `${short(last.name, 6)} →`, x: -22, y, align: 'right' },
+    ...ticks(labelled, view.x / columns, w * columns, frame.width - 8, room).map(
+      ({ i, at, text }): Label => ({
+        text: short(text, LABEL_LETTERS_MAX),
+        x: centre(at, i),
+        y,
+        align: at < room / 2 - 16 ? 'left' : 'center',
+      }),
+    ),
+  ];
+  const beside = first !== last && [
+    { text: `${short(first.name, 7)} ↓`, y: -9 },
+    ...ticks(first, view.y, h, frame.height, h < 20 ? 36 : 20).map(({ at, text }) => ({
+      text: short(text),
+      y: Math.max(at, 6),
+    })),
+  ];
   return (
     <>
-      <text x={-22} y={frame.height + 13} textAnchor="end">
-        {short(last.name, 6)} →
-      </text>
-      {ticks(labelled, view.x / columns, w * columns, frame.width - 8, room).map(
-        ({ i, at, text }) => (
-          <text
-            key={i}
-            x={centre(at, i)}
-            y={frame.height + 13}
-            textAnchor={at < room / 2 - 16 ? 'start' : 'middle'}
-          >
-            {short(text, 14)}
-          </text>
-        ),
-      )}
-      {first !== last && (
-        <g textAnchor="end">
-          <text x={-8} y={-9}>
-            {short(first.name, 7)} ↓
-          </text>
-          {ticks(first, view.y, h, frame.height, h < 20 ? 36 : 20).map(({ i, at, text }) => (
-            <text key={i} x={-8} y={Math.max(at, 6)}>
-              {short(text)}
-            </text>
-          ))}
-        </g>
+      <Labels
+        labels={below}
+        box={{ left: -MARGIN_PX, top: y - 9, width: frame.width + MARGIN_PX + 16, height: 18 }}
+      />
+      {beside && (
+        <Labels
+          labels={beside.map((label) => ({ ...label, x: -8, align: 'right' }))}
+          box={{ left: -MARGIN_PX, top: -18, width: MARGIN_PX, height: frame.height + 26 }}
+        />
       )}
     </>
   );

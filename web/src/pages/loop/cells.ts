@@ -23,24 +23,42 @@ export const FILTERS = [
   { filter: 'not_created', kind: 'idle', word: 'Not begun', codes: [0] },
 ] as const;
 
-export function fromBase64(text: string) {
-  const binary = atob(text);
-  const bytes = new Uint8Array(binary.length);
-  for (let i = 0; i < bytes.length; i++) bytes[i] = binary.charCodeAt(i);
-  return bytes;
+const BLOCK_LETTERS = 1024;
+
+/**
+ * `write` makes `width` bytes of each one in the text. Most of a large loop is alike, so a block
+ * that repeats the one before is copied: the browser does that many times as fast as a script.
+ */
+function decode(text: string, width: number, write: (binary: string, to: Uint8Array) => void) {
+  const bytes = new Uint8Array(Math.ceil(text.length / 4) * 3 * width);
+  let [end, size, before] = [0, 0, ''];
+  for (let i = 0; i < text.length; i += BLOCK_LETTERS, end += size) {
+    const block = text.slice(i, i + BLOCK_LETTERS);
+    if (block === before) {
+      bytes.copyWithin(end, end - size, end);
+    } else {
+      const binary = atob(block);
+      write(binary, bytes.subarray(end));
+      [size, before] = [binary.length * width, block];
+    }
+  }
+  return bytes.subarray(0, end);
 }
 
+export const fromBase64 = (text: string) =>
+  decode(text, 1, (binary, bytes) => {
+    for (let i = 0; i < binary.length; i++) bytes[i] = binary.charCodeAt(i);
+  });
+
 /** On the wire two iterations share a byte, and the first has the high half. */
-export function unpack(text: string, total: number) {
-  const binary = atob(text);
-  const cells = new Uint8Array(binary.length * 2);
-  for (let i = 0; i < binary.length; i++) {
-    const byte = binary.charCodeAt(i);
-    cells[2 * i] = byte >> 4;
-    cells[2 * i + 1] = byte & 15;
-  }
-  return cells.subarray(0, total);
-}
+export const unpack = (text: string, total: number) =>
+  decode(text, 2, (binary, cells) => {
+    for (let i = 0; i < binary.length; i++) {
+      const byte = binary.charCodeAt(i);
+      cells[2 * i] = byte >> 4;
+      cells[2 * i + 1] = byte & 15;
+    }
+  }).subarray(0, total);
 
 /** Pairs of a length and a code, where -1 means "as before". A while's total grows. */
 export interface Ranges {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nextFailure, unpack, withRanges } from './cells';
+import { fromBase64, nextFailure, unpack, withRanges } from './cells';
 import { centredOn, frameOf, indexAt, WHOLE, zoomed } from './geometry';
 import { paint, paletteOf, TONE, tonesOf, type Colouring } from './paint';
 
@@ -63,6 +63,39 @@ test('one failure has four pixels wherever it lies', () => {
   for (let i = 0; i < 391; i++) {
     const codes = '5'.repeat(i) + '8' + '1'.repeat(390 - i);
     expect(picture(codes, 17, 7, 5)?.join('').replace(/[^F]/g, '')).toBe('FFFF');
+  }
+});
+
+test('one cell that differs from thousands around it has its tone and its pixel', () => {
+  for (const i of [0, 1, 2046, 2047, 2048, 2049, 4095, 4096, 5002]) {
+    const codes = '1'.repeat(i) + '3' + '1'.repeat(5002 - i);
+    const cells = cellsOf(codes);
+    expect(tonesOf(cells, {}).indexOf(TONE.run)).toBe(i);
+    const durations = cells.map((code) => 10 * code);
+    const tones = tonesOf(cells.fill(1), { byDuration: true, durations, scale: [10, 30] });
+    expect(tones.indexOf(TONE.stopped - 1)).toBe(i);
+    const x = Math.floor(i / 100);
+    expect(picture(codes, 50, 101, 1)?.[0]?.indexOf('r') ?? 0).toBe(Math.floor(i / 50));
+    expect(picture(codes.padEnd(5100, '1'), 10, 51, 1)).toEqual([
+      'o'.repeat(x) + 'r' + 'o'.repeat(50 - x),
+    ]);
+  }
+});
+
+test('a wide band ends where the tone changes, and at a gap', () => {
+  const band = (letter: string) => letter.repeat(20);
+  expect(picture(band('1111') + band('3333') + band('0000'), 4, 60, 1)).toEqual([
+    band('o') + band('r') + band('.'),
+  ]);
+  expect(picture('1'.repeat(24), 8, 15, 1)).toEqual(['oooo oooo oooo ']);
+});
+
+test('long stretches that repeat are decoded like any others', () => {
+  for (const length of [767, 768, 769, 1536, 4000]) {
+    const bytes = Uint8Array.from({ length }, (_, i) => (i === 2400 ? 0x83 : 0x10 + (i % 3)));
+    const text = btoa(String.fromCharCode(...bytes));
+    expect(fromBase64(text).join()).toBe(bytes.join());
+    expect(unpack(text, 2 * length).join()).toBe([...bytes].map((x) => [x >> 4, x & 15]).join());
   }
 });
 

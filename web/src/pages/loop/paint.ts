@@ -18,6 +18,9 @@ const OK_SHADES = TONE.duration - TONE.ok;
 const DURATION_SHADES = TONE.stopped - TONE.duration;
 const BY_CODE = [TONE.idle, TONE.ok, TONE.stopped, TONE.run, TONE.wait, TONE.retry];
 const GAP_FROM_PX = 5;
+const BLOCK_CELLS = 2048;
+/** For fewer pixels a loop is quicker than a call of `fill`. */
+const FILL_FROM_PX = 16;
 
 export interface Colouring {
   byDuration?: boolean;
@@ -47,6 +50,20 @@ function toneOf(
 
 const viewOf = (bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
+/**
+ * Whether the bytes `from` up to `to` are all the same, as most of a large loop is. It reads four
+ * at a time, so it also says no if a close neighbour differs.
+ */
+function isEven(bytes: Uint8Array, from: number, to: number) {
+  const first = (bytes.byteOffset + from) >> 2;
+  const end = (bytes.byteOffset + to + 3) >> 2;
+  if (from >= to || to > bytes.length || 4 * end > bytes.buffer.byteLength) return false;
+  const words = new Int32Array(bytes.buffer, 4 * first, end - first);
+  const four = Math.imul(bytes[from] ?? 0, 0x01010101);
+  for (let i = words.length - 1; i >= 0; i--) if (words[i] !== four) return false;
+  return true;
+}
+
 /** Replaces each duration in `bytes` by what the table has for it and its status. */
 function lookUp(bytes: Uint8Array, cells: Uint8Array, table: Uint8Array) {
   const [out, codes] = [viewOf(bytes), viewOf(cells)];
@@ -69,11 +86,18 @@ function lookUp(bytes: Uint8Array, cells: Uint8Array, table: Uint8Array) {
 }
 
 export function tonesOf(cells: Uint8Array, how: Colouring) {
-  const table = new Uint8Array(STATUSES.length * 256).map((_, i) => toneOf(i >> 8, i & 255, how));
+  const table = new Uint8Array(STATUSES.length * 256);
+  for (let i = 0; i < table.length; i += how.durations ? 1 : 256)
+    table[i] = toneOf(i >> 8, i & 255, how);
   // It holds the durations first, which spares the loop a test for their end.
   const tones = new Uint8Array(cells.length);
   tones.set(how.durations?.subarray(0, cells.length) ?? []);
-  lookUp(tones, cells, table);
+  for (let from = 0; from < cells.length; from += BLOCK_CELLS) {
+    const to = Math.min(cells.length, from + BLOCK_CELLS);
+    if (isEven(cells, from, to) && (!how.durations || isEven(tones, from, to)))
+      tones.fill(table[((cells[from] ?? 0) << 8) | (tones[from] ?? 0)] ?? 0, from, to);
+    else lookUp(tones.subarray(from, to), cells.subarray(from, to), table);
+  }
   if (!how.ranges) return tones;
   const chosen = tones.map((tone) => Math.min(tone, TONE.dimmed));
   for (const [first, last] of how.ranges)
@@ -82,12 +106,21 @@ export function tonesOf(cells: Uint8Array, how: Colouring) {
 }
 
 /** For each pixel along one side, the cells `from` up to `to` that it shows; none in a gap. */
+interface Spans {
+  from: Int32Array;
+  to: Int32Array;
+}
+
 function spans(pixels: number, start: number, size: number, cells: number, gaps: boolean) {
+  const [from, to] = [new Int32Array(pixels), new Int32Array(pixels)];
   const edge = (pixel: number) => Math.min(cells, Math.floor(start + pixel / size + 1e-6));
-  const from = new Int32Array(pixels).map((_, i) => edge(i));
-  const to = from.map((first, i) =>
-    gaps && edge(i + 1) > first ? first : Math.max(first + 1, edge(i + 1)),
-  );
+  for (let i = 0, first = edge(0); i < pixels; i++) {
+    const next = edge(i + 1);
+    from[i] = first;
+    if (next > first) to[i] = gaps ? first : next;
+    else to[i] = first + 1;
+    first = next;
+  }
   return { from, to };
 }
 
@@ -131,7 +164,7 @@ function shrink(
 }
 
 /** Returns a function that gives the tones of the pixels that show the columns `from` up to `to`. */
-function columnReader(tones: Uint8Array, rows: number, down: ReturnType<typeof spans>) {
+function columnReader(tones: Uint8Array, rows: number, down: Spans) {
   const top = down.from[0] ?? 0;
   const count = Math.min(rows, Math.max(...down.to)) - top;
   // Its last byte stays a gap, for the pixels without a row.
@@ -150,6 +183,21 @@ function columnReader(tones: Uint8Array, rows: number, down: ReturnType<typeof s
   };
 }
 
+/** The end of the band of pixels from `x` on that have the same tones from top to bottom. */
+function bandEnd(tones: Uint8Array, rows: number, { from, to }: Spans, x: number) {
+  const start = (from[x] ?? 0) * rows;
+  let end = x + 1;
+  while (end < from.length && from[end] === from[x] && to[end] === to[x]) end++;
+  if (!isEven(tones, start, (to[x] ?? 0) * rows)) return end;
+  for (; end < from.length; end++) {
+    const first = (from[end] ?? 0) * rows;
+    const known = from[end] === from[end - 1] && to[end] === to[end - 1];
+    if (!known && !(tones[first] === tones[start] && isEven(tones, first, (to[end] ?? 0) * rows)))
+      break;
+  }
+  return end;
+}
+
 /** Fills `pixels`, row by row, with colours of the palette. */
 export function paint(
   pixels: Uint32Array,
@@ -163,17 +211,20 @@ export function paint(
   const across = spans(width, view.x, w, frame.columns, w >= GAP_FROM_PX);
   const down = spans(height, view.y, h, rows, h >= GAP_FROM_PX);
   const readColumn = columnReader(tones, rows, down);
-  let column = readColumn(0, 0);
   const [retries, failures]: [number[], number[]] = [[], []];
   const widenFrom = w < 2 || h < 2 ? TONE.retry : 256;
-  for (let x = 0; x < width; x++) {
-    const [first = 0, end = 0] = [across.from[x], across.to[x]];
-    if (!x || first !== across.from[x - 1] || end !== across.to[x - 1])
-      column = readColumn(first, end);
-    for (let y = 0, at = x; y < height; y++, at += width) {
+  for (let x = 0, end = 0; x < width; x = end) {
+    const column = readColumn(across.from[x] ?? 0, across.to[x] ?? 0);
+    end = bandEnd(tones, rows, across, x);
+    const band = end - x;
+    for (let y = 0, start = x; y < height; y++, start += width) {
       const tone = column[y] ?? 0;
-      pixels[at] = palette[tone] ?? 0;
-      if (tone >= widenFrom) (tone === TONE.fail ? failures : retries).push(at);
+      const colour = palette[tone] ?? 0;
+      if (band >= FILL_FROM_PX) pixels.fill(colour, start, start + band);
+      else for (let at = start; at < start + band; at++) pixels[at] = colour;
+      if (tone < widenFrom) continue;
+      for (let at = start; at < start + band; at++)
+        (tone === TONE.fail ? failures : retries).push(at);
     }
   }
   // Trouble is never smaller than two pixels each way. At the far edges it grows inwards.
@@ -190,12 +241,14 @@ export function paint(
 
 /** `token` gives a colour of the theme as `#rgb` or `#rrggbb`. */
 export function paletteOf(token: (name: string) => string) {
-  const channels = (name: string) => {
+  const read = (name: string) => {
     const hex = token(name).slice(1);
     return (hex.match(hex.length > 4 ? /../g : /./g) ?? []).map((x) =>
       parseInt(x.padEnd(2, x), 16),
     );
   };
+  const known: Record<string, number[]> = {};
+  const channels = (name: string) => (known[name] ??= read(name));
   const mix = (from: string, to = from, part = 0) => {
     const target = channels(to);
     return [...channels(from).map((x, i) => x + part * ((target[i] ?? x) - x)), 255];

@@ -29,7 +29,9 @@ export class Painter {
     const before = this.wanted;
     this.wanted = picture;
     if (this.ordered) return;
-    if (before && !isSame(before.view, picture.view)) this.order(picture);
+    // A canvas of a new size is black until it is painted.
+    const moves = before?.frame.width === picture.frame.width && !isSame(before.view, picture.view);
+    if (moves) this.order(picture);
     else this.paintNow(picture);
   }
 
@@ -79,6 +81,6 @@ export class Painter {
 
   private put({ width, height }: Frame) {
     const image = new ImageData(new Uint8ClampedArray(this.pixels.buffer), width, height);
-    this.canvas.getContext('2d')?.putImageData(image, 0, 0);
+    this.canvas.getContext('2d', { alpha: false })?.putImageData(image, 0, 0);
   }
 }

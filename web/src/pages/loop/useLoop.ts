@@ -1,11 +1,11 @@
-import { useQuery } from '@tanstack/react-query';
-import { useRef, useState } from 'react';
-import { get } from '../../api/client';
+import { queryOptions, useQuery } from '@tanstack/react-query';
+import { useState } from 'react';
 import { useStream } from '../../api/live';
-import { queryClient } from '../../api/queries';
+import { FRESH_MS, queryClient } from '../../api/queries';
 import { useDebounced } from '../../lib/hooks';
 import { hasEnded } from '../../lib/status';
 import { unpack, withRanges, type Ranges } from './cells';
+import { readStatuses, type Guess } from './statuses';
 import type { Counts, Loop } from './types';
 
 const RATES_KEPT = 120;
@@ -16,35 +16,45 @@ export interface Pace {
   endTime?: number | null;
 }
 
-/** Fetches all statuses once, and then keeps them current by the stream of the loop. */
-export function useLoop(route: string, attempt?: number) {
-  const queryKey = ['loop', route, attempt];
-  // Changes that arrive during a fetch may be newer than its answer.
-  const meanwhile = useRef<Ranges[]>([]);
-  const query = useQuery({
-    queryKey,
+interface Sources {
+  guess?: Guess;
+  /** Gathers the changes that arrive during a fetch: they may be newer than its answer. */
+  meanwhile?: Ranges[];
+}
+
+export const loopQuery = (
+  route: string,
+  attempt: number | undefined,
+  { guess, meanwhile = [] }: Sources,
+) =>
+  queryOptions({
+    queryKey: ['loop', route, attempt],
     structuralSharing: false,
-    gcTime: 0,
+    gcTime: FRESH_MS,
+    staleTime: FRESH_MS,
     queryFn: async ({ signal }): Promise<Loop> => {
-      meanwhile.current = [];
-      const { statuses, ...loop } = await get<Omit<Loop, 'cells'> & { statuses: string }>(
-        `${route}/iterations/status`,
-        {},
-        signal,
-      );
-      const changes = hasEnded(loop.status) ? [] : meanwhile.current;
+      meanwhile.length = 0;
+      const { statuses, ...loop } = await readStatuses(route, signal, guess);
+      const changes = hasEnded(loop.status) ? [] : meanwhile;
       return { ...loop, cells: changes.reduce(withRanges, unpack(statuses, loop.total)) };
     },
   });
+
+/** Fetches all statuses once, and then keeps them current by the stream of the loop. */
+export function useLoop(route: string, attempt?: number) {
+  const [meanwhile] = useState<Ranges[]>([]);
+  const options = loopQuery(route, attempt, { meanwhile });
+  const { queryKey } = options;
+  const query = useQuery(options);
   const [pace, setPace] = useState<Pace>({ rates: [] });
   const update = (change: (loop: Loop) => Partial<Loop>) =>
-    queryClient.setQueryData<Loop>(queryKey, (loop) => loop && { ...loop, ...change(loop) });
+    queryClient.setQueryData(queryKey, (loop) => loop && { ...loop, ...change(loop) });
 
   // The stream and the durations each draw all cells again, so they wait for the first picture.
   const settled = useDebounced(!!query.data, SETTLE_MS);
   useStream(settled && query.data && !hasEnded(query.data.status) && `${route}/iterations/stream`, {
     ranges(ranges: Ranges) {
-      if (queryClient.isFetching({ queryKey })) meanwhile.current.push(ranges);
+      if (queryClient.isFetching({ queryKey })) meanwhile.push(ranges);
       update(({ cells }) => ({ cells: withRanges(cells, ranges) }));
     },
     reset: () => void query.refetch(),

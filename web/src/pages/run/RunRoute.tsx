@@ -1,31 +1,71 @@
 import './run.css';
-import { useQuery } from '@tanstack/react-query';
+import { queryOptions, useQuery } from '@tanstack/react-query';
 import { isGone } from '../../api/client';
-import { paused } from '../../api/queries';
+import { FRESH_MS, paused, queryClient } from '../../api/queries';
 import { hasEnded } from '../../lib/status';
 import { useStore } from '../../lib/store';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
-import { parsePlace, placeCrumbs, placeName, placeWords } from '../../lib/links';
+import { parsePlace, placeCrumbs, placeName, placeWords, type Place } from '../../lib/links';
 import { isLoop } from '../../lib/steps';
-import { useSegments, useUrlQuery } from '../../lib/url';
+import { useSegments, useUrlQuery, type UrlQuery } from '../../lib/url';
 import { Loaded } from '../../ui/states';
 import InstancePage from '../instance/InstancePage';
-import LoopPage from '../loop/LoopPage';
+import LoopPage, { readLoopAhead } from '../loop/LoopPage';
+import { guessLoop } from '../loop/statuses';
 import StepPage from '../step/StepPage';
-import { resolve } from './resolve';
+import { resolve, type StepView } from './resolve';
+
+const FORMER_PAGE_MAX_MS = 250;
+
+const placeQuery = (place: Place) =>
+  queryOptions({
+    queryKey: ['place', place],
+    queryFn: ({ signal }) => resolve(place, signal),
+    staleTime: FRESH_MS,
+    meta: { live: place.workflow.startsWith('maestro_') || place.workflow },
+  });
+
+function showsLoop({ step }: StepView, view?: string) {
+  const begun = step.foreach ?? step.while ?? (!step.attempt && step.start_time);
+  return isLoop(step.type) && !!begun && view !== 'step';
+}
+
+/** False for what is known to be no loop, as after a click on the page of its run. */
+function mayBeLoop(place: Place, view?: string) {
+  const type = queryClient
+    .getQueryData(placeQuery({ ...place, path: [] }).queryKey)
+    ?.run.steps.find(({ step_id }) => step_id === place.path[0])?.type;
+  return place.path.length === 1 && view !== 'step' && (!type || isLoop(type));
+}
+
+/**
+ * Resolves a new address while the former page is still there. A page that only says "Loading"
+ * would take the browser longer than most answers take the server.
+ */
+export function readRunAhead(segments: string[], url: UrlQuery) {
+  const place = parsePlace(segments);
+  if (!place || queryClient.getQueryState(placeQuery(place).queryKey)) return undefined;
+  const guess = mayBeLoop(place, url.view) ? guessLoop(place) : undefined;
+  const resolved = queryClient.fetchQuery(placeQuery(place)).then(
+    async (view) => {
+      if ('step' in view && showsLoop(view, url.view)) await readLoopAhead(view, url, guess);
+    },
+    // The page shows the error.
+    () => undefined,
+  );
+  return Promise.race([resolved, new Promise((late) => setTimeout(late, FORMER_PAGE_MAX_MS))]);
+}
 
 /** Only the server knows whether a URL names a step or a loop, so one route has three pages. */
 export default function RunRoute() {
   const place = parsePlace(useSegments());
   if (!place)
     throw new Error('A run is named by its number, such as 212, or 212.2 for its second run.');
-  const asStep = useUrlQuery().view === 'step';
+  const url = useUrlQuery();
   const isPaused = useStore(paused);
   const query = useQuery({
-    queryKey: ['place', place],
-    queryFn: ({ signal }) => resolve(place, signal),
-    meta: { live: place.workflow.startsWith('maestro_') || place.workflow },
+    ...placeQuery(place),
     // No event announces what happens inside an iteration.
     refetchInterval: ({ state: { data } }) =>
       !isPaused &&
@@ -43,7 +83,5 @@ export default function RunRoute() {
       </Page>
     );
   if (!('step' in view)) return <InstancePage {...view} />;
-  const { step } = view;
-  const begun = step.foreach ?? step.while ?? (!step.attempt && step.start_time);
-  return isLoop(step.type) && begun && !asStep ? <LoopPage {...view} /> : <StepPage {...view} />;
+  return showsLoop(view, url.view) ? <LoopPage {...view} /> : <StepPage {...view} />;
 }
