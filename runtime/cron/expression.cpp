@@ -284,6 +284,12 @@ result<expression> parse_as(std::string_view text, dialect which) {
 result<expression> parse(std::string_view text) {
   if (static_cast<std::size_t>(std::count(text.begin(), text.end(), '|')) > bars_max)
     return bad_request("Cron expression has more than " + std::to_string(bars_max) + " signs '|'");
+  // Spares most of Quartz's expressions a parse that must fail.
+  if (text.find('|') == std::string_view::npos) {
+    auto one = parse_one(text, split_blanks(text).size() == 5 ? dialect::unix : dialect::quartz);
+    if (one)
+      return expression{{*std::move(one)}};
+  }
   auto out = parse_as(text, dialect::unix);
   return out ? out : parse_as(text, dialect::quartz);
 }

@@ -142,7 +142,11 @@ private:
     auto epoch_s = time.epoch_s();
     auto span = where_.span_at(epoch_s);
     do {
-      epoch_s += unit_s;
+      // As far as the clock runs evenly, the units without a value pass in one go.
+      const auto shown = static_cast<int>(modulo(epoch_s + span.offset_s, count * unit_s) / unit_s);
+      const auto wanted = next_bit(values, shown + 1);
+      const auto leap_s = ((wanted == none ? count : std::min(wanted, count)) - shown) * unit_s;
+      epoch_s += epoch_s + leap_s < std::min(span.end_s, end_of_time_s) ? leap_s : unit_s;
       if (epoch_s >= span.end_s)
         span = where_.span_at(epoch_s);
       time = {epoch_s + span.offset_s, span.offset_s};
