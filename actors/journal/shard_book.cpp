@@ -2,6 +2,7 @@
 
 #include "runtime/engine/rows/stored_rows.hpp"
 
+#include <algorithm>
 #include <optional>
 
 namespace tutti::actors {
@@ -89,6 +90,8 @@ status shard_book::load(const engine::row_reader& reader) {
 void shard_book::add(engine::shard_no to, wire::numbered_envelope letter, std::size_t bytes) {
   constexpr std::size_t cached_bytes_max = std::size_t{1} << 20U;
   auto& box = out_[to];
+  if (box.deleted < box.confirmed) // The row that was the newest may go now.
+    erasable_.insert(to);
   if (box.cached_bytes >= cached_bytes_max || box.cached.size() >= 2 * window_letters)
     return;
   box.cached_bytes += bytes;
@@ -100,6 +103,8 @@ void shard_book::confirm(engine::shard_no to, std::uint64_t seq) {
   if (seq <= out.confirmed)
     return;
   seq = std::min(seq, out.last);
+  if (seq > 0)
+    erasable_.insert(to);
   unconfirmed_ -= seq - out.confirmed;
   for (; out.confirmed < seq && !out.sent.empty(); ++out.confirmed) {
     out.sent_bytes -= out.sent.front();
@@ -121,12 +126,14 @@ bool shard_book::waits_for(engine::shard_no to) const {
 }
 
 void shard_book::write_confirmed(std::vector<storage::row_op>& ops, std::size_t count_max) {
-  for (auto& [to, out] : out_) {
-    auto end = std::min(out.confirmed, out.last - 1);
-    if (out.last == 0)
-      continue;
+  while (!erasable_.empty() && count_max > 0) {
+    const auto to = *erasable_.begin();
+    auto& out = out_[to];
+    const auto end = std::min(out.confirmed, out.last - 1);
     for (; out.deleted < end && count_max > 0; ++out.deleted, --count_max)
       ops.push_back(storage::erase_row(rows::outbox(to, out.deleted + 1)));
+    if (out.deleted >= end)
+      erasable_.erase(to);
   }
 }
 
@@ -194,38 +201,39 @@ bool shard_book::accept(engine::shard_no from, std::uint64_t seq, std::uint64_t 
   if (seq != in.taken + 1)
     return false;
   in.taken = seq;
-  in.dirty = true;
-  if (!in.under_way.empty() && in.under_way.back().first == batch)
-    in.under_way.back().second = seq;
+  if (!std::exchange(in.dirty, true))
+    dirty_.push_back(from);
+  if (!receipts_.empty() && receipts_.back().batch == batch && receipts_.back().from == from)
+    receipts_.back().seq = seq;
   else
-    in.under_way.emplace_back(batch, seq);
+    receipts_.push_back({batch, from, seq});
   return true;
 }
 
 void shard_book::write_inbox(std::vector<storage::row_op>& ops) {
-  for (auto& [from, in] : in_) {
-    if (!in.dirty)
-      continue;
+  for (const auto from : dirty_) {
+    auto& in = in_[from];
     in.dirty = false;
     model::byte_writer w;
     w.varint(in.taken);
     ops.push_back(storage::put_row(rows::inbox(from), std::move(w.out)));
   }
+  dirty_.clear();
 }
 
 std::vector<std::pair<engine::shard_no, std::uint64_t>>
 shard_book::committed_inbox(std::uint64_t batch) {
   std::vector<std::pair<engine::shard_no, std::uint64_t>> done;
-  for (auto& [from, in] : in_) {
-    auto moved = false;
-    while (!in.under_way.empty() && in.under_way.front().first <= batch) {
-      in.committed = in.under_way.front().second;
-      in.under_way.pop_front();
-      moved = true;
-    }
-    if (moved)
-      done.emplace_back(from, in.committed);
+  for (; !receipts_.empty() && receipts_.front().batch <= batch; receipts_.pop_front()) {
+    const auto& next = receipts_.front();
+    in_[next.from].committed = next.seq;
+    done.emplace_back(next.from, next.seq);
   }
+  // Of each sender only the highest number.
+  std::sort(done.rbegin(), done.rend());
+  done.erase(std::unique(done.begin(), done.end(),
+                         [](const auto& x, const auto& y) { return x.first == y.first; }),
+             done.end());
   return done;
 }
 

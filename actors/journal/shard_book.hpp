@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -111,11 +112,21 @@ private:
     std::uint64_t taken = 0;
     std::uint64_t committed = 0;
     bool dirty = false;
-    std::deque<std::pair<std::uint64_t, std::uint64_t>> under_way; ///< batch, number
+  };
+
+  /// A batch that is not committed handles letters of a sender.
+  struct receipt {
+    std::uint64_t batch = 0;
+    engine::shard_no from = 0;
+    std::uint64_t seq = 0;
   };
 
   std::map<engine::shard_no, outgoing> out_;
   std::map<engine::shard_no, incoming> in_;
+  // These three keep the cost of a batch independent of the number of shards.
+  std::set<engine::shard_no> erasable_; ///< receivers that have confirmed letters whose rows stay
+  std::vector<engine::shard_no> dirty_; ///< senders whose inbox row is behind
+  std::deque<receipt> receipts_;        ///< oldest first
   std::uint64_t unconfirmed_ = 0;
 };
 
