@@ -166,16 +166,13 @@ bool shard_keeper::in_wave() const {
              && deps_.entity.now() - last_admission_ < wave_ms);
 }
 
-/// Idle entities are only a cache. A wave needs just enough of it to keep a workflow until its
-/// short run has ended.
+/// Idle entities are only a cache.
 std::size_t shard_keeper::entities_max() const {
   const auto usual = deps_.limits.active_max;
   const auto least = usual / 16;
   if (slots_.size() < least)
     return usual;
-  if (deps_.resources && deps_.resources->memory_is_short())
-    return least;
-  return in_wave() ? usual / 4 : usual;
+  return deps_.resources && deps_.resources->memory_is_short() ? least : usual;
 }
 
 } // namespace tutti::actors::keeper
