@@ -18,6 +18,17 @@ std::string retention_age_text(time_ms ms) {
   return seconds % 3600 == 0 ? std::to_string(seconds / 3600) + "h" : std::to_string(seconds) + "s";
 }
 
+/// A workflow with one run under way mostly has its newest; a look at that row is cheaper than a
+/// scan.
+result<bool> runs_only_its_newest(const workflow_state& state, const row_reader& reader) {
+  if (state.active_count != 1)
+    return false;
+  const auto row = reader.get(rows::active(state.workflow_id, state.latest_instance_id, 1));
+  if (!row)
+    return row.error();
+  return row->has_value();
+}
+
 /// Reads the `count` runs of a table, in order. The newest are looked for first: those that have
 /// left the table were older, as a rule, and a scan would have to step over each of them.
 template <class Runs>
@@ -54,7 +65,12 @@ result<workflow_memory> load_workflow(const std::string& workflow_id, const row_
   }
   if (auto ok = load_runs('Q', workflow_id, mem.state.queued_count, reader, mem.queue); !ok)
     return ok.error();
-  if (auto ok = load_runs('A', workflow_id, mem.state.active_count, reader, mem.running); !ok)
+  const auto newest = runs_only_its_newest(mem.state, reader);
+  if (!newest)
+    return newest.error();
+  if (*newest)
+    mem.running.emplace_back(mem.state.latest_instance_id, 1);
+  else if (auto ok = load_runs('A', workflow_id, mem.state.active_count, reader, mem.running); !ok)
     return ok.error();
   return mem;
 }
