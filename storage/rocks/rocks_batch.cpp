@@ -70,7 +70,7 @@ void rocks_batch::apply(shard_id shard, generation_no generation, const row_op& 
     case row_op::kind::put:
       return put_row(shard, generation, op.key, op.value);
     case row_op::kind::erase:
-      return note(batch_.Delete(at_.state, state_key(shard, generation, op.key)));
+      return erase_row(shard, generation, op.key);
     case row_op::kind::erase_range:
       break;
   }
@@ -96,6 +96,12 @@ void rocks_batch::put_row(shard_id shard, generation_no generation, std::string_
   auto content = slice(value);
   note(
     batch_.Put(at_.state, rocksdb::SliceParts{name.data(), 2}, rocksdb::SliceParts{&content, 1}));
+}
+
+void rocks_batch::erase_row(shard_id shard, generation_no generation, std::string_view key) {
+  const auto prefix = state_key(shard, generation);
+  const std::array<rocksdb::Slice, 2> name{slice(prefix), slice(key)};
+  note(batch_.Delete(at_.state, rocksdb::SliceParts{name.data(), 2}));
 }
 
 void rocks_batch::erase_generation(shard_id shard, generation_no generation) {

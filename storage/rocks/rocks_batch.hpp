@@ -12,7 +12,9 @@ namespace tutti::storage {
 /// Builds one atomic batch. Failures of RocksDB's builder are kept and told by `outcome`.
 class rocks_batch {
 public:
-  explicit rocks_batch(const rocks_db& at) : at_(at) {}
+  explicit rocks_batch(const rocks_db& at, std::size_t expected_bytes = 0)
+    : at_(at),
+      batch_(expected_bytes) {}
 
   /// The log, rows and position of `write`, which takes its shard from `before` to `after`.
   void add(const shard_write& write, generation_no generation, const shard_position& before,
@@ -20,6 +22,8 @@ public:
 
   void put_row(shard_id shard, generation_no generation, std::string_view key,
                std::string_view value);
+
+  void erase_row(shard_id shard, generation_no generation, std::string_view key);
 
   void erase_generation(shard_id shard, generation_no generation);
 

@@ -241,9 +241,10 @@ private:
 
   status write_batch(const std::vector<shard_write>& parts, bool sync) {
     std::lock_guard writing{write_mutex_};
-    if (auto ok = writer_.admit(byte_count(parts)); !ok)
+    const auto bytes = byte_count(parts);
+    if (auto ok = writer_.admit(bytes); !ok)
       return ok;
-    rocks_batch batch{*db_};
+    rocks_batch batch{*db_, bytes};
     position_table staged;
     generation_table fresh;
     for (std::size_t i = 0; i < parts.size(); ++i)

@@ -2,14 +2,23 @@
 
 namespace tutti::engine {
 
+namespace {
+
+void add_row_change(outcome& out, row_change change) {
+  constexpr std::size_t usual_rows = 6;
+  invariant(!change.key.empty(), "a key begins with its table");
+  out.rows.reserve(usual_rows);
+  out.rows.push_back(std::move(change));
+}
+
+} // namespace
+
 void processor::write_bytes(std::string key, std::string bytes) {
-  invariant(!key.empty(), "a key begins with its table");
-  out_.rows.push_back({std::move(key), std::move(bytes)});
+  add_row_change(out_, {std::move(key), std::move(bytes)});
 }
 
 void processor::erase_row(std::string key) {
-  invariant(!key.empty(), "a key begins with its table");
-  out_.rows.push_back({std::move(key), std::nullopt});
+  add_row_change(out_, {std::move(key), std::nullopt});
 }
 
 void processor::send(entity_id to, message_ptr what) {
