@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """What history costs: makes many ended runs, then lets retention remove them.
 
-    tools/bench/retention.py --runs 5000000 [--rows 5] [--workflows 10] [--keep 1000] [-- NODE OPTIONS]
+    tools/bench/retention.py --runs 5000000 [--rows 5] [--workflows 10] [--keep 1000] [--data DIR] [-- NODE OPTIONS]
 
-Prints a Markdown table. Each row follows a burst of one-step runs and ends with SIGKILL and a restart.
+Prints a Markdown table. Each row follows a burst of one-step runs and ends with SIGKILL and a restart. Since the speed of a machine
+changes within the hour, an empty node then does the same with a small burst; its figures stand in brackets.
 """
 
 import argparse
@@ -15,7 +16,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import nodes
@@ -78,14 +79,47 @@ def disk_mb(node: nodes.Node) -> int:
     return total >> 20
 
 
-def print_row(node: nodes.Node, names: list[str], label: str, start_us: float | None) -> None:
-    pages = [f"{median_ms(node, f'/workflows/{names[0]}/instances?{end}=50'):.1f}" for end in ("first", "last")]
+@contextlib.contextmanager
+def running_node(asked: argparse.Namespace, data: str | None = None) -> Iterator[nodes.Node]:
+    with tempfile.TemporaryDirectory(prefix="tutti-retention-") as folder:
+        node = nodes.Node(f"{asked.bin}/tuttid", data or f"{folder}/node", nodes.Seat(), asked.options)
+        node.start()
+        try:
+            for name in workflow_names(asked):
+                call(node, "/workflows", {
+                    "properties": {"owner": "bench", "run_strategy": {"rule": "PARALLEL", "workflow_concurrency": 500}},
+                    "workflow": {"id": name, "steps": [{"step": {"id": "only", "type": "NoOp"}}]}})
+            yield node
+        finally:
+            if node.process:
+                node.kill()
+
+
+def workflow_names(asked: argparse.Namespace) -> list[str]:
+    return [f"w{i}" for i in range(asked.workflows)]
+
+
+def sample_size(asked: argparse.Namespace) -> int:
+    return max(1, min(SAMPLE_RUNS, int(asked.runs) // int(asked.rows) // 2))
+
+
+def figures(node: nodes.Node, names: list[str], burst: int) -> list[str]:
+    start_us = f"{make_runs(node, names, burst):.0f}" if burst else "–"
+    pages = [f"{median_ms(node, f'/workflows/{names[0]}/instances?{end}=50'):.0f}" for end in ("first", "last")]
     memory_kb = pathlib.Path(f"/proc/{node.process.pid}/status").read_text().split("VmHWM:")[1].split()[0]
-    cells = [label, f"{stored_runs(node, names):,}", f"{start_us:.0f}" if start_us else "", *pages, int(memory_kb) >> 10, disk_mb(node)]
+    sizes = [str(int(memory_kb) >> 10), str(disk_mb(node))]
     node.kill()
     begun = time.monotonic()
     node.start()
-    print("| " + " | ".join(map(str, cells)) + f" | {time.monotonic() - begun:.1f} |", flush=True)
+    return [start_us, *pages, *sizes, f"{time.monotonic() - begun:.1f}"]
+
+
+def print_row(node: nodes.Node, asked: argparse.Namespace, label: str, burst: int) -> None:
+    names = workflow_names(asked)
+    own = figures(node, names, burst)
+    with running_node(asked) as empty:
+        cells = [f"{x} ({y})" for x, y in zip(own, figures(empty, names, sample_size(asked)), strict=True)]
+    print("| " + " | ".join([label, f"{stored_runs(node, names):,}", *cells]) + " |", flush=True)
 
 
 def set_retention(node: nodes.Node, names: list[str], policy: dict[str, int]) -> None:
@@ -94,26 +128,21 @@ def set_retention(node: nodes.Node, names: list[str], policy: dict[str, int]) ->
 
 
 def measure(node: nodes.Node, asked: argparse.Namespace) -> None:
-    names = [f"w{i}" for i in range(asked.workflows)]
-    for name in names:
-        call(node, "/workflows", {
-            "properties": {"owner": "bench", "run_strategy": {"rule": "PARALLEL", "workflow_concurrency": 500}},
-            "workflow": {"id": name, "steps": [{"step": {"id": "only", "type": "NoOp"}}]}})
+    names = workflow_names(asked)
     print("| | ended runs | µs a run | newest page, ms | oldest page, ms | peak memory, MB | disk, MB | restart, s |")
     print("| --- " * 8 + "|")
-    sample = max(1, min(SAMPLE_RUNS, asked.runs // asked.rows // 2))
-    print_row(node, names, "new folder", make_runs(node, names, sample))
     for row in range(1, asked.rows + 1):
         missing = asked.runs * row // asked.rows - stored_runs(node, names)
-        print_row(node, names, "growing", make_runs(node, names, max(1, missing)))
+        if missing > 0:
+            print_row(node, asked, "growing", missing)
     begun, before_ms = time.monotonic(), call(node, "/node")["processor_ms"]
     set_retention(node, names, {"max_runs": asked.keep})
     wait_until("retention", lambda: stored_runs(node, names) <= asked.keep * len(names))
     took, cpu_ms = time.monotonic() - begun, call(node, "/node")["processor_ms"] - before_ms
     time.sleep(asked.settle)
-    print_row(node, names, "after retention", None)
+    print_row(node, asked, "after retention", 0)
     set_retention(node, names, {})
-    print_row(node, names, "growing again", make_runs(node, names, sample))
+    print_row(node, asked, "growing again", sample_size(asked))
     print(f"\nRetention took {took:.0f} s, and {cpu_ms / 1000:.1f} s of processor time.")
 
 
@@ -125,18 +154,13 @@ def main() -> None:
     parser.add_argument("--workflows", type=int, default=10)
     parser.add_argument("--keep", type=int, default=1000, help="runs that retention leaves to each workflow")
     parser.add_argument("--settle", type=int, default=90, help="seconds for the store to give space back")
+    parser.add_argument("--data", help="a folder that stays, so that an interrupted measurement can go on")
     parser.add_argument("options", nargs="*", help="options of the node")
     asked = parser.parse_args()
     if min(asked.runs, asked.rows, asked.workflows, asked.keep) < 1:
         parser.error("--runs, --rows, --workflows and --keep must be at least 1")
-    with tempfile.TemporaryDirectory(prefix="tutti-retention-") as folder:
-        node = nodes.Node(f"{asked.bin}/tuttid", f"{folder}/node", nodes.Seat(), asked.options)
-        node.start()
-        try:
-            measure(node, asked)
-        finally:
-            if node.process:
-                node.kill()
+    with running_node(asked, asked.data) as node:
+        measure(node, asked)
 
 
 if __name__ == "__main__":
