@@ -12,8 +12,8 @@ export interface Picture {
 const isSame = (a: View, b: View) => a.zoom === b.zoom && a.x === b.x && a.y === b.y;
 
 /**
- * Keeps a canvas painted. A gesture changes the view with each frame, so a worker paints those
- * pictures, and skips what it cannot keep up with. All others are painted at once.
+ * Keeps a canvas painted. A gesture changes the view with each frame, so from the first one
+ * on a worker paints, and skips what it cannot keep up with. Before that the page paints at once.
  */
 export class Painter {
   private pixels = new Uint32Array();
@@ -30,8 +30,8 @@ export class Painter {
     this.wanted = picture;
     if (this.ordered) return;
     // A canvas of a new size is black until it is painted.
-    const moves = before?.frame.width === picture.frame.width && !isSame(before.view, picture.view);
-    if (moves) this.order(picture);
+    const fits = before?.frame.width === picture.frame.width;
+    if (fits && (this.worker || !isSame(before.view, picture.view))) this.order(picture);
     else this.paintNow(picture);
   }
 
