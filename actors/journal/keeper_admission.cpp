@@ -166,13 +166,16 @@ bool shard_keeper::in_wave() const {
              && deps_.entity.now() - last_admission_ < wave_ms);
 }
 
-/// Idle entities are only a cache.
+/// Idle entities are only a cache, and those of steps that wait are large. A wave needs just enough
+/// of it to keep a workflow until its short run has ended, beside the entities of its due work.
 std::size_t shard_keeper::entities_max() const {
   const auto usual = deps_.limits.active_max;
   const auto least = usual / 16;
   if (slots_.size() < least)
     return usual;
-  return deps_.resources && deps_.resources->memory_is_short() ? least : usual;
+  if (deps_.resources && deps_.resources->memory_is_short())
+    return least;
+  return in_wave() ? std::min(usual, usual / 4 + 2 * admitted()) : usual;
 }
 
 } // namespace tutti::actors::keeper
