@@ -284,6 +284,9 @@ void node::start_executor() {
   work.now = wall_ms;
   work.cleaner = cleaner_;
   work.slots = slots_;
+  // A job takes about three times the bytes of its texts.
+  work.queue_max_bytes = static_cast<std::size_t>(
+    ::tutti::config::plan_memory(::tutti::config::memory_of_machine()).backlog_bytes / 16);
   work.room.node = static_cast<jobs::node_no>(options_.node_id);
   work.room.slots = static_cast<std::uint64_t>(options_.process_slots);
   work.room.memory_mb = options_.process_memory_bytes / bytes_per_mb;

@@ -41,6 +41,7 @@ executor::behavior_type executor::make_behavior() {
 
 void executor::on_exit() {
   queue_.clear();
+  overflow_.clear();
   steps_.clear();
   searches_.clear();
   offers_.clear();
@@ -83,9 +84,12 @@ void executor::on_launch(launch_order what) {
     return;
   if (deps_.peers && deps_.skip_fence)
     what.job.find_only = false;
-  if (const auto refused = refused_.extract(uuid);
-      refused && refused.mapped() == what.term && deps_.peers)
-    what.job.again = false;
+  overflow_.remove(uuid);
+  if (const auto refused = refused_.extract(uuid)) {
+    what.queue_time = refused.mapped().queue_time;
+    if (refused.mapped().term == what.term && deps_.peers)
+      what.job.again = false;
+  }
   const auto here = what.job.again ? deps_.runner->has_record(uuid)
                                    : result<bool>{deps_.runner->knows(uuid)};
   if (here && *here)
@@ -131,6 +135,7 @@ void executor::forget(const std::string& uuid) {
   steps_.erase(uuid);
   untold_.remove(uuid);
   queue_.remove(uuid);
+  overflow_.remove(uuid);
   drop_offer(uuid);
   fence_.finish(uuid);
   // One that was given up must not run beside the next attempt; its end brings it here again.
@@ -203,22 +208,52 @@ void executor::start_job(launch_order what) {
 void executor::place(launch_order what) {
   if (queue_.is_free_for(what.job.needs) && place_now(what))
     return;
-  what.queue_time = deps_.now();
+  // The second half of the queue is for jobs that were sent back, as long as there are any.
+  const auto must_yield = what.queue_time == 0 && !overflow_.empty() && queue_is_half_full();
+  if (what.queue_time == 0)
+    what.queue_time = deps_.now();
   auto why = jobs::why_nowhere(what.job.needs, room(), rooms_abroad());
   if (!why.empty())
     tell(what.step, unfit_job(what.job.step_uuid, {ec::bad_request, why}, deps_.now()));
-  else if (queue_.size() < deps_.queue_max && queue_.bytes() < deps_.queue_max_bytes)
+  else if (!must_yield && queue_.size() < deps_.queue_max && queue_.bytes() < deps_.queue_max_bytes)
     queue_.push(std::move(what));
   else
     send_back(what);
   look_later();
 }
 
+bool executor::queue_is_half_full() const {
+  return queue_.size() > deps_.queue_max / 2 || queue_.bytes() > deps_.queue_max_bytes / 2;
+}
+
 void executor::send_back(const launch_order& what) {
   if (refused_.size() >= refused_max)
     refused_.clear();
-  refused_[what.job.step_uuid] = what.term;
+  refused_[what.job.step_uuid] = {what.term, what.queue_time};
+  // A job over this bound comes again by the timer of its step.
+  if (overflow_.size() < refused_max) {
+    launch_order name{what.step, {}, what.term};
+    name.job.step_uuid = what.job.step_uuid;
+    name.job.needs = what.job.needs;
+    overflow_.push(std::move(name));
+  }
   tell(what.step, refused_job(what.job.step_uuid, deps_.now()));
+}
+
+void executor::recall(std::size_t count_max) {
+  const auto has_room = [this](const jobs::needs& what) {
+    return !queue_is_half_full() || (queue_.is_free_for(what) && place_for(what) != 0);
+  };
+  while (count_max > 0) {
+    const auto next = overflow_.take(has_room);
+    if (!next)
+      return;
+    if (is_superseded(*next))
+      continue;
+    --count_max;
+    send(deps_.peer(engine::shard_of(next->step, deps_.shards)),
+         wire::request{next->step, engine::make_message(engine::resume_entity{}), 0});
+  }
 }
 
 bool executor::place_now(const launch_order& what) {
@@ -283,11 +318,14 @@ bool executor::offer(jobs::node_no node, const launch_order& what) {
 void executor::start_waiting() {
   if (!queue_.empty() && may_be_given_up())
     doubt_queue();
+  const auto size_before = queue_.size();
   while (auto next = queue_.take([this](auto& x) { return place_for(x) != 0; }))
     if (!is_superseded(*next) && !place_now(*next)) {
       queue_.put_back(std::move(*next));
       break;
     }
+  // More than have left, so that free places fill up also when the queue is empty.
+  recall(size_before - queue_.size() + 2);
   deps_.slots->set_waiting(queue_.size(), queue_.oldest_time());
 }
 

@@ -29,6 +29,11 @@ using order_kind = wire::job_order::kind_type;
 /// Attempts whose recorded end is kept in memory; older ones are known by their folders.
 constexpr std::size_t finished_max = 10'000;
 
+struct refusal {
+  std::uint64_t term = 0;
+  engine::time_ms queue_time = 0;
+};
+
 /// By another node, and not confirmed yet.
 struct job_offer {
   jobs::node_no from = 0;
@@ -145,7 +150,11 @@ private:
 
   /// Starts it here or there, or lets it wait.
   void place(launch_order what);
+  bool queue_is_half_full() const;
   void send_back(const launch_order& what);
+
+  /// Asks steps whose jobs were sent back to order them again, if there is room.
+  void recall(std::size_t count_max);
 
   /// False: there is no place now.
   bool place_now(const launch_order& what);
@@ -167,7 +176,8 @@ private:
   jobs::queue queue_; ///< wait for a place
   /// Jobs that the queue had no room for, with the term of their order. Within that term nobody
   /// else has them, which spares a search.
-  std::unordered_map<std::string, std::uint64_t> refused_;
+  std::unordered_map<std::string, refusal> refused_;
+  jobs::queue overflow_; ///< those of them that were not recalled yet, without their content
 
   std::map<std::string, search> searches_;
   std::map<std::string, job_offer> offers_; ///< that are not confirmed

@@ -137,3 +137,21 @@ def test_the_oldest_logs_go_before_the_disk_is_full(start_node, tmp_path):
     eventually(lambda: "step-logs-dropped" in node.log.read_text())
     assert not old.exists()
     assert node.tutti("logs", "new/1/a").stdout == "kept\n"
+
+
+def test_jobs_beyond_the_queue_of_a_node_begin_as_soon_as_there_is_room(start_node, tmp_path):
+    node = start_node("--process-slots", "1")
+    script = f"until [ -e {tmp_path}/go ]; do sleep 0.02; done"
+    node.ok("POST", "/workflows", {
+        "properties": {"owner": "ana", "run_strategy": {"rule": "PARALLEL", "workflow_concurrency": 100}},
+        "workflow": {"id": "many", "steps": [
+            {"step": {"id": "a", "type": "Shell", "params": {"script": {"type": "STRING", "value": script}}}}]}})
+    # Together they are larger than the queue of any machine.
+    start = {"initiator": {"type": "MANUAL"}, "run_params": {"large": {"type": "STRING", "value": "x" * 300_000}}}
+    for _ in range(70):
+        node.ok("POST", "/workflows/many/versions/latest/actions/start", start)
+    eventually(lambda: "no room" in node.tutti("why", "many", 70).stdout)
+    (tmp_path / "go").touch()
+    # After a minute the steps would ask by themselves.
+    eventually(lambda: not any(node.get("/workflows/many/overview")["nonterminal_instances"].values()), seconds=50)
+    assert node.get("/workflows/many/instances/70/runs/1/status")["status"] == "SUCCEEDED"

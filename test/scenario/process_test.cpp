@@ -56,6 +56,8 @@ TEST_CASE("a refused process is ordered as one that may run already") {
   w.push(one_job());
   w.start();
   w.job(process_step(), job_update::phase_type::refused);
+  w.pass(59);
+  CHECK_FALSE(last_launch(w).again);
   w.pass(1);
   CHECK(last_launch(w).again);
 }
@@ -66,9 +68,9 @@ TEST_CASE("the pause after a refusal does not end a step whose process runs") {
   w.start();
   w.job(process_step(), job_update::phase_type::refused);
   w.begins("a");
-  w.pass(20);
+  w.pass(70);
   w.job(process_step(), job_update::phase_type::refused);
-  w.pass(20);
+  w.pass(70);
   CHECK(w.steps() == "a#1 RUNNING");
 }
 

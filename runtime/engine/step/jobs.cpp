@@ -13,10 +13,10 @@ using model::step_status;
 // Processes: ordered, heard of, ended.
 namespace {
 
-/// A job that found no room is offered again after an eighth of the time that it has waited,
-/// within these bounds.
-constexpr std::int64_t refused_pause_min_ms = 1000;
-constexpr std::int64_t refused_pause_max_ms = 15'000;
+/// The executor calls for a job that found no room when there is some. In case it has forgotten,
+/// the job is offered again after the time that it has waited, within these bounds.
+constexpr std::int64_t refused_pause_min_ms = 60'000;
+constexpr std::int64_t refused_pause_max_ms = 600'000;
 /// By which a shell ends.
 constexpr std::int32_t command_not_found = 127;
 
@@ -116,10 +116,10 @@ void step_processor::on_job_refused() {
   if (mem_.state.ending)
     return order_job_again();
   const auto waited = ctx_.now - mem_.state.state.start_time.value_or(ctx_.now);
-  mem_.state.wake_due = ctx_.now
-                        + std::clamp(waited / 8, refused_pause_min_ms, refused_pause_max_ms);
+  mem_.state.wake_due = ctx_.now + std::clamp(waited, refused_pause_min_ms, refused_pause_max_ms);
   changed_ = true;
   set_timer(timer_kind::sleep, mem_.state.wake_due);
+  out_.at_rest = true;
 }
 
 void step_processor::end_job() {
@@ -170,6 +170,7 @@ void step_processor::on_job_ended(const job_update& x) {
 }
 
 /// After a restart of the shard only work outside needs a word: everything else waits for a row.
+/// The executor sends this too, when it has room for a job that it refused.
 void step_processor::on(const resume_entity&) {
   if (!mem_.state.external || over())
     return;
