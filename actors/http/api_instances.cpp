@@ -17,7 +17,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr std::int64_t wait_max_ms = 60'000;
-constexpr std::int64_t first_pause_ms = 250;
+constexpr std::int64_t first_pause_ms = 50;
 constexpr std::int64_t longest_pause_ms = 1000;
 
 /// Waits for the end of a run. The run tells it; in case it left memory meanwhile and forgot who
@@ -74,17 +74,16 @@ void follow_writes(const std::shared_ptr<run_wait>& x) {
   });
 }
 
-void look_later(std::shared_ptr<run_wait> x) {
+void look(std::shared_ptr<run_wait> x) {
+  if (x->look() == next_look::none)
+    return;
   if (x->pause_ms > longest_pause_ms)
     return follow_writes(x);
   auto pause = std::min<std::int64_t>(x->pause_ms, x->left_ms);
   x->left_ms -= pause;
   x->pause_ms *= 2;
   auto& later = x->deps->later;
-  later(milliseconds{pause}, [x = std::move(x)] {
-    if (x->look() != next_look::none)
-      look_later(x);
-  });
+  later(milliseconds{pause}, [x = std::move(x)] { look(x); });
 }
 
 void wait_for_end(std::shared_ptr<run_wait> x) {
@@ -106,7 +105,7 @@ void wait_for_end(std::shared_ptr<run_wait> x) {
                  else
                    x->deps->later(milliseconds{0}, [x] { answer_if_due(*x); });
                });
-  look_later(std::move(x));
+  look(std::move(x));
 }
 
 /// A run, at once or when it has ended.
