@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace tutti::actors {
 
@@ -35,8 +36,11 @@ worker::cgroup_limit own_cgroup(const std::string& controller, const std::string
     const auto first = line.find(':') + 1;
     const auto second = line.find(':', first);
     const auto controllers = line.substr(first, second - first);
-    if (lists_controller(controllers, ',', controller))
-      return {controller, 0, top + ("/" + controllers) + line.substr(second + 1), false};
+    if (lists_controller(controllers, ',', controller)) {
+      auto group = top;
+      group.append("/").append(controllers).append(line, second + 1);
+      return {controller, 0, std::move(group), false};
+    }
     if (controllers.empty())
       own.parent = top + line.substr(second + 1);
   }
