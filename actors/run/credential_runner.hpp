@@ -36,6 +36,10 @@ public:
   result<bool> has_record(const std::string& step_uuid) const override;
   status terminate(const std::string& step_uuid, std::int64_t grace_ms) override;
 
+  std::vector<std::string> live_jobs() const override { return inner_->live_jobs(); }
+
+  bool is_live(const std::string& step_uuid) const override { return inner_->is_live(step_uuid); }
+
   void keep_alive() override { inner_->keep_alive(); }
 
 private:

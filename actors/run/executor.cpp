@@ -24,6 +24,7 @@ executor::behavior_type executor::make_behavior() {
   set_error_handler([](caf::error&) {
     // An error answer to a plain send is no reason to end.
   });
+  reserve_for_survivors();
   return {
     [this](const wire::work& x) { on_work(x); },
     [this](const wire::job_news& x) { on_news(x.what); },
@@ -73,7 +74,7 @@ void executor::on_work(const wire::work& x) {
                [&](const engine::end_remote&) { pass_on(); },
              },
              *x.what);
-  deps_.slots->set_waiting(queue_.size(), queue_.oldest_time());
+  publish_waiting();
 }
 
 void executor::on_launch(launch_order what) {
@@ -150,6 +151,28 @@ void executor::erase(const std::string& uuid) {
 }
 
 // -- places ---------------------------------------------------------------------------------------
+
+void executor::reserve_for_survivors() {
+  survivors_ = deps_.runner->live_jobs();
+  for (const auto& uuid : survivors_)
+    places_.adopt(uuid);
+  look_later();
+}
+
+void executor::review_survivors() {
+  const auto settled = std::erase_if(survivors_, [this](const std::string& uuid) {
+    if (steps_.contains(uuid))
+      return true;
+    if (deps_.runner->is_live(uuid))
+      return false;
+    places_.free(uuid);
+    return true;
+  });
+  if (settled == 0)
+    return;
+  room_later();
+  start_waiting();
+}
 
 jobs::node_room executor::room() const {
   return places_.own(!deps_.peers || (deps_.peers->is_open_here() && in_touch()));
@@ -234,6 +257,7 @@ void executor::send_back(const launch_order& what) {
   if (overflow_.size() < refused_max) {
     launch_order name{what.step, {}, what.term};
     name.job.step_uuid = what.job.step_uuid;
+    name.queue_time = what.queue_time;
     name.job.needs = what.job.needs;
     overflow_.push(std::move(name));
   }
@@ -326,7 +350,12 @@ void executor::start_waiting() {
     }
   // More than have left, so that free places fill up also when the queue is empty.
   recall(size_before - queue_.size() + 2);
-  deps_.slots->set_waiting(queue_.size(), queue_.oldest_time());
+  publish_waiting();
+}
+
+void executor::publish_waiting() {
+  deps_.slots->set_waiting(queue_.size() + overflow_.size(),
+                           queue_.empty() ? overflow_.oldest_time() : queue_.oldest_time());
 }
 
 // -- jobs -----------------------------------------------------------------------------------------

@@ -137,6 +137,10 @@ private:
 
   // -- places -------------------------------------------------------------------------------------
 
+  /// Processes of an earlier daemon keep their places, before their steps have asked for them.
+  void reserve_for_survivors();
+  /// Frees the places of those that have ended unclaimed: their steps have gone on elsewhere.
+  void review_survivors();
   jobs::node_room room() const;
   std::vector<jobs::node_room> rooms_abroad() const;
   jobs::node_no place_for(const jobs::needs& what) const;
@@ -163,6 +167,7 @@ private:
   status launch_here(const launch_order& what);
   bool offer(jobs::node_no node, const launch_order& what);
   void start_waiting();
+  void publish_waiting();
 
   // -- jobs ---------------------------------------------------------------------------------------
 
@@ -173,6 +178,7 @@ private:
   executor_deps deps_;
   std::unordered_map<std::string, engine::entity_id> steps_; ///< of jobs that are here
   jobs::places places_;
+  std::vector<std::string> survivors_; ///< hold a place, and no step has asked for them
   jobs::queue queue_; ///< wait for a place
   /// Jobs that the queue had no room for, with the term of their order. Within that term nobody
   /// else has them, which spares a search.

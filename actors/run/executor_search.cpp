@@ -241,9 +241,9 @@ void executor::on_order(const wire::job_order& x) {
 }
 
 void executor::look_later() {
-  if (looking_ || !deps_.peers
-      || (searches_.empty() && steps_.empty() && untold_.empty() && offers_.empty()
-          && queue_.empty()))
+  const auto is_idle = searches_.empty() && steps_.empty() && untold_.empty() && offers_.empty()
+                       && queue_.empty();
+  if (looking_ || (survivors_.empty() && (!deps_.peers || is_idle)))
     return;
   looking_ = true;
   look_planned_ = clock().now();
@@ -251,8 +251,11 @@ void executor::look_later() {
 }
 
 void executor::on_look_around() {
+  review_survivors();
   const auto given_up = may_be_given_up();
   looking_ = false;
+  if (!deps_.peers)
+    return look_later();
   const auto members = members_in_full();
   std::vector<std::string> sought;
   // Who leads a step next, also if it is this node again, searches for its job himself. What
@@ -285,7 +288,7 @@ void executor::on_look_around() {
     doubt_queue();
   else if (++looks_ % looks_per_word == 0)
     deps_.runner->keep_alive();
-  deps_.slots->set_waiting(queue_.size(), queue_.oldest_time());
+  publish_waiting();
   look_later();
 }
 

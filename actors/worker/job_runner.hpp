@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace tutti::worker {
 
@@ -33,6 +34,13 @@ public:
   /// As `knows`, but what was put away counts too, which takes longer. Fails if the disk does not
   /// say: that is no "no".
   virtual result<bool> has_record(const std::string& step_uuid) const { return knows(step_uuid); }
+
+  /// The jobs that have begun and not ended, also those of an earlier daemon. Looks at each run
+  /// folder that is not put away.
+  virtual std::vector<std::string> live_jobs() const { return {}; }
+
+  /// Whether it is one of them. Looks at the disk.
+  virtual bool is_live(const std::string&) const { return false; }
 
   /// SIGTERM, and SIGKILL after the grace (negative: that of the spec), to all of the job.
   /// May be repeated; the shortest grace counts. Fails with not_found if the job is neither

@@ -176,6 +176,29 @@ result<bool> process_runner::has_record(const std::string& step_uuid) const {
   return folder.has_value();
 }
 
+std::vector<std::string> process_runner::live_jobs() const {
+  std::vector<std::string> out;
+  std::error_code failure;
+  for (fs::directory_iterator i{options_.runs_dir, failure}, end; !failure && i != end;
+       i.increment(failure))
+    if (auto name = i->path().filename().string(); is_live(name))
+      out.push_back(std::move(name));
+  return out;
+}
+
+bool process_runner::is_live(const std::string& step_uuid) const {
+  if (!check_uuid(step_uuid))
+    return false;
+  // The runner's thread takes the lock of a folder only while it holds this.
+  const std::scoped_lock guard{queue_->folder_mutex};
+  const auto folder = run_folder::open(options_.runs_dir + "/" + step_uuid);
+  // Before the start mark, trying the lock could keep a supervisor from it.
+  if (!folder || !folder->has(file_name::started) || folder->has(file_name::result))
+    return false;
+  const auto lock = folder->lock();
+  return !lock && lock.error().code == ec::conflict;
+}
+
 status process_runner::terminate(const std::string& step_uuid, std::int64_t grace_ms) {
   const std::scoped_lock guard{queue_->mutex};
   if (!queue_->active.contains(step_uuid))

@@ -54,6 +54,8 @@ public:
   status attach(std::string step_uuid) override;
   bool knows(const std::string& step_uuid) const override;
   result<bool> has_record(const std::string& step_uuid) const override;
+  std::vector<std::string> live_jobs() const override;
+  bool is_live(const std::string& step_uuid) const override;
   status terminate(const std::string& step_uuid, std::int64_t grace_ms) override;
   void keep_alive() override;
 

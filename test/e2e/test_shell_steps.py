@@ -155,3 +155,22 @@ def test_jobs_beyond_the_queue_of_a_node_begin_as_soon_as_there_is_room(start_no
     # After a minute the steps would ask by themselves.
     eventually(lambda: not any(node.get("/workflows/many/overview")["nonterminal_instances"].values()), seconds=50)
     assert node.get("/workflows/many/instances/70/runs/1/status")["status"] == "SUCCEEDED"
+
+
+def test_a_process_that_outlives_its_node_keeps_its_slot(start_node, tmp_path):
+    node = start_node("--process-slots", "1")
+    script = (f"mkdir {tmp_path}/slot || touch {tmp_path}/crowded; until [ -e {tmp_path}/go ]; do sleep 0.02; done; "
+              f"rmdir {tmp_path}/slot")
+    names = [f"slot_{number}" for number in range(12)]
+    for name in names:
+        node.push(workflow(name, a=script))
+        node.ok("POST", f"/workflows/{name}/versions/latest/actions/start", {"initiator": {"type": "MANUAL"}})
+    eventually((tmp_path / "slot").exists)
+    for _ in range(2):
+        node.stop(signal.SIGKILL)
+        node = start_node("--process-slots", "1", folder=node.folder)
+        eventually(lambda node=node: (tmp_path / "crowded").exists() or node.get("/node")["waiting_steps"] == 11)
+    (tmp_path / "go").touch()
+    assert not (tmp_path / "crowded").exists()
+    for name in names:
+        eventually(lambda name=name: node.get(f"/workflows/{name}/instances/1/runs/1/status")["status"] == "SUCCEEDED")
