@@ -88,6 +88,9 @@ engine::job_update to_update(const std::string& step_uuid, const worker::job_eve
                  ? engine::job_update::phase_type::failed_to_start
                  : engine::job_update::phase_type::ended;
   news.start_time = r.start_time;
+  // It may have ended long ago, before a timeout that its step has met meanwhile.
+  if (!r.terminated && r.how != outcome::lost && r.end_time != 0)
+    news.time = r.end_time;
   news.process = {.cpu_ms = r.cpu_ms, .peak_memory_bytes = r.max_rss_bytes};
   news.exit_code = r.exit_code;
   news.signal = r.signal;

@@ -34,6 +34,12 @@ bool is_definition_mistake(std::string_view why) {
          && std::any_of(causes.begin(), causes.end(), has);
 }
 
+/// Whether the process ended by itself within its timeout, and only the news of it is late.
+bool ended_in_time(const job_update& x, std::int64_t timeout_ms) {
+  return x.phase == job_update::phase_type::ended && x.start_time != 0
+         && x.time - x.start_time < (timeout_ms > 0 ? timeout_ms : policy::default_timeout_ms);
+}
+
 } // namespace
 
 void step_processor::begin_job() {
@@ -136,6 +142,9 @@ void step_processor::on_job_ended(const job_update& x) {
   mem_.state.external = false;
   clear_timer(timer_kind::sleep, mem_.state.wake_due);
   record_process(x);
+  if (auto& ending = mem_.state.ending;
+      ending && is_own_timeout(*ending) && ended_in_time(x, mem_.state.timeout_ms))
+    ending.reset();
   if (mem_.state.ending) {
     end_as_asked();
     return;

@@ -22,3 +22,12 @@ TEST_CASE("a small bound of logs gets segments that fit into it") {
   limits.log_max_bytes = 65'536;
   CHECK(actors::spec_of({}, limits, 0).limits.segment_bytes == 16'384);
 }
+
+TEST_CASE("the news of an end has its time, unless the end was asked for") {
+  worker::job_result result;
+  result.how = worker::job_result::outcome::exited;
+  result.end_time = 3;
+  CHECK(actors::to_update("a", worker::job_ended{result}, 5).time == 3);
+  result.terminated = true;
+  CHECK(actors::to_update("a", worker::job_ended{result}, 5).time == 5);
+}
