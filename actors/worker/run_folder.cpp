@@ -36,6 +36,8 @@ error io_error(std::string what, int number) {
   const auto* text = ::strerrordesc_np(number);
   what += ": ";
   what += text ? text : "unknown error";
+  if (number == ENOSPC || number == EDQUOT)
+    return {ec::disk_full, std::move(what), {}};
   return {may_pass(number) ? ec::unavailable : ec::io, std::move(what), {}};
 }
 

@@ -37,7 +37,7 @@ inline constexpr char output[] = "out/output.json";
 } // namespace file_name
 
 /// "what: strerror", as an error of the disk: unavailable if it may pass by itself (no descriptor,
-/// no memory, a failed transfer), else io.
+/// no memory, a failed transfer), disk_full if there is no room, else io.
 error io_error(std::string what, int number);
 
 /// Writes all bytes; after a failure `errno` says why.

@@ -61,7 +61,7 @@ job_report refused_report(std::string why) {
 
 /// Says nothing about what the file holds, or whether it exists.
 bool is_read_failure(const error& why) {
-  return why.code == ec::io || why.code == ec::unavailable;
+  return why.code == ec::io || why.code == ec::unavailable || why.code == ec::disk_full;
 }
 
 /// The last words of a supervisor that could not do its work.
@@ -210,7 +210,11 @@ bool runner_loop::try_to_begin(job& one) {
   if (!one.told_to_end && clock::now() < one.begin_by) {
     const auto begun = begin(one, *one.unstarted);
     one.refusal = begun ? "" : "step " + one.step_uuid + ": " + begun.error().message;
-    if (!begun && begun.error().code == ec::unavailable)
+    const auto lacks_room = !begun && begun.error().code == ec::disk_full;
+    // Its failure would only pass the slot to the next job, until the whole queue has failed.
+    if (lacks_room && one.unstarted->limits.lease_ms == 0)
+      one.begin_by = clock::now() + begin_patience;
+    if (lacks_room || (!begun && begun.error().code == ec::unavailable))
       return true;
   }
   const auto repeated = one.unstarted->repeated;

@@ -356,3 +356,35 @@ TEST_CASE("starts while the disk fills up and empties are acknowledged only if t
 TEST_CASE("a process that ends while the disk is full is heard later and not started again") {
   check_process_end(1 * mb);
 }
+
+TEST_CASE("a job that gets its slot while the disk is full begins when there is room") {
+  std::string why_not;
+  auto disk = small_disk::make(small_disk::kind::memory, disk_mb, why_not);
+  if (!disk) {
+    MESSAGE("skipped: " << why_not);
+    return;
+  }
+  const auto data = disk->path() + "/data";
+  auto options = small_node;
+  options.insert(options.end(), {"--process-slots", "1"});
+  running_node node{data, options};
+  held_step held;
+  constexpr auto next = "workflow: {id: next, owner: test, jobs: [job: {id: a, type: shell, "
+                        "retry: {platform: 0}, script: echo}]}";
+  const auto count = [&](const char* name) {
+    return node.call("GET", "/api/v3/node").body.at(name).to_number<int>();
+  };
+  REQUIRE(push(node, held.definition()).status == 200);
+  REQUIRE(push(node, next).status == 200);
+  REQUIRE(start(node, "held", 1).status == 200);
+  REQUIRE(eventually(20s, [&] { return !held.starts().empty(); }));
+  REQUIRE(start(node, "next", 2).status == 200);
+  REQUIRE(eventually(20s, [&] { return count("waiting_steps") == 1; }));
+  // The node would free a part of it for its store.
+  std::filesystem::remove_all(data + "/ballast");
+  disk->fill();
+  REQUIRE(held.end(data + "/runs"));
+  REQUIRE(eventually(20s, [&] { return count("waiting_steps") == 0; }));
+  disk->clear();
+  CHECK(status_of(node.wait_for_end("next", 1, 30s)) == "SUCCEEDED");
+}
