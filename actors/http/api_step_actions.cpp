@@ -31,17 +31,30 @@ struct step_order {
   bool waits = true;
 };
 
+/// Whether the order may not have reached its step.
+bool may_be_lost(const error& why) {
+  return why.code == ec::unavailable || why.code == ec::overloaded || why.code == ec::timeout;
+}
+
 /// The step answers when it has ended, or the clock does.
 void act(const api_deps& deps, step_order order, const responder& to) {
   auto id = engine::instance_entity(order.run.workflow_id, order.run.instance_id, order.run.run_id);
   auto action = std::string{model::to_string(order.action)};
   auto answered = std::make_shared<std::atomic<bool>>(false);
   if (order.waits)
-    deps.later(patience, [=, step = engine::to_string(id) + "[" + order.step_id + "]"] {
-      if (!answered->exchange(true))
-        to(to_response({ec::timeout, action + " action for the step " + step
-                                       + " is timed out. No retry is needed and maestro will "
-                                         "eventually complete the action."}));
+    deps.later(patience, [=, shards = deps.shards] {
+      if (answered->exchange(true))
+        return;
+      const error goes_on{ec::timeout, action + " action for the step " + engine::to_string(id)
+                                         + "[" + order.step_id
+                                         + "] is timed out. No retry is needed and maestro will "
+                                           "eventually complete the action."};
+      // The order may have gone with a lost lead, unanswered. A step that has it refuses another.
+      engine::act_on_step again{order.action, order.step_id, order.caller, false, 0};
+      shards->ask(id, engine::make_message(std::move(again)),
+                  [to, goes_on](const result<engine::answer>& got) {
+                    to(to_response(!got && may_be_lost(got.error()) ? got.error() : goes_on));
+                  });
     });
   engine::act_on_step what{order.action, order.step_id, order.caller, order.waits, 0};
   auto event = [now = deps.now, caller = order.caller, action] {

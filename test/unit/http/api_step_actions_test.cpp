@@ -50,6 +50,16 @@ TEST_CASE("an action that takes long is answered when the step has ended") {
   CHECK(contains(client->response->body, R"("status":"STOPPED")"));
 }
 
+TEST_CASE("an action is not promised to go on while its shard does not serve") {
+  api_fixture api;
+  start(api, shell);
+  auto client = api.open("PUT", steps + "/a/actions/stop");
+  api.answers = error{ec::unavailable, "disk full"};
+  api.wake(*client);
+  REQUIRE(client->response);
+  CHECK(client->response->status == 503);
+}
+
 TEST_CASE("after five seconds an action is answered as timed out, and goes on") {
   api_fixture api;
   start(api, shell);
