@@ -28,7 +28,8 @@ bool brings_new_work(const engine::message& x) {
 
 bool cleans_up(const engine::message& x) {
   return is_any_of<engine::delete_workflow, engine::change_properties, engine::change_activation,
-                   engine::stop_workflow, engine::stop_instance>(x);
+                   engine::pause_workflow, engine::stop_workflow, engine::stop_instance,
+                   engine::act_on_step>(x);
 }
 
 result<envelope> read_pending(const engine::row_reader& reader, std::uint64_t number) {

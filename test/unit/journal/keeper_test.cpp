@@ -410,10 +410,11 @@ namespace {
 struct fake_resources final : node_resources {
   std::optional<error> shortage;
   bool memory_short = false;
+  int cleanups = 0;
 
   std::optional<error> disk_shortage() override { return shortage; }
 
-  void on_cleanup() override {}
+  void on_cleanup() override { ++cleanups; }
 
   bool memory_is_short() override { return memory_short; }
 };
@@ -517,6 +518,16 @@ TEST_CASE("idle entities leave when memory is short") {
   resources->memory_short = true;
   touch(100);
   CHECK(x.deps.counters->active.load() <= 32);
+}
+
+TEST_CASE("the stop of a step and a pause free the ballast") {
+  keeper_world x;
+  const auto resources = std::make_shared<fake_resources>();
+  x.deps.resources = resources;
+  x.lead();
+  x.ask(engine::instance_entity("w", 1, 1), engine::make_message(engine::act_on_step{}));
+  x.ask(engine::workflow_entity("w"), engine::make_message(engine::pause_workflow{true, "ana"}));
+  CHECK(resources->cleanups == 2);
 }
 
 TEST_CASE("below the reserve of the disk new work is refused, and running work ends") {
