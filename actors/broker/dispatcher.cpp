@@ -205,7 +205,7 @@ void poll_dispatcher::on_secrets(std::uint64_t number, engine::worker_job job,
     secrets.insert(secrets.end(), found->files.begin(), found->files.end());
     x.response.handed.push_back({std::move(job), std::move(secrets)});
   } else {
-    const auto failure = lookup_may_pass(found.error()) ? report_status::deferred
+    const auto failure = lookup_may_pass(found.error()) ? report_status::platform_failed
                                                         : report_status::fatally_failed;
     rules_.give_back(x.demand, ticket, failure, found.error().message);
   }

@@ -311,6 +311,17 @@ def test_jobs_leases_and_masks_outlast_a_restart(start_node):
     assert flow.get("/steps/a/attempts/1", instance)["params"]["url"]["evaluated_result"] == "db:***"
 
 
+def test_a_node_that_cannot_open_the_secrets_of_a_job_fails_the_attempt_and_says_why(start_node):
+    node = start_node("--shards", 2)
+    node.ok("PUT", "/secrets?name=db/password", {"value": "hunter-two"})
+    node.stop()
+    (node.data / "secret.key").unlink()
+    flow = Flow(start_node(folder=node.folder), "secrets: {PASSWORD: {secret: db/password}}, retry: {platform: 1, backoff: 1h}")
+    worker = Worker(flow.start())
+    eventually(lambda: not worker.poll()["jobs"] and "no key for secrets" in str(flow.attempt()))
+    assert flow.attempt()["runtime_state"]["status"] == "PLATFORM_FAILED"
+
+
 def test_a_stream_at_each_node_tells_of_iterations_in_other_shards(cluster):
     loop = "foreach: {id: each, concurrency: 200, ranges: {i: {from: 0, to: 130}}, jobs: [{job}]}"
     flow = Flow(cluster[0], job=loop).start()
