@@ -115,6 +115,15 @@ def test_mistakes_are_errors_and_the_link_goes_on(service):
     assert service.events["log"].empty()
 
 
+def test_an_empty_member_is_named(service):
+    for op, member in {"start": "workflow", "restart": "workflow", "stop": "run.workflow", "run": "run.workflow",
+                       "step": "run.workflow", "why": "run.workflow", "signal": "name", "work": "step_type"}.items():
+        with pytest.raises(Refused, match=f"bad_request: the member '{member}' is empty"):
+            service.ask(op)
+    with pytest.raises(Refused, match="'step' is empty"):
+        service.ask("step", workflow_id="any")
+
+
 def test_a_service_has_only_the_rights_that_were_granted(node, service, connect):
     viewer = connect([node], admit(node, "viewer", grants=[("view", "namespace:seen")]), "viewer.pem")
     viewer.ask("subscribe", statuses=["SUCCEEDED"])

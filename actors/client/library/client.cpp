@@ -7,6 +7,7 @@
 #include <caf/typed_event_based_actor.hpp>
 
 #include <algorithm>
+#include <type_traits>
 
 namespace tutti::client {
 
@@ -97,6 +98,10 @@ private:
     auto made = make_response_promise<T>();
     if (!x.to)
       return made.deliver(make_error(errc::bad_request, "the member 'to' names no actor"));
+    if constexpr (std::is_same_v<Message, register_worker>) {
+      if (const auto why = check_given("step_type", x.step_type))
+        return made.deliver(why);
+    }
     if (feeds_.size() >= feeds_max)
       return made.deliver(
         make_error(errc::overloaded, "a client has at most 256 subscriptions and workers"));

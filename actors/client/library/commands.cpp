@@ -69,6 +69,11 @@ std::string with_dashes(std::string digits) {
 
 } // namespace
 
+caf::error check_given(const std::string& member, const std::string& text) {
+  return text.empty() ? make_error(errc::bad_request, "the member '" + member + "' is empty")
+                      : caf::error{};
+}
+
 std::string request_uuid(const std::string& given) {
   if (given.empty()) {
     const auto random = link::make_secret();
@@ -96,6 +101,10 @@ void perform(channel& by, const push& x, const reply_to<pushed>& then) {
 }
 
 void perform(channel& by, const start& x, const reply_to<started>& then) {
+  if (const auto why = check_given("workflow", x.workflow))
+    return then(why);
+  if (const auto why = check_given("version", x.version))
+    return then(why);
   boost::json::object body{{"initiator", boost::json::object{{"type", "manual"}}},
                            {"request_id", request_uuid(x.request_id)}};
   if (const auto why = put_values(body, "run_params", x.params, value_form::typed))
@@ -106,6 +115,8 @@ void perform(channel& by, const start& x, const reply_to<started>& then) {
 }
 
 void perform(channel& by, const restart& x, const reply_to<started>& then) {
+  if (const auto why = check_given("workflow", x.workflow))
+    return then(why);
   boost::json::object body{{"restart_policy", x.from_beginning ? "RESTART_FROM_BEGINNING"
                                                                : "RESTART_FROM_INCOMPLETE"},
                            {"request_id", request_uuid(x.request_id)}};
@@ -115,6 +126,8 @@ void perform(channel& by, const restart& x, const reply_to<started>& then) {
 }
 
 void perform(channel& by, const stop& x, const reply_to<accepted>& then) {
+  if (const auto why = check_given("run.workflow", x.run.workflow))
+    return then(why);
   if (x.run.run <= 0)
     return then(make_error(errc::bad_request, "a stop needs the number of its run, so that a "
                                               "repeat cannot hit a later one; read_run tells it"));
@@ -123,6 +136,8 @@ void perform(channel& by, const stop& x, const reply_to<accepted>& then) {
 }
 
 void perform(channel& by, const send_signal& x, const reply_to<signal_sent>& then) {
+  if (const auto why = check_given("name", x.name))
+    return then(why);
   boost::json::object body{{"name", x.name}, {"request_id", request_uuid(x.request_id)}};
   auto why = put_values(body, "params", x.params, value_form::plain);
   if (!why)
@@ -136,6 +151,8 @@ void perform(channel& by, const send_signal& x, const reply_to<signal_sent>& the
 }
 
 void perform(channel& by, const read_run& x, const reply_to<run_info>& then) {
+  if (const auto why = check_given("run.workflow", x.run.workflow))
+    return then(why);
   const auto wait = std::clamp(x.wait, milliseconds{0}, milliseconds{60'000});
   const auto target = path_of(x.run) + (x.status_only ? "/status" : "")
                       + "?wait_ms=" + std::to_string(wait.count());
@@ -149,6 +166,10 @@ void perform(channel& by, const read_run& x, const reply_to<run_info>& then) {
 }
 
 void perform(channel& by, const read_step& x, const reply_to<step_info>& then) {
+  if (const auto why = check_given("run.workflow", x.run.workflow))
+    return then(why);
+  if (const auto why = check_given("step", x.step))
+    return then(why);
   const auto step = "/steps/" + percent_encode(x.step);
   const auto target = x.run.run == 0 ? path_of(x.run.workflow, x.run.instance) + step
                                      : path_of(x.run) + step + "/attempts/latest";
@@ -162,6 +183,8 @@ void perform(channel& by, const read_step& x, const reply_to<step_info>& then) {
 }
 
 void perform(channel& by, const ask_why& x, const reply_to<reasons>& then) {
+  if (const auto why = check_given("run.workflow", x.run.workflow))
+    return then(why);
   const auto step = x.step.empty() ? "" : "/steps/" + percent_encode(x.step);
   by.call({0, "GET", path_of(x.run) + step + "/why"},
           reading(then, [](const document& answer, const std::string& text) {

@@ -17,6 +17,9 @@ void perform(channel& by, const read_run& x, const reply_to<run_info>& then);
 void perform(channel& by, const read_step& x, const reply_to<step_info>& then);
 void perform(channel& by, const ask_why& x, const reply_to<reasons>& then);
 
+/// Refuses an empty text. In a path it would match no route, and the node could not say why.
+caf::error check_given(const std::string& member, const std::string& text);
+
 /// Routes take UUIDs: a UUID stays, another text is hashed, and an empty one gives a random one.
 std::string request_uuid(const std::string& given);
 
