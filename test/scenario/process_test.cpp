@@ -40,6 +40,24 @@ TEST_CASE("the timeout of a step counts from the begin of its process, under any
   CHECK(w.steps() == "a#1 TIMED_OUT");
 }
 
+TEST_CASE("a process that ended in time while its node was down has not timed out") {
+  world w;
+  w.jobs_obey = false;
+  w.push(one_job("timeout: 5"));
+  w.start();
+  w.begins("a");
+  job_update end;
+  end.step_uuid = last_launch(w).step_uuid;
+  end.phase = job_update::phase_type::ended;
+  end.start_time = w.now;
+  end.time = w.now + 4000;
+  w.pass(60);
+  REQUIRE(w.is_told_to_end("a"));
+  w.post(process_step(), make_message(end));
+  w.settle();
+  CHECK(w.run() == "SUCCEEDED");
+}
+
 TEST_CASE("a process that has begun is only looked for by the next leader") {
   world w;
   w.push(one_job());
@@ -60,6 +78,27 @@ TEST_CASE("a refused process is ordered as one that may run already") {
   CHECK_FALSE(last_launch(w).again);
   w.pass(1);
   CHECK(last_launch(w).again);
+}
+
+TEST_CASE("a job that the broker has no room for is offered less often as it waits") {
+  world w;
+  w.push("jobs: [job: {id: a, type: Worker, sub_type: enrich}]\n");
+  w.start();
+  const auto fence = [&] { return w.step_view("a").at("worker").at("fence").to_number<int>(); };
+  const auto check_pause = [&](std::int64_t seconds) {
+    const auto before = fence();
+    const worker_report full{.type = "enrich", .fence = before, .status = report_status::deferred};
+    REQUIRE(w.ask(process_step(), full).has_value());
+    w.pass(seconds - 1);
+    CHECK(fence() == before);
+    w.pass(1);
+    CHECK(fence() == before + 1);
+  };
+  check_pause(15);
+  w.pass(785);
+  check_pause(100);
+  w.pass(3600);
+  check_pause(300);
 }
 
 TEST_CASE("the pause after a refusal does not end a step whose process runs") {

@@ -16,7 +16,10 @@ namespace {
 
 /// The former leader may have handed the job out unrecorded. Its worker has this time to say so.
 constexpr std::int64_t claim_grace_ms = 3000;
-constexpr std::int64_t deferred_pause_ms = 15'000;
+/// A job that found no room is offered again after an eighth of the time that it has waited, within
+/// these bounds. The broker cannot recall it: the names of jobs are what fills its queue.
+constexpr std::int64_t deferred_pause_min_ms = 15'000;
+constexpr std::int64_t deferred_pause_max_ms = 300'000;
 /// A job that kills its workers must not go round for ever.
 constexpr std::int64_t expired_leases_max = 5;
 
@@ -119,8 +122,9 @@ void step_processor::on(const worker_report& x) {
   const auto unclaimed = mem_.state.worker->holder.empty();
   out_.answer = worker_receipt{};
   if (x.status == report_status::deferred) {
+    const auto waited = ctx_.now - mem_.state.state.start_time.value_or(ctx_.now);
     if (unclaimed)
-      wake_after(deferred_pause_ms);
+      wake_after(std::clamp(waited / 8, deferred_pause_min_ms, deferred_pause_max_ms));
     out_.at_rest = true;
   } else if (x.status == report_status::running
              || (x.status == report_status::taken && unclaimed)) {
