@@ -59,6 +59,24 @@ private:
   bool found_ = false;
 };
 
+/// Queues of rows (timers, outbox) leave tombstones that scans must step over, so a table with long
+/// runs of them is compacted. Not one that was just flushed: in a wave each of them has such runs,
+/// and each would have the whole next level rewritten. Those few go down together soon enough.
+class tombstone_run_collectors final : public rocksdb::TablePropertiesCollectorFactory {
+public:
+  const char* Name() const override { return "tutti-tombstone-runs"; }
+
+  rocksdb::TablePropertiesCollector* CreateTablePropertiesCollector(Context of) override {
+    return (of.level_at_creation == 0 ? never_ : at_half_)->CreateTablePropertiesCollector(of);
+  }
+
+private:
+  using factory = std::shared_ptr<rocksdb::TablePropertiesCollectorFactory>;
+
+  factory at_half_ = rocksdb::NewCompactOnDeletionCollectorFactory(4096, 2048);
+  factory never_ = rocksdb::NewCompactOnDeletionCollectorFactory(0, 0);
+};
+
 /// The next row of a shard's table mostly lands beside the last one, so the memtable begins its
 /// search there.
 ///
@@ -152,9 +170,8 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocks_options
   state.memtable_prefix_bloom_size_ratio = memtable_filter_share;
   state.memtable_whole_key_filtering = true;
   state.table_factory.reset(rocksdb::NewBlockBasedTableFactory(filtered));
-  // Queues of rows (timers, outbox) leave tombstones that scans must step over.
   state.table_properties_collector_factories.push_back(
-    rocksdb::NewCompactOnDeletionCollectorFactory(4096, 2048));
+    std::make_shared<tombstone_run_collectors>());
   state.table_properties_collector_factories.push_back(
     std::make_shared<erased_generation_collector::factory>());
   return {{rocksdb::kDefaultColumnFamilyName, meta}, {state_family, state}, {log_family, log}};
