@@ -11,6 +11,10 @@ namespace {
 /// Rows of confirmed letters that one batch erases; `outcome_limit` leaves room for them.
 constexpr std::size_t erased_letters_max = 8192;
 
+/// Of a batch that takes one step from its end to the start of the next.
+constexpr std::size_t usual_rows = 16;
+constexpr std::size_t usual_effects = 4;
+
 /// The newest that passes, of the last `max`; else the end.
 template <class T, class Test>
 auto find_newest(std::vector<T>& in, std::size_t max, Test test) {
@@ -110,7 +114,8 @@ void shard_keeper::settle(std::uint64_t number) {
 
 void shard_keeper::take(slot& who, wire::commit& x) {
   auto& todo = x.todo;
-  ++open_.outcomes;
+  if (open_.outcomes++ == 0)
+    open_.rows.reserve(usual_rows);
   tally_.add(todo.statuses);
   if (!todo.rows.empty()) {
     ++who.commits_seen;
@@ -125,6 +130,8 @@ void shard_keeper::take(slot& who, wire::commit& x) {
   // entity that left before they are would be made anew without knowing.
   who.last_batch = open_.rows.empty() ? last_batch_ : last_batch_ + 1;
   take_timers(who.id, todo.timers);
+  if (!todo.effects.empty())
+    open_.work.reserve(usual_effects);
   for (auto& effect : todo.effects)
     open_.work.emplace_back(who.id, std::move(effect));
   answer(x.client, todo);
@@ -323,8 +330,10 @@ void shard_keeper::release_words(batch& gone) {
   // Jobs go before replies, so that the response to a worker's result can carry the next job.
   std::vector<engine::worker_order> orders;
   for (auto& [who, what] : gone.work)
-    if (auto* order = std::get_if<engine::worker_order>(&what))
+    if (auto* order = std::get_if<engine::worker_order>(&what)) {
+      orders.reserve(gone.work.size());
       orders.push_back(std::move(*order));
+    }
   if (!orders.empty() && deps_.broker)
     deps_.broker->carry_out(std::move(orders));
   for (auto& x : gone.replies)

@@ -3,6 +3,8 @@
 #include <caf/policy/unprofiled.hpp>
 #include <caf/resumable.hpp>
 #include <caf/scheduler/abstract_coordinator.hpp>
+#include <caf/scheduler/coordinator.hpp>
+#include <caf/scheduler/worker.hpp>
 
 #include <condition_variable>
 #include <deque>
@@ -49,11 +51,6 @@ public:
   }
 
   template <class Worker>
-  void resume_job_later(Worker* self, caf::resumable* job) {
-    internal_enqueue(self, job);
-  }
-
-  template <class Worker>
   caf::resumable* dequeue(Worker* self) {
     auto& shared = self->parent()->data();
     std::unique_lock guard{shared.lock};
@@ -95,3 +92,19 @@ private:
 };
 
 } // namespace tutti::actors
+
+/// CAF's own loop looks up the id of each actor for its log, by a cast across classes and under a
+/// lock. The actor does that again when it is resumed.
+template <>
+inline void caf::scheduler::worker<tutti::actors::scheduler_policy>::run() {
+  for (;;) {
+    auto* job = policy_.dequeue(this);
+    const auto state = job->resume(this, max_throughput_);
+    if (state == resumable::shutdown_execution_unit)
+      return;
+    if (state == resumable::resume_later)
+      exec_later(job);
+    else
+      intrusive_ptr_release(job);
+  }
+}
