@@ -133,10 +133,14 @@ void executor::note(std::string_view what, const std::string& uuid, std::uint64_
 void executor::forget(const std::string& uuid) {
   note("job-forgotten", uuid, 0);
   searches_.erase(uuid);
-  steps_.erase(uuid);
+  const auto has_run_here = steps_.erase(uuid) > 0;
   untold_.remove(uuid);
   queue_.remove(uuid);
   overflow_.remove(uuid);
+  // It may have used up a recall, and no end of it will cause the next.
+  if (!has_run_here)
+    recall(1);
+  publish_waiting();
   drop_offer(uuid);
   fence_.finish(uuid);
   // One that was given up must not run beside the next attempt; its end brings it here again.
