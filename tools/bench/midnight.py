@@ -44,9 +44,13 @@ def push(link: nodes.Link, workflow_id: str, step: str, triggers: list[dict[str,
         sys.exit(f"push of {workflow_id}: {status} {text[:300]!r}")
 
 
-def push_all(node: nodes.Node, count: int, step: str, due: int) -> None:
+def trigger_at(due: int) -> dict[str, str]:
     at = datetime.datetime.fromtimestamp(due, datetime.UTC)
-    trigger = {"type": "CRON", "cron": f"{at.second} {at.minute} {at.hour} {at.day} {at.month} ? {at.year}"}
+    return {"type": "CRON", "cron": f"{at.second} {at.minute} {at.hour} {at.day} {at.month} ? {at.year}"}
+
+
+def push_all(node: nodes.Node, count: int, step: str, due: int) -> None:
+    trigger = trigger_at(due)
 
     def share(first: int) -> None:
         link = nodes.Link(node.address, PATIENCE_S)

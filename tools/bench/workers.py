@@ -115,7 +115,8 @@ def post(address: str, path: str, body: object) -> Any:
     sys.exit(f"POST {path} failed: {text}")
 
 
-def start_tutti(stack: contextlib.ExitStack, folder: str, programs: str) -> str:
+def start_node(stack: contextlib.ExitStack, folder: str, programs: str) -> Node:
+    """With a worker, and the workflow `chain`."""
     port = f"127.0.0.1:{free_port()}"
     node = Node(f"{programs}/tuttid", f"{folder}/data", Seat(), ["--service-listen", port])
     node.start()
@@ -129,7 +130,7 @@ def start_tutti(stack: contextlib.ExitStack, folder: str, programs: str) -> str:
     post(node.address, "/api/v3/workflows",
          {"properties": {"owner": "bench", "run_strategy": {"rule": "PARALLEL", "workflow_concurrency": 500}},
           "workflow": {"id": "chain", "steps": steps}})
-    return str(node.address)
+    return node
 
 
 def install_restate() -> None:
@@ -172,7 +173,7 @@ def main() -> None:
     print("| system | in flight | steps/s | p50 | p99 |\n| --- | --- | --- | --- | --- |", flush=True)
     for name in list(systems) * asked.rounds:
         with tempfile.TemporaryDirectory(prefix="tutti-workers-") as folder, contextlib.ExitStack() as stack:
-            address = start_tutti(stack, folder, asked.bin) if name == "Tutti" else start_restate(stack, folder)
+            address = start_node(stack, folder, asked.bin).address if name == "Tutti" else start_restate(stack, folder)
             load(address, systems[name], 16, asked.seconds)
             for in_flight in (1, 128):
                 x = load(address, systems[name], in_flight, asked.seconds)
