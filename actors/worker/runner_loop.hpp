@@ -63,44 +63,48 @@ private:
     std::string text;
   };
 
-  // -- commands -------------------------------------------------------------------------
+  /// Before the next look for a job without a link; it doubles with each.
+  static constexpr std::chrono::milliseconds first_pause{2};
+
+  // runner_loop.cpp
+  int wait_ms() const;
+  std::string path_of(const std::string& step_uuid) const;
   bool take_commands();
-  void on(launch_job& command);
   void on(attach_job& command);
   void on(terminate_job& command);
-  void on(keep_jobs& command);
   job& remember(const std::string& step_uuid);
+  void end(job& one, job_result outcome);
+  void report_ends();
+
+  // runner_launches.cpp
+  void on(launch_job& command);
   bool try_to_begin(job& one);
-  status begin(job& one, const job_spec& spec);
-  result<bool> prepare_folder(const job_spec& spec);
   status publish_folder(const job_spec& spec);
+  result<bool> prepare_folder(const job_spec& spec);
+  status begin(job& one, const job_spec& spec);
+
+  // runner_links.cpp
   void adopt_link(job& one, unique_fd link);
   void tell_termination(job& one);
-
-  // -- supervisors ----------------------------------------------------------------------
+  void on(keep_jobs& command);
   void hear(job& one);
   void take_line(job& one, std::string_view line);
   void keep_unstored(const std::string& step_uuid, std::string text);
   void take_end(job& one, bool idle);
   void lose_link(job& one);
 
-  // -- jobs without a supervisor to talk to -----------------------------------------------
+  // runner_verdicts.cpp
   void look_for_jobs();
   void look(job& one);
   status inspect(job& one);
+  result<run_folder> find_or_create(const std::string& step_uuid) const;
   status end_from_pack(job& one);
   void on_unreadable(job& one, const error& why);
   status judge(job& one, const run_folder& folder);
   result<job_report> deduce(const job& one, const run_folder& folder) const;
-
-  // -- the end ----------------------------------------------------------------------------
+  void refuse(job& one);
   result<job_report> stored_report(const job& one, const run_folder& folder) const;
   status deliver(job& one, const run_folder& folder, const job_report& report);
-  result<run_folder> find_or_create(const std::string& step_uuid) const;
-  void end(job& one, job_result outcome);
-  void report_ends();
-  int wait_ms() const;
-  std::string path_of(const std::string& step_uuid) const;
 
   const runner_options& options_;
   runner_queue& queue_;
