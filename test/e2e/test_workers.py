@@ -311,6 +311,20 @@ def test_jobs_leases_and_masks_outlast_a_restart(start_node):
     assert flow.get("/steps/a/attempts/1", instance)["params"]["url"]["evaluated_result"] == "db:***"
 
 
+def test_jobs_from_before_a_restart_count_against_the_capacity(start_node):
+    node = start_node("--shards", 1)
+    flow = Flow(node).start(4)
+    worker = Worker(flow, capacity=2)
+    held = worker.take(2)
+    for job in held:
+        assert worker.report(job) == "accepted"
+    node.stop(signal.SIGKILL)
+    worker.node = start_node(folder=node.folder)
+    eventually(lambda: counts(worker.node, flow).get("waiting") == 2)
+    assert worker.poll()["jobs"] == []
+    assert len(worker.poll(reports=[ticket(held[0], status="succeeded")])["jobs"]) == 1
+
+
 def test_a_node_that_cannot_open_the_secrets_of_a_job_fails_the_attempt_and_says_why(start_node):
     node = start_node("--shards", 2)
     node.ok("PUT", "/secrets?name=db/password", {"value": "hunter-two"})

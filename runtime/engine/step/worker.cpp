@@ -1,6 +1,7 @@
 #include "runtime/engine/job/worker.hpp"
 
 #include "runtime/engine/job/credentials.hpp"
+#include "runtime/engine/job/holding.hpp"
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/step/processor.hpp"
 
@@ -233,7 +234,13 @@ void step_processor::on_worker_timer() {
 /// No heartbeat could arrive while the shard had no leader, so the lease begins anew.
 void step_processor::resume_worker_job() {
   const auto& job = *mem_.state.worker;
-  wake_after(claim_grace_ms + (job.holder.empty() ? 0 : job.lease_ms));
+  const auto lease_ms = claim_grace_ms + (job.holder.empty() ? 0 : job.lease_ms);
+  wake_after(lease_ms);
+  // The broker here may not know that the job takes a place at its worker.
+  if (!job.holder.empty())
+    out_.effects.emplace_back(holding_order(mem_.definition().sub_type.value_or(""),
+                                            {.step = mem_.id, .fence = job.fence},
+                                            {job.holder, lease_ms}));
   out_.at_rest = true;
 }
 

@@ -11,6 +11,10 @@ void broker::carry_out(std::vector<engine::worker_order> orders) {
   using enum engine::worker_order::kind_type;
   std::set<std::string> offered;
   for (auto& order : orders) {
+    if (const auto holding = engine::holding_in(order)) {
+      note_holding(order.type, {std::move(order.job.step), order.job.fence}, *holding);
+      continue;
+    }
     if (order.kind == offer && queue_.has_room(order)) {
       offered.insert(order.type);
       queue_.push(std::move(order));
@@ -35,6 +39,21 @@ void broker::carry_out(std::vector<engine::worker_order> orders) {
     if (queue_.has_any(name) && !std::exchange(type.announced, true))
       broadcast(broker_frame::kind_type::available, name);
   }
+}
+
+void broker::note_holding(const std::string& type, job_ticket ticket,
+                          const engine::job_holding& holding) {
+  auto& state = types_[type];
+  const auto here = state.workers.find(holding.worker);
+  const auto is_absent = here == state.workers.end();
+  if (is_absent && state.absent.size() >= setup_.limits.workers_max
+      && !state.absent.contains(holding.worker))
+    return;
+  auto& held = is_absent ? state.absent[holding.worker] : here->second.held;
+  const held_job job{.until = now_ + holding.lease_ms, .is_hearsay = true};
+  // What the worker itself has said here stays as it is.
+  if (const auto [at, is_new] = held.emplace(std::move(ticket), job); at->second.is_hearsay)
+    at->second.until = job.until;
 }
 
 std::vector<engine::worker_job> broker::take_jobs(const worker_demand& who, std::int64_t count) {
@@ -130,8 +149,10 @@ void broker::sweep() {
                 [&](const auto& x) { return x.second.heard + limits.peer_silence_max_ms < now_; });
   for (auto& [name, type] : types_) {
     for (auto& [worker_name, worker] : type.workers)
-      totals_.expired_total += std::erase_if(worker.held,
-                                             [&](const auto& x) { return x.second.until <= now_; });
+      drop_expired(worker.held);
+    for (auto& [worker_name, held] : type.absent)
+      drop_expired(held);
+    std::erase_if(type.absent, [](const auto& x) { return x.second.empty(); });
     worker_count_ -= std::erase_if(type.workers, [&](const auto& x) {
       return x.second.polls.empty() && x.second.held.empty()
              && x.second.seen + limits.linger_ms < now_;
@@ -141,11 +162,18 @@ void broker::sweep() {
     serve_all(type.polls);
   }
   std::erase_if(types_, [&](const auto& x) {
-    return x.second.workers.empty() && x.second.stocked.empty() && !queue_.has_any(x.first);
+    return x.second.workers.empty() && x.second.absent.empty() && x.second.stocked.empty()
+           && !queue_.has_any(x.first);
   });
   auto own = own_counts();
   if (std::exchange(status_sent_, !own.empty()) || !own.empty())
     out_.frames.emplace_back(0, broker_frame{.counts = std::move(own)});
+}
+
+void broker::drop_expired(held_jobs& held) {
+  std::erase_if(held, [&](const auto& x) { return x.second.is_hearsay && x.second.until <= now_; });
+  totals_.expired_total += std::erase_if(held,
+                                         [&](const auto& x) { return x.second.until <= now_; });
 }
 
 std::vector<step_type_counts> broker::own_counts() const {

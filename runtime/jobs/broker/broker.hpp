@@ -2,6 +2,7 @@
 
 #include "runtime/base/error.hpp"
 #include "runtime/base/masker.hpp"
+#include "runtime/engine/job/holding.hpp"
 #include "runtime/jobs/broker/offer_queue.hpp"
 
 #include <functional>
@@ -87,12 +88,16 @@ private:
     engine::time_ms quiet_until = 0; ///< heartbeats before this need not reach the step
     bool stopping = false;
     bool had_stop_verdict = false;
+    /// Only its step has spoken of it. The worker may be reporting to another node.
+    bool is_hearsay = false;
     std::optional<masker> mask{};
   };
 
+  using held_jobs = std::unordered_map<job_ticket, held_job, ticket_hash>;
+
   struct session {
     worker_demand last{};
-    std::unordered_map<job_ticket, held_job, ticket_hash> held{};
+    held_jobs held{};
     std::vector<job_ticket> untold_stops{};
     std::int64_t reserved = 0; ///< places for which other nodes are being asked
     std::set<std::uint64_t> polls{};
@@ -104,6 +109,8 @@ private:
 
   struct type_state {
     std::map<std::string, session> workers{};
+    /// What workers hold that are not connected here. A session begins with it.
+    std::map<std::string, held_jobs> absent{};
     std::set<std::uint64_t> polls{};
     /// Other nodes where jobs wait, each with a mark that changes whenever it says so.
     std::map<std::uint64_t, std::uint64_t> stocked{};
@@ -134,12 +141,14 @@ private:
   };
 
   // broker.cpp
+  void note_holding(const std::string& type, job_ticket ticket, const engine::job_holding& holding);
   engine::worker_report& owe(const worker_demand& who, const job_ticket& ticket,
                              engine::report_status what);
   void forget_owed(const job_ticket& ticket);
   void send_due_reports();
   std::vector<engine::worker_job> take_jobs(const worker_demand& who, std::int64_t count);
   void sweep();
+  void drop_expired(held_jobs& held);
   std::vector<step_type_counts> own_counts() const;
 
   // polls.cpp

@@ -21,11 +21,14 @@ status broker::admit(const worker_demand& who) {
 }
 
 broker::session& broker::session_of(const worker_demand& who) {
-  auto& workers = types_[who.type].workers;
+  auto& type = types_[who.type];
+  auto& workers = type.workers;
   auto at = workers.find(who.worker);
   if (at == workers.end()) {
     at = workers.emplace(who.worker, session{.last = who}).first;
     ++worker_count_;
+    if (auto known = type.absent.extract(who.worker))
+      at->second.held = std::move(known.mapped());
   }
   at->second.seen = now_;
   return at->second;
@@ -46,6 +49,7 @@ bool broker::screen(const worker_demand& who, step_report& report) {
   }
   auto& job = at->second;
   job.until = now_ + who.lease_ms;
+  job.is_hearsay = false;
   what.held_ms = now_ - job.handed_at.value_or(now_);
   const auto says_more = what.status != report_status::running || what.progress_permille
                          || what.external_id || !what.message.empty() || !what.log.empty();
@@ -71,7 +75,8 @@ std::int64_t broker::settle(const worker_demand& who, const job_ticket& ticket,
       held.erase(at);
     return short_wait_ms;
   }
-  if (at == held.end())
+  // The lease of hearsay does not count from this heartbeat, so it says nothing about the next.
+  if (at == held.end() || at->second.is_hearsay)
     return verdict == report_verdict::stop ? short_wait_ms : who.wait_ms;
   auto& job = at->second;
   if (verdict == report_verdict::accepted) {
@@ -193,6 +198,9 @@ void broker::tell_holder(broker_frame::kind_type kind, const std::string& type,
   const auto found = types_.find(type);
   if (found == types_.end())
     return;
+  if (kind == broker_frame::kind_type::revoke)
+    for (auto& [name, held] : found->second.absent)
+      held.erase(ticket);
   for (auto& [name, worker] : found->second.workers) {
     const auto at = worker.held.find(ticket);
     if (at == worker.held.end())
