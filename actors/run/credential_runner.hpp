@@ -40,6 +40,10 @@ public:
 
   bool is_live(const std::string& step_uuid) const override { return inner_->is_live(step_uuid); }
 
+  std::int64_t reserved_memory_mb(const std::string& step_uuid) const override {
+    return inner_->reserved_memory_mb(step_uuid);
+  }
+
   void keep_alive() override { inner_->keep_alive(); }
 
 private:

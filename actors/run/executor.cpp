@@ -159,7 +159,7 @@ void executor::erase(const std::string& uuid) {
 void executor::reserve_for_survivors() {
   survivors_ = deps_.runner->live_jobs();
   for (const auto& uuid : survivors_)
-    places_.adopt(uuid);
+    places_.take(uuid, {.labels = {}, .memory_mb = deps_.runner->reserved_memory_mb(uuid)});
   look_later();
 }
 

@@ -62,6 +62,7 @@ worker::job_spec spec_of(const engine::launch_job& job, const worker::job_limits
   spec.working_dir = job.working_dir;
   spec.grace_ms = grace_ms;
   spec.repeated = job.again;
+  spec.reserved_memory_mb = job.needs.memory_mb;
   spec.limits = limits;
   // Two segments of a log always stay, so they must be small beside its bound.
   spec.limits.segment_bytes = std::min(limits.segment_bytes,

@@ -73,6 +73,8 @@ struct job_spec {
   bool repeated = false;
   std::optional<sandbox_plan> sandbox{};
   job_secrets secrets{};
+  /// What the node keeps free for it. Only noted, for a daemon that finds the job running.
+  std::int64_t reserved_memory_mb = 0;
 };
 
 struct job_result {

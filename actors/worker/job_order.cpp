@@ -194,7 +194,8 @@ status write_job(const job_spec& spec, const runner_options& options, const run_
                                                 .boot_id = options.boot_id,
                                                 .reused_folder = use == folder_use::reused,
                                                 .sandbox = spec.sandbox,
-                                                .has_secrets = !spec.secrets.empty()}));
+                                                .has_secrets = !spec.secrets.empty(),
+                                                .reserved_memory_mb = spec.reserved_memory_mb}));
 }
 
 result<bool> is_unstarted(const run_folder& folder, const std::string& step_uuid,

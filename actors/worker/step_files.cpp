@@ -224,6 +224,8 @@ std::string encode(const step_order& order) {
     object["sandbox"] = encode_plan(*order.sandbox);
   if (order.has_secrets)
     object["has_secrets"] = true;
+  if (order.reserved_memory_mb != 0)
+    object["reserved_memory_mb"] = order.reserved_memory_mb;
   return json::serialize(object);
 }
 
@@ -241,6 +243,7 @@ result<step_order> decode_order(std::string_view text) {
   order.boot_id = text_of(*object, "boot_id");
   order.reused_folder = flag_of(*object, "reused_folder");
   order.has_secrets = flag_of(*object, "has_secrets");
+  order.reserved_memory_mb = int_of(*object, "reserved_memory_mb", 0);
   if (const auto* plan = object->if_contains("sandbox"); plan && plan->is_object())
     order.sandbox = decode_plan(plan->get_object());
   if (const auto* limits = object->if_contains("limits"); limits && limits->is_object())

@@ -28,6 +28,8 @@ struct step_order {
   std::optional<sandbox_plan> sandbox{};
   /// The job must not start before its `job_secrets` have come over the link.
   bool has_secrets = false;
+  /// For a later daemon; see `job_spec`.
+  std::int64_t reserved_memory_mb = 0;
 };
 
 /// Where the job finds its secret files. It is in memory.

@@ -539,6 +539,17 @@ TEST_CASE_FIXTURE(runner_fixture, "a job that outlived the daemon is found and n
   CHECK(log("u", "stdout") == "done\n");
 }
 
+TEST_CASE_FIXTURE(runner_fixture,
+                  "a job that outlived the daemon says what memory is kept for it") {
+  auto spec = script("u", "exec sleep 1000");
+  spec.reserved_memory_mb = 300;
+  launch(spec);
+  REQUIRE(events.wait<job_started>("u").has_value());
+  restart_runner();
+  CHECK(runner->reserved_memory_mb("u") == 300);
+  CHECK(runner->reserved_memory_mb("unknown") == 0);
+}
+
 TEST_CASE_FIXTURE(runner_fixture, "a job that outlived the daemon can be terminated") {
   launch(script("u", "exec sleep 1000"));
   REQUIRE(events.wait<job_started>("u").has_value());
