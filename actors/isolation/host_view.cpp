@@ -128,6 +128,10 @@ bool host_view::is_private(const std::string& path) const {
                      [&](const auto& x) { return path_is_within(path, x); });
 }
 
+bool host_view::has_owner_shares() const {
+  return std::ranges::any_of(shares_, &share::by_owner);
+}
+
 void host_view::add_home(worker::sandbox_plan& plan) const {
   const auto real = real_path_of(plan.home);
   const auto is_inside = [&](const auto& x) { return path_is_within(x, real); };

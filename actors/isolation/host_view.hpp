@@ -19,6 +19,9 @@ public:
   /// cannot be shared.
   void fill(worker::sandbox_plan& plan, const std::string& owner) const;
 
+  /// Whether `fill` looks for a folder of the owner.
+  bool has_owner_shares() const;
+
 private:
   struct share {
     worker::sandbox_mount mount;

@@ -248,6 +248,15 @@ std::shared_ptr<const engine::run_as_policy> node_isolation::policy() const {
   return std::make_shared<const engine::run_as_policy>(std::move(made));
 }
 
+bool node_isolation::runs_in_image(const model::job_isolation& job) const {
+  return !job.image.empty() && !lacking_.contains(feature::images);
+}
+
+bool node_isolation::is_isolated(const model::job_isolation& job, bool cluster_has_login) const {
+  return runs_in_image(job) || job.sandbox || isolates_all_
+         || (cluster_has_login && options_.sandbox != "off");
+}
+
 result<worker::sandbox_plan> node_isolation::user_of(const model::job_isolation& job) const {
   if (!is_root_ && options_.run_as.empty())
     return worker::sandbox_plan{};
@@ -279,11 +288,10 @@ status node_isolation::add_limits(const model::job_isolation& job,
 
 result<std::optional<worker::sandbox_plan>> node_isolation::plan(const model::job_isolation& job,
                                                                  bool cluster_has_login) const {
-  const auto in_image = !job.image.empty() && !lacking_.contains(feature::images);
+  const auto in_image = runs_in_image(job);
   if (!job.image.empty() && !in_image && !options_.container_ignore_image)
     return error{ec::io, lacking_.at(feature::images)};
-  if (!in_image && !job.sandbox && !isolates_all_
-      && (!cluster_has_login || options_.sandbox == "off"))
+  if (!is_isolated(job, cluster_has_login))
     return std::optional<worker::sandbox_plan>{};
   auto made = user_of(job);
   if (auto limited = made ? add_limits(job, *made) : made.error(); !limited)
@@ -293,6 +301,18 @@ result<std::optional<worker::sandbox_plan>> node_isolation::plan(const model::jo
     add_image(job.image, *made);
   view_.fill(*made, job.owner);
   return std::optional{std::move(*made)};
+}
+
+bool node_isolation::plan_may_wait(const model::job_isolation& job, bool cluster_has_login) const {
+  if (!is_isolated(job, cluster_has_login))
+    return false;
+  if (view_.has_owner_shares())
+    return true;
+  const auto account = engine::choose_account(rules_, job.owner, job.run_as);
+  if (!is_root_ || !account)
+    return false;
+  const auto known = users_.find(account->name);
+  return known != users_.end() ? !known->second.home.empty() : account->uid < 0;
 }
 
 } // namespace tutti::actors

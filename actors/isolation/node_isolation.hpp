@@ -29,12 +29,17 @@ public:
   result<std::optional<worker::sandbox_plan>> plan(const model::job_isolation& job,
                                                    bool cluster_has_login) const;
 
+  /// Whether `plan` looks up a user, a home or a folder of the owner, which may take long.
+  bool plan_may_wait(const model::job_isolation& job, bool cluster_has_login) const;
+
 private:
   status read_rules();
   status choose_mode(bool has_login);
   void probe_sandboxes(const std::string& step_binary);
   void probe_podman(const std::string& step_binary);
   status report(bool has_login) const;
+  bool runs_in_image(const model::job_isolation& job) const;
+  bool is_isolated(const model::job_isolation& job, bool cluster_has_login) const;
   result<worker::sandbox_plan> user_of(const model::job_isolation& job) const;
   void add_image(const std::string& image, worker::sandbox_plan& plan) const;
   status add_limits(const model::job_isolation& job, worker::sandbox_plan& plan) const;

@@ -21,6 +21,7 @@ namespace tutti::actors {
 namespace {
 
 constexpr std::size_t credential_threads = 2;
+constexpr std::size_t user_lookup_threads = 8;
 /// A look-up outlasts an election, and the start of the node.
 constexpr std::chrono::seconds credential_patience{12};
 constexpr std::chrono::milliseconds credential_retry_pause{100};
@@ -118,6 +119,8 @@ void credential_part::stop() {
   stopped_.notify_all();
   if (pool_)
     pool_->stop();
+  if (user_pool_)
+    user_pool_->stop();
   audit_->flush();
   audit_->stop();
 }
@@ -148,6 +151,15 @@ void credential_part::resolve(engine::credential_request request,
                  {{"step", to_string(request.step)}, {"why", found.error().message}});
     done(error{ec::unavailable, "The step got no credentials: " + found.error().message});
   });
+}
+
+void credential_part::call_aside(std::function<void()> call) {
+  const std::lock_guard guard{lock_};
+  if (stopping_)
+    return;
+  if (!user_pool_)
+    user_pool_.emplace(user_lookup_threads);
+  (*user_pool_)(std::move(call));
 }
 
 bool credential_part::pause(std::chrono::milliseconds time) {

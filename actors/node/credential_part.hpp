@@ -39,6 +39,10 @@ public:
   void resolve(engine::credential_request request,
                std::function<void(result<engine::credentials>)> done) override;
 
+  /// For the look-up of a job's user and folders. Its threads are apart from those of `resolve`, so
+  /// that a slow directory service keeps no secret or token waiting.
+  void call_aside(std::function<void()> call);
+
   void wire_up(http::api_deps& deps) const;
 
   const std::shared_ptr<step_tokens>& tokens() const { return tokens_; }
@@ -68,6 +72,7 @@ private:
   bool stopping_ = false;
   std::atomic<std::uint16_t> port_{0};
   std::optional<call_pool> pool_;
+  std::optional<call_pool> user_pool_;
 };
 
 } // namespace tutti::actors

@@ -274,8 +274,15 @@ void node::start_gateway() {
 
 void node::start_executor() {
   executor_deps work;
+  sandbox_source sandboxes;
+  sandboxes.plan = [this](const auto& job) { return isolation_->plan(job, login_required()); };
+  sandboxes.may_wait = [this](const auto& job) {
+    return isolation_->plan_may_wait(job, login_required());
+  };
+  sandboxes.call_aside = std::bind_front(&credential_part::call_aside, credentials_);
   work.credentials = std::make_shared<credential_runner>(
-    runner_, credentials_, [this](const std::string& uuid, const worker::job_event& event) {
+    runner_, credentials_, std::move(sandboxes),
+    [this](const std::string& uuid, const worker::job_event& event) {
       caf::anon_send(executor_, wire::job_news{to_update(uuid, event, wall_ms())});
     });
   work.runner = work.credentials;
@@ -293,7 +300,6 @@ void node::start_executor() {
   work.room.labels = ::tutti::config::labels_of(options_);
   for (auto& feature : isolation_->features())
     work.room.labels.push_back(std::move(feature));
-  work.plan_sandbox = [this](const auto& job) { return isolation_->plan(job, login_required()); };
   work.limits.log_max_bytes = options_.step_log_max_bytes;
   work.limits.orphan_grace_ms = options_.orphan_grace_ms;
   work.limits.umask = options_.job_umask;

@@ -297,20 +297,15 @@ bool executor::place_now(const launch_order& what) {
 }
 
 status executor::launch_here(const launch_order& what) {
-  auto sandbox = deps_.plan_sandbox ? deps_.plan_sandbox(what.job.isolation)
-                                    : std::optional<worker::sandbox_plan>{};
-  if (!sandbox)
-    return sandbox.error();
   auto limits = deps_.limits;
   if (deps_.peers)
     limits.lease_ms = deps_.lease_ms / 2;
   auto spec = spec_of(what.job, limits, deps_.grace_ms);
-  spec.sandbox = std::move(*sandbox);
   // Its first news may be here before this function ends.
   steps_[what.job.step_uuid] = what.step;
-  auto ok = deps_.credentials
-              ? deps_.credentials->launch_for(what.step, what.job.credentials, std::move(spec))
-              : deps_.runner->launch(std::move(spec));
+  auto ok = deps_.credentials ? deps_.credentials->launch_for(what.step, what.job.credentials,
+                                                              what.job.isolation, std::move(spec))
+                              : deps_.runner->launch(std::move(spec));
   if (!ok) {
     steps_.erase(what.job.step_uuid);
     // That this node stops is no failure of the job.

@@ -88,11 +88,8 @@ struct executor_deps {
   /// Both may be null where jobs leave no files, or nothing runs outside.
   std::shared_ptr<worker::job_cleaner> cleaner{};
   std::shared_ptr<remote_jobs> remote{};
-  /// The same object as `runner`; null where jobs get no credentials.
+  /// The same object as `runner`; null where jobs get neither credentials nor sandboxes.
   std::shared_ptr<credential_runner> credentials{};
-  /// Nothing: the job runs on the bare host. An error refuses it. May be null.
-  std::function<result<std::optional<worker::sandbox_plan>>(const model::job_isolation&)>
-    plan_sandbox{};
   std::int64_t grace_ms = 10'000;
   /// Jobs that wait for a free place; over it jobs are refused and offered again by their steps.
   std::size_t queue_max = 10'000;
