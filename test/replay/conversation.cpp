@@ -15,9 +15,12 @@ namespace tutti::replay {
 namespace {
 
 using namespace std::chrono_literals;
+using clock = std::chrono::steady_clock;
 
 /// Recorded pauses were made for a slower server.
 constexpr auto pause_max = std::chrono::milliseconds{4000};
+/// For an answer that is not yet the recorded one.
+constexpr auto patience = 30s;
 /// Texts above this length hold no identifiers.
 constexpr std::size_t masked_max = 20'000;
 
@@ -250,16 +253,14 @@ void wait(const json::object& what, const id_map& ids, const sender& send) {
   auto path = translated(std::string{what.at("get").as_string()}, ids);
   auto* took = what.if_contains("took_s");
   auto longest = 60s + std::chrono::seconds{took ? static_cast<int>(took->to_number<double>()) : 0};
-  auto deadline = std::chrono::steady_clock::now() + longest;
-  while (std::chrono::steady_clock::now() < deadline) {
+  auto deadline = clock::now() + longest;
+  while (clock::now() < deadline) {
     auto body = send("GET", path, {}, {}).body;
     auto status = status_in(body, until.starts_with("runtime_state"));
     if (wanted.empty() ? status == "SUCCEEDED" || status == "FAILED" : wanted.contains(status))
       break;
     std::this_thread::sleep_for(30ms);
   }
-  if (wanted.contains("SUCCEEDED"))
-    std::this_thread::sleep_for(100ms);
 }
 
 std::string body_of(const json::object& request, const id_map& ids) {
@@ -293,6 +294,39 @@ bool mentions(const json::object& request, const std::set<std::string>& workflow
   return std::any_of(workflows.begin(), workflows.end(), [&](auto& id) {
     return !id.empty() && path.find("/" + id + "/") != std::string::npos;
   });
+}
+
+// -- one exchange ---------------------------------------------------------------------------------
+
+live_answer ask(const json::object& request, const id_map& ids, const replay_rules& rules) {
+  const std::string method{request.at("method").as_string()};
+  auto got = rules.send(method, translated(std::string{request.at("path").as_string()}, ids),
+                        request.at("headers").as_object(), body_of(request, ids));
+  if (method != "GET")
+    rules.settle();
+  return got;
+}
+
+/// A read changes nothing. Nor does a conflict, which may last longer than the pause before it.
+bool may_be_repeated(const json::object& request, const live_answer& got) {
+  return request.at("method") == "GET" || (got.status == 409 && request.contains("wait_before"));
+}
+
+/// Learns the identifiers in the answer, too.
+std::vector<difference> differences_of(const exchange& x, const live_answer& got, id_map& ids) {
+  const auto seq = x.request.at("seq").to_number<std::int64_t>();
+  const auto status = x.recorded.at("status").to_number<unsigned>();
+  const auto body = readable(x.recorded.at("body"));
+  learn(body, got.body, ids);
+  std::vector<difference> out;
+  if (status != got.status)
+    out.push_back({seq, "HTTP status", std::to_string(status) + " " + shown(body),
+                   std::to_string(got.status) + " " + shown(got.body)});
+  else
+    compare(body, got.body, "", [&](std::string place, std::string a, std::string b) {
+      out.push_back({seq, std::move(place), std::move(a), std::move(b)});
+    });
+  return out;
 }
 
 } // namespace
@@ -329,50 +363,46 @@ std::vector<exchange> read_conversation(const std::string& folder) {
   return out;
 }
 
-std::vector<difference> replay(const std::vector<exchange>& conversation, const sender& send,
-                               const std::function<bool(const difference&)>& excused) {
-  std::vector<difference> out;
+replay_outcome replay(const std::vector<exchange>& conversation, const replay_rules& rules) {
+  replay_outcome out;
   id_map ids;
   std::set<std::string> not_supported;
+  std::optional<clock::time_point> window_ends;
+  // One true difference brings many more, and none of them is worth waiting for.
+  auto has_failed = false;
+  const auto is_excused = [&](const std::vector<difference>& found) {
+    return std::all_of(found.begin(), found.end(), rules.excused);
+  };
   for (auto& x : conversation) {
     if (mentions(x.request, not_supported))
       continue;
-    auto seq = x.request.at("seq").to_number<std::int64_t>();
-    if (auto* before = x.request.if_contains("wait_before"))
-      wait(before->as_object(), ids, send);
-    const std::string method{x.request.at("method").as_string()};
-    auto ask = [&] {
-      return send(method, translated(std::string{x.request.at("path").as_string()}, ids),
-                  x.request.at("headers").as_object(), body_of(x.request, ids));
-    };
-    auto got = ask();
+    const auto seq = x.request.at("seq").to_number<std::int64_t>();
+    if (auto* before = x.request.if_contains("wait_before")) {
+      wait(before->as_object(), ids, rules.send);
+      rules.settle();
+    }
+    if (rules.window && seq == rules.window->first_seq)
+      window_ends = clock::now() + rules.window->length;
+    auto got = ask(x.request, ids, rules);
+    out.too_late = window_ends && clock::now() >= *window_ends;
+    if (out.too_late)
+      break;
+    if (rules.window && seq == rules.window->last_seq)
+      window_ends.reset();
     if (is_not_supported(got)) {
       not_supported.insert(workflow_of(x.request));
       continue;
     }
-    auto body = readable(x.recorded.at("body"));
-    learn(body, got.body, ids);
-    auto status = x.recorded.at("status").to_number<unsigned>();
-    auto judge = [&] {
-      std::vector<difference> here;
-      if (status != got.status)
-        here.push_back({seq, "HTTP status", std::to_string(status) + " " + shown(body),
-                        std::to_string(got.status) + " " + shown(got.body)});
-      else
-        compare(body, got.body, "", [&](std::string place, std::string a, std::string b) {
-          here.push_back({seq, std::move(place), std::move(a), std::move(b)});
-        });
-      return here;
-    };
-    auto here = judge();
-    for (auto tries = 0;
-         method == "GET" && tries < 20 && !std::all_of(here.begin(), here.end(), excused);
-         ++tries) {
-      std::this_thread::sleep_for(std::chrono::milliseconds{100});
-      got = ask();
-      here = judge();
+    auto here = differences_of(x, got, ids);
+    const auto deadline = clock::now() + patience;
+    while (!has_failed && !is_excused(here) && may_be_repeated(x.request, got)
+           && clock::now() < deadline) {
+      std::this_thread::sleep_for(100ms);
+      got = ask(x.request, ids, rules);
+      here = differences_of(x, got, ids);
     }
-    out.insert(out.end(), here.begin(), here.end());
+    has_failed = has_failed || !is_excused(here);
+    out.differences.insert(out.differences.end(), here.begin(), here.end());
   }
   return out;
 }

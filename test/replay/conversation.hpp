@@ -2,8 +2,11 @@
 
 #include <boost/json.hpp>
 
+#include <chrono>
+#include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,10 +42,31 @@ struct difference {
   std::string live;
 };
 
-/// Replays all of it; what differs. A read is asked again for a while as long as something differs
-/// that is not `excused`: on a busy machine the last news of a run may still be on its way.
-std::vector<difference> replay(const std::vector<exchange>& conversation, const sender& send,
-                               const std::function<bool(const difference&)>& excused);
+/// Requests that get their recorded answers only while a timer runs that the first of them starts.
+struct time_window {
+  std::int64_t first_seq = 0;
+  std::int64_t last_seq = 0;
+  std::chrono::seconds length{};
+};
+
+struct replay_rules {
+  sender send;
+  /// Returns when the server has done all that waits for no timer.
+  std::function<void()> settle;
+  std::function<bool(const difference&)> excused;
+  std::optional<time_window> window{};
+};
+
+struct replay_outcome {
+  std::vector<difference> differences;
+  /// The machine stood still for longer than the window: what came from there on was not compared.
+  bool too_late = false;
+};
+
+/// Replays all of it. The server settles after each change and each wait, so that its speed does
+/// not matter. What comes by a timer is waited for: a read is asked again for a while as long as
+/// something differs that is not excused, and so is a conflict behind a recorded wait.
+replay_outcome replay(const std::vector<exchange>& conversation, const replay_rules& rules);
 
 /// Compares two answers; the order of members counts.
 void compare(const json::value& recorded, const json::value& live, const std::string& place,

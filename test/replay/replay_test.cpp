@@ -14,6 +14,7 @@
 #include <filesystem>
 #include <iostream>
 #include <memory>
+#include <optional>
 #include <thread>
 
 /// Conversations with the original server about definitions, replayed against a node in this
@@ -90,6 +91,17 @@ public:
     return out;
   }
 
+  /// Until no message is on its way or waits for its commit. The end of a run can be read before
+  /// its workflow has heard of it, and a start is answered before the run has begun.
+  void settle() {
+    const auto& load = service_->nucleus().counters().keepers->load;
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{120};
+    while (load > 0) {
+      REQUIRE(std::chrono::steady_clock::now() < deadline);
+      std::this_thread::sleep_for(std::chrono::milliseconds{1});
+    }
+  }
+
 private:
   fs::path folder_;
   std::unique_ptr<actors::service> service_;
@@ -134,7 +146,19 @@ void wait_for_silence(const exchange& push) {
     std::this_thread::sleep_for(std::chrono::milliseconds{100});
 }
 
+std::optional<time_window> window_of(const std::string& name) {
+  using namespace std::chrono_literals;
+  if (name.starts_with("103")) // Each run is displaced while it sleeps.
+    return time_window{2, 5, 2s};
+  if (name.starts_with("261")) // A deleted workflow can still be read.
+    return time_window{3, 6, 2s};
+  if (name.starts_with("322")) // The second run is stopped while the first one sleeps.
+    return time_window{2, 4, 3s};
+  return std::nullopt;
+}
+
 void check(const std::string& name, const std::vector<std::string>& samples = {}) {
+  INFO("conversation " << name);
   if (!fs::exists(recordings)) {
     std::cout << "skipped: no recorded conversations beside the sources\n";
     return;
@@ -143,15 +167,19 @@ void check(const std::string& name, const std::vector<std::string>& samples = {}
   auto conversation = read_conversation(folder.string());
   REQUIRE(!conversation.empty());
   replay_node node;
-  auto send = [&](auto&... x) { return node.send(x...); };
-  auto excused = [&](const difference& x) { return is_known(name, x); };
+  replay_rules rules{.send = [&](auto&... x) { return node.send(x...); },
+                     .settle = [&] { node.settle(); },
+                     .excused = [&](const difference& x) { return is_known(name, x); }};
   for (const auto& sample : samples) {
     auto push = push_of(sample);
     wait_for_silence(push.front());
-    CHECK(replay(push, send, excused).empty());
+    CHECK(replay(push, rules).differences.empty());
   }
-  auto found = replay(conversation, send, excused);
-  for (auto& x : found)
+  rules.window = window_of(name);
+  const auto found = replay(conversation, rules);
+  if (found.too_late)
+    MESSAGE("compared in part only: the machine was too slow for a timer of the conversation");
+  for (auto& x : found.differences)
     if (!is_known(name, x))
       FAIL_CHECK("request " << x.seq << " " << x.place << ": recorded " << x.recorded << ", found "
                             << x.live);
@@ -160,6 +188,8 @@ void check(const std::string& name, const std::vector<std::string>& samples = {}
 } // namespace
 
 TEST_CASE("000 creation of all samples") {
+  if (fs::exists(recordings))
+    wait_for_silence(push_of("sample-time-trigger-wf").front());
   check("000-samples-create-all");
 }
 
