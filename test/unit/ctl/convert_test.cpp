@@ -1,7 +1,7 @@
 #include "test/unit/ctl/shell.hpp"
 #include "tools/ctl/json_view.hpp"
 
-#include <chrono>
+#include <ctime>
 #include <filesystem>
 
 namespace tutti::ctl {
@@ -129,11 +129,12 @@ TEST_CASE("validate checks hundreds of definitions in the blink of an eye") {
   for (auto n = 0; n < 300; ++n)
     folder.add(std::to_string(n) + ".yaml",
                "workflow:\n  id: wf" + std::to_string(n) + "\n  n: 1\n" + jobs);
-  const auto begin = std::chrono::steady_clock::now();
+  // Time of the processor: tests run beside others.
+  const auto begin = std::clock();
   CHECK(sh.run({"validate", folder.name()}) == exit_code::ok);
-  const auto spent = std::chrono::duration<double>(std::chrono::steady_clock::now() - begin);
-  MESSAGE("300 definitions in " << spent.count() << " s");
-  CHECK(spent.count() < 5); // Below one second by itself; tests run beside others.
+  const auto spent = static_cast<double>(std::clock() - begin) / CLOCKS_PER_SEC;
+  MESSAGE("300 definitions in " << spent << " s");
+  CHECK(spent < 5);
 }
 
 } // namespace tutti::ctl

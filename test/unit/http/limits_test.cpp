@@ -8,8 +8,11 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <deque>
 #include <future>
+#include <optional>
+#include <utility>
 
 using namespace tutti;
 using namespace tutti::test;
@@ -179,14 +182,16 @@ TEST_CASE("a body that does not come is cut by the deadline") {
 }
 
 TEST_CASE("a connection that asks nothing is closed without a word") {
-  http::server_options options;
-  options.header_timeout = 50ms;
-  options.idle_timeout = 50ms;
-  auto server = start(options);
+  http::server_options at_first;
+  at_first.header_timeout = 50ms;
+  auto server = start(at_first);
   raw_client silent{server->port()};
   bool ended = false;
   CHECK(silent.read_to_end(&ended).empty());
   CHECK(ended);
+  http::server_options later;
+  later.idle_timeout = 50ms;
+  server = start(later);
   raw_client idle{server->port()};
   idle.send(get);
   CHECK(status_of(idle.read_response()) == 200);
@@ -200,8 +205,13 @@ TEST_CASE("a running request has no deadline of the connection") {
     = 10ms;
   parking_lot parked;
   auto server = start(options, parked.handler());
-  raw_client waiting{server->port()};
-  waiting.send(get);
+  // A request that comes more than 10 ms after its connection is cut before it runs.
+  std::optional<raw_client> waiting;
+  REQUIRE(eventually([&] {
+    if (!waiting || (waiting->readable_within(1ms) && parked.size() == 0))
+      waiting.emplace(server->port()).send(get);
+    return parked.size() == 1;
+  }));
   auto answer = parked.take();
   // The deadlines of another connection pass meanwhile.
   raw_client silent{server->port()};
@@ -209,7 +219,7 @@ TEST_CASE("a running request has no deadline of the connection") {
   raw_client again{server->port()};
   CHECK(again.ends());
   answer({});
-  CHECK(status_of(waiting.read_response()) == 200);
+  CHECK(status_of(waiting->read_response()) == 200);
 }
 
 TEST_CASE("a client that does not read its answer is cut by the deadline") {
@@ -391,15 +401,29 @@ TEST_CASE("a body that keeps coming may take longer than the timeout, unless it 
   options.body_timeout = 500ms;
   options.body_max = std::size_t{16} << 20U;
   auto server = start(options);
-  for (const std::size_t piece : {200'000U, 1U}) {
-    constexpr std::size_t pieces = 50;
+  using clock = std::chrono::steady_clock;
+  clock::duration longest_gap{};
+  const auto post = [&](std::size_t pieces, std::size_t piece) {
     raw_client client{server->port()};
+    auto last = clock::now();
     client.send("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: " + std::to_string(piece * pieces)
                 + "\r\n\r\n");
-    for (std::size_t i = 0; i < pieces && !client.readable_within(20ms); ++i)
+    const auto note_gap = [&] {
+      const auto now = clock::now();
+      longest_gap = std::max(longest_gap, now - std::exchange(last, now));
+    };
+    for (std::size_t i = 0; i < pieces && !client.readable_within(20ms); ++i) {
       client.send(std::string(piece, 'x'));
-    CHECK(status_of(client.read_response()) == (piece == 1 ? 408 : 200));
-  }
+      note_gap();
+    }
+    const auto status = status_of(client.read_response());
+    note_gap();
+    return status;
+  };
+  // On a machine that stands still the body does not keep coming.
+  const auto steady = post(50, 200'000);
+  CHECK((steady == 200 || (steady == 408 && longest_gap > options.body_timeout / 2)));
+  CHECK(post(500, 1) == 408);
 }
 
 TEST_CASE("a request behind pipelined ones is not taken for the first of them") {

@@ -219,10 +219,12 @@ TEST_CASE("what happened in a gap of the watch is found by a new list") {
 
 TEST_CASE("an API that does not answer is asked again, and the step hears why it waits, once") {
   test::fake_kubernetes api;
-  api.break_down(6);
+  // The list of pods uses up refusals, too: they are counted once the order has had one.
+  api.break_down(1'000'000);
   node n{api};
   n.order("u1");
   CHECK(has(n.next(phase::waiting).message, "status 503, not now"));
+  api.break_down(5);
   n.next(phase::created);
   api.wait("u1", "ErrImagePull", "no such image");
   CHECK(has(n.next(phase::waiting).message, "no such image"));
