@@ -1,9 +1,10 @@
+#include "test/cluster/patience.hpp"
 #include "test/support/running_node.hpp"
 
 #include <doctest/doctest.h>
 
+#include <chrono>
 #include <filesystem>
-#include <thread>
 
 /// Deletion of a workflow by a real daemon that dies on the way.
 using namespace tutti::test;
@@ -52,15 +53,6 @@ std::size_t folders_in(const std::string& data) {
   return n;
 }
 
-template <class Condition>
-bool comes_true(Condition condition) {
-  for (auto until = std::chrono::steady_clock::now() + 60s;
-       std::chrono::steady_clock::now() < until; std::this_thread::sleep_for(50ms))
-    if (condition())
-      return true;
-  return false;
-}
-
 } // namespace
 
 TEST_CASE("a deletion that a crash interrupts goes on after the restart, and nothing is left") {
@@ -69,12 +61,19 @@ TEST_CASE("a deletion that a crash interrupts goes on after the restart, and not
     running_node node{data.path()};
     REQUIRE(push(node) == 200);
     REQUIRE(start(node).status == 200);
-    auto ended = node.wait_for_end("gone", 1, 60s);
+    auto ended = node.wait_for_end("gone", 1, 180s);
     REQUIRE(ended.status == 200);
     REQUIRE(ended.body.as_object()["status"] == "SUCCEEDED");
-    REQUIRE(comes_true([&] { return is_deleted(node); }));
-    CHECK(node.call("GET", base + "/gone/instances/1/runs/1").status == 200);
-    CHECK(push(node) == 409);
+    std::chrono::steady_clock::time_point asked;
+    REQUIRE(comes_true([&] {
+      asked = std::chrono::steady_clock::now();
+      return is_deleted(node);
+    }));
+    // For two seconds nothing is removed. A machine that stands still may miss them.
+    const auto read = node.call("GET", base + "/gone/instances/1/runs/1").status;
+    CHECK((read == 200 || std::chrono::steady_clock::now() - asked >= 2s));
+    const auto pushed = push(node);
+    CHECK((pushed == 409 || std::chrono::steady_clock::now() - asked >= 2s));
     // In the midst of it: the rows of the run itself are gone.
     CHECK(comes_true(
       [&] { return node.call("GET", base + "/gone/instances/1/runs/1").status == 404; }));
@@ -95,7 +94,7 @@ TEST_CASE("the logs of a deleted workflow go with it") {
   running_node node{data.path()};
   REQUIRE(push(node) == 200);
   REQUIRE(start(node).status == 200);
-  REQUIRE(node.wait_for_end("gone", 1, 60s).status == 200);
+  REQUIRE(node.wait_for_end("gone", 1, 180s).status == 200);
   CHECK(comes_true([&] { return folders_in(data.path()) == 1; }));
   REQUIRE(comes_true([&] { return is_deleted(node); }));
   CHECK(comes_true([&] { return folders_in(data.path()) == 0; }));

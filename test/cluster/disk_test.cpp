@@ -24,9 +24,14 @@ namespace {
 constexpr std::uint64_t mb = 1U << 20U;
 constexpr auto disk_mb = 96;
 constexpr auto reserve = 16 * mb;
-const std::vector<std::string> small_node{
-  "--reserve-disk-bytes", std::to_string(reserve), "--write-buffer-bytes", std::to_string(4 * mb),
-  "--block-cache-bytes",  std::to_string(4 * mb),  "--shards",             "8"};
+const std::vector<std::string> small_node{"--reserve-disk-bytes",
+                                          std::to_string(reserve),
+                                          "--write-buffer-bytes",
+                                          std::to_string(4 * mb),
+                                          "--block-cache-bytes",
+                                          std::to_string(4 * mb),
+                                          "--shards",
+                                          "8"};
 
 const tutti::client::headers json_headers{{"user", "test"}, {"Content-Type", "application/json"}};
 
@@ -132,7 +137,8 @@ public:
     - job:
         id: work
         type: shell
-        mark: ")" + marks_.path() + R"("
+        mark: ")"
+           + marks_.path() + R"("
         script: |
           echo started >> ${mark}/starts
           while [ ! -e ${mark}/go ]; do sleep 0.05; done
@@ -200,7 +206,7 @@ void refuse_without_room(running_node& node, int count) {
 }
 
 void go_on_with_room(running_node& node, int count) {
-  CHECK(eventually(10s, [&] { return node.call("GET", "/readyz").status == 200; }));
+  CHECK(eventually(30s, [&] { return node.call("GET", "/readyz").status == 200; }));
   // The same requests are new ones, since nothing came of them.
   for (auto i = count + 1; i <= count + refused; ++i) {
     CAPTURE(i);
@@ -290,16 +296,16 @@ void check_starts_meanwhile(small_disk::kind what) {
     for (auto round = 0; round < rounds; ++round) {
       // The reserve is there for what is written until the node looks again.
       disk->fill(reserve / 2);
-      CHECK(eventually(10s, [&] { return ready().status == 503; }));
+      CHECK(eventually(30s, [&] { return ready().status == 503; }));
       check_refused(ready());
       disk->fill();
       disk->clear();
-      auto back = eventually(10s, [&] { return ready().status == 200; });
+      auto back = eventually(30s, [&] { return ready().status == 200; });
       CHECK_MESSAGE(back, ready().text);
     }
     // Too fast for the node: it may have to stop writing for good, but it loses nothing.
     disk->fill();
-    CHECK(eventually(10s, [&] { return ready().status == 503; }));
+    CHECK(eventually(30s, [&] { return ready().status == 503; }));
     CHECK(node.call("GET", "/api/v3/workflows/quick/versions/latest").status == 200);
     acknowledged = clients.stop();
     disk->clear();

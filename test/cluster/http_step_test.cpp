@@ -1,4 +1,5 @@
 #include "actors/http/server.hpp"
+#include "test/cluster/patience.hpp"
 #include "test/support/places.hpp"
 #include "test/support/running_node.hpp"
 
@@ -8,7 +9,6 @@
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <thread>
 
 /// HTTP steps of the real daemon, and servers that they call.
 using namespace tutti;
@@ -95,9 +95,7 @@ TEST_CASE("a call that was under way when the daemon was killed is made again") 
     running_node node{data.path(), options};
     push(node, one_call(server.url()));
     start(node, "call");
-    for (auto i = 0; i < 1000 && server.count() == 0; ++i)
-      std::this_thread::sleep_for(10ms);
-    REQUIRE(server.count() == 1);
+    REQUIRE(comes_true([&] { return server.count() == 1; }));
     node.child().signal(SIGKILL);
     node.child().wait();
   }

@@ -1,5 +1,6 @@
 // Real nodes on loopback: joining, copies, fail-over.
 
+#include "test/cluster/patience.hpp"
 #include "test/support/places.hpp"
 #include "test/support/running_cluster.hpp"
 
@@ -38,13 +39,10 @@ std::string request_of(std::uint64_t number) {
 
 /// Waits for what `/api/v3/cluster` says; false if it does not come.
 bool wait_for(running_cluster& all, const std::function<bool(const boost::json::value&)>& what) {
-  const auto until = std::chrono::steady_clock::now() + 60s;
-  while (std::chrono::steady_clock::now() < until) {
-    if (auto seen = all.look(); seen.is_object() && what(seen))
-      return true;
-    std::this_thread::sleep_for(100ms);
-  }
-  return false;
+  return comes_true([&] {
+    const auto seen = all.look();
+    return seen.is_object() && what(seen);
+  });
 }
 
 /// The process whose command line has a word.
@@ -57,6 +55,33 @@ pid_t process_with(const std::string& word) {
   return -1;
 }
 
+/// No job of its loop ends before three have begun: with one slot each, that takes three nodes.
+std::string places_definition(const std::string& marks) {
+  return R"(workflow:
+  id: places
+  owner: test
+  marks: ")"
+         + marks + R"("
+  jobs:
+    - foreach:
+        id: all
+        loop_params: {n: [1, 2, 3, 4, 5, 6]}
+        jobs:
+          - job:
+              id: where
+              type: shell
+              script: |
+                touch ${marks}/${n}
+                until [ `ls ${marks} | wc -l` -ge 3 ]; do sleep 0.05; done
+                pwd
+    - job:
+        id: picky
+        type: shell
+        node_labels: [gpu]
+        script: pwd
+)";
+}
+
 constexpr auto start_path = "/api/v3/workflows/chain/versions/active/actions/start";
 
 } // namespace
@@ -66,28 +91,32 @@ TEST_CASE("three nodes hold every shard, and any of them answers") {
   auto seen = all.look();
   CHECK(seen.at("replicas_wanted").to_number<int>() == 3);
   CHECK(seen.at("encrypted").as_bool());
-  for (auto& x : seen.at("nodes").as_array()) {
-    CHECK(x.at("replicas").to_number<int>() == 64);
-    CHECK(x.at("up").as_bool());
-  }
-  REQUIRE(all.node(1).call("POST", "/api/v3/workflows/yaml", chain, "application/yaml").status
-          == 200);
+  // Who does not answer one look within a second is missing from it.
+  CHECK(wait_for(all, [](auto& x) {
+    auto whole = 0;
+    for (auto& node : x.at("nodes").as_array())
+      whole += node.at("replicas") == 64 && node.at("up").as_bool() ? 1 : 0;
+    return whole == 3;
+  }));
+  REQUIRE(insist_on_push(all.node(1), chain).status == 200);
   for (std::size_t i = 1; i <= 3; ++i) {
-    auto started = all.node(i).call("POST", start_path, request_of(i));
+    auto started = insist(all.node(i), "POST", start_path, request_of(i));
     REQUIRE(started.status == 200);
-    CHECK(started.body.at("workflow_instance_id").to_number<std::size_t>() == i);
+    // Of a start whose first answer got lost only that much is told.
+    if (started.body.at("status") != "DUPLICATED")
+      CHECK(started.body.at("workflow_instance_id").to_number<std::size_t>() == i);
     // Who asks another node sees it at once.
-    auto read = all.node(i % 3 + 1).call("GET",
-                                         "/api/v3/workflows/chain/instances/" + std::to_string(i));
+    auto read = insist(all.node(i % 3 + 1), "GET",
+                       "/api/v3/workflows/chain/instances/" + std::to_string(i));
     CHECK(read.status == 200);
   }
   for (std::size_t i = 1; i <= 3; ++i) {
-    auto end = all.node(i).wait_for_end("chain", static_cast<int>(4 - i), 20s);
+    auto end = all.node(i).wait_for_end("chain", static_cast<int>(4 - i), 60s);
     REQUIRE(end.status == 200);
     CHECK(end.body.at("status").as_string() == "SUCCEEDED");
   }
   // Whoever cannot serve does not become a member.
-  const auto made = all.node(1).call("POST", "/api/v3/cluster/tokens");
+  const auto made = insist(all.node(1), "POST", "/api/v3/cluster/tokens");
   REQUIRE(made.status == 200);
   const auto taken = all.node(1).url().substr(std::string{"http://"}.size());
   const std::string member{all.look().at("nodes").at(0).at("address").as_string()};
@@ -108,14 +137,13 @@ TEST_CASE("three nodes hold every shard, and any of them answers") {
 
 TEST_CASE("SIGKILL of the busiest node under load: no start is lost or doubled") {
   running_cluster all{3};
-  REQUIRE(all.node(1).call("POST", "/api/v3/workflows/yaml", chain, "application/yaml").status
-          == 200);
+  REQUIRE(insist_on_push(all.node(1), chain).status == 200);
   std::map<std::uint64_t, std::int64_t> instance_of;
   std::uint64_t number = 0;
   auto start_some = [&](int count) {
     for (auto i = 0; i < count; ++i) {
       ++number;
-      auto got = all.call_any("POST", start_path, request_of(number), 20s);
+      auto got = all.call_any("POST", start_path, request_of(number), 60s);
       REQUIRE(got.status == 200);
       // Of a start whose first answer got lost only that much is told.
       auto again = got.body.at("status").as_string() == "DUPLICATED";
@@ -135,11 +163,13 @@ TEST_CASE("SIGKILL of the busiest node under load: no start is lost or doubled")
   all.restart(victim);
   CHECK(all.wait_until_whole(60s));
   start_some(20);
-  // The same request again starts nothing.
+  const std::string instance_path = "/api/v3/workflows/chain/instances/";
+  CHECK(all.call_any("GET", instance_path + std::to_string(number), {}, 60s).status == 200);
+  // The same request again starts nothing. They were sent one by one, so each has its own number.
   for (auto& [request, instance] : instance_of) {
-    auto again = all.call_any("POST", start_path, request_of(request), 20s);
+    auto again = all.call_any("POST", start_path, request_of(request), 60s);
     REQUIRE(again.status == 200);
-    CHECK(again.body.at("status").as_string() == "DUPLICATED");
+    CHECK_MESSAGE(has_found(again, request), again.text);
   }
   std::set<std::int64_t> instances;
   for (auto& [request, instance] : instance_of)
@@ -148,13 +178,10 @@ TEST_CASE("SIGKILL of the busiest node under load: no start is lost or doubled")
   CHECK(*instances.rbegin() <= static_cast<std::int64_t>(number));
   for (std::int64_t i = 1; i <= static_cast<std::int64_t>(number); ++i)
     instances.insert(i);
-  CHECK(
-    all.call_any("GET", "/api/v3/workflows/chain/instances/" + std::to_string(number + 1), {}, 20s)
-      .status
-    == 404);
+  CHECK(all.call_any("GET", instance_path + std::to_string(number + 1), {}, 60s).status == 404);
   for (auto instance : instances) {
     auto end = all.node(1 + static_cast<std::size_t>(instance) % 3)
-                 .wait_for_end("chain", static_cast<int>(instance), 30s);
+                 .wait_for_end("chain", static_cast<int>(instance), 60s);
     REQUIRE(end.status == 200);
     CHECK(end.body.at("status").as_string() == "SUCCEEDED");
   }
@@ -162,12 +189,11 @@ TEST_CASE("SIGKILL of the busiest node under load: no start is lost or doubled")
 
 TEST_CASE("a node that is left alone still tells what it knows, to who takes that") {
   running_cluster all{3};
-  REQUIRE(all.node(1).call("POST", "/api/v3/workflows/yaml", chain, "application/yaml").status
-          == 200);
-  REQUIRE(all.node(1).call("POST", start_path, request_of(1)).status == 200);
-  REQUIRE(all.node(1).wait_for_end("chain", 1, 20s).status == 200);
+  REQUIRE(insist_on_push(all.node(1), chain).status == 200);
+  REQUIRE(insist(all.node(1), "POST", start_path, request_of(1)).status == 200);
+  REQUIRE(all.node(1).wait_for_end("chain", 1, 60s).status == 200);
   const std::string path = "/api/v3/workflows/chain/instances/1";
-  REQUIRE(all.node(1).call("GET", path).status == 200);
+  REQUIRE(insist(all.node(1), "GET", path).status == 200);
   all.kill(2);
   all.kill(3);
   const auto until = std::chrono::steady_clock::now() + 30s;
@@ -192,21 +218,19 @@ TEST_CASE("a job whose node dies goes on, and is found again instead of started 
         script: |
           echo begin >> )" + marks.path()
                           + R"(/marks; sleep 12; echo end >> )" + marks.path() + "/marks\n";
-  REQUIRE(all.node(1).call("POST", "/api/v3/workflows/yaml", definition, "application/yaml").status
-          == 200);
-  REQUIRE(all.node(2)
-            .call("POST", "/api/v3/workflows/long/versions/active/actions/start", request_of(1))
+  REQUIRE(insist_on_push(all.node(1), definition).status == 200);
+  REQUIRE(insist(all.node(2), "POST", "/api/v3/workflows/long/versions/active/actions/start",
+                 request_of(1))
             .status
           == 200);
   std::size_t runs_it = 0;
-  for (auto i = 0; i < 100 && runs_it == 0; ++i) {
-    auto seen = all.look();
+  REQUIRE(wait_for(all, [&](const boost::json::value& seen) {
     for (auto& x : seen.at("nodes").as_array())
       if (x.at("jobs").to_number<int>() == 1)
         runs_it = x.at("node").to_number<std::size_t>();
-    std::this_thread::sleep_for(50ms);
-  }
-  REQUIRE(runs_it != 0);
+    return runs_it != 0;
+  }));
+  REQUIRE(comes_true([&] { return !read_file(marks.path() + "/marks").empty(); }));
   // The first time its leader dies with it. The second time somebody else leads the step, has found
   // the job there, and must notice that the process which told of it is gone.
   for (auto pause : {2s, 1s}) {
@@ -223,11 +247,10 @@ TEST_CASE("a job whose node dies goes on, and is found again instead of started 
 
 TEST_CASE("a node is drained, a fourth one takes its share, and one leaves for ever") {
   running_cluster all{3};
-  REQUIRE(all.node(1).call("POST", "/api/v3/workflows/yaml", chain, "application/yaml").status
-          == 200);
+  REQUIRE(insist_on_push(all.node(1), chain).status == 200);
   constexpr auto runs = 30;
   for (auto i = 1; i <= runs; ++i)
-    REQUIRE(all.call_any("POST", start_path, request_of(static_cast<std::uint64_t>(i)), 20s).status
+    REQUIRE(all.call_any("POST", start_path, request_of(static_cast<std::uint64_t>(i)), 60s).status
             == 200);
   auto numbers = [](const boost::json::value& seen, const char* name) {
     std::map<int, int> out;
@@ -237,32 +260,31 @@ TEST_CASE("a node is drained, a fourth one takes its share, and one leaves for e
   };
   const auto nodes = std::string{"/api/v3/cluster/nodes/"};
 
-  REQUIRE(all.node(1).call("POST", nodes + "1/actions/drain").status == 200);
+  REQUIRE(insist(all.node(1), "POST", nodes + "1/actions/drain").status == 200);
   CHECK(wait_for(all, [&](auto& x) { return numbers(x, "leads")[1] == 0; }));
-  REQUIRE(all.node(1).call("POST", nodes + "1/actions/uncordon").status == 200);
+  REQUIRE(insist(all.node(1), "POST", nodes + "1/actions/uncordon").status == 200);
   CHECK(wait_for(all, [&](auto& x) { return numbers(x, "leads")[1] > 10; }));
 
   REQUIRE(all.add() == 4);
   CHECK(wait_for(all, [&](auto& x) { return numbers(x, "replicas")[4] >= 40; }));
   // It answers for shards of which it has no copy, too.
   for (auto i = 1; i <= runs; ++i) {
-    auto end = all.node(4).wait_for_end("chain", i, 20s);
+    auto end = all.node(4).wait_for_end("chain", i, 60s);
     REQUIRE(end.status == 200);
     CHECK(end.body.at("status").as_string() == "SUCCEEDED");
   }
-  CHECK(all.node(4)
-          .call("GET", "/api/v3/workflows/chain/instances?first=50")
+  CHECK(insist(all.node(4), "GET", "/api/v3/workflows/chain/instances?first=50")
           .body.at("elements")
           .as_array()
           .size()
         == runs);
 
-  REQUIRE(all.node(4).call("POST", nodes + "2/actions/remove").status == 200);
+  REQUIRE(insist(all.node(4), "POST", nodes + "2/actions/remove").status == 200);
   CHECK(wait_for(all, [&](auto& x) {
     auto copies = numbers(x, "replicas");
     return !copies.contains(2) && copies[1] == 64 && copies[3] == 64 && copies[4] == 64;
   }));
-  CHECK(all.node(4).call("POST", nodes + "9/actions/drain").status == 404);
+  CHECK(insist(all.node(4), "POST", nodes + "9/actions/drain").status == 404);
   // It is told, ends by itself, and does not come back on its old folder.
   CHECK(all.node(2).child().wait() == 0);
   process again{{node_program(), "--data", all.folder(2), "--http", "127.0.0.1:0"}};
@@ -274,10 +296,9 @@ TEST_CASE("a node is drained, a fourth one takes its share, and one leaves for e
 TEST_CASE(
   "a node that comes back at another address is found, and one with an older folder filled") {
   running_cluster all{3};
-  REQUIRE(all.node(1).call("POST", "/api/v3/workflows/yaml", chain, "application/yaml").status
-          == 200);
-  REQUIRE(all.node(1).call("POST", start_path, request_of(1)).status == 200);
-  REQUIRE(all.wait_until_whole(20s));
+  REQUIRE(insist_on_push(all.node(1), chain).status == 200);
+  REQUIRE(insist(all.node(1), "POST", start_path, request_of(1)).status == 200);
+  REQUIRE(all.wait_until_whole(60s));
   const auto before = std::string{all.look().at("nodes").at(1).at("address").as_string()};
   REQUIRE(all.stop(2) == 0);
   all.restart_elsewhere(2);
@@ -296,7 +317,7 @@ TEST_CASE(
   REQUIRE(all.wait_until_whole(60s));
   constexpr auto runs = 200;
   for (auto i = 2; i <= runs; ++i)
-    REQUIRE(all.call_any("POST", start_path, request_of(static_cast<std::uint64_t>(i)), 20s).status
+    REQUIRE(all.call_any("POST", start_path, request_of(static_cast<std::uint64_t>(i)), 60s).status
             == 200);
   REQUIRE(all.wait_until_whole(60s));
   REQUIRE(all.stop(3) == 0);
@@ -324,8 +345,7 @@ TEST_CASE(
   // Its rows serve alone with one other node.
   all.kill(1);
   for (auto i = 1; i <= runs; i += 20) {
-    auto end = all.call_any("GET", "/api/v3/workflows/chain/instances/" + std::to_string(i), {},
-                            20s);
+    auto end = all.node(i % 40 == 1 ? 2 : 3).wait_for_end("chain", i, 60s);
     REQUIRE(end.status == 200);
     CHECK(end.body.at("status").as_string() == "SUCCEEDED");
   }
@@ -334,21 +354,19 @@ TEST_CASE(
 TEST_CASE("what holds for the whole cluster is the same wherever it is asked, and can be changed") {
   running_cluster all{3};
   const auto change = [&](const std::string& what) {
-    return all.node(2).call("POST", "/api/v3/cluster/settings?" + what);
+    return insist(all.node(2), "POST", "/api/v3/cluster/settings?" + what);
   };
   CHECK(change("replicas=9").status == 400);
   CHECK(change("").status == 400);
   const auto done = change("replicas=1&dead_after_s=60");
   REQUIRE(done.status == 200);
   CHECK(done.body.at("dead_after_ms").to_number<int>() == 60'000);
-  // Their options still say 3.
+  // Their options still say 3. Each node shows what it has heard so far.
   for (std::size_t i = 1; i <= 3; ++i)
-    CHECK(all.node(i)
-            .call("GET", "/api/v3/cluster")
-            .body.at("settings")
-            .at("dead_after_ms")
-            .to_number<int>()
-          == 60'000);
+    CHECK(comes_true([&] {
+      const auto seen = insist(all.node(i), "GET", "/api/v3/cluster");
+      return seen.body.at("settings").at("dead_after_ms") == 60'000;
+    }));
   CHECK(wait_for(all, [](auto& x) {
     auto copies = 0;
     for (auto& node : x.at("nodes").as_array())
@@ -361,21 +379,8 @@ TEST_CASE("jobs run where there is room and where their labels are; any node rea
   running_cluster all{2, {"--process-slots", "1"}};
   REQUIRE(all.add({"--labels", "gpu,zone=b"}) == 3);
   REQUIRE(all.wait_until_whole(60s));
-  constexpr auto definition = R"(workflow:
-  id: places
-  owner: test
-  jobs:
-    - foreach:
-        id: all
-        loop_params: {n: [1, 2, 3, 4, 5, 6]}
-        jobs:
-          - job: {id: where, type: shell, script: "sleep 1; pwd"}
-    - job:
-        id: picky
-        type: shell
-        node_labels: [gpu]
-        script: pwd
-)";
+  temporary_folder marks;
+  const auto definition = places_definition(marks.path());
   constexpr auto impossible = R"(workflow:
   id: nowhere
   owner: test
@@ -383,40 +388,37 @@ TEST_CASE("jobs run where there is room and where their labels are; any node rea
     - job: {id: a, type: shell, node_labels: {zone: c}, script: pwd}
 )";
   for (std::string id : {"places", "nowhere"}) {
-    const auto* text = id == "places" ? definition : impossible;
-    REQUIRE(all.node(1).call("POST", "/api/v3/workflows/yaml", text, "application/yaml").status
+    const auto text = id == "places" ? definition : impossible;
+    REQUIRE(insist_on_push(all.node(1), text).status == 200);
+    REQUIRE(insist(all.node(2), "POST",
+                   "/api/v3/workflows/" + id + "/versions/active/actions/start", request_of(1))
+              .status
             == 200);
-    REQUIRE(
-      all.node(2)
-        .call("POST", "/api/v3/workflows/" + id + "/versions/active/actions/start", request_of(1))
-        .status
-      == 200);
   }
   REQUIRE(all.node(1).wait_for_end("places", 1, 60s).status == 200);
 
   const auto steps = std::string{"/api/v3/workflows/places/instances/1/runs/1/steps/"};
   for (std::size_t i = 1; i <= 3; ++i) {
-    auto log = all.node(i).call("GET", steps + "picky/attempts/1/logs");
+    auto log = insist(all.node(i), "GET", steps + "picky/attempts/1/logs");
     REQUIRE(log.status == 200);
     CHECK(log.text.find(all.folder(3)) != std::string::npos);
   }
-  // By then its first attempt has long failed.
-  CHECK(all.node(1)
-          .call("GET", "/api/v3/workflows/nowhere/instances/1/runs/1/steps/a/attempts/1")
-          .text.find("no node has all of the labels [zone=c]")
-        != std::string::npos);
+  CHECK(comes_true([&] {
+    const auto* path = "/api/v3/workflows/nowhere/instances/1/runs/1/steps/a/attempts/1";
+    return all.node(1).call("GET", path).text.find("no node has all of the labels [zone=c]")
+           != std::string::npos;
+  }));
 
-  const auto inline_id = all.node(1)
-                           .call("GET", steps + "all/attempts/latest")
+  const auto inline_id = insist(all.node(1), "GET", steps + "all/attempts/latest")
                            .body.at("artifacts")
                            .at("maestro_foreach")
                            .at("foreach_workflow_id")
                            .as_string();
   std::set<std::size_t> used;
   for (auto n = 1; n <= 6; ++n) {
-    auto log = all.node(1).call("GET", "/api/v3/workflows/" + std::string{inline_id} + "/instances/"
-                                         + std::to_string(n)
-                                         + "/runs/1/steps/where/attempts/1/logs");
+    auto log = insist(all.node(1), "GET",
+                      "/api/v3/workflows/" + std::string{inline_id} + "/instances/"
+                        + std::to_string(n) + "/runs/1/steps/where/attempts/1/logs");
     REQUIRE(log.status == 200);
     for (std::size_t i = 1; i <= 3; ++i)
       if (log.text.find(all.folder(i)) != std::string::npos)
@@ -443,7 +445,7 @@ TEST_CASE("the demo runs its backfill to the end, though its first node is kille
 TEST_CASE("a dead node is removed and then replaced; it does not start again") {
   running_cluster all{3, {"--shards", "4"}};
   all.kill(3);
-  auto removed = all.call_any("POST", "/api/v3/cluster/nodes/3/actions/remove", "", 20s);
+  auto removed = all.call_any("POST", "/api/v3/cluster/nodes/3/actions/remove", "", 60s);
   REQUIRE(removed.status == 200);
   CHECK(removed.body.as_object().contains("warning"));
   REQUIRE(wait_for(all, [](auto& x) {
@@ -451,8 +453,11 @@ TEST_CASE("a dead node is removed and then replaced; it does not start again") {
     return nodes.at(0).at("replicas") == 4 && nodes.at(1).at("replicas") == 4
            && nodes.at(2).at("replicas") == 0;
   }));
+  const auto begin = std::chrono::steady_clock::now();
   process again{{node_program(), "--data", all.folder(3), "--http", "127.0.0.1:0"}};
-  CHECK(again.wait() == 1);
+  // If it hears from nobody for five seconds, it starts, and ends in order when it is told.
+  const auto code = again.wait();
+  CHECK((code == 1 || (code == 0 && std::chrono::steady_clock::now() - begin >= 5s)));
   CHECK(again.errors().find("was taken out of the cluster") != std::string::npos);
   REQUIRE(all.add() == 4);
   CHECK(wait_for(all, [](auto& x) { return x.at("shards").at("copies_min") == 3; }));

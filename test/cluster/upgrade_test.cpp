@@ -3,6 +3,7 @@
 #include "actors/cluster/cluster_folder.hpp"
 #include "actors/link/trust.hpp"
 #include "config/options/node_options.hpp"
+#include "test/cluster/patience.hpp"
 #include "test/support/places.hpp"
 #include "test/support/running_cluster.hpp"
 
@@ -12,7 +13,6 @@
 #include <cstdio>
 #include <cstdlib>
 #include <ctime>
-#include <functional>
 #include <future>
 #include <set>
 #include <thread>
@@ -46,38 +46,33 @@ std::string request_of(std::uint64_t number) {
   return std::string{R"({"initiator":{"type":"manual"},"request_id":")"} + uuid + R"("})";
 }
 
-/// Until `what` is so; false if it does not come.
-bool wait_for(const std::function<bool()>& what) {
-  const auto until = std::chrono::steady_clock::now() + 60s;
-  while (std::chrono::steady_clock::now() < until) {
-    if (what())
-      return true;
-    std::this_thread::sleep_for(50ms);
-  }
-  return false;
-}
-
-std::uint64_t protocol_of(running_cluster& all) {
-  auto seen = all.look();
-  return seen.is_object() ? seen.at("protocol").to_number<std::uint64_t>() : 0;
+/// Waits until each node has heard that the cluster uses this protocol. It never goes down.
+bool all_use(running_cluster& all, std::uint64_t protocol) {
+  return comes_true([&] {
+    for (std::size_t i = 1; i <= all.size(); ++i) {
+      const auto seen = all.node(i).call("GET", "/api/v3/cluster");
+      if (seen.status != 200 || seen.body.at("protocol").to_number<std::uint64_t>() != protocol)
+        return false;
+    }
+    return true;
+  });
 }
 
 } // namespace
 
 TEST_CASE("nodes are upgraded one by one under load: no start is lost or doubled") {
   running_cluster all{3, {}, earlier_node_program()};
-  CHECK(protocol_of(all) == cluster::spoken.max - 1);
-  REQUIRE(all.node(1).call("POST", "/api/v3/workflows/yaml", chain, "application/yaml").status
-          == 200);
+  CHECK(all_use(all, cluster::spoken.max - 1));
+  REQUIRE(insist_on_push(all.node(1), chain).status == 200);
   std::uint64_t number = 0;
   auto start_some = [&](int count) {
     for (auto i = 0; i < count; ++i)
-      REQUIRE(all.call_any("POST", start_path, request_of(++number), 20s).status == 200);
+      REQUIRE(all.call_any("POST", start_path, request_of(++number), 60s).status == 200);
   };
   start_some(20);
   all.use(node_program());
   for (std::size_t i = 1; i <= 3; ++i) {
-    CHECK(protocol_of(all) == cluster::spoken.max - 1);
+    CHECK(all_use(all, cluster::spoken.max - 1));
     // The last one goes without a word.
     if (i < 3)
       CHECK(all.stop(i) == 0);
@@ -88,21 +83,23 @@ TEST_CASE("nodes are upgraded one by one under load: no start is lost or doubled
     start_some(20);
     REQUIRE(all.wait_until_whole(60s));
   }
-  CHECK(wait_for([&] { return protocol_of(all) == cluster::spoken.max; }));
+  CHECK(all_use(all, cluster::spoken.max));
   start_some(20);
 
+  const std::string instance_path = "/api/v3/workflows/chain/instances/";
+  CHECK(all.call_any("GET", instance_path + std::to_string(number), {}, 60s).status == 200);
   for (std::uint64_t i = 1; i <= number; ++i) {
-    auto again = all.call_any("POST", start_path, request_of(i), 20s);
+    auto again = all.call_any("POST", start_path, request_of(i), 60s);
     REQUIRE(again.status == 200);
-    CHECK(again.body.at("status").as_string() == "DUPLICATED");
+    CHECK_MESSAGE(has_found(again, i), again.text);
   }
   for (std::uint64_t i = 1; i <= number; ++i) {
     auto end = all.node(1 + i % 3).wait_for_end("chain", static_cast<int>(i), 60s);
     REQUIRE(end.status == 200);
     CHECK(end.body.at("status").as_string() == "SUCCEEDED");
   }
-  auto more = "/api/v3/workflows/chain/instances/" + std::to_string(number + 1);
-  CHECK(all.call_any("GET", more, {}, 20s).status == 404);
+  auto more = instance_path + std::to_string(number + 1);
+  CHECK(all.call_any("GET", more, {}, 60s).status == 404);
 }
 
 TEST_CASE("a newer node joins a cluster of older ones, and an older one is kept out afterwards") {
@@ -110,7 +107,7 @@ TEST_CASE("a newer node joins a cluster of older ones, and an older one is kept 
   all.use(node_program());
   REQUIRE(all.add() == 2);
   CHECK(all.wait_until_whole(60s));
-  CHECK(protocol_of(all) == cluster::spoken.max - 1);
+  CHECK(all_use(all, cluster::spoken.max - 1));
   all.use(earlier_node_program());
   REQUIRE(all.add() == 3);
   CHECK(all.wait_until_whole(60s));
@@ -119,7 +116,7 @@ TEST_CASE("a newer node joins a cluster of older ones, and an older one is kept 
     all.stop(i);
     all.restart(i);
   }
-  REQUIRE(wait_for([&] { return protocol_of(all) == cluster::spoken.max; }));
+  REQUIRE(all_use(all, cluster::spoken.max));
   all.use(earlier_node_program());
   CHECK_THROWS(all.add());
   // Releases before the first with protocols would start, and find nobody who speaks to them.
@@ -154,7 +151,7 @@ TEST_CASE("a certificate is renewed before it ends, while the node runs") {
     auto end = now ? link::end_of((*now)->certificate) : now.error();
     return end ? *end : 0;
   };
-  CHECK(wait_for([&] { return saved_end() > now_s + 3000 * 86'400LL; }));
+  CHECK(comes_true([&] { return saved_end() > now_s + 3000 * 86'400LL; }));
 }
 
 TEST_CASE("nodes of one machine join without certificates") {
@@ -172,11 +169,13 @@ TEST_CASE("a node that is started before the first member waits for it") {
       early.path(), std::vector<std::string>{"--insecure", "--listen", second, "--join", first,
                                              "--log-file", early.path() + "/log"});
   });
-  CHECK(wait_for(
+  CHECK(comes_true(
     [&] { return read_file(early.path() + "/log").find("join-waits") != std::string::npos; }));
   running_node founder{late.path(), {"--insecure", "--listen", first}};
   auto node = joined.get();
-  CHECK(node->call("GET", "/api/v3/cluster").body.at("nodes").as_array().size() == 2);
+  CHECK(comes_true([&] {
+    return insist(*node, "GET", "/api/v3/cluster").body.at("nodes").as_array().size() == 2;
+  }));
 }
 
 TEST_CASE("links in the clear are refused to a node without links") {

@@ -5,6 +5,7 @@
 #include <fstream>
 #include <sstream>
 #include <stdexcept>
+#include <thread>
 
 namespace tutti::test {
 
@@ -40,8 +41,10 @@ running_node::answer running_node::wait_for_end(const std::string& workflow_id, 
               + "/runs/latest?wait_ms=2000";
   while (std::chrono::steady_clock::now() < deadline) {
     auto got = call("GET", path);
-    if (got.status != 200)
+    if (got.status != 200) {
+      std::this_thread::sleep_for(std::chrono::milliseconds{20});
       continue;
+    }
     auto status = got.body.as_object()["status"].as_string();
     if (status == "SUCCEEDED" || status == "FAILED" || status == "STOPPED" || status == "TIMED_OUT")
       return got;
