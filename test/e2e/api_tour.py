@@ -6,12 +6,11 @@ Run as a program, it records what it sent and got as the examples of that docume
 import dataclasses
 import json
 import pathlib
-import socket
 import tempfile
 import urllib.parse
 import urllib.request
 
-from harness import PATIENCE, ROOT, Node, eventually
+from harness import PATIENCE, ROOT, Node, eventually, free_address
 from login_harness import LoginNode, bearer
 from secret_harness import token_of_a_step
 
@@ -66,10 +65,7 @@ def operations(document):
 
 
 def start_cluster_of_one(folder):
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        port = probe.getsockname()[1]
-    return Node(folder, "--listen", f"127.0.0.1:{port}", "--shards", 4)
+    return Node(folder, "--listen", free_address(), "--shards", 4)
 
 
 @dataclasses.dataclass
@@ -173,6 +169,7 @@ def visit_run(call):
     for _ in range(2):
         call("start_run", MANUAL | {"request_id": REQUEST_ID}, existing_ids="true")
     call.wait()
+    eventually(lambda: call.node.get("/signals?name=orders_ready&first=1")["elements"])
     call.each("find_run_by_request get_run get_instance get_run_outputs get_step_outputs list_latest_steps "
               "get_latest_step list_steps get_attempt get_progress stream_progress get_grid get_run_actions "
               "get_step_actions get_signal_instance")
@@ -224,6 +221,8 @@ def visit_waiting_runs(call):
     for action in ("stop_instance", "kill_instance", "stop_run", "kill_run", "stop_step", "kill_step", "skip_step",
                    "bypass_signals"):
         call(action, **call.start("waiting", "WAITING_FOR_SIGNALS"))
+    # The breakpoint would hold an earlier run, and the next one would wait behind it.
+    eventually(lambda: not call.node.get("/instances?workflow=report")["elements"])
     call("add_breakpoint", {"workflow_id": "report", "step_id": "load"})
     run = call.start("report", "PAUSED")
     step = {"workflowId": "report", "stepId": "load"}

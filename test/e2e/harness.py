@@ -1,8 +1,10 @@
 """A real `tuttid`, with its API and its command line."""
 
+import atexit
 import dataclasses
 import http.client
 import json
+import math
 import os
 import pathlib
 import signal
@@ -13,6 +15,9 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BIN = pathlib.Path(os.environ.get("TUTTI_BIN", ROOT / "build/debug/bin")).resolve()
 PATIENCE = 120
+# A node that stalls on a busy machine keeps its leads. One that ends is still missed at once.
+CALM_LINKS = ("--link-silence", "10s")
+CALM = (*CALM_LINKS, "--raft-election-timeout", "5s")
 
 
 def eventually(probe, seconds=60):
@@ -22,6 +27,16 @@ def eventually(probe, seconds=60):
         assert time.monotonic() < deadline, f"still {found!r} after {seconds} s"
         time.sleep(0.05)
     return found
+
+
+def soon(prepare):
+    """Calls `prepare(second)` with a second of the near future; with a later one if it came too late for that."""
+    for lead in (1, 3, 9, 27):
+        due = math.ceil(time.time() + lead)
+        made = prepare(due)
+        if time.time() < due:
+            return made
+    raise AssertionError(f"not prepared in {lead} s")
 
 
 @dataclasses.dataclass
@@ -59,15 +74,31 @@ class Node:
             self.process.stdout.close()
         assert "broken invariant" not in self.log.read_text()
 
+    def freeze(self):
+        """Returns when all its threads stand still."""
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED)
+
+    def served(self, ask, is_turned_away):
+        """A member of a cluster tells clients to ask again when a lead moves under their request."""
+        deadline = time.monotonic() + 60
+        while is_turned_away(answer := ask()) and "--listen" in self.options and time.monotonic() < deadline:
+            time.sleep(0.05)
+        return answer
+
     def call(self, method, path, body=None, headers=None, base="/api/v3"):
         """A body that is no text goes as JSON."""
+        return self.served(lambda: self.call_once(method, base + path, body, headers),
+                           lambda answer: answer.status == 503 and base)
+
+    def call_once(self, method, path, body, headers):
         sent = {"user": "ana"}
         if body is not None:
             sent["Content-Type"] = "application/json"
             body = (body if isinstance(body, str) else json.dumps(body)).encode()
         connection = http.client.HTTPConnection(self.address, timeout=PATIENCE)
         try:
-            connection.request(method, base + path, body, sent | (headers or {}))
+            connection.request(method, path, body, sent | (headers or {}))
             response = connection.getresponse()
             return Answer(response.status, response.headers, response.read())
         finally:
@@ -95,7 +126,9 @@ class Node:
         return path
 
     def push(self, yaml):
-        return self.tutti("push", self.file(yaml))
+        done = self.served(lambda: self.tutti("push", self.file(yaml), code=None), lambda x: x.returncode == 5)
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done
 
     def run(self, yaml, *words, code=0):
         """Pushes, starts, and waits for the end."""
@@ -103,24 +136,32 @@ class Node:
 
 
 def free_address():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return f"127.0.0.1:{probe.getsockname()[1]}"
+    """The port stays bound, so the kernel gives it to nobody else. A node can listen there; until then it refuses."""
+    holder = socket.socket()
+    atexit.register(holder.close)
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    holder.bind(("127.0.0.1", 0))
+    return f"127.0.0.1:{holder.getsockname()[1]}"
 
 
 class Cluster(list):
-    """A list of nodes that have joined each other. `make_node(folder, *options)` starts one."""
+    """A list of nodes that have joined each other. `make_node(folder, *options)` starts one.
 
-    def __init__(self, folder, *options, size=3, make_node=Node):
+    A test that waits for election timeouts to pass wants another `timing`."""
+
+    def __init__(self, folder, *options, size=3, make_node=Node, timing=CALM):
         super().__init__()
         self.folder = folder
         self.options = options if "--shards" in options else ("--shards", 4, *options)
+        self.options += timing
         self.make_node = make_node
         self.first_link = free_address()
         try:
             for _ in range(size):
                 self.add()
             self.wait_until_whole()
+            if size == 3:
+                self.wait_until_balanced()
         except BaseException:
             self.stop()
             raise
@@ -143,6 +184,17 @@ class Cluster(list):
                     and not shards["moving"] and node.call("GET", "/readyz", base="").status == 200)
 
         eventually(lambda: all(map(is_whole, self)), PATIENCE)
+
+    def wait_until_balanced(self):
+        """Until the nodes that run share the leads evenly, so that none is about to move."""
+        alive = [x for x in self if x.process.poll() is None]
+
+        def is_balanced():
+            seen = alive[0].get("/cluster")
+            leads = sorted(x["leads"] for x in seen["nodes"])[-len(alive):]
+            return sum(leads) == seen["shards"]["total"] and leads[-1] - leads[0] <= 1 and not seen["shards"]["moving"]
+
+        eventually(is_balanced, PATIENCE)
 
     def restart(self, index, how=signal.SIGKILL):
         """Ends a node, unless it has ended, and starts it again. Its HTTP port changes."""

@@ -46,7 +46,7 @@ class ScratchMachine:
 
     def start(self, command, log):
         """Returns the number of the process in there."""
-        return int(self.run(f"{command} >{log} 2>&1 & echo $!"))
+        return int(self.run(f": >{log}; {command} >>{log} 2>&1 & echo $!"))
 
     def stop(self):
         self.init.communicate(timeout=PATIENCE)

@@ -29,7 +29,7 @@ def with_port(folder, *options, make_node=Node):
 
 def admit(node, name, *flags, grants=(("admin", "cluster"),)):
     for role, scope in grants:
-        node.tutti("role", "grant", role, f"user:{name}", "--on", scope)
+        node.ok("POST", "/grants", {"subject": f"user:{name}", "role": role, "scope": scope})
     return node.tutti("client", "token", "--for", name, *flags).stdout.strip()
 
 

@@ -133,8 +133,10 @@ def test_a_slow_decision_shows_in_the_mailbox_and_then_among_the_slow(node):
 def test_a_trace_has_the_messages_in_and_out_of_its_actor_up_to_its_bound(node):
     with tracing(node, "run:traced/1/1 --max 2") as one, tracing(node, "step:traced/* --max 1") as many:
         node.run(noop("other"))
-        node.run(noop("traced"))
-        node.run(noop("traced"))
+        # A client that waits for the end would be a message to the run, too.
+        node.push(noop("traced"))
+        start(node, "traced")
+        node.tutti("run", "traced")
     assert [x["message"] for x in one] == ["create_run", "step_ended"]
     assert "start_step > step:traced/1/1/a" in one[0]["sends"]
     assert [x["actor"] for x in many] == ["step:traced/1/1/a"]
@@ -334,8 +336,11 @@ def test_lines_are_edited_completed_and_remembered(node, open_terminal, tmp_path
     assert "LEADER" in terminal.type("sha\t\n")
     assert '"latest_version"' in terminal.type("actor workf\tetl2\t\n")
     assert "MAILBOX" in terminal.type("actors --ty\tste\t\n")
-    assert terminal.type("sql select own\tfrom workf\twhere workflow = 'etl2\t\n").endswith("\nbob")
-    assert "etl  etl2" in terminal.type("why et\t\t", until="n1> why etl")
+    # The tab key gives up on names that the node does not find within a second.
+    eventually(lambda: terminal.type("sql select own\tfrom workf\twhere workflow = 'etl2\t\n").endswith("\nbob"))
+    eventually(lambda: re.search("etl  etl2.*n1> why etl", terminal.type("why et\t\t\x15select 6 * 7\n", until="\n42\nn1> "),
+                                 re.DOTALL))
+    terminal.type("why", until="why")
     terminal.type("\x03")
     assert terminal.type("elect 'é' || (6 * 7)\x01s\n").endswith("\né42")
     terminal.type(" select 'private'\n")
@@ -356,7 +361,7 @@ def test_a_command_may_have_several_lines_and_two_shells_share_their_history(nod
 
 def test_ctrl_c_does_not_wait_for_a_node_that_hangs(node, open_terminal):
     terminal = open_terminal(node)
-    node.process.send_signal(signal.SIGSTOP)
+    node.freeze()
     try:
         terminal.type("shards\n", until="shards\n")
         eventually(lambda: len(os.listdir(f"/proc/{terminal.process.pid}/task")) > 2)
@@ -383,7 +388,7 @@ def test_the_prompt_asks_before_an_act_and_outlives_a_crash_of_the_node(start_no
         assert "Write a snapshot of node 1" in terminal.type("snapshot s\n", until="[y/N] ")
         terminal.type(reply)
         assert (node.data / "snapshots/s").exists() == acted
-    node.process.send_signal(signal.SIGSTOP)
+    node.freeze()
     terminal.type("status\n", until="status\n")
     node.stop(signal.SIGKILL)
     assert "admin.sock: " in terminal.type("")

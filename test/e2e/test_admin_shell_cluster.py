@@ -4,7 +4,7 @@ import json
 import signal
 
 from admin_shell import ask, refusal, rows, shell, tracing
-from harness import eventually
+from harness import CALM_LINKS, eventually
 
 LOOP = """workflow:
   id: etl
@@ -19,10 +19,6 @@ def leaders(node):
     return [x["leader"] for x in ask(node, "shards")]
 
 
-def wait_until_balanced(nodes):
-    eventually(lambda: set(leaders(nodes[0])) == set(range(1, len(nodes) + 1)))
-
-
 def test_any_node_is_reached_through_any_other(cluster):
     assert json.loads(cluster[1].tutti("shell", 3, "-e", "status").stdout)["node"] == 3
     lines = shell(cluster[2], script="status\nattach n1\nstatus\n").stdout.splitlines()
@@ -32,7 +28,6 @@ def test_any_node_is_reached_through_any_other(cluster):
 
 
 def test_an_actor_is_traced_at_its_leader(cluster):
-    wait_until_balanced(cluster)
     cluster[0].push(LOOP)
     leader = ask(cluster[0], "actor workflow:etl")["leader"]
     other = cluster[leader % 3]
@@ -50,7 +45,6 @@ def test_keys_and_tokens_are_not_shown(cluster):
 
 def test_a_lead_moves_and_a_node_is_drained(cluster):
     first = cluster[0]
-    wait_until_balanced(cluster)
     before = ask(first, "shards")[1]
     to = before["leader"] % 3 + 1
     assert ask(first, f"move 1 {to} --yes")["message"] == f"node {to} has the lead of shard 1"
@@ -61,13 +55,15 @@ def test_a_lead_moves_and_a_node_is_drained(cluster):
     assert 'shell-act act=drain user=ana from="local through node 1"' in cluster[2].log.read_text()
     assert "not active" in refusal(first, "move 1 3 --yes")
     ask(first, "uncordon 3 --yes")
-    wait_until_balanced(cluster)
+    cluster.wait_until_balanced()
 
 
-def test_a_dead_member_shows_as_lag_and_a_node_without_quorum_still_answers(cluster):
+def test_a_dead_member_shows_as_lag_and_a_node_without_quorum_still_answers(start_cluster):
+    cluster = start_cluster(timing=CALM_LINKS)
     cluster[2].stop(signal.SIGKILL)
-    eventually(lambda: set(leaders(cluster[0])) <= {1, 2})
-    cluster[0].run(LOOP)
+    cluster.wait_until_balanced()
+    cluster[0].push(LOOP)
+    cluster[0].tutti("run", "etl")
     assert all(x["lag"] > 0 for node in (1, 2) for x in ask(cluster[0], "shards", node) if x["role"] == "leader")
     assert "node 3 cannot be reached" in refusal(cluster[0], "status", 3, code=5)
     cluster[1].stop(signal.SIGKILL)
@@ -79,8 +75,8 @@ def test_a_dead_member_shows_as_lag_and_a_node_without_quorum_still_answers(clus
 
 
 def test_sql_reads_shards_of_other_nodes_or_fails_as_a_whole(start_cluster):
-    first, second = nodes = start_cluster("--replicas", 1, size=2)
-    wait_until_balanced(nodes)
+    first, second = nodes = start_cluster("--replicas", 1, size=2, timing=CALM_LINKS)
+    nodes.wait_until_balanced()
     first.run(LOOP)
     eventually(lambda: "none" in [x["role"] for x in ask(first, "shards")])
     assert rows(first, COUNT) == rows(first, COUNT, 2) == [("SUCCEEDED", 201)]

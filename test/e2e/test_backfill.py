@@ -5,7 +5,7 @@ import json
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from harness import eventually
+from harness import eventually, soon
 
 
 def push(node, name, keys="", job="type: noop"):
@@ -41,14 +41,16 @@ def test_a_schedule_gives_its_times_over_a_change_of_the_clock(node):
 
 
 def test_a_time_at_which_the_schedule_has_fired_is_not_run_again(node):
-    due = datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=3)
-    node.ok("POST", "/workflows", {"properties": {"owner": "ana"}, "workflow": {
-        "id": "fired", "time_triggers": [{"type": "CRON", "cron": f"{due.second} {due.minute} {due.hour} * * ?"}],
-        "steps": [{"step": {"id": "a", "type": "NoOp"}}]}})
-    if datetime.datetime.now(datetime.UTC) >= due.replace(microsecond=0):
-        pytest.skip("the push took so long that the time has passed")
-    eventually(lambda: node.call("GET", "/workflows/fired/instances/1").status == 200)
-    answer = backfill(node, "fired", due.date() - datetime.timedelta(days=1), due.date())
+    def schedule(second):
+        due = datetime.datetime.fromtimestamp(second, datetime.UTC)
+        node.ok("POST", "/workflows", {"properties": {"owner": "ana"}, "workflow": {
+            "id": f"fired{second}", "steps": [{"step": {"id": "a", "type": "NoOp"}}],
+            "time_triggers": [{"type": "CRON", "cron": f"{due.second} {due.minute} {due.hour} * * ?"}]}})
+        return f"fired{second}", due.date()
+
+    name, day = soon(schedule)
+    eventually(lambda: node.call("GET", f"/workflows/{name}/instances/1").status == 200)
+    answer = backfill(node, name, day - datetime.timedelta(days=1), day)
     assert [x["workflow_instance_id"] for x in answer["runs"]] == [2, 1]
 
 

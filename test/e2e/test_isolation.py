@@ -188,7 +188,7 @@ def test_a_sandbox_outlives_its_server_and_dies_with_its_supervisor(start_node):
     os.kill(supervisor, signal.SIGKILL)
     assert "its supervisor is gone" in step.end
     eventually(lambda: not processes_with(mark))
-    assert not (parent / f"tutti-{name}").exists()
+    eventually(lambda: not (parent / f"tutti-{name}").exists())
 
 
 def test_without_options_steps_run_as_before_and_the_new_names_stay_params(node):

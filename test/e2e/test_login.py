@@ -10,7 +10,7 @@ import schemathesis
 from api_tour import operations
 from harness import PATIENCE, eventually
 from login_harness import NOBODY, LoginNode, bearer, tutti_at
-from secret_harness import serving
+from secret_harness import files_with, serving
 
 PROXY = "127.0.0.9"
 NOOP = "workflow: {id: one, owner: ana, jobs: [{job: {id: a, type: noop}}]}"
@@ -39,9 +39,9 @@ def test_a_token_is_made_listed_used_and_revoked_and_never_stored(node):
     node.tutti("token", "revoke", token)
     said = node.tutti("cluster", "status", token=token, code=4).stderr
     assert all(x in said for x in ("revoked", "[view on cluster]", "from an admin"))
-    stored = b"".join(x.read_bytes() for x in node.folder.rglob("*") if x.is_file())
-    assert b"nightly export" in stored
-    assert token.split("_")[2].encode() not in stored + json.dumps(listed).encode()
+    assert files_with(node, "nightly export")
+    assert files_with(node, token.split("_")[2]) == []
+    assert token.split("_")[2] not in json.dumps(listed)
 
 
 def test_a_token_expires(node):

@@ -33,7 +33,14 @@ def total(nodes, name, **labels):
 
 
 def expect(nodes, value, name, **labels):
-    eventually(lambda: total(nodes, name, **labels) == value)
+    def found():
+        return total(nodes, name, **labels)
+
+    try:
+        eventually(lambda: found() == value)
+    except AssertionError as late:
+        late.add_note(f"{name} {labels} is {found()}, not {value}")
+        raise
 
 
 def start(node, workflow, job, times=1):
@@ -50,11 +57,11 @@ def test_the_text_passes_promtool_and_has_no_ids(node):
     text = scrape(node)
     promtool("check", "metrics", text=text)
     assert "private_" not in text
-    assert total([node], "tag_permits_limit", tag=r"a\"b\\c") == 3
+    expect([node], 3, "tag_permits_limit", tag=r"a\"b\\c")
     for route in ("other", "/api/v3/workflows/{workflowId}/versions/{version}"):
         assert total([node], "http_requests_total", route=route, code=404) == 1
     for name in ("commit_duration_seconds_sum", "sync_duration_seconds_count", "store_size_bytes", "scrape_complete"):
-        assert total([node], name) > 0, name
+        eventually(lambda name=name: total([node], name) > 0)
     packed = node.call("GET", "/metrics", headers={"Accept-Encoding": "gzip"}, base="")
     assert b"\ntutti_ready 1\n" in gzip.decompress(packed.body)
 
@@ -94,7 +101,7 @@ def test_queues_and_live_steps_are_counted_also_after_a_crash(start_node):
             node = start_node(*options, folder=node.folder)
         for queue, length in {"runs": 4, "processes": 1, "permits": 1, "workers": 1}.items():
             expect([node], length, "queue_length", queue=queue)
-            assert 0 < total([node], "queue_oldest_age_seconds", queue=queue) < 600
+            eventually(lambda node=node, queue=queue: 0 < total([node], "queue_oldest_age_seconds", queue=queue) < 600)
         for status, count in {"running": 1, "starting": 2, "waiting_for_permits": 1, "user_failed": 1}.items():
             expect([node], count, "steps", status=status)
     poll = {"worker": "one", "capacity": 7, "wait_ms": 30000}
@@ -124,6 +131,8 @@ def test_sums_over_a_cluster_count_each_run_once_also_after_a_node_dies(start_cl
         expect(alive, 6, "steps", status="waiting_for_signals")
         victim.stop(signal.SIGKILL)
     expect(others, 2, "peers", state="down")
+    # Nobody counts what is committed while its lead moves.
+    nodes.wait_until_balanced()
     others[0].tutti("signal", "metrics_go", "-p", "day=1")
     expect(others, 18, "runs_ended_total", status="succeeded")
     expect(others, 18, "step_attempts_ended_total")

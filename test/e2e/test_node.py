@@ -7,7 +7,7 @@ import signal
 import subprocess
 import time
 
-from harness import BIN, ROOT, eventually
+from harness import BIN, PATIENCE, ROOT, eventually, soon
 
 HELLO = "workflow: {id: hello, owner: ana, jobs: [{job: {id: a, type: shell, script: echo hello}}]}"
 NO_ROOM = ("--reserve-disk-bytes", "1024TB")
@@ -63,7 +63,8 @@ def test_a_full_node_starts_names_the_largest_workflow_and_gives_its_space_back(
     assert refused.status == 503
     assert b"disk full" in refused.body
     assert node.call("GET", "/readyz", base="").status == 503
-    disk = node.get("/node")["disk"]
+    # The node cuts short a measurement that takes long, and keeps its result for a while.
+    disk = eventually(lambda: len((found := node.get("/node")["disk"])["largest_workflows"]) == 2 and found, PATIENCE)
     assert [x["workflow_id"] for x in disk["largest_workflows"]] == ["heavy", "hello"]
     assert disk["largest_workflows"][0]["bytes"] > 3e6
     assert disk["step_logs_bytes"] > 0
@@ -74,13 +75,16 @@ def test_a_full_node_starts_names_the_largest_workflow_and_gives_its_space_back(
 
 
 def test_a_schedule_waits_while_the_disk_is_full(start_node):
-    node = start_node("--shards", 1)
-    due = int(time.time()) + 4
-    at = datetime.datetime.fromtimestamp(due, datetime.UTC)
-    node.ok("POST", "/workflows", {"properties": {"owner": "ana"}, "workflow": {
-        "id": "once", "steps": [{"step": {"id": "a", "type": "NoOp"}}],
-        "time_triggers": [{"type": "CRON", "cron": f"{at.second} {at.minute} {at.hour} {at.day} {at.month} ? {at.year}"}]}})
-    node.stop()
+    def schedule_and_stop(due):
+        node = start_node("--shards", 1)
+        at = datetime.datetime.fromtimestamp(due, datetime.UTC)
+        node.ok("POST", "/workflows", {"properties": {"owner": "ana"}, "workflow": {
+            "id": "once", "steps": [{"step": {"id": "a", "type": "NoOp"}}],
+            "time_triggers": [{"type": "CRON", "cron": f"{at.second} {at.minute} {at.hour} * * ?"}]}})
+        node.stop()
+        return node, due
+
+    node, due = soon(schedule_and_stop)
     eventually(lambda: time.time() > due)
     node = start_node(*NO_ROOM, folder=node.folder)
     assert node.get("/node")["counters"]["time_triggers_fired"] == 0

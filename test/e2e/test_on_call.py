@@ -113,8 +113,11 @@ def test_pages_of_runs_hold_each_run_once_and_stop_ends_them_all(node):
     push(node, "wild", WAITS, "wild")
     for _ in range(5):
         start(node, "wild")
+    stopped = "/runs?workflow=wild&status=stopped"
     assert "tutti stop wild --all" in node.tutti("stop", "wild").stderr
+    eventually(lambda: column(node, stopped, "workflow_instance_id") == [5])
     node.tutti("stop", "wild", 4)
+    eventually(lambda: len(column(node, stopped)) == 2)
     for query, expected in (("owner=wild", [1, 2, 3, 4, 5]), ("workflow=wild", [5, 4, 3, 2, 1])):
         seen, info = [], {"end_cursor": "", "has_next_page": True}
         while info["has_next_page"]:

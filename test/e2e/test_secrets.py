@@ -176,9 +176,9 @@ class Kubernetes:
         kind, *name = request.path.split("?")[0].split("/")[5:]
         if request.command == "POST":
             body["metadata"] |= {"uid": "u1", "resourceVersion": "1"}
-            return 201, self.objects.setdefault(kind, body | {"status": {"phase": "Running"}})
+            return 409 if kind in self.objects else 201, self.objects.setdefault(kind, body | {"status": {"phase": "Running"}})
         if not name:
-            pods = [x for key, x in self.objects.items() if key == "pods"]
+            pods = [x for key, x in self.objects.copy().items() if key == "pods"]
             return 200, "" if "watch=1" in request.path else {"metadata": {"resourceVersion": "1"}, "items": pods}
         if name[-1] == "log":
             return 200, f"it is {VALUE}\n"

@@ -143,7 +143,7 @@ class World:
 @pytest.mark.parametrize("seed", os.environ.get("TUTTI_SEEDS", "1").split(","))
 def test_each_job_counts_once_by_its_fence_and_none_is_lost(start_cluster, tmp_path, seed):
     chance = random.Random(seed)
-    cluster = start_cluster(make_node=with_port)
+    cluster = start_cluster(make_node=with_port, timing=())
     with contextlib.ExitStack() as stack:
         world = World(cluster, tmp_path / "shop.pem", chance, stack)
         faults = [world.kill_worker, world.kill_service, world.kill_node, world.cut_links] * 2

@@ -6,7 +6,6 @@ import socket
 import socketserver
 import ssl
 import threading
-import time
 
 import pytest
 from harness import PATIENCE, eventually, free_address
@@ -37,6 +36,20 @@ def connect(tmp_path):
 @pytest.fixture
 def service(node, connect):
     return connect([node], admit(node, "shop"))
+
+
+@pytest.fixture(scope="module", autouse=True)
+def short_lived(node, tmp_path_factory):
+    """A service, its folder and an unused token. They grow old beside the other tests."""
+    folder = tmp_path_factory.mktemp("short")
+    late = admit(node, "late", "--valid", "1s")
+    service = Service([node.port], folder / "own.pem", admit(node, "short", "--certificate", "16s"))
+    try:
+        (folder / "old.pem").write_bytes((folder / "own.pem").read_bytes())
+        service.ask("subscribe", tag="none")
+        yield service, folder, late
+    finally:
+        service.kill()
 
 
 def definition(name, job="type: noop", more=""):
@@ -148,8 +161,14 @@ def test_a_token_serves_once_and_a_revocation_ends_what_it_brought(node, connect
                        ("", "no certificate"), ("x", "bad_request")):
         with pytest.raises(Refused, match=why):
             connect([node], wrong, "other.pem")
-    with pytest.raises(Refused, match=r"unavailable.*'service-listen'"):
-        Service([node.address], tmp_path / "other.pem", token, patience_ms=200)
+
+    def refusal_at_the_api():
+        with pytest.raises(Refused, match="unavailable") as refused:
+            Service([node.address], tmp_path / "other.pem", token, patience_ms=200)
+        return str(refused.value)
+
+    # A node that does not answer within the patience looks like a dead one.
+    eventually(lambda: "'service-listen'" in refusal_at_the_api())
     (tmp_path / "notes").write_text("mine")
     with pytest.raises(Refused, match="credential file"):
         connect([node], token, "notes")
@@ -162,19 +181,6 @@ def test_a_token_serves_once_and_a_revocation_ends_what_it_brought(node, connect
     with pytest.raises(Refused, match="unauthorized"):
         service.ask("subscribe")
     connect([node], admit(node, "brief")).ask("subscribe")
-
-
-def test_a_certificate_is_renewed_and_one_that_was_not_expires(node, connect, tmp_path):
-    late = admit(node, "late", "--valid", "1s")
-    service = connect([node], admit(node, "short", "--certificate", "6s"))
-    (tmp_path / "old.pem").write_bytes((tmp_path / "own.pem").read_bytes())
-    service.ask("subscribe")
-    eventually(lambda: "no link" in service.next("log")["line"])
-    service.ask("subscribe")
-    connect([node]).ask("subscribe")
-    for token in ("", late):
-        with pytest.raises(Refused, match="expired"):
-            connect([node], token, "old.pem")
 
 
 def test_a_subscription_filters_and_goes_on_behind_its_cursor(service):
@@ -210,8 +216,11 @@ def test_requests_wait_for_a_node_within_their_bounds(tmp_path, connect):
         node.stop()
 
 
-def test_a_worker_reports_and_keeps_its_job_beyond_the_lease(service, node):
-    feed = service.ask("work", type="train", capacity=1, labels=["gpu"], lease_ms=2000)["feed"]
+def test_a_worker_reports_and_its_heartbeats_keep_the_job_while_it_leaves(service, node):
+    def end_of_lease():
+        return node.get("/workflows/train/instances/1/runs/1/steps/a/why")["reasons"][0]["until"]
+
+    feed = service.ask("work", type="train", capacity=1, labels=["gpu"], lease_ms=6000)["feed"]
     run = begin(service, "train", "type: train, depth: 3, worker_labels: [gpu], retry: {errors: 1, backoff: 1s}")
     job = service.next("job")
     assert job["params"]["depth"] == 3
@@ -222,7 +231,8 @@ def test_a_worker_reports_and_keeps_its_job_beyond_the_lease(service, node):
     assert (job["attempt"], job["external_id"]) == (2, "spark-9")
     service.ask("report", log=["half done"], **job)
     leaving = service.send("cancel", feed=feed)
-    time.sleep(2.5)  # Only heartbeats keep the job meanwhile.
+    before = end_of_lease()
+    eventually(lambda: end_of_lease() > before + 1000)  # More than the first, early heartbeat gives.
     assert not leaving.done()
     service.finish(job, outputs={"loss": 0.5, "rows": [1, 2]}, artifacts={"model": {"path": "m.bin"}})
     leaving.result(PATIENCE)
@@ -235,6 +245,7 @@ def test_a_stop_reaches_the_worker_and_an_unusable_result_fails_only_its_job(ser
     service.ask("work", type="mixed", capacity=3, lease_ms=60000)
     runs = [begin(service, "mixed", "type: mixed", "run_strategy: PARALLEL,") for _ in range(3)]
     jobs = sorted((service.next("job") for _ in runs), key=lambda x: x["job"])
+    eventually(lambda: service.ask("step", step="a", **runs[0])["status"] == "RUNNING")
     service.ask("stop", **runs[0])
     assert service.next("stop") == {"event": "stop", "job": jobs[0]["job"], "lost": False}
     service.finish(jobs[0], "released")
@@ -309,8 +320,9 @@ def test_a_token_is_offered_to_a_failing_node_with_growing_pauses(node, tmp_path
         threading.Thread(target=failing.serve_forever, args=(0.05,), daemon=True).start()
         with pytest.raises(Refused, match="unavailable"):
             Service([f"127.0.0.1:{failing.server_address[1]}"], tmp_path / "own.pem", admit(node, "shop"), patience_ms=1200)
+        eventually(lambda: calls)
         failing.shutdown()
-    assert 0 < len(calls) <= 8
+    assert len(calls) <= 8
 
 
 def test_a_dead_address_is_passed_over_and_so_are_blanks_around_one(node, tmp_path):
@@ -319,3 +331,13 @@ def test_a_dead_address_is_passed_over_and_so_are_blanks_around_one(node, tmp_pa
         assert end_of(service, begin(service, "passed")) == "SUCCEEDED"
     finally:
         service.kill()
+
+
+def test_a_certificate_is_renewed_and_one_that_was_not_expires(node, connect, short_lived):
+    service, folder, late = short_lived
+    eventually(lambda: "no link" in service.next("log")["line"])
+    service.ask("subscribe")
+    connect([node], file=folder / "own.pem").ask("subscribe")
+    for token in ("", late):
+        with pytest.raises(Refused, match="expired"):
+            connect([node], token, folder / "old.pem")

@@ -130,9 +130,11 @@ def test_quick_steps_run_exactly_once_while_the_node_is_killed(start_node, tmp_p
 def test_the_oldest_logs_go_before_the_disk_is_full(start_node, tmp_path):
     disk = shutil.disk_usage(tmp_path)
     node = start_node("--reserve-disk-bytes", f"{(disk.free - min(disk.free // 3, disk.total // 40)) >> 20}MB")
-    old = node.data / f"ended/{int(time.time()) // 86400 - 2}/old"
-    old.parent.mkdir(parents=True)
-    old.touch()
+    # The day appears with its log, since the node removes an empty one.
+    (tmp_path / "day").mkdir()
+    (tmp_path / "day/old").touch()
+    (node.data / "ended").mkdir(exist_ok=True)
+    old = (tmp_path / "day").rename(node.data / f"ended/{int(time.time()) // 86400 - 2}") / "old"
     node.run(workflow("new", a="echo kept"))
     eventually(lambda: "step-logs-dropped" in node.log.read_text())
     assert not old.exists()

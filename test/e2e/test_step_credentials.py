@@ -40,9 +40,9 @@ def announce(node, token, name="bob.ready"):
     return node.call("POST", "/signals", {"name": name, "params": {"n": 1}}, bearer(token)).status
 
 
-def finish(node, job):
-    report = {"job": job["job"], "fence": job["fence"], "status": "succeeded"}
-    eventually(lambda: node.ok("POST", "/workers/hold/poll", {"worker": "w", "reports": [report]})["receipts"][0]["verdict"] == "accepted")
+def report(node, job, status):
+    poll = {"worker": "w", "lease_ms": 600000, "reports": [{"job": job["job"], "fence": job["fence"], "status": status}]}
+    eventually(lambda: node.ok("POST", "/workers/hold/poll", poll)["receipts"][0]["verdict"] == "accepted")
 
 
 def test_the_owner_needs_the_right_at_each_launch_whoever_starts(node):
@@ -105,7 +105,7 @@ def test_a_token_expires_for_others_and_lasts_here_until_its_step_ends(node):
     changed = jwt.utils.base64url_encode(json.dumps(claims | {"sub": "ana"}).encode()).decode()
     for wrong in (fresh, f"{head}.{changed}.{signature}", jwt.encode(claims, None, "none")):
         assert announce(node, wrong) == 401
-    finish(node, job)
+    report(node, job, "succeeded")
     assert announce(node, token) == 401
     assert files_with(node, signature) == []
 
@@ -116,7 +116,7 @@ def test_the_token_of_an_admins_step_does_not_administer(node):
     for request in ("POST /tokens", "POST /grants", "POST /workflows", "PUT /secrets?name=x", "GET /secrets", "GET /audit",
                     "POST /cluster/tokens", "DELETE /workflows/held"):
         assert node.call(*request.split(), MANUAL, bearer(token)).status == 403, request
-    finish(node, job)
+    report(node, job, "succeeded")
 
 
 def test_a_step_reaches_an_api_with_tls(start_node, tmp_path):
@@ -147,13 +147,16 @@ def test_secrets_tokens_and_audit_hold_in_a_cluster_that_loses_a_node(node, star
         assert Run(first, name).log() == f"{6 + n} ***\n"
     (third.folder / "key").write_text(node.tutti("secret", "keygen").stdout)
     assert "which node 3 does not have" in Run(first, "node3").failure()
-    token, _ = token_of_a_step(first, "bob")
-    eventually(lambda: len(first.get("/audit?q=name=shared")["elements"]) == 3)
+    token, job = token_of_a_step(first, "bob")
+    report(first, job, "running")  # Else the hand-out might be lost with the node.
+    changes = "/audit?q=name=shared&outcome=done"
+    eventually(lambda: len(first.get(changes)["elements"]) == 3)
     first.stop(signal.SIGKILL)
+    nodes.wait_until_balanced()
     eventually(lambda: third.call("POST", "/step-token", headers=bearer(token)).status == 200)
     eventually(lambda: second.call("GET", "/workflows?first=9").status == 200)
     assert claims_of(second, token)["sub"] == "bob"
-    entries = eventually(lambda: third.call("GET", "/audit?q=name=shared").json.get("elements"))
+    entries = eventually(lambda: third.call("GET", changes).json.get("elements"))
     assert sorted(x["node"] for x in entries) == [1, 2, 3]
     assert Run(second, "node2").log() == "8 ***\n"
     assert not any(files_with(x, "Zq8vK2") for x in nodes)

@@ -213,6 +213,7 @@ def test_a_stop_reaches_the_worker_and_the_queue(node):
     eventually(lambda: counts(node, flow).get("waiting"))
     node.tutti("stop", flow.name, 2)
     flow.reaches("STOPPED", 2)
+    eventually(lambda: not counts(node, flow).get("waiting"))
     assert worker.poll()["jobs"] == []
 
 
@@ -371,6 +372,7 @@ def test_a_worker_at_any_node_serves_all_shards_and_outlasts_its_node(cluster):
     held = worker.take(8)
     assert {worker.report(x, log=["kept"]) for x in held} == {"accepted"}
     cluster[0].stop(signal.SIGKILL)
+    cluster.wait_until_balanced()
     worker.node = cluster[2]
     jobs = held + worker.take(8)
     assert {worker.report(x, "succeeded") for x in jobs} == {"accepted"}

@@ -6,10 +6,11 @@ import json
 import queue
 import shutil
 import socketserver
+import subprocess
 import threading
 
 import pytest
-from harness import ROOT, eventually
+from harness import BIN, PATIENCE, ROOT, eventually
 
 EXAMPLES = ROOT / "examples"
 YAML = {"Content-Type": "application/yaml"}
@@ -68,7 +69,7 @@ def test_the_daily_etl_waits_loads_announces_and_tells_a_failure(start_node, lis
     node.tutti("signal", "db/orders", "-p", "day=20260105")
     node.tutti("watch", "daily-etl", 1)
     assert printed(node, "daily-etl", "load") == "loaded 120 rows of 20260105"
-    assert node.get("/signals?name=db/clean&first=1")["elements"][0]["params"] == {"day": 20260105}
+    assert eventually(lambda: node.get("/signals?name=db/clean&first=1")["elements"])[0]["params"] == {"day": 20260105}
     assert node.get("/workflows")["elements"][0]["next_execution_time"]
     assert got.empty()
     node.tutti("run", "daily-etl", *params, "-p", "rows_min=500", code=1)
@@ -187,10 +188,19 @@ def test_the_signal_that_why_advises_ends_the_wait(node):
     node.tutti("watch", "waits")
 
 
-def test_a_watched_run_says_why_it_waits_and_why_it_timed_out(node):
-    said = node.run(workflow("held", "timeout: 3s") + "        wait_for: {db/never: {}}\n", "-w", code=1).stdout
-    assert "waits for signal [db/never]" in said
-    assert "\n  why " in said
+def test_a_watched_run_says_why_it_waits(node):
+    file, said = node.file(workflow("held") + "        wait_for: {db/late: {}}\n"), node.file("", "said")
+    with said.open("w") as out, subprocess.Popen([BIN / "tutti", "-s", node.url, "run", file, "-w"], stdout=out) as watch:
+        try:
+            eventually(lambda: "waits for signal [db/late]" in said.read_text())
+            node.tutti("signal", "db/late")
+            assert watch.wait(PATIENCE) == 0
+        finally:
+            watch.kill()
+
+
+def test_a_watched_run_says_why_it_timed_out(node):
+    assert "\n  why " in node.run(workflow("late", "timeout: 1s") + "        wait_for: {db/never: {}}\n", "-w", code=1).stdout
 
 
 @pytest.mark.parametrize(("triggers", "told"), [
