@@ -1,5 +1,5 @@
 import type { Page } from '@playwright/test';
-import { expect, expectAccessible, test } from './support';
+import { expect, expectAccessible, gate, renewal, test } from './support';
 
 const definition = (id: string, keys = '', type = 'noop') =>
   `workflow:\n  id: ${id}\n  owner: edith\n${keys}  jobs:\n    - job: {id: first, type: ${type}}\n`;
@@ -39,7 +39,9 @@ test('mistakes are marked and mended in place, and the workflow is pushed and ru
   page,
   node,
 }) => {
+  const schema = page.waitForResponse('**/schemas/workflow');
   await page.goto('/edit');
+  await (await schema).finished();
   await write(page, definition('ed_new', '  timout: 1h\n', 'nop'));
   await expect(page.locator('.cm-lintRange-error')).toHaveText('nop');
   await expect(page.locator('.cm-lintRange-warning')).toHaveText('timout');
@@ -51,8 +53,16 @@ test('mistakes are marked and mended in place, and the workflow is pushed and ru
   await page.keyboard.press('ControlOrMeta+End');
   await page.keyboard.type('  criti');
   await page.getByRole('option', { name: 'criticality' }).click();
-  await page.keyboard.type('HI');
-  await page.getByRole('option', { name: 'HIGH' }).click();
+  await page.keyboard.type('H');
+  // The list takes a click that follows a letter at once.
+  await page.getByRole('option', { name: 'HIGH' }).evaluate(async () => {
+    document.execCommand('insertText', false, 'I');
+    await Promise.resolve();
+    document
+      .querySelector('[role=option][aria-selected]')
+      ?.dispatchEvent(new MouseEvent('mousedown', { bubbles: true }));
+  });
+  await expect(source(page)).toContainText('criticality: HIGH');
 
   await page.getByRole('button', { name: 'ed_load' }).click();
   await page.getByLabel('table').fill('NO');
@@ -76,6 +86,7 @@ test('a draft outlives a reload, and a push asks before something is lost', asyn
   await page.goto('/edit/ed_old');
   await expect(page.getByText('same as version 1')).toBeVisible();
   await write(page, definition('ed_old'));
+  await expect(button(page, 'Discard edits')).toBeVisible();
   await node.push(timed);
   await page.reload();
   await expect(page.getByRole('region', { name: 'What a push changes' })).toContainText(
@@ -86,6 +97,28 @@ test('a draft outlives a reload, and a push asks before something is lost', asyn
   await expect(dialog).toContainText(/replaces version 2.*drops the time trigger/);
   await dialog.getByRole('button', { name: 'Push' }).click();
   await expect(page.getByText('same as version 3')).toBeVisible();
+});
+
+test('a check that a push overtakes is made again', async ({ page, node }) => {
+  await node.push(definition('ed_slow'));
+  await page.goto('/edit/ed_slow');
+  await expect(page.getByText('same as version 1')).toBeVisible();
+  const [checked, pushed] = [gate(), gate()];
+  await page.route(
+    /actions\/validate/,
+    async (route) => {
+      const response = await route.fetch();
+      checked.open();
+      await pushed.opened;
+      await route.fulfill({ response });
+    },
+    { times: 1 },
+  );
+  await write(page, definition('ed_slow', '  timeout: 1h\n'));
+  await checked.opened;
+  await Promise.all([renewal(page), button(page, 'Push').click()]);
+  pushed.open();
+  await expect(page.getByText('same as version 2')).toBeVisible();
 });
 
 test('the form of a template checks its values, spares other workflows, and starts a run', async ({

@@ -1,4 +1,4 @@
-import { button, expect, expectAccessible, region, test } from './support';
+import { button, expect, expectAccessible, link, region, test } from './support';
 
 test('the palette finds a workflow and an iteration, and Back returns', async ({ page, node }) => {
   await node.push(
@@ -34,7 +34,9 @@ test('a page tells when its stream is lost, and counts changes while it is pause
   await page.goto('/w/lively');
   const bar = page.getByText('The live connection is lost');
   await expect(bar).toBeVisible();
+  await expect(page.getByText('No runs yet')).toBeVisible();
   await page.keyboard.press('p');
+  await expect(button(page, 'Paused')).toBeVisible();
   await page.unrouteAll();
   await expect(bar).toBeHidden();
 
@@ -43,4 +45,20 @@ test('a page tells when its stream is lost, and counts changes while it is pause
   await expect(page.getByText('No runs yet')).toBeVisible();
   await page.keyboard.press('p');
   await expect(region(page, 'Last run')).toContainText('1 succeeded');
+});
+
+test('an answer that no page shows is outdated by events too', async ({ page, node }) => {
+  await node.push(
+    'workflow: {id: missed, owner: frame, jobs: [job: {id: a, type: noop, wait_for: {frame/go: {day: 1}}}]}',
+  );
+  // With the clock at rest, the answer stays as young as one that is read ahead of its page.
+  await page.clock.setFixedTime(Date.now());
+  await page.goto(`/w/missed/${await node.start('missed')}`);
+  await expect(button(page, 'Stop…')).toBeVisible();
+  await link(page, 'missed').first().click();
+  await expect(region(page, 'Last run')).toContainText('1 running');
+  await node.call('POST', '/signals', { name: 'frame/go', params: { day: 1 } });
+  await expect(region(page, 'Last run')).toContainText('1 succeeded');
+  await page.goBack();
+  await expect(page.locator('.title')).toContainText('Succeeded');
 });

@@ -4,6 +4,7 @@ const workflow = (id: string, owner: string, keys = 'jobs: [{job: {id: a, type: 
   `workflow: {id: ${id}, owner: ${owner}, ${keys}}`;
 
 test('home says what needs a person, and its buttons end that', async ({ page, node }) => {
+  const farHour = (new Date().getUTCHours() + 12) % 24;
   await node.push(
     workflow(
       'home_bad',
@@ -15,7 +16,7 @@ test('home says what needs a person, and its buttons end that', async ({ page, n
     workflow(
       'home_waits',
       'home',
-      'schedule: "0 3 * * *", jobs: [{job: {id: a, type: noop, wait_for: {home/go: {day: 1}}}}]',
+      `schedule: "0 ${farHour} * * *", jobs: [{job: {id: a, type: noop, wait_for: {home/go: {day: 1}}}}]`,
     ),
   );
   await node.run('home_bad');

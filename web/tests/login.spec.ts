@@ -70,14 +70,15 @@ test('behind a login a user works in one namespace, and an admin sees the worker
     await expect(page.locator('body')).not.toContainText(/payroll|Cluster/);
     await link(page, 'shop.orders').click();
     await button(page, /^Start/).click();
-    await expect.poll(() => page.url()).toContain('/shop.orders/2');
+    await expect(page).toHaveURL(/\/shop\.orders\/2/);
     await expect(page.locator('#content')).toContainText('bob');
     expect(refused).toEqual([]);
     await page.goto(`${node.url}/w/payroll`);
     await expect(page.getByRole('alert')).toContainText(/view.*payroll.*signed in as bob/);
 
     await button(page, 'bob').click();
-    await button(page, 'Sign out').click();
+    // A refused request may show the form before the page is loaded anew, which empties it.
+    await Promise.all([page.waitForEvent('load'), button(page, 'Sign out').click()]);
     await signIn(node.token);
     await link(page, 'Cluster').click();
     await expect(region(page, 'Workers')).toContainText('<b>host</b> at n1, 1 of 4');

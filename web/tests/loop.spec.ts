@@ -1,5 +1,5 @@
 import type { Page } from '@playwright/test';
-import { expect, expectAccessible, test, type Node } from './support';
+import { expect, expectAccessible, gate, pressAtOnce, test, type Node } from './support';
 
 const forecast = (id: string, mended = false) => `
 workflow:
@@ -53,13 +53,13 @@ const drawn = (page: Page) =>
 test('a cause shows in mosaic and table, and keys lead to its step', async ({ page, node }) => {
   await openForecast(page, node, 'loop-seen');
   await expect(rows(page)).toHaveCount(4);
-  expect(await drawn(page)).toBe('... FFF ..F');
+  await expect.poll(() => drawn(page)).toBe('... FFF ..F');
   await expect(page.getByText('All have store=2')).toBeVisible();
   await expectAccessible(page);
 
   await page.getByRole('link', { name: /^<b>no rows<\/b>/ }).click();
   await expect(rows(page)).toHaveCount(3);
-  expect(await drawn(page)).toBe('... FFF ...');
+  await expect.poll(() => drawn(page)).toBe('... FFF ...');
   await page.goBack();
   await page.getByRole('searchbox').fill('sku=c store=1');
   await expect(rows(page)).toHaveText([/store=1, sku=c.*Succeeded/]);
@@ -67,6 +67,71 @@ test('a cause shows in mosaic and table, and keys lead to its step', async ({ pa
   await mosaic(page).focus();
   for (const key of ['f', 'ArrowRight', 'Enter']) await page.keyboard.press(key);
   await expect(page).toHaveURL(/fit\/store=2,sku=b\/model$/);
+});
+
+test('no key is lost in table or mosaic, however late the page is rendered', async ({
+  page,
+  node,
+}) => {
+  await node.push(`workflow: {id: loop-keys, owner: loops, jobs: [foreach: {id: fit, concurrency: 1,
+    ranges: {a: {from: 0, to: 20}, b: {from: 0, to: 20}}, jobs: [job: {id: a, type: sleep, sleep_seconds: 900}]}]}`);
+  await page.goto(`/w/loop-keys/${await node.start('loop-keys')}/fit`);
+  await rows(page).first().focus();
+  const focused = page.locator(':focus');
+  await pressAtOnce(page, [...'jjjkj']);
+  await expect(focused).toHaveAttribute('data-row', '3');
+
+  // The keys go on while the row that they lead to is not loaded.
+  const rowsCome = gate();
+  await page.route(/iterations\?.*offset=100/, (route) =>
+    rowsCome.opened.then(() => route.fallback()),
+  );
+  await pressAtOnce(page, [...'j'.repeat(110)]);
+  for (const key of 'kkj') await page.keyboard.press(key);
+  rowsCome.open();
+  await expect(focused).toHaveAttribute('data-row', '112');
+
+  await mosaic(page).focus();
+  await pressAtOnce(page, ['ArrowDown', 'ArrowDown', 'ArrowRight']);
+  await expect(page).toHaveURL(/at=22$/);
+
+  // One key comes when the address changes, and one when the page has learnt of that.
+  await page.evaluate(() => {
+    const down = () =>
+      document.activeElement?.dispatchEvent(
+        new KeyboardEvent('keydown', { key: 'ArrowDown', bubbles: true }),
+      );
+    const { pushState } = history;
+    history.pushState = (...given) => {
+      history.pushState = pushState;
+      history.pushState(...given);
+      down();
+      requestAnimationFrame(() => requestAnimationFrame(down));
+    };
+    down();
+  });
+  await expect(page).toHaveURL(/at=25$/);
+  await node.call('PUT', '/workflows/loop-keys/actions/stop');
+});
+
+test('a search that is typed just before a link is followed stays with its page', async ({
+  page,
+  node,
+}) => {
+  await openForecast(page, node, 'loop-left');
+  const stepComes = gate();
+  await page.route('**/progress', (route) => stepComes.opened.then(() => route.fallback()));
+  await rows(page)
+    .first()
+    .evaluate((row: HTMLElement) => {
+      document.querySelector<HTMLElement>('[type=search]')?.focus();
+      document.execCommand('insertText', false, 'sku=a');
+      row.click();
+    });
+  await expect(mosaic(page)).toBeHidden();
+  stepComes.open();
+  await expect(page.locator('h1')).toHaveText('model');
+  await expect(page).toHaveURL(/\/model$/);
 });
 
 test('the mosaic is of statuses that were asked for before the address was resolved', async ({
@@ -77,10 +142,10 @@ test('the mosaic is of statuses that were asked for before the address was resol
   await node.run('loop-early');
   await page.route('**/runs/1/steps/fit/iterations/status', (route) => route.abort());
   const statuses = page.waitForResponse('**/iterations/status');
-  await page.route('**/progress', (route) => statuses.then(() => route.continue()));
+  await page.route('**/progress', (route) => statuses.then(() => route.fallback()));
   await page.goto('/w/loop-early/1/fit');
   await expect(rows(page)).toHaveCount(4);
-  expect(await drawn(page)).toBe('... FFF ..F');
+  await expect.poll(() => drawn(page)).toBe('... FFF ..F');
 });
 
 test('one cause is retried with the mended version, then the rest', async ({ page, node }) => {
@@ -136,7 +201,8 @@ workflow:
   const closeUp = page.url();
   await mosaic(page).press('-');
   await expect(page).not.toHaveURL(closeUp);
-  await open(page.url());
+  const farther = page.url();
+  await open(farther);
   const zoomedOut = await picture();
   // A worker paints what moves, and without its file the page does.
   for (const blocked of [false, true]) {
@@ -145,6 +211,7 @@ workflow:
     expect(await picture()).not.toBe(zoomedOut);
     await mosaic(page).press('-');
     await expect.poll(picture).toBe(zoomedOut);
+    await expect(page).toHaveURL(farther);
     const painters = () => page.workers().filter((each) => /paint/.test(each.url()));
     await expect.poll(painters).toHaveLength(blocked ? 0 : 1);
   }

@@ -1,6 +1,6 @@
 import { execSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
-import { button, expect, expectAccessible, link, region, test } from './support';
+import { button, expect, expectAccessible, link, pressAtOnce, region, test } from './support';
 import { BIN } from './support/node';
 
 test('a run says why it waits, its buttons end each wait, and a stop asks first', async ({
@@ -60,6 +60,10 @@ workflow:
   await page.getByRole('link', { name: 'Attempt 1' }).click();
   await expect(page.getByText('row 100000.')).toBeInViewport();
   expect(await page.locator('#log .line').count()).toBeLessThan(400);
+  await page.getByRole('searchbox').fill('row 9999');
+  await expect(page.getByText('10 found in this part')).toBeVisible();
+  await pressAtOnce(page, ['Enter', 'Enter', 'Enter']);
+  await expect(chosen).toContainText('row 99992.');
   await page.getByRole('searchbox').fill('row 40000.');
   await link(page, 'row 40000.').click();
   await expect(page).toHaveURL(/#L1$/);

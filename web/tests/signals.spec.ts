@@ -29,6 +29,7 @@ test('a signal whose name is no clean path has its page', async ({ page, node })
   await node.call('POST', '/signals', { name, params: { day: 7 } });
   await page.goto('/s?q=s3://odd');
   await page.getByRole('link', { name }).click();
+  await expect(page.locator('h1')).toHaveText(name);
   await page.reload();
   await expect(page.locator('h1')).toHaveText(name);
   await expect(page.getByRole('region', { name: 'Last events' })).toContainText('day=7');

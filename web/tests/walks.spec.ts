@@ -73,10 +73,12 @@ test.describe('somebody who knows only the interface', () => {
     await link(page, 'first_day').first().click();
     await button(page, 'Add a schedule').click();
     await page.getByLabel('Repeat').selectOption('Cron expression');
-    await page.getByLabel('Expression', { exact: true }).fill('30 6 1 1 *');
+    // A day that is months away, so that the schedule starts nothing during the test.
+    const [month, name] = Math.abs(new Date().getMonth() - 6) < 3 ? [1, 'Jan'] : [7, 'Jul'];
+    await page.getByLabel('Expression', { exact: true }).fill(`30 6 1 ${month} *`);
     await button(page, 'Save schedule').click();
     await expect(region(page, 'Next starts').getByRole('listitem').first()).toContainText(
-      '1 Jan06:30',
+      `1 ${name}06:30`,
     );
     await button(page, 'Start').click();
     await expect(page.locator('.title')).toContainText(/Failed.*by Zoë 李/);

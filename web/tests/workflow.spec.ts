@@ -1,4 +1,4 @@
-import { button, expect, expectAccessible, link, region, test } from './support';
+import { button, expect, expectAccessible, gate, link, region, renewal, test } from './support';
 
 test('the start form holds values to their types and validators', async ({ page, node }) => {
   const params = {
@@ -24,10 +24,26 @@ test('the start form holds values to their types and validators', async ({ page,
   await page.getByLabel('days').fill('7');
   await page.getByLabel('model').selectOption('naive');
   await page.getByLabel('ids').fill('1, 9007199254740993');
-  await button(page, 'Start').dblclick();
+  // Both clicks reach the server, and the second answer comes when the user has gone on.
+  const [both, goneOn] = [gate(), gate()];
+  let starts = 0;
+  await page.route(/actions\/start/, async (route) => {
+    const second = ++starts === 2;
+    const response = await route.fetch();
+    if (second) both.open();
+    await (second ? goneOn : both).opened;
+    await route.fulfill({ response });
+  });
+  await button(page, 'Start').click();
+  await expect(page.getByRole('alert')).toHaveCount(0);
+  await button(page, 'Start').click();
   await expect(region(page, 'Params')).toContainText('[1,9007199254740993]');
   await link(page, 'Compare with 1').click();
   await expect(page.getByRole('row', { name: 'param model ets naive' })).toBeVisible();
+  const renewed = renewal(page);
+  goneOn.open();
+  await renewed;
+  await expect(page).toHaveURL(/compare=1/);
   expect(await node.get('/workflows/form/overview')).toMatchObject({ latest_instance_id: 2 });
 });
 

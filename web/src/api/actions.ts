@@ -1,6 +1,6 @@
 import { askUserName, confirm, failure, toast, type Question } from '../lib/feedback';
 import { userName } from '../lib/settings';
-import { queryClient } from './queries';
+import { renewAll } from './queries';
 
 export interface Action {
   /** Makes the change, and returns what the toast says. */
@@ -24,6 +24,6 @@ export async function perform(action: Action): Promise<boolean> {
     else failure.set({ error, retry: () => void perform({ run: action.run }) });
     return false;
   } finally {
-    void queryClient.invalidateQueries();
+    renewAll();
   }
 }

@@ -78,9 +78,12 @@ export function useStream(route: string | false | undefined, handlers: Handlers)
 
 const outdated = new Set<Query>();
 
-/** Marks the answers about these workflows, or about all, for the next renewal. */
+/**
+ * Marks the answers about these workflows, or about all, for the next renewal. That includes those
+ * that no page shows: one that is read ahead of its page would miss the event for good.
+ */
 function outdate(workflows?: string[]) {
-  for (const query of queryClient.getQueryCache().findAll({ type: 'active' })) {
+  for (const query of queryClient.getQueryCache().getAll()) {
     const live = !isForbidden(query.state.error) && query.meta?.live;
     if (live && (live === true || !workflows || workflows.includes(String(live))))
       outdated.add(query);

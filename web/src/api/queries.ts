@@ -31,6 +31,16 @@ export function askEarly<T, Key extends QueryKey>(options: FetchQueryOptions<T, 
     : queryClient.prefetchQuery(options);
 }
 
+/** Reads all answers again after a change. */
+export function renewAll() {
+  // The client lets a first read go on and takes it for fresh, though it may predate the change.
+  for (const query of queryClient.getQueryCache().findAll({ fetchStatus: 'fetching' })) {
+    const again = () => queryClient.invalidateQueries({ queryKey: query.queryKey, exact: true });
+    if (query.state.data === undefined) void query.promise?.then(again, () => undefined);
+  }
+  void queryClient.invalidateQueries();
+}
+
 interface Options {
   query?: Query;
   /**

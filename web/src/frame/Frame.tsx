@@ -1,5 +1,5 @@
 import { Outlet } from '@tanstack/react-router';
-import { useEffect } from 'react';
+import { useLayoutEffect } from 'react';
 import { useLiveUpdates } from '../api/live';
 import { handleKey } from '../lib/commands';
 import { timeZone } from '../lib/settings';
@@ -15,7 +15,7 @@ export function Frame() {
   const zone = useStore(timeZone);
   const searching = useStore(paletteOpen);
   useLiveUpdates();
-  useEffect(() => {
+  useLayoutEffect(() => {
     const listening = new AbortController();
     const { signal } = listening;
     addEventListener('click', followLink, { signal });

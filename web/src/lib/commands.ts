@@ -1,4 +1,4 @@
-import { useEffect } from 'react';
+import { useLayoutEffect } from 'react';
 
 /** Something that the page can do. The palette lists it, and its key runs it. */
 export interface PageCommand {
@@ -10,8 +10,9 @@ export interface PageCommand {
 const offers = new Set<PageCommand[]>();
 export const currentCommands = () => [...offers].flat();
 
+/** Offers commands from the moment in which their page shows: a plain effect comes after keys. */
 export function useCommands(commands: (PageCommand | false | undefined)[]) {
-  useEffect(() => {
+  useLayoutEffect(() => {
     const offer = commands.filter((command) => !!command);
     offers.add(offer);
     return () => void offers.delete(offer);

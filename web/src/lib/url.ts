@@ -13,16 +13,19 @@ export function navigate(href: string, { replace = false } = {}) {
   if (href !== browserHistory().location.href) browserHistory()[replace ? 'replace' : 'push'](href);
 }
 
+export type UrlQuery = Record<string, string | undefined>;
+
+/** The query as it is now. `useUrlQuery` has it only with the next render. */
+export const currentQuery = (): UrlQuery =>
+  Object.fromEntries(new URLSearchParams(browserHistory().location.search));
+
 /** The address of this view with some members of its query changed; empty ones are removed. */
 export function hrefWith(changes: Query) {
-  const { pathname, search } = browserHistory().location;
-  return pathname + queryString({ ...Object.fromEntries(new URLSearchParams(search)), ...changes });
+  return browserHistory().location.pathname + queryString({ ...currentQuery(), ...changes });
 }
 
 export const setQuery = (changes: Query, options?: { replace?: boolean }) =>
   navigate(hrefWith(changes), options);
-
-export type UrlQuery = Record<string, string | undefined>;
 
 export const useUrlQuery = (): UrlQuery => useSearch({ strict: false });
 

@@ -16,10 +16,13 @@ export function SearchField({
   useEffect(() => () => clearTimeout(pending.current), []);
 
   const change = (text: string) => {
+    const { pathname } = location;
     clearTimeout(pending.current);
     pending.current = window.setTimeout(() => {
       pending.current = 0;
-      setQuery({ [name]: text, after: '' }, { replace: value !== '' });
+      // The field outlives its address while the next page is read.
+      if (location.pathname === pathname)
+        setQuery({ [name]: text, after: '' }, { replace: value !== '' });
     }, 200);
   };
   return (

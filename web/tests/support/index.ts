@@ -51,6 +51,25 @@ export async function expectAccessible(page: Page) {
   }
 }
 
+/** Presses keys with no render between them, as happens on a machine that cannot keep up. */
+export const pressAtOnce = (page: Page, keys: string[]) =>
+  page.evaluate((keys) => {
+    for (const key of keys)
+      document.activeElement?.dispatchEvent(
+        new KeyboardEvent('keydown', { key, bubbles: true, cancelable: true }),
+      );
+  }, keys);
+
+/** A promise that a test fulfils, to put requests in the order that it needs. */
+export function gate() {
+  let open!: () => void;
+  const opened = new Promise<void>((resolve) => (open = resolve));
+  return { open, opened };
+}
+
+/** Waits until the page has taken the answer to a change, after which it reads everything again. */
+export const renewal = (page: Page) => page.waitForRequest('**/whoami');
+
 const byRole = (role: 'button' | 'link' | 'region') => (page: Page, name: string | RegExp) =>
   page.getByRole(role, { name, exact: true });
 

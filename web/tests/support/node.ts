@@ -1,5 +1,6 @@
 import { expect } from '@playwright/test';
 import { spawn } from 'node:child_process';
+import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { Agent } from 'node:http';
@@ -125,10 +126,18 @@ async function serveLocalBuild(target: string) {
   };
 }
 
+/** Its port lies below those that the system hands out, so no connection takes it meanwhile. */
 export async function freeAddress() {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), 'close');
-  return `127.0.0.1:${port}`;
+  for (let tries = 0; tries < 100; tries++) {
+    const port = randomInt(20_000, 32_768);
+    const server = createServer().listen(port, '127.0.0.1');
+    try {
+      await once(server, 'listening');
+    } catch {
+      continue;
+    }
+    await once(server.close(), 'close');
+    return `127.0.0.1:${port}`;
+  }
+  throw new Error('No port is free.');
 }

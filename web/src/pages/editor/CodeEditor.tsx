@@ -49,7 +49,8 @@ export function CodeEditor(props: Props) {
         context.state.sliceDoc(0, context.pos),
         latest.current.vocabulary,
       );
-      return { from: from ?? context.pos, options };
+      // Without `validFor`, the list ignores clicks and Enter for a moment after each letter.
+      return options.length ? { from: from ?? context.pos, options, validFor: /^\w*$/ } : null;
     };
     const made = new EditorView({
       parent: parent.current ?? undefined,

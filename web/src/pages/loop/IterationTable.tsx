@@ -1,5 +1,5 @@
 import { useQueries } from '@tanstack/react-query';
-import { useEffect, useRef, useState } from 'react';
+import { useLayoutEffect, useRef, useState } from 'react';
 import { get } from '../../api/client';
 import { FRESH_MS, paused } from '../../api/queries';
 import type { Iteration, Paged } from '../../api/types';
@@ -63,7 +63,6 @@ export function IterationTable(props: Props) {
   const [scrollTop, setScrollTop] = useState(0);
   const [length, setLength] = useState(0);
   const [pointed, setPointed] = useState(false);
-  const [wanted, setWanted] = useState<number>();
 
   const visible = height / ROW_PX;
   const fullHeight = Math.min(length * ROW_PX, HEIGHT_MAX_PX);
@@ -75,20 +74,30 @@ export function IterationTable(props: Props) {
   const { total, failed, rowAt } = useRows(props, first, end + 5, !pointed && props.everyMs);
   if (total !== undefined && total !== length) setLength(total);
 
-  // A row that a key has asked for gets the focus as soon as it is loaded.
-  const wantedIsThere = wanted !== undefined && wanted >= first && wanted < end && !!rowAt(wanted);
-  useEffect(() => {
-    if (!wantedIsThere) return;
-    list.current
-      ?.querySelector<HTMLElement>(`[data-row="${wanted}"]`)
-      ?.focus({ preventScroll: true });
-    setWanted(undefined);
-  }, [wanted, wantedIsThere]);
+  // The row that a key has asked for, until it is there to take the focus. Keys do not wait for
+  // renders, so neither this nor the position that they start from is state.
+  const wanted = useRef<{ row: number; from: Element | null }>(undefined);
+  const focusWanted = () => {
+    if (!wanted.current) return;
+    const { row, from } = wanted.current;
+    const movedOn = document.activeElement !== from && document.activeElement !== document.body;
+    const element = list.current?.querySelector<HTMLElement>(`[data-row="${row}"]`);
+    if (movedOn || element) wanted.current = undefined;
+    if (!movedOn) element?.focus({ preventScroll: true });
+  };
+  useLayoutEffect(focusWanted);
   const move = (by: number) => {
-    const focused = wanted ?? document.activeElement?.getAttribute('data-row');
-    const next = clamp(focused == null ? Math.round(top) : Number(focused) + by, 0, length - 1);
-    list.current?.scrollTo({ top: clamp(top, next + 1 - visible, next) * pxPerRow });
-    setWanted(next);
+    const box = list.current;
+    if (!box) return;
+    focusWanted();
+    const from = document.activeElement;
+    const origin = wanted.current?.row ?? from?.getAttribute('data-row');
+    const topNow = box.scrollTop / pxPerRow;
+    const row = clamp(origin == null ? Math.round(topNow) : Number(origin) + by, 0, length - 1);
+    box.scrollTo({ top: clamp(topNow, row + 1 - visible, row) * pxPerRow });
+    setScrollTop(box.scrollTop);
+    wanted.current = { row, from };
+    focusWanted();
   };
   useCommands([
     { label: 'Next iteration', key: 'j', run: () => move(1) },

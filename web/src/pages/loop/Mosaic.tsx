@@ -71,7 +71,7 @@ export function Mosaic(props: Props) {
     {
       label: 'Next failure',
       key: 'f',
-      run: () => goTo(nextFailure(cells, plot.current?.mark ?? -1)),
+      run: () => goTo(nextFailure(cells, plot.current?.mark() ?? -1)),
     },
   ]);
 

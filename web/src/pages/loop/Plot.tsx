@@ -15,7 +15,7 @@ import { closeUp, useViewport } from './useViewport';
 
 export interface PlotControls {
   /** The index of the marked cell, or -1. */
-  mark: number;
+  mark: () => number;
   zoom: (factor: number) => void;
   fit: () => void;
   goTo: (index: number) => void;
@@ -42,7 +42,7 @@ export function Plot({ ref, route, cells, tones, axes, causes, frame, room, labe
   const { view, mark, change } = viewport;
   const { area, handlers, hover, zoom, fit } = useGestures(frame, total, viewport, open);
   useImperativeHandle(ref, () => ({
-    mark,
+    mark: () => viewport.now().mark,
     zoom,
     fit,
     goTo(index) {

@@ -35,18 +35,20 @@ const pointIn = ({ offsetX, offsetY }: MouseEvent): [number, number] => [offsetX
 export function useGestures(
   frame: Frame,
   total: number,
-  { view, mark, change }: ReturnType<typeof useViewport>,
+  { now, change }: ReturnType<typeof useViewport>,
   open: (index: number) => void,
 ) {
   const area = useRef<HTMLDivElement>(null);
   const drag = useRef<{ from: [number, number]; view: View; moved?: boolean }>(undefined);
   const [hover, setHover] = useState(-1);
-  const [w, h] = cellSize(frame, view.zoom);
-  const zoom = (factor: number) =>
+  const zoom = (factor: number) => {
+    const { view, mark } = now();
     change({ view: zoomed(frame, view, factor, pointOf(frame, view, mark)) });
+  };
   const fit = () => change({ view: WHOLE, mark: -1 });
 
   const onWheel = useEffectEvent((event: WheelEvent) => {
+    const { view } = now();
     const next = zoomed(
       frame,
       view,
@@ -66,6 +68,7 @@ export function useGestures(
   }, []);
 
   function step([dx, dy]: [number, number], cells: number) {
+    const { view, mark } = now();
     const wanted = mark < 0 ? indexAt(frame, view, [0, 0]) : mark + cells * (dx * frame.rows + dy);
     const next = clamp(wanted, 0, total - 1);
     setHover(-1);
@@ -78,6 +81,7 @@ export function useGestures(
   const handlers = {
     onKeyDown(event: KeyboardEvent) {
       const arrow = ARROWS[event.key];
+      const { mark } = now();
       if (event.ctrlKey || event.metaKey || event.altKey) return;
       if (arrow) step(arrow, event.shiftKey ? 10 : 1);
       else if (event.key === '+' || event.key === '=') zoom(2);
@@ -89,13 +93,15 @@ export function useGestures(
     },
     onPointerDown(event: PointerEvent) {
       if (event.button) return;
-      drag.current = { from: pointIn(event.nativeEvent), view };
+      drag.current = { from: pointIn(event.nativeEvent), view: now().view };
       event.currentTarget.setPointerCapture(event.pointerId);
     },
     onPointerMove({ nativeEvent }: PointerEvent) {
       const point = pointIn(nativeEvent);
       const held = drag.current;
+      const { view } = now();
       if (!held) return setHover(indexAt(frame, view, point));
+      const [w, h] = cellSize(frame, view.zoom);
       const [dx, dy] = [point[0] - held.from[0], point[1] - held.from[1]];
       held.moved ||= Math.hypot(dx, dy) >= DRAG_FROM_PX;
       if (held.moved)
@@ -103,10 +109,11 @@ export function useGestures(
     },
     onPointerUp({ nativeEvent }: PointerEvent) {
       const clicked = drag.current && !drag.current.moved;
+      const { view } = now();
       const index = indexAt(frame, view, pointIn(nativeEvent));
       drag.current = undefined;
       if (!clicked || index >= total) return;
-      if (Math.min(w, h) < OPEN_FROM_PX) change(closeUp(frame, index));
+      if (Math.min(...cellSize(frame, view.zoom)) < OPEN_FROM_PX) change(closeUp(frame, index));
       else open(index);
     },
     onPointerLeave() {

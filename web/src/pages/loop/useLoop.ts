@@ -1,7 +1,7 @@
 import { queryOptions, useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { useStream } from '../../api/live';
-import { FRESH_MS, queryClient } from '../../api/queries';
+import { FRESH_MS, queryClient, renewAll } from '../../api/queries';
 import { useDebounced } from '../../lib/hooks';
 import { hasEnded } from '../../lib/status';
 import { unpack, withRanges, type Ranges } from './cells';
@@ -64,7 +64,7 @@ export function useLoop(route: string, attempt?: number) {
       setPace((old) => ({ ...old, rates: [...old.rates, per_second].slice(-RATES_KEPT) })),
     estimate: ({ end_time }: { end_time: number | null }) =>
       setPace((old) => ({ ...old, endTime: end_time })),
-    end: () => void queryClient.invalidateQueries(),
+    end: renewAll,
   });
   return { query, pace, settled };
 }

@@ -8,7 +8,7 @@ import { download, toast } from '../../lib/feedback';
 import { bytes, clockSeconds, count, plural } from '../../lib/format';
 import { statusOf } from '../../lib/status';
 import { useStore } from '../../lib/store';
-import { hrefWith, navigate, setQuery, useUrlQuery } from '../../lib/url';
+import { browserHistory, hrefWith, navigate, setQuery, useUrlQuery } from '../../lib/url';
 import { SearchField } from '../../ui/SearchField';
 import { Empty, Loaded } from '../../ui/states';
 import { VirtualRows } from '../../ui/VirtualRows';
@@ -26,6 +26,8 @@ import {
 
 const tell = (error: Error) => toast(error.message);
 const matchHref = ({ stream, offset }: Match) => `${hrefWith({ stream, from: offset })}#L1`;
+/** The index of the line that a hash names, or -1. */
+const lineIn = (hash: string) => Number(/^#?L(\d+)$/.exec(hash)?.[1] ?? 0) - 1;
 const isPartial = ({ offset, next_offset, size }: Piece) => offset > 0 || size - next_offset > 3;
 
 /** `from` has an offset for each stream. Without it the windows follow the end. */
@@ -62,7 +64,7 @@ function ProcessLog({ attempt }: { attempt: Attempt }) {
   const windows = useWindows(route, streams, from);
   const lines = useMemo(() => linesOf(windows.data ?? []), [windows.data]);
   const partial = windows.data?.some(isPartial);
-  const linked = Number(useLocation({ select: ({ hash }) => /^L(\d+)$/.exec(hash)?.[1] ?? 0 })) - 1;
+  const linked = useLocation({ select: ({ hash }) => lineIn(hash) });
   const [atEnd, setAtEnd] = useState(true);
   const following = atEnd && linked < 0 && !q && !from;
   const hits = q
@@ -75,9 +77,12 @@ function ProcessLog({ attempt }: { attempt: Attempt }) {
   });
   const lineHref = (index: number) => `${here}#L${index + 1}`;
 
-  const nextHit = () =>
-    hits.length &&
-    navigate(lineHref(hits.find((i) => i > linked) ?? hits[0] ?? 0), { replace: true });
+  const nextHit = () => {
+    // `linked` follows the address too late for a key that is held.
+    const origin = lineIn(browserHistory().location.hash);
+    const next = hits.find((i) => i > origin) ?? hits[0];
+    if (next !== undefined) navigate(lineHref(next), { replace: true });
+  };
   const firstError = () =>
     search(route, streams, { errors: true, first: 1 }).then(([match]) => {
       if (!match) return toast('No line looks like an error');

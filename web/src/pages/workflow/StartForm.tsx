@@ -65,7 +65,8 @@ export function StartForm({
         body: { initiator: { type: 'manual' }, request_id: draft.requestId, run_params: values },
       },
     );
-    navigate(runHref(run));
+    // The answer to a second click must not fetch the user back.
+    if (form.current) navigate(runHref(run));
     return `Started ${id}/${run.workflow_instance_id}`;
   };
   const evaluate = async () => {
