@@ -109,11 +109,18 @@ concept has_own_json = requires {
   typename T::own_json;
 };
 
+namespace detail {
+
+/// As a local constant it would be copied to the stack with each call.
+template <described T>
+inline constexpr auto fields_of = T::fields();
+
+} // namespace detail
+
 /// Calls `f(field_decl)` for each member in declaration order.
 template <described T, class F>
 constexpr void for_each_field(F&& f) {
-  constexpr auto all = T::fields(); // Made once, by the compiler.
-  all.each(f);
+  detail::fields_of<T>.each(f);
 }
 
 } // namespace tutti::model

@@ -52,14 +52,21 @@ public:
     out += x;
   }
 
-  /// Starts a length-delimited part; `end_part` fills in its length.
-  std::size_t begin_part() const { return out.size(); }
+  /// Starts a length-delimited part; `end_part` fills in its length, which is mostly one byte.
+  std::size_t begin_part() {
+    out += '\0';
+    return out.size() - 1;
+  }
 
   void end_part(std::size_t at) {
-    auto size = out.size() - at;
+    const auto size = out.size() - at - 1;
+    if (size < 0x80) {
+      out[at] = static_cast<char>(size);
+      return;
+    }
     byte_writer prefix;
     prefix.varint(size);
-    out.insert(at, prefix.out);
+    out.replace(at, 1, prefix.out);
   }
 };
 
@@ -452,7 +459,10 @@ void load_fields(byte_reader& r, T& x) {
 /// A record for the disk or the wire.
 template <class T>
 std::string encode(const T& x) {
+  constexpr std::size_t usual_bytes = 159;
   byte_writer w;
+  if constexpr (sizeof(T) > usual_bytes)
+    w.out.reserve(usual_bytes);
   w.out += record_version;
   if constexpr (described<T>)
     store_fields(w, x);
