@@ -9,6 +9,7 @@
 #include "runtime/engine/index/change_log.hpp"
 #include "runtime/engine/rows/rows.hpp"
 
+#include <boost/unordered_map.hpp>
 #include <caf/typed_event_based_actor.hpp>
 
 #include <chrono>
@@ -18,7 +19,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -120,24 +120,25 @@ public:
     set_error_handler([](caf::error&) {
       // An error answer to a plain send is no reason to end.
     });
+    // CAF tries them in order, by the names of their types, so the frequent ones come first.
     return {
-      [this](const wire::begin&) { send(deps_.log, wire::campaign{deps_.shard}, self_handle()); },
-      [this](wire::request& x) { on_request(x); },
-      [this](const wire::inspect_keeper& x) { x.done(report(*x.query)); },
       [this](wire::commit& x) { on_commit(x); },
-      [this](const wire::deciding_slowly& x) { on_deciding_slowly(x); },
-      [this](const wire::retry_due& x) { on_retry_due(x); },
-      [this](const wire::committed& x) { on_committed(x); },
-      [this](const wire::not_committed& x) { on_not_committed(x); },
-      [this](const wire::lead& x) { on_lead(x); },
-      [this](const wire::step_down& x) { stop_serving(x.why); },
-      [this](const wire::letters& x) { on_letters(x); },
-      [this](const wire::letters_received& x) { on_letters_received(x); },
-      [this](const wire::letters_wanted& x) { resend(x.by); },
       [this](const wire::flush& x) {
         if (x.epoch == epoch_)
           on_flush(x);
       },
+      [this](wire::request& x) { on_request(x); },
+      [this](const wire::committed& x) { on_committed(x); },
+      [this](const wire::letters& x) { on_letters(x); },
+      [this](const wire::letters_received& x) { on_letters_received(x); },
+      [this](const wire::begin&) { send(deps_.log, wire::campaign{deps_.shard}, self_handle()); },
+      [this](const wire::inspect_keeper& x) { x.done(report(*x.query)); },
+      [this](const wire::deciding_slowly& x) { on_deciding_slowly(x); },
+      [this](const wire::retry_due& x) { on_retry_due(x); },
+      [this](const wire::not_committed& x) { on_not_committed(x); },
+      [this](const wire::lead& x) { on_lead(x); },
+      [this](const wire::step_down& x) { stop_serving(x.why); },
+      [this](const wire::letters_wanted& x) { resend(x.by); },
       [this](const wire::tick& x) { on_tick(x); },
       [this](const wire::post_check& x) {
         if (x.epoch == epoch_)
@@ -271,12 +272,13 @@ private:
   /// In a cluster, shards that were sent letters: what they had confirmed then.
   std::map<shard_no, std::uint64_t> on_their_way_;
 
-  std::unordered_map<std::uint64_t, slot> slots_;
-  std::unordered_map<entity_id, std::uint64_t, engine::entity_hash> by_id_;
+  // Boost's find an entry without a division, and without a visit to another one.
+  boost::unordered_map<std::uint64_t, slot> slots_;
+  boost::unordered_map<entity_id, std::uint64_t, engine::entity_hash> by_id_;
   std::list<std::uint64_t> recent_; ///< slots, most recently used first
   std::uint64_t last_slot_ = 0;
 
-  std::unordered_map<std::uint64_t, tracked> underway_;
+  boost::unordered_map<std::uint64_t, tracked> underway_;
   std::vector<std::uint64_t> fresh_; ///< letters delivered since the last batch closed
   std::uint64_t last_number_ = 0;
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <caf/logger.hpp>
 #include <caf/policy/unprofiled.hpp>
 #include <caf/resumable.hpp>
 #include <caf/scheduler/abstract_coordinator.hpp>
@@ -94,11 +95,13 @@ private:
 } // namespace tutti::actors
 
 /// CAF's own loop looks up the id of each actor for its log, by a cast across classes and under a
-/// lock. The actor does that again when it is resumed.
+/// lock. The actor does that again when it is resumed, if the thread has a logger: each spawn gives
+/// it one.
 template <>
 inline void caf::scheduler::worker<tutti::actors::scheduler_policy>::run() {
   for (;;) {
     auto* job = policy_.dequeue(this);
+    logger::set_current_actor_system(nullptr);
     const auto state = job->resume(this, max_throughput_);
     if (state == resumable::shutdown_execution_unit)
       return;
