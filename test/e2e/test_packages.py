@@ -140,3 +140,9 @@ def test_packages_are_installed_used_upgraded_and_removed(machine, example_servi
 
 def test_lintian_has_no_warning(lintian):
     assert not re.search("^[EW]:", lintian.result(), re.MULTILINE)
+
+
+def test_a_switch_of_the_packer_leaves_the_next_option_alone():
+    done = subprocess.run([ROOT / "tools/package", "--optimized", "--unknown"], capture_output=True, text=True,
+                          timeout=PATIENCE, check=False)
+    assert (done.returncode, done.stderr) == (2, "tools/package: unknown option '--unknown'; see --help\n")
