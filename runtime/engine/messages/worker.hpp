@@ -39,6 +39,7 @@ struct worker_order {
     withdraw, ///< the fence is void
     revoke,   ///< the same, and some node may count the job against a worker's capacity
     stop,     ///< whoever has the job is to give it up
+    hold,     ///< of a step that resumes: the job takes a place at `holder`
   };
 
   kind_type kind = kind_type::offer;
@@ -46,6 +47,8 @@ struct worker_order {
   worker_job job{}; ///< only an offer has more than step and fence
   std::vector<std::string> labels{};
   time_ms since = 0; ///< older jobs go first
+  std::string holder{};
+  std::int64_t lease_ms = 0; ///< for so long from now the job is the holder's without a report
 };
 
 enum class report_status : std::uint8_t {

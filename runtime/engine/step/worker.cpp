@@ -1,7 +1,6 @@
 #include "runtime/engine/job/worker.hpp"
 
 #include "runtime/engine/job/credentials.hpp"
-#include "runtime/engine/job/holding.hpp"
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/step/processor.hpp"
 
@@ -238,9 +237,11 @@ void step_processor::resume_worker_job() {
   wake_after(lease_ms);
   // The broker here may not know that the job takes a place at its worker.
   if (!job.holder.empty())
-    out_.effects.emplace_back(holding_order(mem_.definition().sub_type.value_or(""),
-                                            {.step = mem_.id, .fence = job.fence},
-                                            {job.holder, lease_ms}));
+    out_.effects.emplace_back(worker_order{.kind = worker_order::kind_type::hold,
+                                           .type = mem_.definition().sub_type.value_or(""),
+                                           .job = {.step = mem_.id, .fence = job.fence},
+                                           .holder = job.holder,
+                                           .lease_ms = lease_ms});
   out_.at_rest = true;
 }
 

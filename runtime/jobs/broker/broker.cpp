@@ -11,8 +11,8 @@ void broker::carry_out(std::vector<engine::worker_order> orders) {
   using enum engine::worker_order::kind_type;
   std::set<std::string> offered;
   for (auto& order : orders) {
-    if (const auto holding = engine::holding_in(order)) {
-      note_holding(order.type, {std::move(order.job.step), order.job.fence}, *holding);
+    if (order.kind == hold) {
+      note_holder(order);
       continue;
     }
     if (order.kind == offer && queue_.has_room(order)) {
@@ -41,18 +41,18 @@ void broker::carry_out(std::vector<engine::worker_order> orders) {
   }
 }
 
-void broker::note_holding(const std::string& type, job_ticket ticket,
-                          const engine::job_holding& holding) {
-  auto& state = types_[type];
-  const auto here = state.workers.find(holding.worker);
+void broker::note_holder(const engine::worker_order& order) {
+  auto& state = types_[order.type];
+  const auto here = state.workers.find(order.holder);
   const auto is_absent = here == state.workers.end();
   if (is_absent && state.absent.size() >= setup_.limits.workers_max
-      && !state.absent.contains(holding.worker))
+      && !state.absent.contains(order.holder))
     return;
-  auto& held = is_absent ? state.absent[holding.worker] : here->second.held;
-  const held_job job{.until = now_ + holding.lease_ms, .is_hearsay = true};
+  auto& held = is_absent ? state.absent[order.holder] : here->second.held;
+  const held_job job{.until = now_ + order.lease_ms, .is_hearsay = true};
   // What the worker itself has said here stays as it is.
-  if (const auto [at, is_new] = held.emplace(std::move(ticket), job); at->second.is_hearsay)
+  const auto at = held.emplace(job_ticket{order.job.step, order.job.fence}, job).first;
+  if (at->second.is_hearsay)
     at->second.until = job.until;
 }
 

@@ -2,7 +2,6 @@
 
 #include "runtime/base/error.hpp"
 #include "runtime/base/masker.hpp"
-#include "runtime/engine/job/holding.hpp"
 #include "runtime/jobs/broker/offer_queue.hpp"
 
 #include <functional>
@@ -141,7 +140,7 @@ private:
   };
 
   // broker.cpp
-  void note_holding(const std::string& type, job_ticket ticket, const engine::job_holding& holding);
+  void note_holder(const engine::worker_order& order);
   engine::worker_report& owe(const worker_demand& who, const job_ticket& ticket,
                              engine::report_status what);
   void forget_owed(const job_ticket& ticket);

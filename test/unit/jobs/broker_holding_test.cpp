@@ -1,4 +1,3 @@
-#include "runtime/engine/job/holding.hpp"
 #include "runtime/jobs/broker/broker.hpp"
 
 #include <doctest/doctest.h>
@@ -22,7 +21,13 @@ struct restarted_broker {
     return {.step = engine::step_entity("w", instance, 1, "a"), .fence = 1};
   }
 
-  void resume() { rules.carry_out({engine::holding_order("t", job(1), {"x", resumed_lease_ms})}); }
+  void resume() {
+    rules.carry_out({{.kind = engine::worker_order::kind_type::hold,
+                      .type = "t",
+                      .job = job(1),
+                      .holder = "x",
+                      .lease_ms = resumed_lease_ms}});
+  }
 
   std::size_t take() {
     rules.poll(++polls, who);
