@@ -292,7 +292,9 @@ void session::watch() {
   watch_.expires_after(ready_ ? limits_.ping_every
                               : std::min(limits_.handshake_max, limits_.ping_every));
   watch_.async_wait([self = shared_from_this()](error_code stopped) {
-    if (stopped)
+    // A wait that was over when the session closed is not cancelled. To watch on would keep the
+    // thread of a hub that ends alive for as long as a peer may be silent.
+    if (const std::lock_guard guard{self->mutex_}; stopped || self->closed_)
       return;
     // A stranger who sends a byte now and then does not stay longer.
     const auto silent = clock::now() - (self->ready_ ? self->heard() : self->began_);

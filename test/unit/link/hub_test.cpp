@@ -48,9 +48,9 @@ public:
     options.self = {1, 1, "test", number, 0, ""};
     options.identity = std::move(who);
     options.ping_every = 50ms;
-    options.silence_max = 400ms;
     options.redial_max = 100ms;
-    options.handshake_max = 500ms;
+    // The machine may stand still for seconds: only a test that wants it has a link cut by time.
+    options.silence_max = options.handshake_max = 60s;
   }
 
   ~node() override { hub_.reset(); }
@@ -198,7 +198,6 @@ TEST_CASE("an entry as large as consensus allows fits into a frame") {
   const auto authority = new_authority();
   node a{1, member(authority, 1)};
   node b{2, member(authority, 2)};
-  a.options.silence_max = b.options.silence_max = patience;
   a.start();
   b.start();
   connect(a, b);
@@ -411,7 +410,6 @@ TEST_CASE("a peer that takes nothing fills its lanes, and what was taken arrives
   node a{1};
   node b{2};
   a.options.queue_bytes_max = {1000, 100'000, 1000};
-  a.options.silence_max = b.options.silence_max = 60s;
   std::mutex gate;
   b.before_frame = [&] { const std::lock_guard wait{gate}; };
   a.start();
@@ -442,7 +440,6 @@ TEST_CASE("a peer whose pings are stuck behind a long frame gets signs of life a
   asio::io_context context;
   const asio::ip::tcp::acceptor own{context, {asio::ip::address_v4::loopback(), 0}};
   node a{1};
-  a.options.silence_max = a.options.handshake_max = 60s;
   a.start();
   a.at().set_peers({{2, "127.0.0.1:" + std::to_string(own.local_endpoint().port())}}, 0);
   asio::ip::tcp::socket slow{context};
@@ -473,6 +470,8 @@ TEST_CASE("a peer whose pings are stuck behind a long frame gets signs of life a
 TEST_CASE("a silent peer counts as gone, and a stranger who says nothing is cut") {
   node a{1};
   node b{2};
+  a.options.silence_max = 400ms;
+  a.options.handshake_max = 500ms;
   std::mutex gate;
   b.before_frame = [&] { const std::lock_guard wait{gate}; };
   a.start();
@@ -481,7 +480,8 @@ TEST_CASE("a silent peer counts as gone, and a stranger who says nothing is cut"
   REQUIRE(a.wait_up());
   {
     const std::lock_guard closed{gate};
-    REQUIRE(a.at().send(2, lane::normal, kind, "x"));
+    // It is refused only if the peer has been silent for too long by itself.
+    (void)a.at().send(2, lane::normal, kind, "x");
     CHECK(a.wait([&] { return a.downs >= 1; }));
   }
   CHECK(a.wait_up(2));
