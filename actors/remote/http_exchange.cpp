@@ -1,14 +1,12 @@
 #include "actors/remote/http_exchange.hpp"
 
-#include <arpa/inet.h>
-#include <ifaddrs.h>
-#include <netinet/in.h>
+#include "actors/remote/near_address.hpp"
+
 #include <sys/socket.h>
 
 #include <algorithm>
 #include <cstring>
 #include <fstream>
-#include <initializer_list>
 #include <iterator>
 #include <utility>
 
@@ -29,70 +27,6 @@ bool is_token(std::string_view text) {
 
 bool is_one_line(std::string_view text) {
   return text.find_first_of(std::string_view{"\r\n\0", 3}) == std::string_view::npos;
-}
-
-/// Loopback, link-local, or no address at all, which means this machine, too.
-bool is_near(std::uint32_t v4) {
-  const auto top = v4 >> 24U;
-  return top == 127 || top == 0 || (v4 >> 16U) == 0xa9fe;
-}
-
-/// Whether the first bytes are these, up to the IPv4 address at the end.
-bool has_prefix(const in6_addr& ip, std::initializer_list<std::uint8_t> wanted) {
-  return std::equal(wanted.begin(), wanted.end(), std::begin(ip.s6_addr));
-}
-
-/// An IPv6 address that stands for one of IPv4: mapped, compatible, or translated (RFC 6052).
-bool has_v4(const in6_addr& ip) {
-  return IN6_IS_ADDR_V4MAPPED(&ip) || IN6_IS_ADDR_V4COMPAT(&ip)
-         || has_prefix(ip, {0, 0x64, 0xff, 0x9b, 0, 0, 0, 0, 0, 0, 0, 0});
-}
-
-bool is_near(const curl_sockaddr& to) {
-  if (to.family == AF_INET) {
-    sockaddr_in x{};
-    std::memcpy(&x, &to.addr, sizeof x);
-    return is_near(ntohl(x.sin_addr.s_addr));
-  }
-  if (to.family != AF_INET6)
-    return true;
-  sockaddr_in6 x{};
-  // `addr` is declared shorter than what lies there.
-  std::memcpy(&x, static_cast<const void*>(&to.addr), std::min<std::size_t>(to.addrlen, sizeof x));
-  const auto& ip = x.sin6_addr;
-  if (IN6_IS_ADDR_LOOPBACK(&ip) || IN6_IS_ADDR_UNSPECIFIED(&ip) || IN6_IS_ADDR_LINKLOCAL(&ip))
-    return true;
-  if (has_v4(ip)) {
-    std::uint32_t v4 = 0;
-    std::memcpy(&v4, &ip.s6_addr[12], sizeof v4);
-    return is_near(ntohl(v4));
-  }
-  // Where the machines of one cloud get their keys.
-  return has_prefix(ip, {0xfd, 0, 0x0e, 0xc2});
-}
-
-/// The bytes of an address, of IPv4 where it stands for one; empty if it is neither IPv4 nor IPv6.
-std::string_view bytes_of(const sockaddr* x) {
-  if (x->sa_family == AF_INET)
-    return {reinterpret_cast<const char*>(&reinterpret_cast<const sockaddr_in*>(x)->sin_addr), 4};
-  if (x->sa_family != AF_INET6)
-    return {};
-  const auto& ip = reinterpret_cast<const sockaddr_in6*>(x)->sin6_addr;
-  const std::string_view all{reinterpret_cast<const char*>(&ip), sizeof ip};
-  return has_v4(ip) ? all.substr(12) : all;
-}
-
-/// Whether an interface of this machine has the address. Nobody knows: yes.
-bool is_own(const curl_sockaddr& to) {
-  ifaddrs* all = nullptr;
-  if (::getifaddrs(&all) != 0)
-    return true;
-  const std::unique_ptr<ifaddrs, decltype(&::freeifaddrs)> owner{all, &::freeifaddrs};
-  const auto wanted = bytes_of(&to.addr);
-  for (auto* x = all; x; x = x->ifa_next)
-    if (x->ifa_addr && bytes_of(x->ifa_addr) == wanted)
-      return true;
-  return false;
 }
 
 } // namespace
@@ -242,7 +176,7 @@ bool http_exchange::accept(std::string_view bytes) {
 
 curl_socket_t http_exchange::on_open(void* self, curlsocktype, curl_sockaddr* to) {
   auto& exchange = *static_cast<http_exchange*>(self);
-  if (!exchange.what_.may_be_near && (is_near(*to) || is_own(*to))) {
+  if (!exchange.what_.may_be_near && is_near_address(to->addr)) {
     exchange.is_near_ = true;
     return CURL_SOCKET_BAD;
   }
