@@ -92,9 +92,9 @@ public:
     if (auto ok = login_.record(options_); !ok)
       return ok;
     node_->credentials()->set_port(server_->port());
-    address_ = ::tutti::config::print_endpoint({options_.http.host, server_->port()});
+    port_ = server_->port();
     if (auto* cluster = node_->cluster())
-      cluster->announce(address_);
+      cluster->announce(address());
     return unit{};
   }
 
@@ -118,7 +118,9 @@ public:
     }
   }
 
-  std::string address() const override { return address_; }
+  std::string address() const override {
+    return ::tutti::config::print_endpoint({options_.http.host, port_.load()});
+  }
 
   node& nucleus() override { return *node_; }
 
@@ -236,7 +238,7 @@ private:
   }
 
   boost::json::object node_status() const override {
-    return actors::node_status(*node_, options_.data, address_, started_);
+    return actors::node_status(*node_, options_.data, address(), started_);
   }
 
   bool ending() const override { return draining_; }
@@ -288,7 +290,8 @@ private:
 
   ::tutti::config::node_options options_;
   engine::time_ms started_ = 0;
-  std::string address_;
+  /// Requests may come before the server has said which port it got.
+  std::atomic<std::uint16_t> port_{static_cast<std::uint16_t>(options_.http.port)};
   std::atomic<bool> draining_{false};
   std::shared_ptr<http::change_feed> changes_ = std::make_shared<http::change_feed>();
   http::request_meter request_meter_;
