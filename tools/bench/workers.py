@@ -53,6 +53,7 @@ class Caller:
         self.send(*next(self.chain))
 
     def send(self, line: str, body: str) -> None:
+        self.asked = line, body
         self.link.got = b""
         self.link.socket.sendall(
             f"{line} HTTP/1.1\r\n{self.link.head}Content-Length: {len(body)}\r\n\r\n{body}".encode())
@@ -62,6 +63,11 @@ class Caller:
         self.link.read()
         head, gap, body = self.link.got.partition(b"\r\n\r\n")
         if not gap or len(body) < int(head.lower().split(b"content-length:")[1].split(b"\r\n")[0]):
+            return False
+        # A node is still starting, or a lead moves. The time counts.
+        if head.startswith(b"HTTP/1.1 503") and time.monotonic() < self.begun + 60:
+            time.sleep(0.05)
+            self.send(*self.asked)
             return False
         if head.startswith(b"HTTP/1.1 200"):
             with contextlib.suppress(StopIteration):
