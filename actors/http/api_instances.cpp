@@ -18,8 +18,6 @@ using std::chrono::milliseconds;
 
 constexpr std::int64_t wait_max_ms = 60'000;
 constexpr std::int64_t first_pause_ms = 50;
-/// A run hardly leaves memory within the pauses before this one.
-constexpr std::int64_t first_doubtful_pause_ms = 400;
 constexpr std::int64_t longest_pause_ms = 1000;
 
 /// Waits for the end of a run. The run tells it; in case it left memory meanwhile and forgot who
@@ -39,7 +37,6 @@ struct run_wait final : run_follower {
   std::int64_t pause_ms = first_pause_ms;
   responder to;
   std::atomic<bool> answered{false};
-  std::atomic<bool> run_will_tell{true};
 };
 
 json_result view_of(const run_wait& x, model::run_status status) {
@@ -78,8 +75,7 @@ void follow_writes(const std::shared_ptr<run_wait>& x) {
 }
 
 void look(std::shared_ptr<run_wait> x) {
-  const auto trusts = x->run_will_tell && x->pause_ms < first_doubtful_pause_ms && x->left_ms > 0;
-  if (x->answered || (!trusts && x->look() == next_look::none))
+  if (x->look() == next_look::none)
     return;
   if (x->pause_ms > longest_pause_ms)
     return follow_writes(x);
@@ -100,7 +96,6 @@ void wait_for_end(std::shared_ptr<run_wait> x) {
     return;
   x->deps->ask(engine::instance_entity(x->name.workflow_id, x->name.instance_id, x->name.run_id),
                engine::make_message(engine::await_end{}), [x](const result<engine::answer>& got) {
-                 x->run_will_tell = false;
                  if (!got || x->answered)
                    return;
                  // A whole view is too much work for the gateway's thread, and in a cluster any
