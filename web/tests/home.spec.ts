@@ -1,4 +1,4 @@
-import { expect, expectAccessible, test } from './support';
+import { expect, expectAccessible, test, watchToasts } from './support';
 
 const workflow = (id: string, owner: string, keys = 'jobs: [{job: {id: a, type: noop}}]') =>
   `workflow: {id: ${id}, owner: ${owner}, ${keys}}`;
@@ -47,12 +47,13 @@ test('the list filters by its URL and pauses what matches', async ({ page, node 
   await expectAccessible(page);
   await page.getByLabel('Search by id or name').fill('EU');
   await expect(page.locator('h1')).toHaveText('2 workflows');
+  const toasts = await watchToasts(page);
   await page.getByRole('button', { name: 'Pause these…' }).click();
   await page
     .getByRole('dialog', { name: 'Pause 2 workflows?' })
     .getByRole('button', { name: 'Pause' })
     .click();
-  await expect(page.getByText('Paused 2 workflows')).toBeVisible();
+  await expect.poll(toasts).toContain('Paused 2 workflows');
   await page.goBack();
   await expect(page.locator('h1')).toHaveText('3 workflows');
   await expect(page.getByRole('cell', { name: 'Paused' })).toHaveCount(2);

@@ -1,5 +1,13 @@
 import type { Page } from '@playwright/test';
-import { expect, expectAccessible, gate, pressAtOnce, test, type Node } from './support';
+import {
+  expect,
+  expectAccessible,
+  gate,
+  pressAtOnce,
+  test,
+  watchToasts,
+  type Node,
+} from './support';
 
 const forecast = (id: string, mended = false) => `
 workflow:
@@ -153,8 +161,9 @@ test('one cause is retried with the mended version, then the rest', async ({ pag
   await node.push(forecast('loop-mend', true));
   await page.reload();
   await expect(page.getByRole('checkbox', { name: /version 2/ })).toBeChecked();
+  const toasts = await watchToasts(page);
   await page.getByRole('button', { name: 'Retry 3' }).click();
-  await expect(page.getByText('3 iterations begin again')).toBeVisible();
+  await expect.poll(toasts).toContain('3 iterations begin again');
   await expect(page.getByRole('button', { name: 'Succeeded 8' })).toBeVisible();
   await expect.poll(() => drawn(page)).toBe('... ... ..F');
   await page.keyboard.press('r');

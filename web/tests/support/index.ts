@@ -60,6 +60,19 @@ export const pressAtOnce = (page: Page, keys: string[]) =>
       );
   }, keys);
 
+/** Notes each toast that is visible from now on. A stalled test would miss one that it looks for. */
+export async function watchToasts(page: Page) {
+  const seen = await page.locator('#toast').evaluateHandle((toast) => {
+    const texts: string[] = [];
+    new MutationObserver(() => {
+      if (toast.checkVisibility({ opacityProperty: true, visibilityProperty: true }))
+        texts.push(toast.textContent);
+    }).observe(toast, { attributes: true, characterData: true, childList: true, subtree: true });
+    return texts;
+  });
+  return () => seen.jsonValue();
+}
+
 /** A promise that a test fulfils, to put requests in the order that it needs. */
 export function gate() {
   let open!: () => void;
