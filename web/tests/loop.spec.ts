@@ -1,4 +1,5 @@
 import type { Page } from '@playwright/test';
+import { writeFile } from 'node:fs/promises';
 import {
   expect,
   expectAccessible,
@@ -154,6 +155,31 @@ test('the mosaic is of statuses that were asked for before the address was resol
   await page.goto('/w/loop-early/1/fit');
   await expect(rows(page)).toHaveCount(4);
   await expect.poll(() => drawn(page)).toBe('... FFF ..F');
+});
+
+test('the causes are read again if the statuses are the first to tell of the end', async ({
+  page,
+  node,
+}) => {
+  await node.push(`workflow: {id: loop-last, owner: loops, jobs: [foreach: {id: fit, loop_params: {n: [1]},
+    jobs: [job: {id: a, type: shell, retry: {errors: 0},
+      script: "until [ -e ${node.folder}/loop-last ]; do sleep 0.2; done; echo no price >&2; exit 1"}]}]}`);
+  await node.start('loop-last');
+  await expect
+    .poll(() =>
+      node.get('/workflows/loop-last/instances/1/runs/1/steps/fit/iterations').catch(String),
+    )
+    .toMatchObject({ elements: [{ status: 'IN_PROGRESS' }] });
+  const ended = gate();
+  await page.route('**/iterations/status', (route) => ended.opened.then(() => route.fallback()));
+  const causes = page.waitForResponse('**/failures');
+  await page.goto('/w/loop-last/1/fit');
+  await causes;
+  await expect(page.getByRole('link', { name: 'Params and attempts' })).toBeVisible();
+  await writeFile(`${node.folder}/loop-last`, '');
+  await node.ended('loop-last', 1);
+  ended.open();
+  await expect(page.getByRole('heading', { name: '1 failure, 1 cause' })).toBeVisible();
 });
 
 test('one cause is retried with the mended version, then the rest', async ({ page, node }) => {

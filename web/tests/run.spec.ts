@@ -1,6 +1,17 @@
+import type { Page } from '@playwright/test';
 import { execSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
-import { button, expect, expectAccessible, link, pressAtOnce, region, test } from './support';
+import type { Iteration, Paged } from '../src/api/types';
+import {
+  button,
+  expect,
+  expectAccessible,
+  link,
+  pressAtOnce,
+  region,
+  test,
+  type Node,
+} from './support';
 import { BIN } from './support/node';
 
 test('a run says why it waits, its buttons end each wait, and a stop asks first', async ({
@@ -145,4 +156,51 @@ test('a step in a loop is followed, killed, and retried with the mended version'
   await push('echo mended');
   await button(page, 'Retry with version 2').click();
   await expect(log).toContainText('mended');
+});
+
+/** Opens the iteration of an inner loop, or what is `below` it. Its step waits, and then fails. */
+async function openInner(page: Page, node: Node, id: string, below = '') {
+  await node.push(`workflow: {id: ${id}, owner: run, jobs: [foreach: {id: outer, loop_params: {m: [1]},
+    jobs: [foreach: {id: inner, loop_params: {n: [1]}, jobs: [job: {id: gated, type: shell,
+    retry: {errors: 0}, wait_for: {run/${id}: {day: 1}}, script: "echo no price >&2; exit 1"}]}]}]}`);
+  await node.start(id);
+  // The end of an inner iteration is no event. That of the whole run must not stand in for one.
+  await page.route('**/api/v3/events', () => undefined);
+  // Nor must the clock, which asks for the reasons every five seconds.
+  await page.addInitScript(() => {
+    const every = window.setInterval;
+    Object.assign(window, {
+      setInterval: (run: () => void, ms: number) => (ms === 5000 ? 0 : every(run, ms)),
+    });
+  });
+  // The step has to wait already when the reasons are read.
+  const iterations = (route: string) => node.get<Paged<Iteration>>(`${route}/iterations`);
+  await expect(async () => {
+    const [outer] = (await iterations(`/workflows/${id}/instances/1/runs/1/steps/outer`)).elements;
+    const [inner] = (
+      await iterations(`/workflows/${outer?.workflow_id}/instances/1/runs/1/steps/inner`)
+    ).elements;
+    const why = await node.get(`/workflows/${inner?.workflow_id}/instances/1/runs/1/why`);
+    expect(JSON.stringify(why)).toContain(`run/${id}`);
+  }).toPass();
+  await page.goto(`/w/${id}/1/outer/m=1/inner/n=1${below}`);
+  const waits = page.getByRole('note').filter({ hasText: `run/${id}` });
+  await expect(waits).toBeVisible();
+  return waits;
+}
+
+test('an iteration of an inner loop says why it failed, not why it waited', async ({
+  page,
+  node,
+}) => {
+  await openInner(page, node, 'inner-fails');
+  await node.call('POST', '/signals', { name: 'run/inner-fails', params: { day: 1 } });
+  await expect(page.getByRole('note')).toContainText('no price');
+});
+
+test('a stopped step in an inner loop no longer says why it waits', async ({ page, node }) => {
+  const waits = await openInner(page, node, 'inner-stops', '/gated');
+  await node.call('PUT', '/workflows/inner-stops/actions/stop');
+  await expect(page.locator('.title')).toContainText('Stopped');
+  await expect(waits).toHaveCount(0);
 });

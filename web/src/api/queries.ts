@@ -4,8 +4,10 @@ import {
   queryOptions,
   useQuery,
   type FetchQueryOptions,
+  type QueryFilters,
   type QueryKey,
 } from '@tanstack/react-query';
+import { useEffect, useRef } from 'react';
 import type { Query } from '../lib/links';
 import { createStore, useStore } from '../lib/store';
 import { get, isForbidden } from './client';
@@ -31,14 +33,31 @@ export function askEarly<T, Key extends QueryKey>(options: FetchQueryOptions<T, 
     : queryClient.prefetchQuery(options);
 }
 
-/** Reads all answers again after a change. */
-export function renewAll() {
+function renewMatching(filters: QueryFilters) {
   // The client lets a first read go on and takes it for fresh, though it may predate the change.
-  for (const query of queryClient.getQueryCache().findAll({ fetchStatus: 'fetching' })) {
+  for (const query of queryClient
+    .getQueryCache()
+    .findAll({ ...filters, fetchStatus: 'fetching' })) {
     const again = () => queryClient.invalidateQueries({ queryKey: query.queryKey, exact: true });
     if (query.state.data === undefined) void query.promise?.then(again, () => undefined);
   }
-  void queryClient.invalidateQueries();
+  void queryClient.invalidateQueries(filters);
+}
+
+/** Reads all answers again after a change. */
+export const renewAll = () => renewMatching({});
+
+/**
+ * Reads the answers whose routes begin with `prefix` once more when `ended` becomes true. The clock
+ * stops renewing them then, and the last one may predate the end.
+ */
+export function useLastRead(prefix: string, ended: boolean, endedAtFirst = ended) {
+  const endedBefore = useRef(endedAtFirst);
+  useEffect(() => {
+    if (ended && !endedBefore.current)
+      renewMatching({ predicate: ({ queryKey }) => String(queryKey[0]).startsWith(prefix) });
+    endedBefore.current = ended;
+  }, [prefix, ended]);
 }
 
 interface Options {

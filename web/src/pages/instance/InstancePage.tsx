@@ -1,6 +1,6 @@
 import './instance.css';
 import { path, runPath } from '../../api/client';
-import { useApi } from '../../api/queries';
+import { useApi, useLastRead } from '../../api/queries';
 import type { Reason } from '../../api/types';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
@@ -40,6 +40,7 @@ export default function InstancePage(view: RunView) {
       live: place.workflow,
       everyMs: !ended && 5000,
     }).data?.reasons ?? [];
+  useLastRead(`${runPath(run)}/why`, ended);
   const now = Math.max(run.now, useNow(!ended && 1000));
   const forecast = estimate(
     run,

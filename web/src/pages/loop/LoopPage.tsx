@@ -1,7 +1,7 @@
 import { useQuery, type UseQueryResult } from '@tanstack/react-query';
 import { useState } from 'react';
 import { instancePath, path, request, stepPath } from '../../api/client';
-import { apiQuery, askEarly, FRESH_MS, useApi } from '../../api/queries';
+import { apiQuery, askEarly, FRESH_MS, useApi, useLastRead } from '../../api/queries';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { count, plural } from '../../lib/format';
@@ -79,6 +79,8 @@ export default function LoopPage(view: StepView) {
     freshMs: FRESH_MS,
     everyMs: everyMs && Math.max(RENEW_MS, everyMs / 4),
   });
+  // No event `end` comes if a read of the statuses is the first to tell of the end.
+  useLastRead(`${route}/`, hasEnded((query.data ?? step).status), hasEnded(step.status));
   const [firstFilter] = useState(filterOf(url, tally(step.foreach).failed > 0));
   useQuery({ ...pageQuery(route, firstFilter, 0), enabled: query.isPending });
   const flags = ['status', 'cause', 'where', 'sort'].map(

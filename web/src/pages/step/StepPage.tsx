@@ -1,6 +1,6 @@
 import './step.css';
 import { instancePath, path, stepPath } from '../../api/client';
-import { useApi } from '../../api/queries';
+import { useApi, useLastRead } from '../../api/queries';
 import type { Reason } from '../../api/types';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
@@ -46,6 +46,7 @@ export default function StepPage(view: StepView) {
     live: place.workflow,
     everyMs: !hasEnded(run.status) && 5000,
   });
+  useLastRead(`${stepPath(run, step.step_id)}/why`, hasEnded(run.status));
   const words = placeWords(place);
   const logFlags = [
     !!place.run && last && `--run=${last.workflow_run_id}`,
