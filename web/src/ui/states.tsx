@@ -58,9 +58,12 @@ export function ErrorNote({
 /** Shows the data of a query, or that it loads, or why it failed. */
 export function Loaded<T>({
   query,
+  wayOn,
   children,
 }: {
   query: UseQueryResult<T>;
+  /** Shown with the error if the server does not find what was asked for. */
+  wayOn?: ReactNode;
   children: (data: T) => ReactNode;
 }) {
   // A query without data forgets its error while it tries again, which would flicker.
@@ -70,7 +73,9 @@ export function Loaded<T>({
   if (!error || !query.errorUpdateCount) return <Loading />;
   return (
     <div className="pad">
-      <ErrorNote error={error} retry={() => void query.refetch()} />
+      <ErrorNote error={error} retry={() => void query.refetch()}>
+        {isGone(error) && !isForbidden(error) && wayOn}
+      </ErrorNote>
     </div>
   );
 }

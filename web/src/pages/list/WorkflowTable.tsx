@@ -21,6 +21,7 @@ export interface ListedWorkflow {
   tags?: string[];
   paused?: boolean;
   active_version_id?: number;
+  latest_instance_id?: number;
   next_execution_time?: number;
   /** Newest first. */
   runs?: PastRun[];
@@ -86,7 +87,9 @@ function WorkflowRow({ workflow }: { workflow: ListedWorkflow }) {
             </span>
           </a>
         ) : (
-          <span className="dim">Never ran</span>
+          <span className="dim">
+            {workflow.latest_instance_id ? 'No run is kept' : 'Never ran'}
+          </span>
         )}
       </td>
       <td className="num soft">{last && took(last)}</td>

@@ -6,7 +6,14 @@ import { hasEnded } from '../../lib/status';
 import { useStore } from '../../lib/store';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
-import { parsePlace, placeCrumbs, placeName, placeWords, type Place } from '../../lib/links';
+import {
+  parsePlace,
+  placeCrumbs,
+  placeName,
+  placeWords,
+  workflowHref,
+  type Place,
+} from '../../lib/links';
 import { isLoop } from '../../lib/steps';
 import { useSegments, useUrlQuery, type UrlQuery } from '../../lib/url';
 import { Loaded } from '../../ui/states';
@@ -14,9 +21,10 @@ import InstancePage from '../instance/InstancePage';
 import LoopPage, { readLoopAhead } from '../loop/LoopPage';
 import { guessLoop } from '../loop/statuses';
 import StepPage from '../step/StepPage';
-import { resolve, type StepView } from './resolve';
+import { isInline, resolve, type StepView } from './resolve';
 
 const FORMER_PAGE_MAX_MS = 250;
+const ENDED_RENEW_MS = 30_000;
 
 const placeQuery = (place: Place) =>
   queryOptions({
@@ -57,6 +65,13 @@ export function readRunAhead(segments: string[], url: UrlQuery) {
   return Promise.race([resolved, new Promise((late) => setTimeout(late, FORMER_PAGE_MAX_MS))]);
 }
 
+/** An inline id does not name its workflow. */
+const WayOn = ({ place }: { place: Place }) => (
+  <a className="btn small" href={isInline(place) ? '/w' : workflowHref(place.workflow)}>
+    {isInline(place) ? 'Go to the workflows' : 'Go to the workflow'}
+  </a>
+);
+
 /** Only the server knows whether a URL names a step or a loop, so one route has three pages. */
 export default function RunRoute() {
   const place = parsePlace(useSegments());
@@ -66,11 +81,12 @@ export default function RunRoute() {
   const isPaused = useStore(paused);
   const query = useQuery({
     ...placeQuery(place),
-    // No event announces what happens inside an iteration.
-    refetchInterval: ({ state: { data } }) =>
-      !isPaused &&
-      (data ? !!data.loop && !hasEnded(data.loop.run.status) : place.path.length > 1) &&
-      2000,
+    // No event announces what happens inside an iteration, or that retention has removed a run.
+    refetchInterval: ({ state: { data, error } }) => {
+      if (isPaused) return false;
+      if (data && hasEnded((data.loop ?? data).run.status)) return !isGone(error) && ENDED_RENEW_MS;
+      return (data ? !!data.loop : place.path.length > 1) && 2000;
+    },
   });
   const view = query.data;
   if (!view || isGone(query.error))
@@ -79,7 +95,9 @@ export default function RunRoute() {
         <div className="title">
           <h1>{placeName(place)}</h1>
         </div>
-        <Loaded query={query}>{() => null}</Loaded>
+        <Loaded query={query} wayOn={<WayOn place={view?.place ?? place} />}>
+          {() => null}
+        </Loaded>
       </Page>
     );
   if (!('step' in view)) return <InstancePage {...view} />;

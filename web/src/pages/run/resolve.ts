@@ -18,9 +18,11 @@ export interface StepView extends RunView {
   step: StepProgress;
 }
 
+export const isInline = ({ workflow }: Place) => /^maestro_(foreach|while)_/.test(workflow);
+
 /** The server names an iteration by an inline id; people know it by the way down to it. */
 async function fromTop(place: Place): Promise<Place> {
-  if (!/^maestro_(foreach|while)_/.test(place.workflow)) return place;
+  if (!isInline(place)) return place;
   const way = await get<[Ancestor, ...Ancestor[]]>(
     path`/workflows/${place.workflow}/instances/${place.instance}/inline-path`,
   );

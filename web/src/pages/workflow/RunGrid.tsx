@@ -31,7 +31,7 @@ function lookOf(cell?: Cell | null): { kind: Kind; word: string } {
 }
 
 /** Runs from left to right, steps from top to bottom. The keyboard reaches runs by their bars. */
-export function RunGrid({ grid }: { grid: Grid }) {
+export function RunGrid({ grid, hasRun }: { grid: Grid; hasRun: boolean }) {
   const { cursor } = useUrlQuery();
   const href = (run: GridRun, step?: string) =>
     runHref({ ...run, workflow_id: grid.workflow_id }, step);
@@ -43,7 +43,15 @@ export function RunGrid({ grid }: { grid: Grid }) {
   if (!newest)
     return (
       <Panel title="Runs">
-        <Empty title="No runs yet">Start one with the form, or add a schedule.</Empty>
+        <Empty title={hasRun ? 'Retention has removed these runs' : 'No runs yet'}>
+          {cursor ? (
+            <a className="link" href={hrefWith({ cursor: null })}>
+              Go to the newest
+            </a>
+          ) : (
+            'Start one with the form, or add a schedule.'
+          )}
+        </Empty>
       </Panel>
     );
 

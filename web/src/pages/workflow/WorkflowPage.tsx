@@ -155,7 +155,9 @@ function Runs({ overview, version }: Props) {
   return (
     <div className="cols">
       <div>
-        <Loaded query={grid}>{(data) => <RunGrid grid={data} />}</Loaded>
+        <Loaded query={grid}>
+          {(data) => <RunGrid grid={data} hasRun={!!overview.latest_instance_id} />}
+        </Loaded>
         <DefinitionGraph version={version} grid={grid.data} />
       </div>
       <div>

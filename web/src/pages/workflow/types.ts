@@ -5,6 +5,7 @@ export interface Overview {
   active_version_id?: number;
   latest_version_id: number;
   default_version_id: number;
+  latest_instance_id?: number;
   paused?: boolean;
   properties_snapshot: {
     owner?: string | { name: string };
