@@ -50,20 +50,3 @@ test('a workflow whose runs are all removed does not claim that it never ran', a
   await page.goto('/w?owner=retention');
   await expect(page.getByRole('row', { name: 'emptied' })).toContainText('No run is kept');
 });
-
-for (const [name, below, shown] of [
-  ['run', '', 'Succeeded'],
-  ['log', '/each/n=1/say', 'hello'],
-] as const)
-  test(`the open page of a ${name} tells that the run is removed`, async ({ page, node }) => {
-    const id = `open-${name}`;
-    await runLoop(node, id);
-    // A removal is no event. That of the new policy must not stand in for one.
-    await page.route('**/api/v3/events', () => undefined);
-    await page.clock.install();
-    await page.goto(`/w/${id}/1${below}`);
-    await expect(page.locator('#content')).toContainText(shown);
-    await expire(node, id);
-    await page.clock.fastForward(30_000);
-    await expectReason(page, id);
-  });

@@ -24,7 +24,6 @@ import StepPage from '../step/StepPage';
 import { isInline, resolve, type StepView } from './resolve';
 
 const FORMER_PAGE_MAX_MS = 250;
-const ENDED_RENEW_MS = 30_000;
 
 const placeQuery = (place: Place) =>
   queryOptions({
@@ -81,12 +80,11 @@ export default function RunRoute() {
   const isPaused = useStore(paused);
   const query = useQuery({
     ...placeQuery(place),
-    // No event announces what happens inside an iteration, or that retention has removed a run.
-    refetchInterval: ({ state: { data, error } }) => {
-      if (isPaused) return false;
-      if (data && hasEnded((data.loop ?? data).run.status)) return !isGone(error) && ENDED_RENEW_MS;
-      return (data ? !!data.loop : place.path.length > 1) && 2000;
-    },
+    // No event announces what happens inside an iteration.
+    refetchInterval: ({ state: { data } }) =>
+      !isPaused &&
+      (data ? !!data.loop && !hasEnded(data.loop.run.status) : place.path.length > 1) &&
+      2000,
   });
   const view = query.data;
   if (!view || isGone(query.error))
