@@ -73,7 +73,7 @@ public:
     // The clock was turned back in between: a run that is not repeated within the hour is not
     // repeated in the second pass.
     const auto following = at_or_after(*next + 1);
-    if (following && *following - *next >= 2 * hour_s)
+    if (!following || *following - *next >= 2 * hour_s)
       return at_or_after(after_s + 1 + hour_s);
     return next;
   }

@@ -14,7 +14,7 @@ namespace tutti::cron {
 /// The first run after the instant, both epoch ms; nothing if there is none within 100 years.
 ///
 /// Wall times in a gap do not exist. In an overlap, the run of the second pass is left out if the
-/// search starts at a run of the first pass and the run after it is more than an hour later.
+/// search starts at a run of the first pass and no further run follows within the next hour.
 /// Which pass a search from an earlier day finds depends on its time of day, as in the original.
 std::optional<std::int64_t> next_run(const expression& x, const zone& where, std::int64_t after_ms);
 

@@ -159,6 +159,13 @@ TEST_CASE("a day that a zone leaves out has no runs") {
         == "2011-12-29T22:00:00Z 2011-12-30T22:00:00Z ");
 }
 
+TEST_CASE("the last run of an expression is not repeated in the second pass") {
+  CHECK(runs("0 30 2 25 10 ? 2026", "2026-10-24T00:00Z", 3, "Europe/Berlin")
+        == "2026-10-25T00:30:00Z ");
+  CHECK(runs("0 30 2,4 25 10 ? 2026", "2026-10-24T00:00Z", 3, "Europe/Berlin")
+        == "2026-10-25T00:30:00Z 2026-10-25T03:30:00Z ");
+}
+
 TEST_CASE("a search that starts inside the second pass finds its runs") {
   CHECK(runs("30 1 * * *", "2026-11-01T06:00Z", 1, "America/New_York") == "2026-11-01T06:30:00Z ");
 }
