@@ -442,6 +442,23 @@ TEST_CASE("of more missed runs than one look takes, LAST_ONLY begins only the la
   CHECK(w.rows_of('s') == 1);
 }
 
+TEST_CASE("large runs that were missed begin a few at a time, and none is lost") {
+  world w;
+  w.now = at("2026-01-01T10:05Z");
+  w.push(one_job() + "run_strategy: last_only\npad: " + std::string(200'000, 'x'), timed(hourly));
+  std::vector<std::size_t> slices;
+  w.hold_back = [&](const entity_id&, const message& what) {
+    if (const auto* response = std::get_if<scheduled_started>(&what))
+      slices.push_back(response->runs.size());
+    return false;
+  };
+  sleep_until(w, "2026-01-01T22:30Z");
+  CHECK(slices.at(0) <= 3);
+  CHECK(w.view(12).at("initiator").at("trigger_time") == at("2026-01-01T22:00Z"));
+  CHECK(w.run(12) == "IN_PROGRESS");
+  CHECK(w.rows_of('s') == 1);
+}
+
 TEST_CASE("equal triggers that need two looks have two timers, and their run begins") {
   world w;
   w.now = at("2026-01-01T10:05Z");

@@ -27,6 +27,13 @@ start_run scheduled_request(const std::string& trigger_uuid, const due_run& run,
   return out;
 }
 
+std::size_t bytes_sent_since(const outcome& out, std::size_t first) {
+  std::size_t bytes = 0;
+  for (auto i = first; i < out.sends.size(); ++i)
+    bytes += encode_envelope(out.sends[i]).size();
+  return bytes;
+}
+
 } // namespace
 
 status workflow_processor::on(const start_scheduled& x) {
@@ -37,7 +44,8 @@ status workflow_processor::on(const start_scheduled& x) {
   return unit{};
 }
 
-/// Starts the runs in order, up to the first one that is refused.
+/// Starts the runs in order, up to the first one that is refused or fills a slice. The schedule
+/// asks again for the others.
 result<scheduled_started> workflow_processor::start_due(const start_scheduled& x) {
   scheduled_started response{
     .trigger_uuid = x.trigger_uuid, .due = x.due, .runs = {}, .held_up = {}};
@@ -49,7 +57,9 @@ result<scheduled_started> workflow_processor::start_due(const start_scheduled& x
   if (!superseded)
     return superseded.error();
   std::set<std::string_view> seen; // Equal triggers share their request ids.
+  slice_budget budget{x.runs.size()};
   for (const auto& run : x.runs) {
+    const auto sent = out_.sends.size();
     const auto order = response.runs.size() < *superseded ? arrival::superseded : arrival::latest;
     if (seen.insert(run.request_id).second)
       if (auto ok = start(scheduled_request(x.trigger_uuid, run, ctx_.now), order); !ok)
@@ -59,6 +69,9 @@ result<scheduled_started> workflow_processor::start_due(const start_scheduled& x
       break;
     }
     response.runs.push_back(run);
+    // The last run, as a rule the only one, is not measured.
+    if (&run != &x.runs.back() && !budget.spend(bytes_sent_since(out_, sent)))
+      break;
   }
   out_.answer.reset();
   return response;
