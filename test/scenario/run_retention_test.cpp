@@ -209,6 +209,22 @@ TEST_CASE("copies of a version go with its last run, and come back with the next
   CHECK(retained(w) == "11");
 }
 
+TEST_CASE("a sweep reads only so many bytes of definitions") {
+  world w;
+  w.options().deletion_pause_ms = 100'000;
+  for (auto i = 0; i < 20; ++i) {
+    w.push(one_noop() + "\ndescription: " + std::string(200'000, 'x'));
+    w.start();
+  }
+  w.pass(10);
+  retain(w, R"({"max_age":1})");
+  w.pass(10);
+  CHECK(w.rows_of('S') < 20);
+  CHECK(w.rows_of('S') > 10);
+  w.pass(10'000);
+  CHECK(retained(w) == "none");
+}
+
 TEST_CASE("runs of an earlier release age from the upgrade, unless somebody chose the age") {
   world w;
   w.options().retention = {.max_age_ms = 100'000, .default_age = true};

@@ -311,9 +311,15 @@ status workflow_processor::revisit(retention_sweep& sweep, std::int64_t instance
 status workflow_processor::remove_instance(retention_sweep& sweep, const instance_runs& runs) {
   const auto& id = mem_.state.workflow_id;
   for (const auto& [run, summary] : runs) {
-    const auto definition = definition_of(summary.version_id);
+    const auto version = summary.version_id;
+    const auto is_cached = std::any_of(mem_.definitions.begin(), mem_.definitions.end(),
+                                       [&](const auto& x) { return x.first == version; });
+    const auto definition = definition_of(version);
     if (!definition)
       return definition.error();
+    // Each run may have a large version of its own. The first is free: most runs share that one.
+    if (!is_cached && !sweep.removed.empty())
+      sweep.budget.spend(model::encode((*definition)->workflow).size());
     sweep.removed[run.first] |= has_loop_steps((*definition)->workflow);
     forget_run(run, summary);
     if (summary.pinned || run.first <= mem_.state.retention.cursor)
