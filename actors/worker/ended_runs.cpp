@@ -127,15 +127,25 @@ result<attempt_files> ended_runs::open_files(const std::string& step_uuid) const
 std::size_t ended_runs::remove_oldest(std::size_t most, std::int64_t spared_bytes) const {
   constexpr std::int64_t portion_bytes = 16 << 20;
   const auto days = days_in(folder_);
-  std::size_t count = 0;
-  for (auto left = days ? days->size() : 0; left > 0 && count == 0; --left) {
-    const auto path = folder_ + "/" + std::to_string((*days)[left - 1]) + "/";
-    auto entries = oldest_in(path);
-    for (auto spared = 0; left == 1 && spared < 100 && !entries.empty(); ++spared) {
+  if (!days)
+    return 0;
+  const auto path_of = [&](std::size_t index) {
+    return folder_ + "/" + std::to_string((*days)[index]) + "/";
+  };
+  // The newest attempts may be of several days. This has the other attempts of those days.
+  std::vector<std::vector<ended_entry>> unspared;
+  for (auto spared = 0; spared < 100 && spared_bytes >= 0 && unspared.size() < days->size();) {
+    auto& entries = unspared.emplace_back(oldest_in(path_of(unspared.size())));
+    for (; spared < 100 && !entries.empty(); ++spared) {
       spared_bytes -= entries.back().bytes;
       if (spared_bytes >= 0)
         entries.pop_back();
     }
+  }
+  std::size_t count = 0;
+  for (auto left = days->size(); left > 0 && count == 0; --left) {
+    const auto path = path_of(left - 1);
+    const auto entries = left <= unspared.size() ? std::move(unspared[left - 1]) : oldest_in(path);
     std::int64_t bytes = 0;
     for (const auto& entry : entries)
       if (count < most && bytes < portion_bytes && remove(path + entry.name)) {

@@ -3,6 +3,8 @@
 #include "runtime/base/log.hpp"
 
 #include <chrono>
+#include <optional>
+#include <utility>
 
 namespace tutti::worker {
 
@@ -107,8 +109,11 @@ void run_cleaner::run() {
   using clock = std::chrono::steady_clock;
   auto next_sweep = clock::now();
   auto spares_until = clock::now();
-  runner_->put_away_left(today());
+  std::optional<std::int64_t> looked_day;
   for (bool stopped = false; !stopped;) {
+    // What a crash leaves is too fresh at the next start, and the one after that may be years away.
+    if (const auto day = today(); std::exchange(looked_day, day) != day)
+      runner_->put_away_left(day);
     const auto worked = perform_some();
     const auto now = clock::now();
     if (worked)

@@ -35,7 +35,7 @@ public:
   ~run_cleaner() override;
 
   /// The end of the attempt is durable: its files go, its logs are put away. Over `waiting_max`
-  /// attempts the folder stays as it is, and is put away when the node starts again.
+  /// attempts the folder stays as it is, and is put away within two days.
   void forget(std::string step_uuid) override;
 
   /// The attempt is deleted: all of its folder goes. Over `waiting_max` attempts it stays until it

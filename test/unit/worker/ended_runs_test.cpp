@@ -157,6 +157,23 @@ TEST_CASE("a part of a day of retention counts as a whole one") {
   CHECK(fs::exists(at.path / "ended/1000/kept"));
 }
 
+TEST_CASE("a folder that nobody had put away goes while the node runs on") {
+  folder at;
+  std::promise<void> ended;
+  at.make("ended/990/older");
+  const auto result = at.make("runs/left") / "result.json";
+  std::ofstream{result} << "{}";
+  constexpr std::int64_t day = 24LL * 3600 * 1000;
+  std::atomic<std::int64_t> now = 1000 * day;
+  worker::run_cleaner cleaner{runner_in(at, ended), {2 * day, [&] { return now.load(); }}};
+  REQUIRE(eventually([&] { return !fs::exists(at.path / "ended/990"); }));
+  CHECK(fs::exists(result));
+  fs::last_write_time(result, fs::file_time_type::clock::now() - 25h);
+  now += day;
+  cleaner.erase("other");
+  CHECK(eventually([&] { return fs::exists(at.path / "ended/1001/left"); }));
+}
+
 TEST_CASE("what a job left read-only is removed, but nothing behind its links") {
   folder at;
   const ordinary_user user{at};
@@ -256,4 +273,19 @@ TEST_CASE("a short disk loses its oldest logs first, and keeps the newest") {
   CHECK(ended.remove_oldest(10, 15) == 1);
   CHECK(ended.remove_oldest(10, 15) == 0);
   CHECK(ended.find("0"));
+}
+
+TEST_CASE("a short disk keeps the newest hundred logs also after midnight") {
+  folder at;
+  const worker::ended_runs ended{(at.path / "ended").string()};
+  for (auto age = 0; age < 103; ++age) {
+    const auto day = at.path / "ended" / (age == 0 ? "9" : age < 102 ? "8" : "7");
+    fs::create_directories(day);
+    std::ofstream{day / std::to_string(age)} << "text";
+    fs::last_write_time(day / std::to_string(age), fs::file_time_type::clock::now() - age * 1min);
+  }
+  CHECK(ended.remove_oldest(200, 1000) == 1);
+  CHECK(ended.remove_oldest(200, 1000) == 2);
+  CHECK(ended.remove_oldest(200, 1000) == 0);
+  CHECK(ended.find("99"));
 }
