@@ -133,7 +133,7 @@ private:
     const auto [from, to] = engine::rows::range_of_prefix('L' + prefix);
     const auto ok = store_.scan(owners_.at(prefix).shard, from, to, [&](auto, auto value) {
       if (const auto loop = model::decode<engine::loop_spec>(value))
-        id = loop->shown_workflow_id;
+        id = engine::defining_workflow(*loop);
       return false;
     });
     return ok ? id : std::string{};

@@ -74,6 +74,21 @@ def test_a_full_node_starts_names_the_largest_workflow_and_gives_its_space_back(
     eventually(lambda: store_bytes(node) < 1e6)
 
 
+def test_loops_and_logs_of_workers_count_for_the_workflow_that_keeps_them(start_node):
+    node = start_node("--shards", 4)
+    node.push(heavy())
+    node.run("workflow: {id: parent, owner: ana, jobs: [subworkflow: {id: heavy}]}")
+    node.push("workflow: {id: chatty, owner: ana, jobs: [job: {id: a, type: talk}]}")
+    node.ok("POST", "/workflows/chatty/versions/latest/actions/start", {"initiator": {"type": "manual"}})
+    [job] = eventually(lambda: node.ok("POST", "/workers/talk/poll", {"worker": "w", "wait_ms": 5000, "lease_ms": 600_000})["jobs"])
+    report = {"job": job["job"], "fence": job["fence"], "status": "succeeded", "log": [secrets.token_urlsafe(600_000)]}
+    node.ok("POST", "/workers/talk/poll", {"worker": "w", "take": 0, "reports": [report]})
+    node.stop()
+    node = start_node(folder=node.folder)
+    eventually(lambda: [x["workflow_id"] for x in node.get("/node")["disk"]["largest_workflows"] if x["bytes"] > 4e5]
+               == ["heavy", "chatty"], PATIENCE)
+
+
 def test_a_schedule_waits_while_the_disk_is_full(start_node):
     def schedule_and_stop(due):
         node = start_node("--shards", 1)
