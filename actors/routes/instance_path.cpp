@@ -9,6 +9,9 @@ namespace tutti::http {
 
 namespace {
 
+constexpr std::string_view flatten_instance_path
+  = "/api/v3/views/flatten/workflows/{workflowId}/instances/{workflowInstanceId}";
+
 status resolve_latest_instance(const api_deps& deps, request& asked) {
   auto& instance = asked.path_vars[1].second;
   if (lower(instance) != "latest")
@@ -35,7 +38,7 @@ status refuse_expired_instance(const api_deps& deps, const request& asked) {
 
 void resolve_instances(route_table& table, const deps_ptr& deps) {
   table.wrap_handlers([&](const route& one) -> handler {
-    if (!one.pattern.starts_with(instance_path))
+    if (!one.pattern.starts_with(instance_path) && !one.pattern.starts_with(flatten_instance_path))
       return one.serve;
     // Clients call these after each start. Their views look for the reason only after a miss.
     const auto explains_itself = one.pattern.ends_with("/status")

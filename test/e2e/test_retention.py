@@ -32,6 +32,9 @@ def test_each_route_of_an_expired_run_gives_the_reason(node):
         url = "/workflows/brief/instances/1" + path
         eventually(lambda method=method, url=url: node.call(method, url, {}).status == 404)
         assert "removed by retention" in node.call(method, url, {}).json["message"], path
+    for path in ["?first=1", "/summary", "/iterations/1"]:
+        answer = node.call("GET", "/views/flatten/workflows/brief/instances/1/runs/1/steps/a" + path)
+        assert (answer.status, b"removed by retention" in answer.body) == (404, True), path
     assert "removed by retention" in node.tutti("get", "brief", 1, code=None).stderr
     assert b"retention" not in node.call("GET", "/workflows/brief/instances/3").body
 
