@@ -1,5 +1,7 @@
 #include "storage/memory/memory_disk.hpp"
 
+#include "runtime/base/invariant.hpp"
+
 #include <random>
 #include <utility>
 
@@ -119,6 +121,11 @@ memory_faults memory_disk::faults() const {
   return faults_;
 }
 
+void memory_disk::forbid_overwrites(std::string_view tables) {
+  std::lock_guard guard{mutex_};
+  write_once_tables_ = tables;
+}
+
 std::uint64_t memory_disk::write_count() const {
   std::lock_guard guard{mutex_};
   return write_count_;
@@ -164,6 +171,20 @@ status memory_disk::admit() const {
   return unit{};
 }
 
+void memory_disk::check_overwrites(const std::vector<shard_write>& parts) const {
+  std::set<std::pair<shard_id, std::string_view>> written;
+  for (const auto& part : parts) {
+    const auto shard = live_.find(part.shard);
+    for (const auto& op : part.apply) {
+      if (op.what != row_op::kind::put || write_once_tables_.find(op.key[0]) == std::string::npos)
+        continue;
+      const auto is_there = shard != live_.end() && shard->second->image.rows.contains(op.key);
+      invariant(!is_there && written.emplace(part.shard, op.key).second,
+                "a row of a write-once table is not written again");
+    }
+  }
+}
+
 bool memory_disk::count_write(status& outcome) {
   ++write_count_;
   auto refused = faults_.refuse_from && write_count_ >= *faults_.refuse_from;
@@ -197,6 +218,7 @@ status memory_disk::write(std::uint64_t life, const std::vector<shard_write>& pa
   auto after = check(live_, parts);
   if (!after)
     return after.error();
+  check_overwrites(parts);
   status outcome = unit{};
   if (!count_write(outcome))
     return outcome;

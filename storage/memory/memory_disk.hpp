@@ -57,6 +57,10 @@ public:
 
   memory_faults faults() const;
 
+  /// From now on it breaks an invariant to write over a row whose key begins with one of these
+  /// bytes.
+  void forbid_overwrites(std::string_view tables);
+
   std::uint64_t write_count() const;
 
   std::uint64_t sync_count() const;
@@ -115,6 +119,8 @@ private:
 
   status admit() const;
 
+  void check_overwrites(const std::vector<shard_write>& parts) const;
+
   /// Counts a write and decides its fate; true if it reaches the disk.
   bool count_write(status& outcome);
 
@@ -124,6 +130,7 @@ private:
 
   mutable std::mutex mutex_;
   memory_faults faults_;
+  std::string write_once_tables_;
   slots live_;
   slots durable_;
   std::vector<std::vector<shard_write>> unsynced_;

@@ -101,7 +101,9 @@ void rocks_batch::put_row(shard_id shard, generation_no generation, std::string_
 void rocks_batch::erase_row(shard_id shard, generation_no generation, std::string_view key) {
   const auto prefix = state_key(shard, generation);
   const std::array<rocksdb::Slice, 2> name{slice(prefix), slice(key)};
-  note(batch_.Delete(at_.state, rocksdb::SliceParts{name.data(), 2}));
+  const rocksdb::SliceParts whole{name.data(), 2};
+  const auto once = !key.empty() && at_.write_once_tables.find(key[0]) != std::string::npos;
+  note(once ? batch_.SingleDelete(at_.state, whole) : batch_.Delete(at_.state, whole));
 }
 
 void rocks_batch::erase_generation(shard_id shard, generation_no generation) {

@@ -136,6 +136,7 @@ result<std::shared_ptr<rocks_db>> open_rocks_db(const std::string& folder,
                                                 const rocks_options& options) {
   auto out = std::make_shared<rocks_db>();
   out->folder = folder;
+  out->write_once_tables = options.write_once_tables;
   auto files = rocksdb::FileSystem::Default();
   if (options.faults)
     files = make_fault_file_system(files, options.faults);

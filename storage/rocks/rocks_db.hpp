@@ -55,6 +55,7 @@ public:
   ~rocks_db();
 
   std::string folder;
+  std::string write_once_tables;
   std::unique_ptr<rocksdb::Env> env;
   std::shared_ptr<rocks_health> health = std::make_shared<rocks_health>();
   wal_chain chain;

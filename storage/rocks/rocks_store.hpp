@@ -32,6 +32,9 @@ struct rocks_options {
   std::string lasting_tables{};
   /// Free space below which erasing any of them does.
   std::uint64_t scarce_bytes = 0;
+  /// The first bytes of keys that are never written twice, not even after they were erased. Such a
+  /// row and its erasure vanish together, and leave nothing for scans to step over.
+  std::string write_once_tables{};
 
   /// Called on the writing thread after each batch, when its rows can be read. Must not wait.
   std::function<void(const std::vector<shard_write>&)> after_write{};

@@ -7,7 +7,7 @@
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
-#include <rocksdb/utilities/table_properties_collectors.h>
+#include <rocksdb/table_properties.h>
 
 #include <algorithm>
 
@@ -59,24 +59,6 @@ private:
   bool found_ = false;
 };
 
-/// Queues of rows (timers, outbox) leave tombstones that scans must step over, so a table with long
-/// runs of them is compacted. Not one that was just flushed: in a wave each of them has such runs,
-/// and each would have the whole next level rewritten. Those few go down together soon enough.
-class tombstone_run_collectors final : public rocksdb::TablePropertiesCollectorFactory {
-public:
-  const char* Name() const override { return "tutti-tombstone-runs"; }
-
-  rocksdb::TablePropertiesCollector* CreateTablePropertiesCollector(Context of) override {
-    return (of.level_at_creation == 0 ? never_ : at_half_)->CreateTablePropertiesCollector(of);
-  }
-
-private:
-  using factory = std::shared_ptr<rocksdb::TablePropertiesCollectorFactory>;
-
-  factory at_half_ = rocksdb::NewCompactOnDeletionCollectorFactory(4096, 2048);
-  factory never_ = rocksdb::NewCompactOnDeletionCollectorFactory(0, 0);
-};
-
 /// The next row of a shard's table mostly lands beside the last one, so the memtable begins its
 /// search there.
 ///
@@ -114,6 +96,8 @@ rocksdb::DBOptions database_options(const rocks_options& options) {
   // There is one writer, and hints for inserts work only without this.
   out.allow_concurrent_memtable_write = false;
   out.recycle_log_file_num = 0;
+  // Erasing a row of a write-once table a second time does no harm, and must not stop the store.
+  out.enforce_single_del_contracts = false;
   out.db_write_buffer_size = options.write_buffer_bytes;
   out.max_total_wal_size = options.wal_bytes_max;
   out.max_background_jobs = options.background_jobs;
@@ -170,8 +154,8 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocks_options
   state.memtable_prefix_bloom_size_ratio = memtable_filter_share;
   state.memtable_whole_key_filtering = true;
   state.table_factory.reset(rocksdb::NewBlockBasedTableFactory(filtered));
-  state.table_properties_collector_factories.push_back(
-    std::make_shared<tombstone_run_collectors>());
+  // Runs of tombstones are no reason for a compaction. Each shard has queues, so every new table
+  // has such runs all over the key range, and all history would be rewritten each time.
   state.table_properties_collector_factories.push_back(
     std::make_shared<erased_generation_collector::factory>());
   return {{rocksdb::kDefaultColumnFamilyName, meta}, {state_family, state}, {log_family, log}};

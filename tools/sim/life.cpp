@@ -3,6 +3,7 @@
 #include "actors/run/executor.hpp"
 #include "actors/run/gateway.hpp"
 #include "actors/run/shard_rows.hpp"
+#include "runtime/engine/rows/write_once.hpp"
 #include "tools/sim/announcers.hpp"
 #include "tools/sim/flaky_rows.hpp"
 #include "tools/sim/machine.hpp"
@@ -18,6 +19,7 @@ namespace tutti::sim {
 namespace {
 
 std::shared_ptr<storage::node_store> open_store(const std::shared_ptr<storage::memory_disk>& disk) {
+  disk->forbid_overwrites(engine::rows::write_once_tables);
   auto store = storage::open_memory_store(disk);
   if (!store)
     throw std::runtime_error("simulated disk: " + store.error().message);

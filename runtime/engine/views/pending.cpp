@@ -13,28 +13,23 @@ constexpr int letters_read_max = 1000;
 result<std::optional<create_run>> order_of(const shard_reader& from, const run_name& name) {
   auto run = instance_entity(name.workflow_id, name.instance_id, name.run_id);
   auto& reader = from.of(workflow_entity(name.workflow_id));
+  // Inside a shard a message is a pending row; only one to another shard is in the outbox.
+  const auto to = shard_of(run, from.shards);
+  const auto [begin, end] = to == shard_of(workflow_entity(name.workflow_id), from.shards)
+                              ? rows::table('M')
+                              : std::pair{rows::outbox(to, 0), rows::outbox(to + 1, 0)};
   std::optional<create_run> found;
-  for (auto table : {'O', 'M'}) {
-    auto left = letters_read_max;
-    auto [begin, end] = rows::table(table);
-    if (table == 'O') {
-      auto to = shard_of(run, from.shards);
-      begin = rows::outbox(to, 0);
-      end = rows::outbox(to + 1, 0);
-    }
-    auto ok = reader.scan_back(begin, end, [&](std::string_view, std::string_view value) {
-      auto letter = decode_envelope(value);
-      auto* order = letter && letter->to == run ? std::get_if<create_run>(letter->what.get())
-                                                : nullptr;
-      if (order)
-        found = *order;
-      return !found && --left > 0;
-    });
-    if (!ok)
-      return ok.error();
-    if (found)
-      break;
-  }
+  auto left = letters_read_max;
+  auto ok = reader.scan_back(begin, end, [&](std::string_view, std::string_view value) {
+    auto letter = decode_envelope(value);
+    auto* order = letter && letter->to == run ? std::get_if<create_run>(letter->what.get())
+                                              : nullptr;
+    if (order)
+      found = *order;
+    return !found && --left > 0;
+  });
+  if (!ok)
+    return ok.error();
   return found;
 }
 

@@ -510,6 +510,46 @@ TEST_CASE("the index of a large table can be loaded in parts") {
   CHECK(partitions > 1);
 }
 
+TEST_CASE("rows of a write-once table leave no tombstones") {
+  rocks_form sut;
+  sut.options.write_once_tables = "O";
+  sut.reopen();
+  for (const auto* key : {"O1", "O2", "O3", "T1"}) {
+    must_ok(sut.store->write({rows(1, {put_row(key, "v")})}, false));
+    must_ok(sut.store->write({rows(1, {erase_row(key)})}, true));
+  }
+  sut.reopen();
+  std::uint64_t tombstones = 0;
+  for (const auto& file : files_of(sut.folder.path, ".sst")) {
+    rocksdb::SstFileReader table{rocksdb::Options{}};
+    REQUIRE(table.Open(file.string()).ok());
+    if (const auto found = table.GetTableProperties(); found->column_family_name == "state")
+      tombstones += found->num_deletions;
+  }
+  CHECK(tombstones == 1);
+}
+
+TEST_CASE("a row of a write-once table stays erased, whichever release erased it and how often") {
+  rocks_form sut;
+  std::atomic<bool> cancelled{false};
+  must_ok(sut.store->write(
+    {rows(1, {put_row("O1", "v"), put_row("O2", "v"), put_row("O3", "v"), put_row("O4", "v")})},
+    true));
+  must_ok(sut.store->compact(cancelled));
+  must_ok(sut.store->write({rows(1, {erase_row("O1")})}, true));
+  sut.options.write_once_tables = "O";
+  sut.reopen();
+  for (const auto* key : {"O1", "O2", "O2", "O3", "O5"})
+    must_ok(sut.store->write({rows(1, {erase_row(key)})}, true));
+  must_ok(sut.store->compact(cancelled));
+  std::string left;
+  must_ok(sut.store->scan(1, "", "", [&](std::string_view key, std::string_view) {
+    left += key;
+    return true;
+  }));
+  CHECK(left == "O4");
+}
+
 TEST_CASE("readers do not wait for the sync of an install or a drop") {
   memory_form source;
   must_ok(source.store->write({birth(1), rows(1, {put_row("new", "1")})}, true));

@@ -27,7 +27,7 @@ bool tombstones_ask_for_compaction(int level) {
 
 } // namespace
 
-TEST_CASE("a run of tombstones has a table compacted, unless it was just flushed") {
-  CHECK_FALSE(tombstones_ask_for_compaction(0));
-  CHECK(tombstones_ask_for_compaction(1));
+TEST_CASE("a run of tombstones does not have the history below it rewritten") {
+  for (const auto level : {0, 1, 5})
+    CHECK_FALSE(tombstones_ask_for_compaction(level));
 }
