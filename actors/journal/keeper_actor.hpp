@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/journal/decision_recorder.hpp"
+#include "actors/journal/due_pace.hpp"
 #include "actors/journal/recovery_queue.hpp"
 #include "actors/journal/shard_book.hpp"
 #include "actors/journal/shard_clock.hpp"
@@ -286,6 +287,7 @@ private:
   std::size_t admitted_at_work_ = 0; ///< due work with entities that are not held up
   std::int64_t published_load_ = 0;  ///< the share of this shard in the load of the node
   bool due_work_waits_ = false;
+  due_pace pace_;
   engine::time_ms last_admission_ = 0;
   /// The first key of the time triggers that were passed over while the disk was full.
   std::optional<std::string> first_held_trigger_;

@@ -10,11 +10,8 @@ namespace tutti::actors::keeper {
 
 namespace {
 
-/// Due work counts as so many messages until it is committed, for what it is about to cause.
-constexpr std::size_t due_work_weight = 8;
-
-/// So many bytes of uncommitted rows count as one message.
-constexpr std::size_t bytes_per_message = 4096;
+/// After such a pause due work may be of another size than before.
+constexpr engine::time_ms pace_memory_ms = 1000;
 
 template <class... Messages>
 bool is_any_of(const engine::message& x) {
@@ -87,7 +84,7 @@ void shard_keeper::on_progress() {
 /// The load is everything that holds memory or is about to: messages with entities, outcomes that
 /// are not committed, and messages that other shards have not confirmed.
 void shard_keeper::publish_load() {
-  auto sum = underway_.size() + open_.outcomes + book_.unconfirmed() + due_work_weight * admitted()
+  auto sum = underway_.size() + open_.outcomes + book_.unconfirmed() + pace_.weight() * admitted()
              + (backlog_bytes_ + open_.bytes) / bytes_per_message;
   for (const auto& x : in_flight_)
     sum += x.outcomes;
@@ -104,13 +101,18 @@ std::size_t shard_keeper::admitted() const {
 }
 
 bool shard_keeper::has_room(engine::time_ms now) {
-  // A limit for each shard keeps its mailbox short for clients, and leaves budget to the others.
-  constexpr std::size_t admitted_max = 128;
+  constexpr engine::time_ms short_trickle_ms = 10 * trickle_ms;
+  const auto waited = std::abs(now - last_admission_);
+  if (!due_work_waits_ && waited >= pace_memory_ms)
+    pace_ = {};
   publish_load();
+  // One slow piece must not hold up the others.
   if (deps_.counters->load < deps_.limits.node_load_max)
-    return admitted() < admitted_max;
+    return admitted() < (waited >= trickle_ms ? due_pace::window_max : pace_.window());
   // The work that holds the budget may itself wait for something that is due here.
-  return admitted() == 0 && std::abs(now - last_admission_) >= trickle_ms;
+  const auto is_short = deps_.counters->backlog_bytes > deps_.limits.backlog_bytes_max / 8
+                        || (deps_.resources && deps_.resources->memory_is_short());
+  return admitted() == 0 && waited >= (is_short ? short_trickle_ms : trickle_ms);
 }
 
 void shard_keeper::admit_due() {

@@ -274,6 +274,7 @@ void shard_keeper::close_batch() {
   if (!deps_.sabotage.forget_inbox)
     book_.write_inbox(open_.rows);
   if (open_.rows.empty() && open_.says_nothing() && open_.leaving.empty()) {
+    pace_.on_done(open_.admitted, 0);
     open_.bytes = open_.outcomes = open_.admitted = 0;
     open_.lingers_since.reset();
     return;
@@ -311,6 +312,7 @@ void shard_keeper::on_committed(const wire::committed& x) {
     backlog_bytes_ -= first.bytes;
     deps_.counters->backlog_bytes -= first.bytes;
     applied_batch_ = first.number;
+    pace_.on_done(first.admitted, first.bytes);
     deps_.counters->commit_times.observe(
       static_cast<std::uint64_t>((clock().now() - first.closed) / std::chrono::microseconds{1}));
     tally_.on_committed(first.number, *deps_.counters->activity);

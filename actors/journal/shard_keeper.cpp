@@ -105,6 +105,7 @@ void shard_keeper::stop_serving(const error& why) {
   recovery_ = {};
   admitted_at_work_ = 0;
   due_work_waits_ = false;
+  pace_ = {};
   first_held_trigger_.reset();
   publish_load();
   for (auto client : waiting)

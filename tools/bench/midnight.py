@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Many schedules on one second: how soon all runs have begun, with how much memory, and what other clients feel.
 
-    tools/bench/midnight.py --schedules 50000 --lead 90 [--step sleep|shell] [--down] [--restart]
+    tools/bench/midnight.py --schedules 50000 --lead 90 [--step sleep|shell] [--param-bytes N] [--down] [--restart]
 
 Prints one JSON object. Fails if a run is missing, or if the node ever needed more than --limit-mb.
 """
@@ -36,10 +36,15 @@ def peak_mb(node: nodes.Node) -> int:
     return int(status.split("VmHWM:")[1].split()[0]) // 1024
 
 
-def push(link: nodes.Link, workflow_id: str, step: str, triggers: list[dict[str, str]]) -> None:
-    status, text = link.post("/api/v3/workflows", json.dumps({
+def push(link: nodes.Link, workflow_id: str, step: str, triggers: list[dict[str, str]], param_bytes: int = 0) -> None:
+    params = {"params": {"large": {"type": "STRING", "value": "x" * param_bytes}}} if param_bytes else {}
+    body = json.dumps({
         "properties": {"owner": "bench"},
-        "workflow": {"id": workflow_id, "time_triggers": triggers, "steps": [{"step": {"id": "only", **STEPS[step]}}]}}))
+        "workflow": {"id": workflow_id, "time_triggers": triggers, **params, "steps": [{"step": {"id": "only", **STEPS[step]}}]}})
+    status, text = link.post("/api/v3/workflows", body)
+    while status == 429:
+        time.sleep(0.05)
+        status, text = link.post("/api/v3/workflows", body)
     if status != 200:
         sys.exit(f"push of {workflow_id}: {status} {text[:300]!r}")
 
@@ -49,13 +54,13 @@ def trigger_at(due: int) -> dict[str, str]:
     return {"type": "CRON", "cron": f"{at.second} {at.minute} {at.hour} {at.day} {at.month} ? {at.year}"}
 
 
-def push_all(node: nodes.Node, count: int, step: str, due: int) -> None:
+def push_all(node: nodes.Node, count: int, step: str, due: int, param_bytes: int = 0) -> None:
     trigger = trigger_at(due)
 
     def share(first: int) -> None:
         link = nodes.Link(node.address, PATIENCE_S)
         for i in range(first, count, CLIENTS):
-            push(link, f"s{i}", step, [trigger])
+            push(link, f"s{i}", step, [trigger], param_bytes)
         link.close()
 
     with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
@@ -81,7 +86,7 @@ def wait_until_quiet(node: nodes.Node, firings: int) -> float:
 
 def measure(node: nodes.Node, asked: argparse.Namespace) -> dict[str, float]:
     due: float = int(time.time()) + asked.lead
-    push_all(node, asked.schedules, asked.step, int(due))
+    push_all(node, asked.schedules, asked.step, int(due), asked.param_bytes)
     before_mb, cpu_ms = peak_mb(node), get(node, "/node")["processor_ms"]
     if asked.down:
         node.kill()
@@ -110,6 +115,7 @@ def main() -> None:
     parser.add_argument("--schedules", type=int, default=50_000)
     parser.add_argument("--lead", type=int, default=90, help="seconds for the pushes")
     parser.add_argument("--step", choices=STEPS, default="noop", help="shell steps wait for a process slot")
+    parser.add_argument("--param-bytes", type=int, default=0, help="each workflow has a param of this size")
     parser.add_argument("--down", action="store_true", help="the node is down at that second")
     parser.add_argument("--restart", action="store_true", help="kill the node afterwards, and measure its recovery")
     parser.add_argument("--limit-mb", type=int, default=500)

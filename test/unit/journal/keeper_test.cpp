@@ -1,5 +1,6 @@
 // The keeper of a shard with real entities: letters, sizes, failed reads, slow decisions.
 
+#include "actors/journal/due_pace.hpp"
 #include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/run/entity.hpp"
 #include "test/unit/journal/keeper_world.hpp"
@@ -440,7 +441,7 @@ TEST_CASE("due timers wait while the budget is used up, and clients do not") {
   x.start(twenty_steps(short_sleep));
   x.log_stalls = true;
   x.pass(5000);
-  CHECK(x.deps.counters->timers_fired.load() == 5);
+  CHECK(x.deps.counters->timers_fired.load() == 4);
   const auto before = x.deps.counters->deliveries.load();
   x.ask(home_template(), put_version("1"));
   CHECK(x.deps.counters->deliveries.load() == before + 1);
@@ -459,6 +460,47 @@ TEST_CASE("timers still trickle while other shards hold the whole budget") {
   CHECK(x.run_status() == "IN_PROGRESS");
   x.pass(2000);
   CHECK(x.run_status() == "SUCCEEDED");
+}
+
+TEST_CASE("timers trickle more slowly while memory is short or much waits for the disk") {
+  keeper_world x;
+  const auto resources = std::make_shared<fake_resources>();
+  x.deps.resources = resources;
+  x.lead();
+  x.start(twenty_steps(short_sleep));
+  x.deps.counters->load += 1'000'000;
+  SUBCASE("memory") {
+    resources->memory_short = true;
+  }
+  SUBCASE("disk") {
+    x.deps.counters->backlog_bytes += x.deps.limits.backlog_bytes_max / 2;
+  }
+  x.pass(5500);
+  CHECK(x.deps.counters->timers_fired.load() == 4);
+}
+
+TEST_CASE("a wave begins with one piece of due work, and each that is committed lets two follow") {
+  keeper_world x;
+  x.lead();
+  x.start(twenty_steps(short_sleep));
+  x.log_stalls = true;
+  x.pass(2050);
+  CHECK(x.deps.counters->timers_fired.load() == 1);
+  x.commit();
+  CHECK(x.deps.counters->timers_fired.load() == 3);
+}
+
+TEST_CASE("large pieces of due work take more of the budget") {
+  due_pace pace;
+  pace.on_done(10, 20'000);
+  const auto of_small = pace.weight();
+  pace.on_done(2, 200 * bytes_per_message);
+  CHECK(pace.weight() == 100);
+  pace.on_done(0, 1'000'000);
+  CHECK(pace.weight() == 100);
+  pace.on_done(1000, 20'000);
+  CHECK(pace.weight() == of_small);
+  CHECK(pace.window() == due_pace::window_max);
 }
 
 TEST_CASE("a new leader resumes jobs as the budget allows, each of them once") {
