@@ -59,6 +59,17 @@ TEST_CASE("an instance goes for its own age, however many there are") {
   CHECK(w.rows_of('n') == 1);
 }
 
+TEST_CASE("a shorter retention holds from the next announcement on") {
+  world w;
+  w.options().signals_kept = 1;
+  announce_some(w, 1, 5);
+  w.options().signal_retention_ms = day * 1000;
+  announce_some(w, 6, 6);
+  w.pass(2 * day);
+  CHECK(w.rows_of('n') == 1);
+  CHECK(w.rows_of('T') == 0);
+}
+
 TEST_CASE("a retention of zero keeps all") {
   world w;
   w.options().signals_kept = 1;

@@ -57,9 +57,15 @@ std::size_t erase_instance(const std::string& name, std::int64_t number,
 status plan_forgetting(signal_memory& mem, const surroundings& around, outcome& out) {
   auto& state = mem.state;
   auto kept_ms = around.options->signal_retention_ms;
+  if (kept_ms == 0)
+    return unit{};
+  const auto longest_wait = std::max(
+    {kept_ms + kept_ms / slack_part, telling_pause_ms, around.options->deletion_pause_ms});
+  // The timer was set under a longer retention.
+  if (state.forget_due > around.now + longest_wait)
+    out.timers.push_back({false, timer_kind::deletion, std::exchange(state.forget_due, 0), 0});
   // A time that has passed is that of a timer which a node of an earlier release has taken.
-  if (kept_ms == 0 || state.forget_due > around.now
-      || state.latest - state.oldest < around.options->signals_kept)
+  if (state.forget_due > around.now || state.latest - state.oldest < around.options->signals_kept)
     return unit{};
   time_ms created = 0;
   auto ok = each_old(mem, state.latest - 1, *around.rows, [&](std::int64_t number, auto& oldest) {
