@@ -14,7 +14,7 @@ namespace {
 
 /// A missing file, `max` and -1 all mean no limit.
 void apply_cgroup(machine_share& share, const std::filesystem::path& group) {
-  for (const auto* name : {"memory.max", "memory.limit_in_bytes"})
+  for (const auto* name : {"memory.max", "memory.high", "memory.limit_in_bytes"})
     if (std::int64_t limit = 0; std::ifstream{group / name} >> limit && limit > 0)
       share.memory_bytes = std::min(share.memory_bytes, limit);
   std::int64_t quota = 0;

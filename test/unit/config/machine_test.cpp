@@ -36,6 +36,8 @@ TEST_CASE("cores and memory are the least that a cgroup or one above it allows")
                                 {"a/b/cpu.max", "max 100000"},
                                 {"a/b/memory.max", "400"}})
         == machine_share{2, 400});
+  CHECK(share_under("0::/a", {{"a/memory.max", "400"}, {"a/memory.high", "350"}})
+        == machine_share{64, 350});
   CHECK(share_under("2:memory:/docker/x\n1:cpu,cpuacct:/docker/x",
                     {{"memory/memory.limit_in_bytes", "300"},
                      {"cpu,cpuacct/cpu.cfs_quota_us", "500"},
