@@ -189,7 +189,7 @@ push_verdict judge_push(const model::workflow_create_request& asked, const model
                                             {ec::bad_request, std::move(first), std::move(parts)});
     return verdict;
   }
-  if (auto ok = engine::dry_run(asked, language, templates, caller, default_params); !ok)
+  if (auto ok = engine::dry_run(asked, language, templates, caller, default_params, bounds); !ok)
     verdict.unfit = ok.error();
   return verdict;
 }

@@ -106,3 +106,15 @@ def test_a_schedule_waits_while_the_disk_is_full(start_node):
     node.stop()
     node = start_node(folder=node.folder)
     eventually(lambda: node.call("GET", "/workflows/once/instances/1/runs/1").status == 200)
+
+
+def test_a_push_is_checked_against_the_nodes_own_limit_of_params(start_node):
+    def push(node, characters):
+        return node.call("POST", "/workflows", {"properties": {"owner": "ana"}, "workflow": {
+            "id": "large", "params": {"text": {"type": "STRING", "value": "x" * characters}},
+            "steps": [{"step": {"id": "a", "type": "NoOp"}}]}})
+
+    node = start_node("--params-max-chars", 1_000_000, "--definition-max-bytes", "4MB")
+    assert push(node, 900_000).status == 200
+    refused = push(node, 1_100_000)
+    assert (refused.status, b"1000000" in refused.body) == (400, True)

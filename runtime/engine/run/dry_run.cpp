@@ -56,7 +56,8 @@ status check_literals(const template_schema& schema, const model::param_map& mer
 /// The first thing that goes wrong.
 status try_all(const model::workflow_create_request& request,
                const params::expression_evaluator& language, const template_reader& templates,
-               std::string_view caller, const params::operator_defaults* default_params) {
+               std::string_view caller, const params::operator_defaults* default_params,
+               const workflow_limits& limits) {
   auto& workflow = request.workflow;
   params::workflow_inputs inputs;
   inputs.instance.workflow_id = workflow.id;
@@ -68,6 +69,7 @@ status try_all(const model::workflow_create_request& request,
   inputs.definition = workflow.params ? &*workflow.params : nullptr;
   inputs.with_defaults = false;
   inputs.evaluator = &language;
+  inputs.size_max = static_cast<std::size_t>(limits.params_max_chars);
   inputs.overrides = params::overrides_of(default_params);
   auto dates = params::dry_run_params(inputs.definition, inputs.overrides);
   inputs.run_params = &dates;
@@ -111,8 +113,9 @@ status try_all(const model::workflow_create_request& request,
 
 status dry_run(const model::workflow_create_request& request,
                const params::expression_evaluator& language, const template_reader& templates,
-               std::string_view caller, const params::operator_defaults* default_params) {
-  auto ok = try_all(request, language, templates, caller, default_params);
+               std::string_view caller, const params::operator_defaults* default_params,
+               const workflow_limits& limits) {
+  auto ok = try_all(request, language, templates, caller, default_params, limits);
   if (ok)
     return ok;
   error cause{ec::bad_request, ok.error().message};

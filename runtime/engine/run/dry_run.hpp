@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/base/error.hpp"
+#include "runtime/base/limits.hpp"
 #include "runtime/engine/template/use.hpp"
 #include "runtime/model/definition.hpp"
 #include "runtime/params/defaults.hpp"
@@ -18,7 +19,8 @@ namespace tutti::engine {
 status dry_run(const model::workflow_create_request& request,
                const params::expression_evaluator& language, const template_reader& templates = {},
                std::string_view caller = "unknown",
-               const params::operator_defaults* default_params = nullptr);
+               const params::operator_defaults* default_params = nullptr,
+               const workflow_limits& limits = {});
 
 /// What a definition that has the right form, but cannot run, is refused with (spec 02 §14.1):
 /// `BAD_REQUEST - Exception during dry run validation for workflow w Error=[<cause>]`. Its details
