@@ -1,6 +1,7 @@
 """Local processes: their logs, outputs, slots and files."""
 
 import json
+import os
 import re
 import shutil
 import signal
@@ -130,9 +131,11 @@ def test_quick_steps_run_exactly_once_while_the_node_is_killed(start_node, tmp_p
 def test_the_oldest_logs_go_before_the_disk_is_full(start_node, tmp_path):
     disk = shutil.disk_usage(tmp_path)
     node = start_node("--reserve-disk-bytes", f"{(disk.free - min(disk.free // 3, disk.total // 40)) >> 20}MB")
-    # The day appears with its log, since the node removes an empty one.
+    # The day appears with its logs, since the node removes an empty one. The newest 100 are spared.
     (tmp_path / "day").mkdir()
-    (tmp_path / "day/old").touch()
+    for name in ["old", *range(100)]:
+        (tmp_path / f"day/{name}").touch()
+    os.utime(tmp_path / "day/old", (1, 1))
     (node.data / "ended").mkdir(exist_ok=True)
     old = (tmp_path / "day").rename(node.data / f"ended/{int(time.time()) // 86400 - 2}") / "old"
     node.run(workflow("new", a="echo kept"))

@@ -292,15 +292,25 @@ TEST_CASE("a run whose order is still a letter of its workflow's shard is told a
   shard_reader reader{[&](shard_no n) -> const row_reader& { return *rows.at(n); },
                       static_cast<shard_no>(rows.size())};
   CHECK_FALSE(object(views::instance(reader, {"chain", 1, 1}, {})).contains("params"));
-  auto own = shard_of(workflow_entity("chain"), reader.shards);
-  for (auto& key : {rows::outbox(shard_of(letter->to, reader.shards), 7), rows::pending(7)}) {
-    rows[own]->items[key] = encode_envelope(*letter);
-    auto out = object(views::instance(reader, {"chain", 1, 1}, {}));
-    CHECK(out["status"] == "CREATED");
-    CHECK(out["params"].as_object().contains("RUN_TS"));
-    CHECK(out["initiator"].at("user") == "tester");
-    rows[own]->items.erase(key);
+  const auto own = shard_of(workflow_entity("chain"), reader.shards);
+  SUBCASE("to another shard") {
+    reader.shards = 64;
+    while (rows.size() < reader.shards)
+      rows.push_back(std::make_unique<test::map_rows>());
+    const auto from = shard_of(workflow_entity("chain"), reader.shards);
+    const auto to = shard_of(letter->to, reader.shards);
+    REQUIRE(to != from);
+    std::swap(rows[from], rows[own]);
+    rows[from]->items[rows::outbox(to, 7)] = encode_envelope(*letter);
   }
+  SUBCASE("inside the shard") {
+    REQUIRE(shard_of(letter->to, reader.shards) == own);
+    rows[own]->items[rows::pending(7)] = encode_envelope(*letter);
+  }
+  auto out = object(views::instance(reader, {"chain", 1, 1}, {}));
+  CHECK(out["status"] == "CREATED");
+  CHECK(out["params"].as_object().contains("RUN_TS"));
+  CHECK(out["initiator"].at("user") == "tester");
 }
 
 TEST_CASE("an unknown run is not found") {
