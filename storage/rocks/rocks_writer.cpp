@@ -35,6 +35,14 @@ bool lacks_inodes(const std::string& folder) {
   return ::statvfs(folder.c_str(), &disk) == 0 && disk.f_files > 0 && disk.f_favail < needed;
 }
 
+bool is_full_for_tables(const rocksdb::Status& what) {
+  if (!what.IsNoSpace())
+    return false;
+  const auto text = what.ToString();
+  const auto file = text.substr(text.rfind('/') + 1);
+  return file.find(".sst") != std::string::npos || file.starts_with("MANIFEST-");
+}
+
 error out_of_descriptors(const std::string& folder) {
   return {ec::unavailable, "too many open files: store " + folder
                              + " cannot open another one; close connections or raise the limit "
@@ -158,6 +166,10 @@ status rocks_writer::commit(rocksdb::WriteBatch& batch, bool sync) {
   rocksdb::WriteOptions options;
   options.sync = sync;
   ok = at_.db->Write(options, &batch);
+  // RocksDB tells its listener before it stops writes. `admit` may have resumed in between, and
+  // forgotten the cause.
+  if (!at_.health->first() && is_full_for_tables(ok))
+    at_.health->OnBackgroundError(rocksdb::BackgroundErrorReason::kFlushNoWAL, &ok);
   // A flush that failed between `admit` and here keeps RocksDB from taking the batch at all.
   if (ok.IsNoSpace() && at_.health->only_background_full())
     return disk_full(at_.folder, space_.ask(), options_.reserve_bytes + batch.GetDataSize());

@@ -2,6 +2,7 @@
 
 #include "runtime/base/log.hpp"
 #include "storage/journal/checksum.hpp"
+#include "storage/rocks/rocks_writer.hpp"
 #include "storage/rocks/wal_chain.hpp"
 #include "test/unit/storage/store_forms.hpp"
 
@@ -399,6 +400,29 @@ TEST_CASE("a full disk met by a flush refuses writes until there is room, and lo
   must_ok(sut.store->write({rows(1, {put_row(name_of(count), "v")})}, true));
   sut.reopen();
   CHECK(count_prefix(*sut.store) == count + 1);
+}
+
+TEST_CASE("a full disk met by a flush does not stop a writer that has resumed too early") {
+  rocks_form sut;
+  sut.store.reset();
+  const auto db = must(open_rocks_db(sut.folder.path.string(), sut.options));
+  rocks_writer writer{*db, sut.options};
+  must_ok(writer.begin());
+  const auto write = [&]() -> status {
+    rocksdb::WriteBatch batch;
+    const auto admitted = writer.admit(0);
+    return admitted ? writer.commit(batch, true) : admitted;
+  };
+  must_ok(write());
+  sut.faults->target = fault_target::tables;
+  sut.faults->full = true;
+  REQUIRE(db->db->Flush({}, db->meta).IsNoSpace());
+  db->health->forget();
+  const auto refused = write();
+  REQUIRE_FALSE(refused.has_value());
+  CHECK(refused.error().code == ec::disk_full);
+  sut.faults->full = false;
+  must_ok(write());
 }
 
 TEST_CASE("a full disk met in the middle of a batch stops the store, and a restart goes on") {
