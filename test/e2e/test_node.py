@@ -118,3 +118,4 @@ def test_a_push_is_checked_against_the_nodes_own_limit_of_params(start_node):
     assert push(node, 900_000).status == 200
     refused = push(node, 1_100_000)
     assert (refused.status, b"1000000" in refused.body) == (400, True)
+    assert push(start_node("--params-max-chars", 10_000), 20_000).status == 200

@@ -6,6 +6,8 @@
 #include "runtime/params/kinds.hpp"
 #include "runtime/params/run_functions.hpp"
 
+#include <algorithm>
+
 namespace tutti::engine {
 
 namespace {
@@ -69,7 +71,8 @@ status try_all(const model::workflow_create_request& request,
   inputs.definition = workflow.params ? &*workflow.params : nullptr;
   inputs.with_defaults = false;
   inputs.evaluator = &language;
-  inputs.size_max = static_cast<std::size_t>(limits.params_max_chars);
+  // A lower limit holds only for runs, whose starts may give smaller values.
+  inputs.size_max = std::max(inputs.size_max, static_cast<std::size_t>(limits.params_max_chars));
   inputs.overrides = params::overrides_of(default_params);
   auto dates = params::dry_run_params(inputs.definition, inputs.overrides);
   inputs.run_params = &dates;
