@@ -168,7 +168,7 @@ status rocks_writer::commit(rocksdb::WriteBatch& batch, bool sync) {
   ok = at_.db->Write(options, &batch);
   // RocksDB tells its listener before it stops writes. `admit` may have resumed in between, and
   // forgotten the cause.
-  if (!at_.health->first() && is_full_for_tables(ok))
+  if (is_full_for_tables(ok) && !at_.health->first())
     at_.health->OnBackgroundError(rocksdb::BackgroundErrorReason::kFlushNoWAL, &ok);
   // A flush that failed between `admit` and here keeps RocksDB from taking the batch at all.
   if (ok.IsNoSpace() && at_.health->only_background_full())
