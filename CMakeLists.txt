@@ -8,7 +8,12 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 
-option(TUTTI_WERROR "Treat warnings as errors" ON)
+# Warnings are errors only with the compiler that CI uses, so that a newer one cannot break a user's build.
+set(tested_compiler OFF)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION MATCHES "^12\\.")
+  set(tested_compiler ON)
+endif()
+option(TUTTI_WERROR "Treat warnings as errors" ${tested_compiler})
 set(TUTTI_SANITIZE "" CACHE STRING "Value for -fsanitize, for example address,undefined")
 
 find_program(CCACHE ccache)
@@ -62,6 +67,7 @@ add_subdirectory(storage)
 add_subdirectory(config)
 add_subdirectory(web)
 add_subdirectory(actors)
+add_subdirectory(sdk/cpp)
 add_subdirectory(tools)
 add_subdirectory(packaging)
 

@@ -1,20 +1,16 @@
-file(GLOB actors_sources CONFIGURE_DEPENDS broker/*.cpp routes/workers/*.cpp
-  wire/*.cpp access/*.cpp records/*.cpp run/*.cpp journal/*.cpp worker/*.cpp isolation/*.cpp
-  audit/*.cpp secrets/*.cpp node/shell/*.cpp sql/*.cpp
-  auth/*.cpp net/*.cpp http/*.cpp routes/*.cpp services/*.cpp cluster/*.cpp node/*.cpp node/metrics/*.cpp node/hooks/*.cpp client/*.cpp remote/*.cpp)
+file(GLOB_RECURSE actors_sources CONFIGURE_DEPENDS *.cpp)
 
 # What nodes share with the client library, which must not depend on the engine.
-file(GLOB link_sources CONFIGURE_DEPENDS link/*.cpp cluster/durable_file.cpp)
+file(GLOB link_sources CONFIGURE_DEPENDS transport/peer/*.cpp)
 list(REMOVE_ITEM actors_sources ${link_sources})
 tutti_library(tutti_link SOURCES ${link_sources} USES tutti_base Boost::headers OpenSSL::SSL Threads::Threads)
-add_subdirectory(client)
 
-tutti_embed(openapi_files ${CMAKE_CURRENT_SOURCE_DIR}/routes/openapi)
+tutti_embed(openapi_files ${CMAKE_CURRENT_SOURCE_DIR}/api/openapi)
 tutti_library(tutti_actors
   SOURCES ${actors_sources}
-  USES tutti_link tutti_engine tutti_storage tutti_config CAF::core CAF::io Boost::url spdlog::spdlog
+  USES tutti_link tutti_engine tutti_storage tutti_config CAF::core Boost::url spdlog::spdlog
     PkgConfig::cjose SQLite::SQLite3 ${PROMETHEUS_CORE}
     OpenSSL::SSL OpenSSL::Crypto CURL::libcurl ZLIB::ZLIB tutti_web_files tutti_openapi_files
   # A third of the time of a file that knows actors.
-  PRECOMPILE <actors/wire/shard_messages.hpp> <caf/actor_system.hpp> <caf/send.hpp>
+  PRECOMPILE <actors/shard/messages/shard_messages.hpp> <caf/actor_system.hpp> <caf/send.hpp>
     <caf/typed_event_based_actor.hpp>)

@@ -27,7 +27,7 @@ def poll(**members: Any) -> Any:
             answer = json.load(request.urlopen(call, timeout=15))
             if all(x["verdict"] != "retry" for x in answer["receipts"]):
                 return answer
-        except Exception as why:  # noqa: BLE001
+        except Exception as why:
             if isinstance(why, error.HTTPError) and why.code < 500 and why.code not in (408, 429):
                 raise RuntimeError(why.read().decode()) from None
             print(f"{NODES[0]}: {why}; trying again", flush=True)
@@ -45,5 +45,5 @@ with futures.ThreadPoolExecutor() as pool:
                     stop.set()
             try:
                 poll(take=0, reports=[ticket | ({"status": "released"} if stop.is_set() else {"status": "succeeded"} | work.result())])
-            except Exception as why:  # noqa: BLE001
+            except Exception as why:
                 poll(take=0, reports=[ticket | {"status": "user_failed", "message": repr(why)[:2000]}])

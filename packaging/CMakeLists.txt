@@ -1,4 +1,4 @@
-# The components `server` and `client`; `library` is in actors/client. All paths are relative to the prefix, and the
+# The components `server` and `client`; `library` is in sdk/cpp. All paths are relative to the prefix, and the
 # programs find each other in their own folder, so an installation can be moved.
 install(TARGETS tuttid tutti-step RUNTIME DESTINATION bin COMPONENT server)
 install(FILES tutti.toml grafana/dashboard.json prometheus/alerts.yaml DESTINATION share/tutti COMPONENT server)

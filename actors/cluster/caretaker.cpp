@@ -1,6 +1,6 @@
 #include "actors/cluster/caretaker.hpp"
 
-#include "actors/wire/job_lease.hpp"
+#include "actors/shard/messages/job_lease.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/overload.hpp"
 

@@ -1,7 +1,7 @@
 #include "actors/cluster/cluster_folder.hpp"
 
-#include "actors/cluster/durable_file.hpp"
-#include "actors/link/join.hpp"
+#include "actors/transport/peer/durable_file.hpp"
+#include "actors/transport/peer/join.hpp"
 #include "config/options/node_options.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/model/stored.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "actors/link/trust.hpp"
-#include "actors/link/words.hpp"
+#include "actors/transport/peer/trust.hpp"
+#include "actors/transport/peer/words.hpp"
 #include "runtime/cluster/placement.hpp"
 #include "runtime/cluster/protocol.hpp"
 #include "runtime/engine/messages/address.hpp"

@@ -3,8 +3,8 @@
 #include "actors/cluster/picture_file.hpp"
 #include "actors/cluster/picture_limits.hpp"
 #include "actors/cluster/picture_words.hpp"
-#include "actors/link/words.hpp"
-#include "actors/wire/shard_messages.hpp"
+#include "actors/transport/peer/words.hpp"
+#include "actors/shard/messages/shard_messages.hpp"
 #include "storage/journal/snapshot_chunk.hpp"
 
 #include <cstdint>

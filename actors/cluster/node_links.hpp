@@ -4,9 +4,9 @@
 #include "actors/cluster/node_clock.hpp"
 #include "actors/cluster/shard_words.hpp"
 #include "actors/cluster/silence_table.hpp"
-#include "actors/link/hub.hpp"
-#include "actors/wire/shard_map.hpp"
-#include "actors/wire/shard_messages.hpp"
+#include "actors/transport/peer/hub.hpp"
+#include "actors/shard/messages/shard_map.hpp"
+#include "actors/shard/messages/shard_messages.hpp"
 #include "runtime/cluster/protocol.hpp"
 
 #include <atomic>

@@ -2,7 +2,7 @@
 
 #include "actors/cluster/picture_limits.hpp"
 #include "actors/cluster/picture_words.hpp"
-#include "actors/wire/shard_messages.hpp"
+#include "actors/shard/messages/shard_messages.hpp"
 
 #include <cstdint>
 #include <functional>

@@ -1,8 +1,8 @@
 #pragma once
 
-#include "actors/link/frame.hpp"
-#include "actors/link/words.hpp"
-#include "actors/wire/shard_messages.hpp"
+#include "actors/transport/peer/frame.hpp"
+#include "actors/transport/peer/words.hpp"
+#include "actors/shard/messages/shard_messages.hpp"
 #include "runtime/base/error.hpp"
 
 #include <cstdint>

@@ -4,9 +4,9 @@
 #include "actors/cluster/outgoing_picture.hpp"
 #include "actors/cluster/peer_words.hpp"
 #include "actors/cluster/picture_limits.hpp"
-#include "actors/link/frame.hpp"
-#include "actors/link/words.hpp"
-#include "actors/wire/shard_messages.hpp"
+#include "actors/transport/peer/frame.hpp"
+#include "actors/transport/peer/words.hpp"
+#include "actors/shard/messages/shard_messages.hpp"
 #include "runtime/base/error.hpp"
 
 #include <condition_variable>

@@ -1,8 +1,8 @@
 #pragma once
 
 #include "actors/cluster/node_gauges.hpp"
-#include "actors/link/frame.hpp"
-#include "actors/wire/shard_messages.hpp"
+#include "actors/transport/peer/frame.hpp"
+#include "actors/shard/messages/shard_messages.hpp"
 #include "runtime/cluster/placement.hpp"
 #include "runtime/engine/messages/outcome.hpp"
 
@@ -41,7 +41,7 @@ enum class shard_word : link::frame_kind {
   room = 52,         ///< room_told
   log_wanted = 53,   ///< log_asked
   log_read = 54,     ///< log_answered
-  shell_call = 80,   ///< see actors/node/shell/relay.cpp
+  shell_call = 80,   ///< see actors/admin/shell/relay.cpp
   shell_answer = 81,
 };
 

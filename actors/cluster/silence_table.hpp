@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/cluster/shard_words.hpp"
-#include "actors/link/hub.hpp"
+#include "actors/transport/peer/hub.hpp"
 
 #include <algorithm>
 #include <cstdint>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/access/need.hpp"
+#include "actors/http/need.hpp"
 #include "actors/http/message.hpp"
 #include "actors/http/server.hpp"
 

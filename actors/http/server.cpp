@@ -1,7 +1,7 @@
 #include "actors/http/server.hpp"
 
 #include "actors/http/worker.hpp"
-#include "actors/net/unix_socket.hpp"
+#include "actors/transport/sockets/unix_socket.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/text.hpp"
 

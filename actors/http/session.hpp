@@ -5,8 +5,8 @@
 #include "actors/http/request_parser.hpp"
 #include "actors/http/server.hpp"
 #include "actors/http/site_guard.hpp"
-#include "actors/net/tls_certificates.hpp"
-#include "actors/net/tls_channel.hpp"
+#include "actors/transport/sockets/tls_certificates.hpp"
+#include "actors/transport/sockets/tls_channel.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
 

@@ -1,6 +1,6 @@
 #include "actors/node/data_folder.hpp"
 
-#include "actors/cluster/durable_file.hpp"
+#include "actors/transport/peer/durable_file.hpp"
 #include "config/options/node_options.hpp"
 #include "runtime/base/log.hpp"
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/remote/kube_api.hpp"
+#include "actors/executors/kubernetes/kube_api.hpp"
 #include "config/options/node_options.hpp"
 
 #include <functional>

@@ -1,8 +1,8 @@
-#include "actors/broker/broker_actor.hpp"
-#include "actors/node/cluster_part.hpp"
-#include "actors/node/credential_part.hpp"
+#include "actors/executors/workers/broker_actor.hpp"
+#include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/node.hpp"
-#include "actors/run/shard_rows.hpp"
+#include "actors/node/security/credential_part.hpp"
+#include "actors/shard/entity/shard_rows.hpp"
 #include "runtime/engine/job/worker.hpp"
 
 namespace tutti::actors {

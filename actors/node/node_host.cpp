@@ -1,7 +1,7 @@
 #include "actors/node/node_host.hpp"
 
+#include "actors/executors/process/step_files.hpp"
 #include "actors/node/node.hpp"
-#include "actors/worker/step_files.hpp"
 
 #include <unistd.h>
 

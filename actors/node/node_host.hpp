@@ -4,7 +4,7 @@
 #include "actors/cluster/node_clock.hpp"
 #include "actors/cluster/node_links.hpp"
 #include "actors/cluster/picture_courier.hpp"
-#include "actors/node/later.hpp"
+#include "actors/node/threads/later.hpp"
 #include "config/options/node_options.hpp"
 
 #include <memory>

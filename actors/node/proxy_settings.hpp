@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/remote/outbound_proxy.hpp"
+#include "actors/executors/http/outbound_proxy.hpp"
 #include "config/options/node_options.hpp"
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/text.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "actors/remote/http_caller.hpp"
-#include "actors/run/executor.hpp"
+#include "actors/executors/http/http_caller.hpp"
+#include "actors/executors/scheduler/executor.hpp"
 
 #include <functional>
 #include <memory>

@@ -9,12 +9,12 @@ namespace tutti::params {
 
 namespace {
 
-bool is_letter(char c) {
+bool is_ascii_letter(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
 }
 
 bool is_plain(char c) {
-  return is_letter(c) || (c >= '0' && c <= '9') || c == '_';
+  return is_ascii_letter(c) || (c >= '0' && c <= '9') || c == '_';
 }
 
 bool is_braced(char c) {
@@ -37,7 +37,7 @@ std::size_t run_of(std::string_view text, std::size_t from, Pred pred) {
 
 variable braced_at(std::string_view text, std::size_t at) {
   auto begin = at + 2;
-  if (begin >= text.size() || !is_letter(text[begin]))
+  if (begin >= text.size() || !is_ascii_letter(text[begin]))
     return {};
   auto size = run_of(text, begin, is_braced);
   auto end = begin + size;
@@ -61,7 +61,7 @@ variable variable_at(std::string_view text, std::size_t at) {
     return {};
   if (text[at + 1] == '{')
     return braced_at(text, at);
-  if (!is_letter(text[at + 1]))
+  if (!is_ascii_letter(text[at + 1]))
     return {};
   auto size = run_of(text, at + 1, is_plain);
   return {size + 1, text.substr(at + 1, size), {}};

@@ -1,4 +1,4 @@
-#include "actors/client/http_client.hpp"
+#include "actors/transport/http_client/http_client.hpp"
 #include "test/support/running_node.hpp"
 #include "test/support/small_disk.hpp"
 

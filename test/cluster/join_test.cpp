@@ -1,4 +1,4 @@
-#include "actors/link/join.hpp"
+#include "actors/transport/peer/join.hpp"
 #include "test/support/running_cluster.hpp"
 
 #include <doctest/doctest.h>

@@ -1,7 +1,7 @@
 // Nodes of two releases in one cluster, and certificates that are renewed.
 
 #include "actors/cluster/cluster_folder.hpp"
-#include "actors/link/trust.hpp"
+#include "actors/transport/peer/trust.hpp"
 #include "config/options/node_options.hpp"
 #include "test/cluster/patience.hpp"
 #include "test/support/places.hpp"

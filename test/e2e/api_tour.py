@@ -14,7 +14,7 @@ from harness import PATIENCE, ROOT, Node, eventually, free_address
 from login_harness import LoginNode, bearer
 from secret_harness import token_of_a_step
 
-DESCRIPTIONS = ROOT / "actors/routes/openapi"
+DESCRIPTIONS = ROOT / "actors/api/openapi"
 REQUEST_ID = "3f1c1c0e-8f0b-4c56-9d58-0a4c6f3b7a11"
 MANUAL = {"initiator": {"type": "MANUAL"}}
 USUAL = {"stepType": "enrich",

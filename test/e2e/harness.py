@@ -13,7 +13,7 @@ import subprocess
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-BIN = pathlib.Path(os.environ.get("TUTTI_BIN", ROOT / "build/debug/bin")).resolve()
+BIN = pathlib.Path(os.environ.get("TUTTI_BIN", ROOT / "build/dev/bin")).resolve()
 PATIENCE = 120
 # A node that stalls on a busy machine keeps its leads. One that ends is still missed at once.
 CALM_LINKS = ("--link-silence", "10s")

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Breaks a real cluster of three again and again, under load, and checks what its clients saw.
 
-    test/faults/run.py --bin build/debug/bin --seeds 1..50
+    test/faults/run.py --bin build/dev/bin --seeds 1..50
 
 Each seed is a new cluster in network namespaces of its own (root is needed): starts, jobs with effects on
 a file, loops and reads, while faults that follow from the seed happen one after the other: SIGKILL of one
@@ -135,7 +135,7 @@ def one_seed(asked, seed, folder):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--bin", default="build/debug/bin")
+    parser.add_argument("--bin", default="build/dev/bin")
     parser.add_argument("--seeds", type=seeds_of, default=range(1, 2), help="FIRST..LAST")
     parser.add_argument("--faults", type=int, default=8, help="for each seed")
     parser.add_argument("--rate", type=float, default=60, help="starts a second")

@@ -1,5 +1,5 @@
-#include "actors/client/http_client.hpp"
-#include "actors/node/service.hpp"
+#include "actors/transport/http_client/http_client.hpp"
+#include "actors/admin/service.hpp"
 #include "runtime/cron/schedule.hpp"
 #include "runtime/model/json.hpp"
 #include "test/replay/conversation.hpp"

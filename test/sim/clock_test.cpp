@@ -1,5 +1,5 @@
 #include "actors/node/uuid.hpp"
-#include "actors/run/shard_rows.hpp"
+#include "actors/shard/entity/shard_rows.hpp"
 #include "runtime/engine/views/views.hpp"
 #include "runtime/sel/evaluator.hpp"
 #include "tools/sim/life.hpp"

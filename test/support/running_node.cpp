@@ -1,6 +1,6 @@
 #include "test/support/running_node.hpp"
 
-#include "actors/client/http_client.hpp"
+#include "actors/transport/http_client/http_client.hpp"
 
 #include <fstream>
 #include <sstream>

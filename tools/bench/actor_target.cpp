@@ -1,7 +1,7 @@
 #include "actors/node/node.hpp"
-#include "actors/node/node_status.hpp"
+#include "actors/node/monitoring/node_status.hpp"
 #include "actors/node/uuid.hpp"
-#include "actors/run/shard_rows.hpp"
+#include "actors/shard/entity/shard_rows.hpp"
 #include "runtime/engine/views/views.hpp"
 #include "tools/bench/target.hpp"
 

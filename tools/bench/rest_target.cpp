@@ -1,4 +1,4 @@
-#include "actors/client/http_client.hpp"
+#include "actors/transport/http_client/http_client.hpp"
 #include "config/load/environment.hpp"
 #include "runtime/model/json.hpp"
 #include "tools/bench/target.hpp"

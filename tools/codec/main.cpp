@@ -1,4 +1,4 @@
-#include "actors/run/process_budget.hpp"
+#include "actors/executors/scheduler/process_budget.hpp"
 #include "runtime/sel/evaluator.hpp"
 #include "tools/codec/cron_lines.hpp"
 #include "tools/codec/models.hpp"

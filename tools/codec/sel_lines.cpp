@@ -1,6 +1,6 @@
 #include "tools/codec/sel_lines.hpp"
 
-#include "actors/run/process_budget.hpp"
+#include "actors/executors/scheduler/process_budget.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/sel/sel.hpp"
 

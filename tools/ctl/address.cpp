@@ -1,6 +1,6 @@
 #include "tools/ctl/address.hpp"
 
-#include "actors/client/http_client.hpp"
+#include "actors/transport/http_client/http_client.hpp"
 #include "config/options/values.hpp"
 
 namespace tutti::ctl {

@@ -1,8 +1,8 @@
 #include "tools/ctl/definition_file.hpp"
 
-#include "actors/http/api_parts.hpp"
-#include "actors/routes/definition_advice.hpp"
-#include "actors/run/process_language.hpp"
+#include "actors/api/api_parts.hpp"
+#include "actors/api/workflows/definition_advice.hpp"
+#include "actors/executors/scheduler/process_language.hpp"
 #include "config/options/node_options.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/dsl/script_files.hpp"

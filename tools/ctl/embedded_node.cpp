@@ -1,6 +1,6 @@
 #include "tools/ctl/embedded_node.hpp"
 
-#include "actors/cluster/durable_file.hpp"
+#include "actors/transport/peer/durable_file.hpp"
 #include "tools/ctl/text.hpp"
 
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/client/http_client.hpp"
+#include "actors/transport/http_client/http_client.hpp"
 #include "runtime/base/error.hpp"
 #include "tools/ctl/json_view.hpp"
 

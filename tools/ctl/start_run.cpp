@@ -1,6 +1,6 @@
 #include "tools/ctl/start_run.hpp"
 
-#include "actors/routes/definition_advice.hpp"
+#include "actors/api/workflows/definition_advice.hpp"
 
 #include <cstdio>
 #include <random>

@@ -9,6 +9,8 @@ import re
 import sys
 from collections.abc import Iterator
 
+# The directories of actors/, lowest first. Each may include only those before it.
+ACTOR_LAYERS = ["transport", "shard", "cluster", "executors", "http", "security", "api", "node", "admin"]
 # Folder -> folders it may include besides itself. The longest match counts.
 MAY_USE = {
     "runtime/base": [],
@@ -27,60 +29,38 @@ MAY_USE = {
     "runtime": ["runtime/base", "runtime/model"],
     "storage": ["runtime/base", "storage/journal"],
     "config": ["runtime/base", "config/options"],
-    "actors/audit": ["runtime", "actors/access", "actors/auth", "actors/http", "actors/routes"],
-    "actors/secrets": ["runtime", "config/options", "actors/auth", "actors/cluster", "actors/http",
-                       "actors/records", "actors/routes"],
-    "actors/auth": ["runtime", "actors/client", "config/options", "actors/access", "actors/http", "actors/records",
-                    "actors/remote"],
-    "actors/net": ["runtime/base"],
-    "actors/client": ["runtime/base", "actors/net"],
-    "actors/client/include": [],
-    "actors/client/library": ["runtime/base", "runtime/model", "actors/link", "actors/cluster"],
-    "actors/services": ["runtime", "config/options", "actors/link", "actors/http", "actors/routes",
-                        "actors/access", "actors/records"],
-    "actors/link": ["runtime/base", "runtime/model"],
-    "actors/remote": ["runtime", "actors/wire", "actors/worker"],
-    "actors/isolation": ["runtime", "config/options", "actors/worker"],
-    "actors/sql": ["runtime/base"],
-    "actors/worker": ["runtime/base"],
-    "actors/records": ["runtime"],
-    "actors/access": ["runtime", "actors/records", "actors/http", "actors/routes"],
-    "actors/routes": ["actors/broker", "actors/access", "actors/records",
-                      "runtime", "storage/journal", "config/options", "actors/wire", "actors/run",
-                      "actors/http"],
-    "actors/http": ["actors/audit", "actors/secrets",
-                    "actors/access",
-                    "runtime", "actors/net", "storage/journal", "config/options", "actors/wire", "actors/run",
-                    "actors/routes", "actors/services"],
-    "actors/cluster": ["runtime", "storage/journal", "storage/raft", "config/options", "actors/wire",
-                       "actors/link"],
-    "actors/node": ["runtime", "storage", "config", "actors"],
-    "actors/journal": ["runtime", "storage/journal", "storage/raft", "actors/wire", "actors/run"],
-    "actors/run": ["runtime", "storage/journal", "actors/wire", "actors/worker"],
-    "actors": ["runtime", "storage/journal", "config/options", "actors/wire", "actors/run"],
-    "tools/step": ["runtime/base", "actors/worker"],
-    "tools": ["runtime", "storage", "config", "actors", "tools"],
-    "test": ["runtime", "storage", "config", "actors", "tools", "test"],
+    **{f"actors/{layer}": ["runtime", "storage/journal", "storage/raft", "config/options",
+                           *(f"actors/{lower}" for lower in ACTOR_LAYERS[:index])]
+       for index, layer in enumerate(ACTOR_LAYERS)},
+    # The C++ library and the step supervisor link these, so they must not depend on the engine.
+    "actors/transport": ["runtime/base", "runtime/model"],
+    "actors/executors/process": ["runtime/base"],
+    "actors/executors/process/isolation": ["runtime", "config/options"],
+    "actors/node": ["runtime", "storage", "config", *(f"actors/{x}" for x in ACTOR_LAYERS[:-1])],
+    "actors/admin": ["runtime", "storage", "config", "actors"],
+    "sdk/cpp": ["runtime/base", "runtime/model", "actors/transport"],
+    "tools/step": ["runtime/base", "actors/executors/process"],
+    "tools": ["runtime", "storage", "config", "actors", "sdk/cpp", "tools"],
+    "test": ["runtime", "storage", "config", "actors", "sdk/cpp", "tools", "test"],
 }
 # Third-party headers that are welcome in a few folders only.
 HOME = {
-    "boost/asio": ["actors/http", "actors/client", "actors/link", "tools/bench/load", "test"],
-    "boost/beast": ["actors/http", "actors/client", "tools/bench/load", "test"],
+    "boost/asio": ["actors/http", "actors/transport", "tools/bench/load", "test"],
+    "boost/beast": ["actors/http", "actors/transport/http_client", "tools/bench/load", "test"],
     "boost/json": ["runtime/model", "runtime/params", "runtime/dsl", "runtime/engine",
-                   "actors", "tools", "test"],
-    "boost": ["actors", "tools", "test", "runtime"],
-    "caf": ["actors", "tools", "test"],
-    "cjose": ["actors/auth"],
-    "curl": ["actors/remote"],
+                   "actors", "sdk/cpp", "tools", "test"],
+    "boost": ["actors", "sdk/cpp", "tools", "test", "runtime"],
+    "caf": ["actors", "sdk/cpp", "tools", "test"],
+    "cjose": ["actors/security/authentication"],
+    "curl": ["actors/executors/http", "actors/executors/kubernetes"],
     "cxxopts": ["config/load", "tools"],
     "date": ["runtime/zones"],
     "doctest": ["test"],
-    "openssl": ["actors/secrets",
-                "actors/auth", "actors/net", "actors/client", "tools/bench/load", "actors/link", "test"],
+    "openssl": ["actors/security", "actors/transport", "tools/bench/load", "test"],
     "prometheus": ["actors/node/metrics"],
     "rocksdb": ["storage/rocks", "test"],
     "spdlog": ["actors/node"],
-    "sqlite3": ["actors/sql"],
+    "sqlite3": ["actors/admin/sql"],
     "histedit": ["tools/ctl/shell"],
     "toml": ["config/load"],
     "yaml": ["runtime/dsl"],
@@ -169,7 +149,7 @@ def crowded(files: list[pathlib.Path]) -> Iterator[str]:
             yield f"{folder}: has {count} sources, more than {SOURCES_PER_FOLDER_MAX}"
 
 def main():
-    tops = sorted({rule.split("/")[0] for rule in MAY_USE})
+    tops = sorted({rule.split("/")[0] for rule in MAY_USE} - {"sdk"}) + ["sdk/cpp"]
     files = [p for top in tops for p in pathlib.Path(top).rglob("*.?pp")]
     found = [line for path in files for line in [*problems(path), *ambient(path)]]
     found += [line for path in files for line in room_problems(path.as_posix())]

@@ -2,7 +2,7 @@
 file(GLOB sim_sources CONFIGURE_DEPENDS *.cpp)
 list(REMOVE_ITEM sim_sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
 tutti_library(tutti_sim_kit SOURCES ${sim_sources} USES tutti_actors
-  PRECOMPILE <actors/wire/shard_messages.hpp> <runtime/engine/step/state.hpp>)
+  PRECOMPILE <actors/shard/messages/shard_messages.hpp> <runtime/engine/step/state.hpp>)
 
 add_executable(tutti-sim main.cpp)
 target_link_libraries(tutti-sim PRIVATE tutti_sim_kit cxxopts::cxxopts)

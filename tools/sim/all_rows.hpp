@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/run/shard_rows.hpp"
+#include "actors/shard/entity/shard_rows.hpp"
 #include "runtime/engine/views/views.hpp"
 #include "storage/journal/node_store.hpp"
 

@@ -1,6 +1,6 @@
 #include "tools/sim/checks.hpp"
 
-#include "actors/run/shard_rows.hpp"
+#include "actors/shard/entity/shard_rows.hpp"
 #include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/loop/state.hpp"
 #include "runtime/engine/rows/rows.hpp"

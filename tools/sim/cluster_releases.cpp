@@ -1,4 +1,4 @@
-#include "actors/run/shard_rows.hpp"
+#include "actors/shard/entity/shard_rows.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/engine/membership/state.hpp"
 #include "runtime/engine/messages/protocol.hpp"

@@ -1,6 +1,6 @@
 #include "tools/sim/cluster_world.hpp"
 
-#include "actors/run/job_words.hpp"
+#include "actors/executors/scheduler/job_words.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/overload.hpp"
 #include "runtime/engine/rows/rows.hpp"

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/node/cluster_part.hpp"
+#include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/uuid.hpp"
 #include "tools/sim/clients.hpp"
 #include "tools/sim/life.hpp"

@@ -1,8 +1,8 @@
 #include "tools/sim/life.hpp"
 
-#include "actors/run/executor.hpp"
-#include "actors/run/gateway.hpp"
-#include "actors/run/shard_rows.hpp"
+#include "actors/executors/scheduler/executor.hpp"
+#include "actors/shard/entity/gateway.hpp"
+#include "actors/shard/entity/shard_rows.hpp"
 #include "runtime/engine/job/worker.hpp"
 #include "runtime/engine/rows/write_once.hpp"
 #include "tools/sim/announcers.hpp"

@@ -1,11 +1,11 @@
 #pragma once
 
-#include "actors/journal/log_writer.hpp"
-#include "actors/journal/shard_keeper.hpp"
-#include "actors/node/cluster_part.hpp"
-#include "actors/run/executor.hpp"
-#include "actors/wire/shard_map.hpp"
-#include "actors/worker/job_runner.hpp"
+#include "actors/shard/journal/log_writer.hpp"
+#include "actors/shard/journal/shard_keeper.hpp"
+#include "actors/node/cluster/cluster_part.hpp"
+#include "actors/executors/scheduler/executor.hpp"
+#include "actors/shard/messages/shard_map.hpp"
+#include "actors/executors/process/job_runner.hpp"
 #include "runtime/params/slow_lane.hpp"
 #include "storage/memory/memory_store.hpp"
 #include "tools/sim/node_broker.hpp"

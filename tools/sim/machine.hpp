@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/worker/job_runner.hpp"
+#include "actors/executors/process/job_runner.hpp"
 #include "runtime/engine/messages/address.hpp"
 
 #include <cstdint>

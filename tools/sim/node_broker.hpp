@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/broker/broker_actor.hpp"
+#include "actors/executors/workers/broker_actor.hpp"
 #include "tools/sim/worker_sabotage.hpp"
 
 #include <functional>

@@ -1,4 +1,4 @@
-#include "actors/run/shard_rows.hpp"
+#include "actors/shard/entity/shard_rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/signal/rows.hpp"

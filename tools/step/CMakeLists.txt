@@ -12,18 +12,18 @@ add_executable(tutti-step
   sandbox_root.cpp
   secret_files.cpp
   supervisor.cpp
-  ${PROJECT_SOURCE_DIR}/actors/worker/attempt_files.cpp
-  ${PROJECT_SOURCE_DIR}/actors/worker/job_cgroups.cpp
-  ${PROJECT_SOURCE_DIR}/actors/worker/job_traces.cpp
-  ${PROJECT_SOURCE_DIR}/actors/worker/kernel_files.cpp
-  ${PROJECT_SOURCE_DIR}/actors/worker/last_line.cpp
-  ${PROJECT_SOURCE_DIR}/actors/worker/log_segments.cpp
-  ${PROJECT_SOURCE_DIR}/actors/worker/output_scanner.cpp
-  ${PROJECT_SOURCE_DIR}/actors/worker/outputs.cpp
-  ${PROJECT_SOURCE_DIR}/actors/worker/process_tree.cpp
-  ${PROJECT_SOURCE_DIR}/actors/worker/run_folder.cpp
-  ${PROJECT_SOURCE_DIR}/actors/worker/step_files.cpp
-  ${PROJECT_SOURCE_DIR}/actors/worker/tree_removal.cpp
+  ${PROJECT_SOURCE_DIR}/actors/executors/process/attempt_files.cpp
+  ${PROJECT_SOURCE_DIR}/actors/executors/process/job_cgroups.cpp
+  ${PROJECT_SOURCE_DIR}/actors/executors/process/job_traces.cpp
+  ${PROJECT_SOURCE_DIR}/actors/executors/process/kernel_files.cpp
+  ${PROJECT_SOURCE_DIR}/actors/executors/process/last_line.cpp
+  ${PROJECT_SOURCE_DIR}/actors/executors/process/log_segments.cpp
+  ${PROJECT_SOURCE_DIR}/actors/executors/process/output_scanner.cpp
+  ${PROJECT_SOURCE_DIR}/actors/executors/process/outputs.cpp
+  ${PROJECT_SOURCE_DIR}/actors/executors/process/process_tree.cpp
+  ${PROJECT_SOURCE_DIR}/actors/executors/process/run_folder.cpp
+  ${PROJECT_SOURCE_DIR}/actors/executors/process/step_files.cpp
+  ${PROJECT_SOURCE_DIR}/actors/executors/process/tree_removal.cpp
   ${PROJECT_SOURCE_DIR}/runtime/base/base64.cpp
   ${PROJECT_SOURCE_DIR}/runtime/base/escapes.cpp
   ${PROJECT_SOURCE_DIR}/runtime/base/json_masking.cpp

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/worker/sandbox_plan.hpp"
+#include "actors/executors/process/sandbox_plan.hpp"
 
 #include <cstdint>
 #include <optional>

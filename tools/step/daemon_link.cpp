@@ -1,6 +1,6 @@
 #include "tools/step/daemon_link.hpp"
 
-#include "actors/worker/run_folder.hpp"
+#include "actors/executors/process/run_folder.hpp"
 
 #include <boost/json/parse.hpp>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/worker/unique_fd.hpp"
+#include "actors/executors/process/unique_fd.hpp"
 #include "runtime/base/error.hpp"
 
 #include <cstdint>

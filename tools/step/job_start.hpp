@@ -1,7 +1,7 @@
 #pragma once
 
-#include "actors/worker/step_files.hpp"
-#include "actors/worker/unique_fd.hpp"
+#include "actors/executors/process/step_files.hpp"
+#include "actors/executors/process/unique_fd.hpp"
 
 #include <sys/types.h>
 

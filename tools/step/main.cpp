@@ -5,7 +5,7 @@
 //
 // With --probe it tries out a sandbox, and with --container-init it is process 1 of a container.
 
-#include "actors/worker/kernel_files.hpp"
+#include "actors/executors/process/kernel_files.hpp"
 #include "tools/step/container.hpp"
 #include "tools/step/sandbox.hpp"
 #include "tools/step/supervisor.hpp"

@@ -1,8 +1,8 @@
 #include "tools/step/sandbox_root.hpp"
 
-#include "actors/worker/job_cgroups.hpp"
-#include "actors/worker/kernel_files.hpp"
-#include "actors/worker/run_folder.hpp"
+#include "actors/executors/process/job_cgroups.hpp"
+#include "actors/executors/process/kernel_files.hpp"
+#include "actors/executors/process/run_folder.hpp"
 #include "tools/step/account_files.hpp"
 #include "tools/step/secret_files.hpp"
 

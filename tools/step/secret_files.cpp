@@ -1,6 +1,6 @@
 #include "tools/step/secret_files.hpp"
 
-#include "actors/worker/run_folder.hpp"
+#include "actors/executors/process/run_folder.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/worker/step_files.hpp"
+#include "actors/executors/process/step_files.hpp"
 
 #include <string>
 

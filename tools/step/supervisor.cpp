@@ -1,8 +1,8 @@
 #include "tools/step/supervisor.hpp"
 
-#include "actors/worker/job_cgroups.hpp"
-#include "actors/worker/job_traces.hpp"
-#include "actors/worker/process_tree.hpp"
+#include "actors/executors/process/job_cgroups.hpp"
+#include "actors/executors/process/job_traces.hpp"
+#include "actors/executors/process/process_tree.hpp"
 #include "runtime/base/json_masking.hpp"
 #include "tools/step/sandbox.hpp"
 #include "tools/step/sandbox_init.hpp"

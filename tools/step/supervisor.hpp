@@ -1,10 +1,10 @@
 #pragma once
 
-#include "actors/worker/last_line.hpp"
-#include "actors/worker/log_segments.hpp"
-#include "actors/worker/output_scanner.hpp"
-#include "actors/worker/run_folder.hpp"
-#include "actors/worker/step_files.hpp"
+#include "actors/executors/process/last_line.hpp"
+#include "actors/executors/process/log_segments.hpp"
+#include "actors/executors/process/output_scanner.hpp"
+#include "actors/executors/process/run_folder.hpp"
+#include "actors/executors/process/step_files.hpp"
 #include "runtime/base/masker.hpp"
 #include "tools/step/daemon_link.hpp"
 #include "tools/step/job_start.hpp"

@@ -34,7 +34,7 @@ function page(path: string, component: RouteComponent, readAhead?: typeof readRu
   });
 }
 
-// The server must know each first segment: see `page_roots` in actors/routes/web_files.cpp.
+// The server must know each first segment: see `page_roots` in actors/api/system/web_files.cpp.
 export const router = createRouter({
   history: browserHistory(),
   routeTree: root.addChildren([

@@ -1,10 +1,10 @@
 #include "actors/node/hooks/hook_warnings.hpp"
 
-#include "actors/access/checks.hpp"
+#include "actors/executors/http/http_caller.hpp"
 #include "actors/node/hooks/mail_setup.hpp"
 #include "actors/node/kubernetes_place.hpp"
-#include "actors/remote/http_caller.hpp"
-#include "actors/secrets/secret_store.hpp"
+#include "actors/security/authorization/checks.hpp"
+#include "actors/security/secrets/secret_store.hpp"
 #include "runtime/base/mail_address.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/model/hooks/message_hook.hpp"

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/remote/mail_request.hpp"
+#include "actors/executors/http/mail_request.hpp"
 #include "config/options/mail_options.hpp"
 
 #include <optional>

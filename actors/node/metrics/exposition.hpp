@@ -1,7 +1,7 @@
 #pragma once
 
-#include "actors/run/activity_meter.hpp"
-#include "actors/run/duration_histogram.hpp"
+#include "actors/shard/entity/activity_meter.hpp"
+#include "actors/shard/entity/duration_histogram.hpp"
 
 #include <prometheus/metric_family.h>
 

@@ -1,10 +1,10 @@
 #include "actors/node/metrics/scrape.hpp"
 
-#include "actors/audit/audit_log.hpp"
-#include "actors/node/cluster_part.hpp"
-#include "actors/node/credential_part.hpp"
+#include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/metrics/work.hpp"
+#include "actors/node/security/credential_part.hpp"
 #include "actors/node/version.hpp"
+#include "actors/security/audit/audit_log.hpp"
 
 #include <algorithm>
 

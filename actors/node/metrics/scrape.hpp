@@ -1,7 +1,7 @@
 #pragma once
 
+#include "actors/api/system/metrics.hpp"
 #include "actors/node/node.hpp"
-#include "actors/routes/metrics.hpp"
 
 #include <string>
 

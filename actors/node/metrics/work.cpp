@@ -1,7 +1,7 @@
 #include "actors/node/metrics/work.hpp"
 
-#include "actors/broker/job_broker.hpp"
-#include "actors/run/shard_rows.hpp"
+#include "actors/executors/workers/job_broker.hpp"
+#include "actors/shard/entity/shard_rows.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/engine/index/state.hpp"
 #include "runtime/engine/views/backlog.hpp"

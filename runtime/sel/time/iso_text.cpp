@@ -4,7 +4,7 @@ namespace tutti::sel {
 
 namespace {
 
-bool is_digit(text_view x, std::size_t at) {
+bool is_digit_at(text_view x, std::size_t at) {
   return at < x.size() && x[at] >= u'0' && x[at] <= u'9';
 }
 
@@ -46,7 +46,7 @@ private:
     at += has_sign ? 1 : 0;
     const auto start = at;
     std::int32_t value = 0;
-    for (; at - start < digits_max && is_digit(x_, at); ++at)
+    for (; at - start < digits_max && is_digit_at(x_, at); ++at)
       value = value * 10 + (x_[at] - u'0');
     if (at == start) {
       furthest_ = std::max(furthest_, at_);
@@ -150,7 +150,7 @@ private:
     auto weight = whole * 10;
     std::int64_t value = 0;
     const auto start = at_;
-    for (; at_ - start < digits_max && is_digit(x_, at_); ++at_) {
+    for (; at_ - start < digits_max && is_digit_at(x_, at_); ++at_) {
       value += (x_[at_] - u'0') * (weight / 10);
       weight /= 10;
     }

@@ -1,12 +1,11 @@
 // A service that tests steer: each line of input is a JSON object that becomes a message to the
 // client library, and each answer, change or job becomes a line of output.
-#include "actors/client/library/documents.hpp"
-
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
 #include <caf/event_based_actor.hpp>
 #include <caf/send.hpp>
 
+#include "sdk/cpp/src/documents.hpp"
 #include <tutti/client/client.hpp>
 
 #include <iostream>

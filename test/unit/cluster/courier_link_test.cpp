@@ -1,6 +1,6 @@
 // Couriers over real links, in the clear on the loopback.
 
-#include "actors/link/hub.hpp"
+#include "actors/transport/peer/hub.hpp"
 #include "storage/raft/raftc.h"
 #include "test/unit/cluster/courier_world.hpp"
 

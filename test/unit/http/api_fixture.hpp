@@ -1,9 +1,9 @@
 #pragma once
 
-#include "actors/http/api.hpp"
+#include "actors/api/api.hpp"
 #include "actors/http/reply.hpp"
 #include "actors/http/target.hpp"
-#include "actors/routes/change_feed.hpp"
+#include "actors/api/events/change_feed.hpp"
 #include "test/support/engine_world.hpp"
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-#include "actors/http/api_parts.hpp"
+#include "actors/api/api_parts.hpp"
 #include "test/unit/http/api_fixture.hpp"
 
 using namespace tutti;

@@ -1,4 +1,4 @@
-#include "actors/routes/event_log.hpp"
+#include "actors/api/events/event_log.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "test/unit/http/api_fixture.hpp"
 

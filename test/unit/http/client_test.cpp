@@ -1,5 +1,5 @@
-#include "actors/client/event_reader.hpp"
-#include "actors/client/http_client.hpp"
+#include "actors/transport/http_client/event_reader.hpp"
+#include "actors/transport/http_client/http_client.hpp"
 #include "actors/http/server.hpp"
 #include "test/unit/http/parking_lot.hpp"
 

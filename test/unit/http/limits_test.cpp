@@ -2,7 +2,7 @@
 #include "actors/http/request_parser.hpp"
 #include "actors/http/server.hpp"
 #include "actors/http/site_guard.hpp"
-#include "actors/node/request_threads.hpp"
+#include "actors/node/threads/request_threads.hpp"
 #include "test/unit/http/parking_lot.hpp"
 #include "test/unit/http/raw_client.hpp"
 

@@ -1,7 +1,7 @@
 // The skin of an entity: what becomes of its memory when a rule fails.
 
-#include "actors/run/entity.hpp"
-#include "actors/run/process_language.hpp"
+#include "actors/shard/entity/entity.hpp"
+#include "actors/executors/scheduler/process_language.hpp"
 #include "test/support/engine_world.hpp"
 #include "test/unit/journal/fake_keeper.hpp"
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/wire/shard_messages.hpp"
+#include "actors/shard/messages/shard_messages.hpp"
 
 #include <caf/actor_system_config.hpp>
 #include <caf/typed_event_based_actor.hpp>

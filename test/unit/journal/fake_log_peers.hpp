@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/journal/log_writer.hpp"
+#include "actors/shard/journal/log_writer.hpp"
 
 namespace tutti::actors::test {
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/journal/node_groups.hpp"
+#include "actors/shard/journal/node_groups.hpp"
 #include "storage/memory/memory_store.hpp"
 
 #include <cstdint>

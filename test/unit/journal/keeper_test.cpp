@@ -1,6 +1,6 @@
 // The keeper of a shard with real entities: letters, sizes, failed reads, slow decisions.
 
-#include "actors/journal/due_pace.hpp"
+#include "actors/shard/journal/due_pace.hpp"
 #include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/run/entity.hpp"
 #include "test/unit/journal/keeper_world.hpp"

@@ -1,6 +1,6 @@
 #include "test/unit/journal/keeper_world.hpp"
 
-#include "actors/run/process_language.hpp"
+#include "actors/executors/scheduler/process_language.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "storage/journal/row_batch.hpp"
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/journal/shard_keeper.hpp"
+#include "actors/shard/journal/shard_keeper.hpp"
 #include "test/support/engine_world.hpp"
 #include "test/unit/journal/fake_keeper.hpp"
 

@@ -1,6 +1,6 @@
 // The log as an actor: three of them in one process, with a virtual clock.
 
-#include "actors/journal/log_writer.hpp"
+#include "actors/shard/journal/log_writer.hpp"
 #include "storage/memory/memory_store.hpp"
 #include "test/unit/journal/fake_keeper.hpp"
 #include "test/unit/journal/fake_log_peers.hpp"

@@ -1,4 +1,4 @@
-#include "actors/journal/shard_clock.hpp"
+#include "actors/shard/journal/shard_clock.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <doctest/doctest.h>

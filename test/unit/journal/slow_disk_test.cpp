@@ -1,6 +1,6 @@
 // Logs on real threads, over stores whose calls wait until the test lets them go on.
 
-#include "actors/journal/log_writer.hpp"
+#include "actors/shard/journal/log_writer.hpp"
 #include "storage/memory/memory_store.hpp"
 #include "test/unit/journal/fake_keeper.hpp"
 #include "test/unit/journal/fake_log_peers.hpp"

@@ -1,4 +1,4 @@
-#include "actors/link/frame.hpp"
+#include "actors/transport/peer/frame.hpp"
 
 #include <doctest/doctest.h>
 

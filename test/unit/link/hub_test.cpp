@@ -1,5 +1,5 @@
-#include "actors/link/hub.hpp"
-#include "actors/link/join.hpp"
+#include "actors/transport/peer/hub.hpp"
+#include "actors/transport/peer/join.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <boost/asio/io_context.hpp>

@@ -1,4 +1,4 @@
-#include "actors/link/trust.hpp"
+#include "actors/transport/peer/trust.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "actors/node/clock_watch.hpp"
+#include "actors/node/monitoring/clock_watch.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "actors/node/file_budget.hpp"
+#include "actors/node/monitoring/file_budget.hpp"
 
 #include <doctest/doctest.h>
 

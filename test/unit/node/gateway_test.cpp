@@ -1,4 +1,4 @@
-#include "actors/run/gateway.hpp"
+#include "actors/shard/entity/gateway.hpp"
 #include "test/unit/node/stepwise.hpp"
 
 #include <caf/actor_system.hpp>

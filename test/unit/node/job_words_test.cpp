@@ -1,4 +1,4 @@
-#include "actors/run/job_words.hpp"
+#include "actors/executors/scheduler/job_words.hpp"
 
 #include <doctest/doctest.h>
 

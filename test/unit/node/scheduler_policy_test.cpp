@@ -1,6 +1,6 @@
 // No actor with mail is left waiting beside a worker that sleeps for good.
 
-#include "actors/node/scheduler_policy.hpp"
+#include "actors/node/threads/scheduler_policy.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>

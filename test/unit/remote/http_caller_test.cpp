@@ -1,4 +1,4 @@
-#include "actors/remote/http_caller.hpp"
+#include "actors/executors/http/http_caller.hpp"
 #include "test/unit/http/parking_lot.hpp"
 #include "test/unit/remote/raw_server.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/remote/http_client.hpp"
+#include "actors/executors/http/http_client.hpp"
 #include "test/unit/http/parking_lot.hpp"
 #include "test/unit/remote/raw_server.hpp"
 

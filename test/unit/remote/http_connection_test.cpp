@@ -1,4 +1,4 @@
-#include "actors/remote/http_client.hpp"
+#include "actors/executors/http/http_client.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>

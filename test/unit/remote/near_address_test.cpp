@@ -1,4 +1,4 @@
-#include "actors/remote/near_address.hpp"
+#include "actors/executors/http/near_address.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
 #include <doctest/doctest.h>

@@ -1,4 +1,4 @@
-#include "actors/remote/pods.hpp"
+#include "actors/executors/kubernetes/pods.hpp"
 #include "test/support/fake_kubernetes.hpp"
 
 #include <caf/actor_system.hpp>

@@ -1,6 +1,6 @@
 #include "test/unit/remote/raw_server.hpp"
 
-#include "actors/link/openssl.hpp"
+#include "actors/transport/peer/openssl.hpp"
 
 #include <boost/asio/read.hpp>
 #include <boost/asio/read_until.hpp>

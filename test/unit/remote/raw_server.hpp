@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/link/trust.hpp"
+#include "actors/transport/peer/trust.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>

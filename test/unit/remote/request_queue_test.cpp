@@ -1,4 +1,4 @@
-#include "actors/remote/request_queue.hpp"
+#include "actors/executors/http/request_queue.hpp"
 
 #include <doctest/doctest.h>
 

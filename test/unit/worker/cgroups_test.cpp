@@ -1,5 +1,5 @@
-#include "actors/isolation/cgroup_parents.hpp"
-#include "actors/worker/job_cgroups.hpp"
+#include "actors/executors/process/isolation/cgroup_parents.hpp"
+#include "actors/executors/process/job_cgroups.hpp"
 #include "test/unit/worker/temp_folder.hpp"
 
 #include <doctest/doctest.h>

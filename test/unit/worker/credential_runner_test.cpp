@@ -1,4 +1,4 @@
-#include "actors/run/credential_runner.hpp"
+#include "actors/executors/scheduler/credential_runner.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,9 +1,9 @@
-#include "actors/worker/ended_runs.hpp"
-#include "actors/worker/process_runner.hpp"
-#include "actors/worker/run_cleaner.hpp"
-#include "actors/worker/spare_folders.hpp"
-#include "actors/worker/step_files.hpp"
-#include "actors/worker/tree_removal.hpp"
+#include "actors/executors/process/ended_runs.hpp"
+#include "actors/executors/process/process_runner.hpp"
+#include "actors/executors/process/run_cleaner.hpp"
+#include "actors/executors/process/spare_folders.hpp"
+#include "actors/executors/process/step_files.hpp"
+#include "actors/executors/process/tree_removal.hpp"
 #include "test/support/places.hpp"
 
 #include <doctest/doctest.h>

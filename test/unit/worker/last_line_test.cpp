@@ -1,4 +1,4 @@
-#include "actors/worker/last_line.hpp"
+#include "actors/executors/process/last_line.hpp"
 
 #include <doctest/doctest.h>
 

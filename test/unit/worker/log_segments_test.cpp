@@ -1,5 +1,5 @@
-#include "actors/worker/log_segments.hpp"
-#include "actors/worker/run_folder.hpp"
+#include "actors/executors/process/log_segments.hpp"
+#include "actors/executors/process/run_folder.hpp"
 #include "test/unit/worker/temp_folder.hpp"
 
 #include <doctest/doctest.h>

@@ -1,4 +1,4 @@
-#include "actors/worker/output_scanner.hpp"
+#include "actors/executors/process/output_scanner.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "actors/worker/outputs.hpp"
+#include "actors/executors/process/outputs.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
-#include "actors/worker/job_order.hpp"
-#include "actors/worker/process_runner.hpp"
-#include "actors/worker/run_folder.hpp"
+#include "actors/executors/process/job_order.hpp"
+#include "actors/executors/process/process_runner.hpp"
+#include "actors/executors/process/run_folder.hpp"
 #include "test/support/places.hpp"
 #include "test/unit/worker/temp_folder.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/worker/process_tree.hpp"
+#include "actors/executors/process/process_tree.hpp"
 #include "test/unit/worker/temp_folder.hpp"
 
 #include <doctest/doctest.h>

@@ -1,5 +1,5 @@
-#include "actors/worker/run_folder.hpp"
-#include "actors/worker/step_files.hpp"
+#include "actors/executors/process/run_folder.hpp"
+#include "actors/executors/process/step_files.hpp"
 #include "test/unit/worker/temp_folder.hpp"
 
 #include <doctest/doctest.h>

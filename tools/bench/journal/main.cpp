@@ -1,4 +1,4 @@
-#include "actors/journal/node_groups.hpp"
+#include "actors/shard/journal/node_groups.hpp"
 #include "storage/rocks/rocks_store.hpp"
 
 #include <cxxopts.hpp>

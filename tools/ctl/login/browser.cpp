@@ -1,6 +1,6 @@
-#include "actors/auth/crypto.hpp"
 #include "actors/http/server.hpp"
 #include "actors/http/target.hpp"
+#include "actors/security/authentication/crypto.hpp"
 #include "tools/ctl/login/verbs.hpp"
 
 #include <fcntl.h>

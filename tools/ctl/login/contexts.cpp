@@ -1,6 +1,6 @@
 #include "tools/ctl/login/contexts.hpp"
 
-#include "actors/cluster/durable_file.hpp"
+#include "actors/transport/peer/durable_file.hpp"
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/text.hpp"
 #include "tools/ctl/verb.hpp"

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/client/http_client.hpp"
+#include "actors/transport/http_client/http_client.hpp"
 #include "config/load/environment.hpp"
 
 #include <functional>

@@ -1,5 +1,5 @@
-#include "actors/auth/names.hpp"
-#include "actors/node/shell/admin_socket.hpp"
+#include "actors/admin/shell/admin_socket.hpp"
+#include "actors/security/authentication/names.hpp"
 #include "config/options/values.hpp"
 #include "runtime/base/api_limits.hpp"
 #include "runtime/base/list_text.hpp"

@@ -1,6 +1,6 @@
 #include "tools/ctl/login/verbs.hpp"
 
-#include "actors/auth/names.hpp"
+#include "actors/security/authentication/names.hpp"
 #include "runtime/base/text.hpp"
 #include "tools/ctl/login/contexts.hpp"
 

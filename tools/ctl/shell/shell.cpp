@@ -1,6 +1,6 @@
 #include "tools/ctl/shell/shell.hpp"
 
-#include "actors/node/shell/admin_socket.hpp"
+#include "actors/admin/shell/admin_socket.hpp"
 #include "runtime/base/text.hpp"
 #include "tools/ctl/shell/line_editor.hpp"
 #include "tools/ctl/shell/session.hpp"

@@ -1,4 +1,4 @@
-#include "actors/cluster/durable_file.hpp"
+#include "actors/transport/peer/durable_file.hpp"
 #include "config/options/values.hpp"
 #include "tools/ctl/embedded_node.hpp"
 #include "tools/ctl/exit_code.hpp"

@@ -1,6 +1,6 @@
 #include "tools/ctl/verbs/secrets.hpp"
 
-#include "actors/secrets/secret_store.hpp"
+#include "actors/security/secrets/secret_store.hpp"
 #include "runtime/base/base64.hpp"
 
 #include <termios.h>

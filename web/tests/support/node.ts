@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 
-export const BIN = resolve(process.env.TUTTI_BIN ?? '../build/debug/bin');
+export const BIN = resolve(process.env.TUTTI_BIN ?? '../build/dev/bin');
 
 /** A real `tuttid` with a data folder of its own. */
 export class Node {

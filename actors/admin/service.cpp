@@ -1,0 +1,339 @@
+#include "actors/admin/service.hpp"
+
+#include "actors/executors/workers/job_broker.hpp"
+#include "actors/api/api.hpp"
+#include "actors/http/request_cost.hpp"
+#include "actors/http/server.hpp"
+#include "actors/node/threads/call_pool.hpp"
+#include "actors/node/cluster/cluster_part.hpp"
+#include "actors/node/security/credential_part.hpp"
+#include "actors/node/hooks/hook_warnings.hpp"
+#include "actors/node/threads/later.hpp"
+#include "actors/node/security/login_part.hpp"
+#include "actors/node/metrics/scrape.hpp"
+#include "actors/node/monitoring/node_status.hpp"
+#include "actors/node/proxy_settings.hpp"
+#include "actors/node/threads/request_threads.hpp"
+#include "actors/node/monitoring/sample_saver.hpp"
+#include "actors/admin/shell/admin_shell.hpp"
+#include "actors/admin/shell/admin_socket.hpp"
+#include "actors/node/uuid.hpp"
+#include "actors/api/events/change_feed.hpp"
+#include "actors/executors/scheduler/process_language.hpp"
+#include "actors/shard/entity/shard_rows.hpp"
+#include "actors/api/services/service_port.hpp"
+#include "runtime/base/log.hpp"
+#include "storage/rocks/rocks_store.hpp"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+#include <atomic>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace tutti::actors {
+
+namespace {
+
+class node_service final : public service, http::node_api, http::shard_api, http::cluster_api {
+public:
+  explicit node_service(const ::tutti::config::node_options& options) : options_(options) {}
+
+  status open() {
+    started_ = wall_ms();
+    if (auto ok = proxy_of(options_)->validate(); !ok)
+      return ok;
+    if (auto ok = login_.settle(options_); !ok)
+      return ok;
+    if (auto ok = check_port(); !ok)
+      return ok;
+    auto made = node::start(options_, [feed = changes_](storage::rocks_options& store) {
+      store.after_write = [feed](const auto& parts) { feed->observe(parts); };
+    });
+    if (!made)
+      return made.error();
+    node_ = std::move(*made);
+    samples_.emplace(*node_);
+    if (auto* cluster = node_->cluster()) {
+      changes_->unseen_shards = [this] { return shards_without_replica(); };
+      changes_->may_have_dropped_replicas
+        = [cluster] { return cluster->has_more_members_than_replicas(); };
+      changes_->applied_at_leaders = [cluster] { return cluster->applied_at_leaders(); };
+    }
+    for (engine::shard_no shard = 0; shard < node_->shards(); ++shard)
+      rows_.push_back(std::make_unique<shard_rows>(node_->rows(), shard));
+    http::server_options server;
+    server.address = options_.http.host;
+    server.port = static_cast<std::uint16_t>(options_.http.port);
+    server.allowed_hosts = ::tutti::config::http_allowed_hosts_of(options_);
+    server.threads = static_cast<unsigned>(options_.http_threads);
+    requests_.emplace(std::max(request_threads_in_cluster, std::size_t{4} * server.threads));
+    if (node_->cluster())
+      waiting_calls_.emplace(request_threads_in_cluster);
+    server.body_max = static_cast<std::size_t>(options_.request_body_max);
+    server.in_flight_max = static_cast<std::size_t>(options_.in_flight_requests_max);
+    server.bodies_max = std::max(server.bodies_max, 2 * server.body_max);
+    server.connections_max = node_->files().connections - service_links_max();
+    server.spare_connections_max = node_->files().spare_connections;
+    server.classify = http::class_of;
+    auto deps = api_deps();
+    shell_ = shell::make_admin_shell(*node_, options_, deps.rows);
+    deps.more_routes.emplace_back([this](auto& table) { http::add_shell_routes(table, *shell_); });
+    login_.wire_up(options_, deps, *requests_);
+    login_.wire_up(server);
+    deps.rights.credential_valid = also_for_services(client_registry{deps.records},
+                                                     deps.rights.credential_valid);
+    const http::api api{std::move(deps)};
+    if (auto ok = open_service_port(api); !ok)
+      return ok;
+    auto listening = http::server::start(
+      server, on_request_threads(login_.in_front_of(api), *requests_, node_->cluster() != nullptr));
+    if (!listening)
+      return listening.error();
+    server_ = std::move(*listening);
+    admin_socket_ = shell::open_admin_socket(
+      options_.data, server.body_max,
+      on_request_threads(api, *requests_, node_->cluster() != nullptr));
+    request_meter_.set_server(server_.get());
+    if (auto ok = login_.record(options_); !ok)
+      return ok;
+    node_->credentials()->set_port(server_->port());
+    port_ = server_->port();
+    if (auto* cluster = node_->cluster())
+      cluster->announce(address());
+    return unit{};
+  }
+
+  ~node_service() override {
+    service_port_.reset();
+    changes_->heads.close();
+    changes_->followers.close();
+    request_meter_.set_server(nullptr);
+    login_.stop();
+    // Its responses use the server and `later_`.
+    if (node_)
+      node_->broker()->stop();
+    // Threads of the server may wait for other nodes.
+    if (node_ && node_->cluster())
+      node_->cluster()->stop_reads();
+    // Its calls use `later_`, which ends before it.
+    if (waiting_calls_) {
+      server_.reset();
+      admin_socket_.reset();
+      waiting_calls_->stop();
+    }
+  }
+
+  std::string address() const override {
+    return ::tutti::config::print_endpoint({options_.http.host, port_.load()});
+  }
+
+  node& nucleus() override { return *node_; }
+
+  void drain() override {
+    draining_ = true;
+    node_->broker()->drain();
+    samples_->flush();
+    constexpr auto hand_over_patience = std::chrono::milliseconds{3'000};
+    if (auto* cluster = node_->cluster())
+      cluster->hand_over(hand_over_patience);
+    server_->drain(std::chrono::milliseconds{options_.drain_timeout_ms});
+  }
+
+private:
+  /// Whoever joins uses up a token and becomes a member, also if he cannot serve then.
+  status check_port() const {
+    if (options_.join.empty())
+      return unit{};
+    http::server_options where;
+    where.address = options_.http.host;
+    where.port = static_cast<std::uint16_t>(options_.http.port);
+    auto tried = http::server::start(where, [](const http::request&, const http::responder&) {});
+    return tried ? status{unit{}} : status{tried.error()};
+  }
+
+  /// Services get a share of the descriptors for connections.
+  std::size_t service_links_max() const {
+    return options_.service_listen.empty() ? 0 : node_->files().connections / 4;
+  }
+
+  status open_service_port(const http::api& api) {
+    if (options_.service_listen.empty())
+      return unit{};
+    const client_registry clients{node_->records()};
+    auto made = service_port::start(
+      {.listen = options_.service_listen,
+       .node = node_->id(),
+       .links_max = service_links_max(),
+       .body_max = static_cast<std::size_t>(options_.request_body_max),
+       .clients = clients,
+       .serve = on_request_threads(identify_services(clients, api), *requests_,
+                                   node_->cluster() != nullptr),
+       .in_background = std::ref(*requests_),
+       .now = wall_ms});
+    if (!made)
+      return made.error();
+    service_port_ = std::move(*made);
+    return unit{};
+  }
+
+  http::api_deps api_deps() {
+    http::api_deps deps;
+    deps.shards = this;
+    deps.rows.shards = node_->shards();
+    if (auto* cluster = node_->cluster()) {
+      deps.rows.rows = [cluster](engine::shard_no shard) -> const engine::row_reader& {
+        return cluster->rows().rows(shard);
+      };
+      deps.cluster = this;
+    } else
+      deps.rows.rows = [this](engine::shard_no shard) -> const engine::row_reader& {
+        return *rows_[shard];
+      };
+    deps.changes = changes_;
+    deps.broker = node_->broker();
+    deps.rows.describe_workers = [this](const auto& type, const auto& labels) {
+      return jobs::why_no_worker(node_->broker()->counts(), type, labels);
+    };
+    deps.activity = node_->counters().keepers->activity;
+    deps.requests = &request_meter_;
+    deps.more_routes.emplace_back([this](http::route_table& to) {
+      http::add_metrics_route(to, [this] {
+        return metrics::scrape({*node_, options_, request_meter_, started_, !not_ready()});
+      });
+    });
+    deps.now = wall_ms;
+    deps.make_uuid = [] {
+      thread_local uuid_source source;
+      return source();
+    };
+    deps.language = process_language();
+    deps.slow = node_->slow_lane();
+    deps.default_params = node_->default_params();
+    deps.limits.set_limits(options_);
+    deps.retention_grace_ms = options_.retention_grace_ms;
+    deps.node = this;
+    node_->credentials()->wire_up(deps);
+    deps.rights.login_required = [this] { return node_->login_required(); };
+    deps.records = node_->records();
+    deps.hook_warnings = [this, secrets = deps.secrets](const auto& asked, const auto& definition,
+                                                        const auto& owner) {
+      const auto records = node_->login_required() ? node_->records() : nullptr;
+      return hook_warnings(definition, {options_, asked, owner, *secrets, records.get()});
+    };
+    deps.later = [this](std::chrono::milliseconds pause, std::function<void()> call) {
+      if (!waiting_calls_)
+        return later_(pause, std::move(call));
+      later_(pause, [this, call = std::move(call)] { (*waiting_calls_)(call); });
+    };
+    return deps;
+  }
+
+  void ask(engine::entity_id to, engine::message_ptr what, http::answer_handler done) override {
+    node_->ask(std::move(to), std::move(what), std::move(done));
+  }
+
+  std::shared_ptr<void> open_reads(std::shared_ptr<std::atomic<std::int64_t>> age_ms) override {
+    // On a node alone, all that is committed is applied.
+    if (auto* cluster = node_->cluster())
+      return std::make_shared<read_session>(&cluster->rows(), std::move(age_ms));
+    return nullptr;
+  }
+
+  void describe(std::function<void(boost::json::object)> done) override {
+    node_->cluster()->describe(std::move(done));
+  }
+
+  void make_token(std::int64_t valid_ms, std::int64_t uses, const std::string& caller,
+                  std::function<void(result<std::string>)> done) override {
+    node_->cluster()->make_token(valid_ms, uses, caller, std::move(done));
+  }
+
+  boost::json::object node_status() const override {
+    return actors::node_status(*node_, options_.data, address(), started_);
+  }
+
+  bool ending() const override { return draining_; }
+
+  std::optional<error> not_ready() const override {
+    if (draining_)
+      return error{ec::unavailable, "this node is shutting down"};
+    if (auto why = node_->trouble())
+      return why;
+    if (!node_->is_operational())
+      return error{ec::unavailable,
+                   node_->cluster() ? "this node is starting, or reaches fewer than half of the "
+                                      "members or no shard leader; see 'tutti cluster status'"
+                                    : "this node is starting"};
+    return std::nullopt;
+  }
+
+  bool reaches_all_shards() const override { return node_->serving(); }
+
+  std::vector<engine::shard_no> shards_without_replica() const {
+    std::vector<engine::shard_no> out;
+    for (engine::shard_no shard = 0; shard < node_->shards(); ++shard)
+      if (const auto at = node_->store().position(shard); !at || at->applied == 0)
+        out.push_back(shard);
+    return out;
+  }
+
+  std::string describe_slots() const override {
+    auto text = node_->slots().describe(static_cast<std::size_t>(options_.process_slots))
+                + " (option --process-slots)";
+    if (!node_->cluster())
+      return text;
+    return "on node " + std::to_string(node_->id()) + ", " + text
+           + "; 'tutti cluster status' has the other nodes";
+  }
+
+  result<http::log_text> read_log(const std::string& uuid, bool errors, std::int64_t offset,
+                                  std::int64_t limit) const override {
+    auto chunk = node_->runner().read_log(uuid, errors ? "stderr" : "stdout", offset, limit);
+    if (chunk)
+      return http::log_text{std::move(chunk->data), chunk->offset, chunk->next_offset,
+                            chunk->skipped,         chunk->size,   std::move(chunk->time_marks)};
+    auto* others = node_->cluster();
+    if (!others || chunk.error().code != ec::not_found)
+      return chunk.error();
+    auto there = others->logs().fetch(uuid, errors, offset, limit);
+    if (!there)
+      return there.error();
+    return http::log_text{std::move(there->text), there->from, there->next,
+                          there->dropped,         there->size, std::move(there->time_marks)};
+  }
+
+  ::tutti::config::node_options options_;
+  engine::time_ms started_ = 0;
+  /// Requests may come before the server has said which port it got.
+  std::atomic<std::uint16_t> port_{static_cast<std::uint16_t>(options_.http.port)};
+  std::atomic<bool> draining_{false};
+  std::shared_ptr<http::change_feed> changes_ = std::make_shared<http::change_feed>();
+  http::request_meter request_meter_;
+  std::unique_ptr<node> node_;
+  std::optional<sample_saver> samples_;
+  std::vector<std::unique_ptr<shard_rows>> rows_;
+  /// In a cluster: reads for clients that wait, apart from new requests.
+  std::optional<call_pool> waiting_calls_;
+  later later_;
+  login_part login_;
+  std::unique_ptr<http::shell_api> shell_;
+  std::optional<call_pool> requests_;
+  std::unique_ptr<service_port> service_port_;
+  // Last: it stops first, so that no request finds a part missing.
+  std::unique_ptr<http::server> server_;
+  std::unique_ptr<http::server> admin_socket_;
+};
+
+} // namespace
+
+result<std::unique_ptr<service>> service::start(const ::tutti::config::node_options& options) {
+  auto made = std::make_unique<node_service>(options);
+  if (auto ok = made->open(); !ok)
+    return ok.error();
+  return std::unique_ptr<service>{std::move(made)};
+}
+
+} // namespace tutti::actors

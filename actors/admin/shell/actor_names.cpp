@@ -1,0 +1,119 @@
+#include "actors/admin/shell/actor_names.hpp"
+
+#include "config/options/nearest.hpp"
+#include "config/options/values.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <optional>
+
+namespace tutti::shell {
+
+namespace {
+
+using engine::entity_kind;
+
+struct name_form {
+  entity_kind kind{};
+  std::string_view type{};
+  /// The members of `entity_id` in order, as far as they are used. Empty for the only one of a
+  /// kind.
+  std::string_view parts{};
+
+  std::ptrdiff_t slashes() const { return std::count(parts.begin(), parts.end(), '/'); }
+};
+
+constexpr name_form name_forms[] = {
+  {entity_kind::workflow, "workflow", "WORKFLOW"},
+  {entity_kind::instance, "run", "WORKFLOW/INSTANCE/RUN"},
+  {entity_kind::step, "step", "WORKFLOW/INSTANCE/RUN/STEP"},
+  {entity_kind::loop_part, "loop", "LOOP/CHUNK/RUN"},
+  {entity_kind::purge, "purge", "WORKFLOW/SHARD/NUMBER"},
+  {entity_kind::job_template, "template", "TYPE/COPY"},
+  {entity_kind::cluster, "cluster"},
+  {entity_kind::breakpoints, "breakpoints", "WORKFLOW/SHARD"},
+  {entity_kind::signal, "signal", "NAME"},
+  {entity_kind::triggers, "triggers", "WORKFLOW"},
+  {entity_kind::permits, "permits"},
+  {entity_kind::output_data, "output", "TYPE/0/0/JOB"},
+  {entity_kind::schedule, "schedule", "WORKFLOW"},
+  {entity_kind::census, "census", "census/SHARD"},
+  {entity_kind::metrics, "metrics"},
+  {entity_kind::records, "records"},
+  {entity_kind::audit, "audit"},
+};
+
+name_form form_of(entity_kind kind) {
+  for (const auto& form : name_forms)
+    if (form.kind == kind)
+      return form;
+  return {kind, "other", "NAME/NUMBER/NUMBER/NAME"};
+}
+
+std::optional<engine::entity_id> parse_parts(const name_form& form, std::string_view rest) {
+  if (form.parts.empty() != rest.empty())
+    return std::nullopt;
+  std::string_view parts[] = {"", "0", "0", ""};
+  for (std::ptrdiff_t i = 0; i < form.slashes(); ++i) {
+    const auto slash = rest.find('/');
+    if (slash == std::string_view::npos)
+      return std::nullopt;
+    parts[i] = rest.substr(0, slash);
+    rest.remove_prefix(slash + 1);
+  }
+  parts[form.slashes()] = form.parts.empty() ? form.type : rest;
+  constexpr config::bounds any{0, std::numeric_limits<std::int64_t>::max()};
+  const auto instance = config::read_integer(parts[1], any);
+  const auto run = config::read_integer(parts[2], any);
+  if (!instance || !run)
+    return std::nullopt;
+  return engine::entity_id{form.kind, std::string{parts[0]}, *instance, *run,
+                           std::string{parts[3]}};
+}
+
+} // namespace
+
+std::string actor_type(entity_kind kind) {
+  return std::string{form_of(kind).type};
+}
+
+std::vector<std::string> actor_types() {
+  std::vector<std::string> out;
+  for (const auto& form : name_forms)
+    out.emplace_back(form.type);
+  return out;
+}
+
+std::string actor_name(const engine::entity_id& id) {
+  const auto form = form_of(id.kind);
+  const auto slashes = form.slashes();
+  std::string out{form.type};
+  if (!form.parts.empty())
+    out.append(":").append(id.workflow_id);
+  if (slashes >= 1)
+    out.append("/").append(std::to_string(id.instance_id));
+  if (slashes >= 2)
+    out.append("/").append(std::to_string(id.run_id));
+  if (slashes >= 3)
+    out.append("/").append(id.step_id);
+  return out;
+}
+
+result<engine::entity_id> parse_actor_name(const std::string& name) {
+  const auto type = name.substr(0, name.find(':'));
+  const auto* form = std::find_if(std::begin(name_forms), std::end(name_forms),
+                                  [&](const name_form& x) { return x.type == type; });
+  const auto wrong = "'" + name + "' names no actor: expected ";
+  if (form == std::end(name_forms))
+    return bad_request(wrong + "TYPE:ID, such as workflow:etl or step:etl/7/1/load"
+                       + config::did_you_mean(type, actor_types()));
+  if (auto id = parse_parts(*form, name.substr(std::min(type.size() + 1, name.size()))))
+    return std::move(*id);
+  return bad_request(wrong + type + (form->parts.empty() ? "" : ":") + std::string{form->parts});
+}
+
+bool is_actor_pattern(const std::string& name) {
+  return name.find_first_of("*?[") != std::string::npos;
+}
+
+} // namespace tutti::shell

@@ -1,0 +1,227 @@
+#include "actors/admin/shell/command.hpp"
+#include "actors/admin/shell/context.hpp"
+#include "actors/admin/shell/snapshot.hpp"
+#include "actors/node/cluster/cluster_part.hpp"
+#include "runtime/base/text.hpp"
+#include "runtime/model/enum_text.hpp"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+#include <thread>
+
+/// Commands that change something. Each checks what it can, and without a confirmation answers with
+/// the question to ask.
+namespace tutti::shell {
+
+namespace {
+
+using boost::json::object;
+using namespace std::chrono_literals;
+
+answer question(const std::string& text) {
+  return object{{"question", text}};
+}
+
+answer done(const std::string& text) {
+  return object{{"message", text}};
+}
+
+std::string node_text(std::uint64_t node) {
+  return "node " + std::to_string(node);
+}
+
+// -- nodes and leaders ----------------------------------------------------------------------------
+
+result<engine::answer> order_cluster(context& ctx, cluster::membership_command order) {
+  if (!ctx.node.cluster())
+    return error{ec::precondition_failed, "this node is alone: no other node can take its work"};
+  const auto promise = std::make_shared<std::promise<result<engine::answer>>>();
+  auto future = promise->get_future();
+  ctx.node.ask(engine::cluster_entity(),
+               engine::make_message(engine::cluster_order{std::move(order)}),
+               [promise](result<engine::answer> x) { promise->set_value(std::move(x)); });
+  if (future.wait_for(8s) != std::future_status::ready)
+    return error{ec::unavailable, "shard 0 does not answer; see 'cluster status'"};
+  return future.get();
+}
+
+result<cluster::node_record> find_member(context& ctx, const std::string& name) {
+  const auto answered = order_cluster(ctx, cluster::show_members{});
+  if (!answered)
+    return answered.error();
+  if (const auto* members = std::get_if<engine::cluster_changed>(&*answered))
+    for (const auto& x : members->nodes)
+      if (const auto number = std::to_string(x.node); name == number || lower(name) == "n" + number)
+        return x;
+  return error{ec::not_found, "there is no node " + name};
+}
+
+answer set_node_mode(context& ctx, const arguments& given) {
+  const auto member = find_member(ctx, given.word_or(std::to_string(ctx.node.id())));
+  if (!member)
+    return member.error();
+  const auto drains = given.command == "drain";
+  const auto name = node_text(member->node);
+  if (member->mode == cluster::node_mode::leaving)
+    return error{ec::conflict, name + " is being removed from the cluster"};
+  if (!given.confirmed)
+    return question(drains ? "Drain " + name + ", so that leads and new jobs go to other nodes?"
+                           : "Let " + name + " take leads and jobs again?");
+  const auto mode = drains ? cluster::node_mode::draining : cluster::node_mode::active;
+  if (const auto ok = order_cluster(ctx, cluster::set_mode{member->node, mode}); !ok)
+    return ok.error();
+  return done(name + (drains ? " is draining; 'cluster status' shows how far" : " is active"));
+}
+
+/// Fails unless the node is up and has a full copy of the shard.
+status check_candidate(context& ctx, engine::shard_no shard, const cluster::node_record& to) {
+  const auto promise = std::make_shared<std::promise<std::vector<actors::surveyed_node>>>();
+  auto future = promise->get_future();
+  ctx.node.cluster()->links().survey(2s, [promise](std::vector<actors::surveyed_node> x) {
+    promise->set_value(std::move(x));
+  });
+  if (future.wait_for(4s) != std::future_status::ready)
+    return error{ec::unavailable, "the nodes do not answer; try again"};
+  const auto seen = future.get();
+  const auto refuse = [&](const std::string& why) {
+    return error{ec::conflict,
+                 node_text(to.node) + " cannot lead shard " + std::to_string(shard) + ": " + why};
+  };
+  if (to.mode != cluster::node_mode::active)
+    return refuse("it is not active; 'uncordon' changes that");
+  if (std::none_of(seen.begin(), seen.end(),
+                   [&](const auto& x) { return x.node == to.node && !x.read_only; }))
+    return refuse("it is down, or its disk is full");
+  for (const auto& view : actors::newest_views(seen))
+    if (view.shard == shard && std::count(view.voters.begin(), view.voters.end(), to.node) == 0)
+      return refuse("it has no copy of it");
+  return unit{};
+}
+
+answer move_lead(context& ctx, const arguments& given) {
+  const auto number = config::read_integer(given.words[0], {0, ctx.node.shards() - 1});
+  if (!number)
+    return bad_request("shard " + given.words[0] + ": " + number.error().message);
+  const auto shard = static_cast<engine::shard_no>(*number);
+  const auto to = find_member(ctx, given.words[1]);
+  if (!to)
+    return to.error();
+  if (auto ok = check_candidate(ctx, shard, *to); !ok)
+    return ok.error();
+  const auto lead = "the lead of shard " + std::to_string(shard);
+  if (!given.confirmed)
+    return question("Move " + lead + " from " + node_text(ctx.leader_of(shard)) + " to "
+                    + node_text(to->node) + "?");
+  // Raft gives no answer to a transfer, and drops one that takes too long.
+  constexpr auto looks_per_order = 100;
+  for (auto look = 0; look < 5 * looks_per_order && !ctx.stopping; ++look) {
+    if (ctx.leader_of(shard) == to->node)
+      return done(node_text(to->node) + " has " + lead);
+    if (look % looks_per_order == 0)
+      ctx.node.cluster()->links().order(cluster::transfer_leader{shard, to->node});
+    std::this_thread::sleep_for(10ms);
+  }
+  return error{ec::conflict, node_text(to->node) + " has not taken " + lead + " within 5 s"};
+}
+
+// -- the store ------------------------------------------------------------------------------------
+
+/// The end of the task, or a cursor to ask again.
+answer await_task(context& ctx, const std::string& cursor) {
+  std::unique_lock lock{ctx.mutex};
+  if (cursor != ctx.task_cursor)
+    return error{ec::not_found, "the node no longer knows that task; its log has the result"};
+  const auto task = ctx.task;
+  lock.unlock();
+  if (task.wait_for(200ms) != std::future_status::ready)
+    return object{{"cursor", cursor}, {"wait_ms", 300}};
+  return task.get() ? done(*task.get()) : task.get().error();
+}
+
+/// Runs work that may take hours on a thread of its own; it goes on if the client leaves.
+answer start_task(context& ctx, const std::string& name, const std::string& success,
+                  const std::function<status()>& work) {
+  const auto cursor = name + "." + std::to_string(actors::wall_ms());
+  std::unique_lock lock{ctx.mutex};
+  if (ctx.task.valid() && ctx.task.wait_for(0s) != std::future_status::ready)
+    return error{ec::conflict, "a compaction or snapshot is still running on this node"};
+  ctx.task = std::async(std::launch::async, [=] {
+    const auto ok = work();
+    log::always("shell-task-ended", {{"act", name}, {"result", ok ? success : ok.error().message}});
+    return ok ? result<std::string>{success} : ok.error();
+  });
+  ctx.task_cursor = cursor;
+  lock.unlock();
+  return await_task(ctx, cursor);
+}
+
+answer compact_store(context& ctx, const arguments& given) {
+  if (!given.cursor.empty())
+    return await_task(ctx, given.cursor);
+  const auto store = "the store of " + node_text(ctx.node.id());
+  if (!given.confirmed)
+    return question("Compact " + store + ", which keeps its disk busy for a while?");
+  return start_task(ctx, given.command, store + " is compacted",
+                    [&ctx] { return ctx.node.store().compact(ctx.cancel_compaction); });
+}
+
+answer take_snapshot(context& ctx, const arguments& given) {
+  if (!given.cursor.empty())
+    return await_task(ctx, given.cursor);
+  const auto folder = snapshot_folder(ctx.options.data, given.words[0]);
+  if (!folder)
+    return folder.error();
+  if (const auto why = ctx.node.trouble())
+    return *why;
+  if (!given.confirmed)
+    return question("Write a snapshot of " + node_text(ctx.node.id()) + " to " + folder->string()
+                    + "?");
+  return start_task(ctx, given.command, "the snapshot is in " + folder->string(),
+                    [&ctx, to = *folder] {
+                      return write_snapshot(ctx.node.store(), ctx.options.data, to);
+                    });
+}
+
+// -- the log --------------------------------------------------------------------------------------
+
+answer set_log_level(context& ctx, const arguments& given) {
+  constexpr std::array<std::string_view, 4> names{"debug", "info", "warning", "error"};
+  const auto level = model::find_any_case<log::level>(names, given.words[0]);
+  if (!level)
+    return bad_request("level " + given.words[0] + ": must be debug, info, warning or error");
+  const auto how = " at level " + given.words[0] + " for " + given.text("for");
+  if (!given.confirmed)
+    return question("Let " + node_text(ctx.node.id()) + " log" + how + "?");
+  const std::lock_guard guard{ctx.mutex};
+  const auto before = log::exchange_level(*level);
+  ctx.usual_level = ctx.usual_level.value_or(before);
+  ctx.later(std::chrono::milliseconds{given.number("for")}, [&ctx, change = ++ctx.level_changes] {
+    const std::lock_guard again{ctx.mutex};
+    if (change != ctx.level_changes)
+      return;
+    log::exchange_level(*ctx.usual_level);
+    log::always("log-level-restored");
+  });
+  return done(node_text(ctx.node.id()) + " logs" + how);
+}
+
+} // namespace
+
+std::vector<command> act_commands() {
+  constexpr auto admin = access::role::admin;
+  constexpr option period{"for", "TIME", "5m", {100, 86'400'000}};
+  std::vector<command> all{
+    {"drain", {"[NODE]"}, admin, "move leads and new jobs off a node", set_node_mode},
+    {"uncordon", {"[NODE]"}, admin, "let a node take work again", set_node_mode},
+    {"move", {"SHARD", "NODE"}, admin, "move the lead of a shard", move_lead},
+    {"compact", {}, admin, "give the space of erased rows back", compact_store},
+    {"snapshot", {"NAME"}, admin, "copy the state to DATA/snapshots/NAME", take_snapshot},
+    {"log-level", {"LEVEL"}, admin, "change the log level for a time", set_log_level, {period}},
+  };
+  for (auto& x : all)
+    x.acts = true;
+  return all;
+}
+
+} // namespace tutti::shell

@@ -1,0 +1,125 @@
+#include "actors/admin/shell/admin_shell.hpp"
+
+#include "actors/admin/shell/command.hpp"
+#include "actors/admin/shell/context.hpp"
+#include "actors/admin/shell/relay.hpp"
+#include "actors/node/cluster/cluster_part.hpp"
+#include "actors/node/threads/call_pool.hpp"
+#include "runtime/model/json.hpp"
+
+#include <boost/json.hpp>
+
+namespace tutti::shell {
+
+namespace {
+
+constexpr std::size_t shell_threads = 3;
+constexpr int commands_max = 16;
+constexpr std::size_t answer_bytes_max = std::size_t{8} << 20U;
+
+void log_act(const arguments& given, const answer& outcome) {
+  auto line = given.command;
+  for (const auto& word : given.words)
+    line.append(" ").append(word);
+  for (const auto& [name, value] : given.options)
+    line.append(" --").append(name).append(" ").append(value);
+  const auto* success = outcome && outcome->contains("cursor") ? "begun" : "done";
+  log::always("shell-act", {{"act", line},
+                            {"user", given.user},
+                            {"from", given.from},
+                            {"result", outcome ? success : outcome.error().message}});
+}
+
+class admin_shell final : public http::shell_api {
+public:
+  admin_shell(actors::node& node, const config::node_options& options,
+              const engine::shard_reader& rows)
+    : ctx_{node, options, rows} {
+    ctx_.tables = stored_tables(ctx_);
+    for (auto& table : live_tables(ctx_))
+      ctx_.tables.push_back(std::move(table));
+    if (auto* cluster = node.cluster())
+      relay_.emplace(*cluster, ctx_.later, *this);
+  }
+
+  admin_shell(const admin_shell&) = delete;
+  admin_shell& operator=(const admin_shell&) = delete;
+
+  ~admin_shell() override {
+    ctx_.stopping = true;
+    ctx_.cancel_compaction = true;
+    relay_.reset();
+    pool_.stop();
+    if (ctx_.task.valid())
+      ctx_.task.wait();
+  }
+
+  result<access::right> right_for(const std::string& name) const override {
+    const auto found = find_command(name);
+    if (!found)
+      return found.error();
+    return access::right{(*found)->needs, access::resource::cluster};
+  }
+
+  void run(std::uint64_t node, http::shell_call call, on_answer reply) override {
+    if (node != 0 && node != ctx_.node.id()) {
+      if (relay_)
+        return relay_->forward(node, std::move(call), reply);
+      return reply(
+        error{ec::not_found, "there is no node " + std::to_string(node) + ": this one is alone"});
+    }
+    if (++running_ > commands_max) {
+      --running_;
+      return reply(error{ec::overloaded, "the shell of this node has "
+                                           + std::to_string(commands_max)
+                                           + " commands under way; try again"});
+    }
+    pool_([this, call = std::move(call), reply = std::move(reply)] {
+      try {
+        reply(execute(call));
+      } catch (const std::exception& why) {
+        reply(error{ec::internal, call.command + " failed: " + why.what()});
+      }
+      --running_;
+    });
+  }
+
+private:
+  result<std::string> execute(const http::shell_call& call) {
+    const auto found = find_command(call.command);
+    const auto given = found ? check_arguments(**found, call) : found.error();
+    if (!given)
+      return given.error();
+    auto* cluster = ctx_.node.cluster();
+    const actors::read_session session{cluster ? &cluster->rows() : nullptr};
+    auto out = (*found)->run(ctx_, *given);
+    if (call.confirmed)
+      log_act(*given, out);
+    if (!out)
+      return out.error();
+    (*out)["node"] = ctx_.node.id();
+    auto text = model::to_text(std::move(*out));
+    if (text.size() > answer_bytes_max)
+      return error{ec::unprocessable, "the answer has more than 8 MB; ask for less"};
+    return text;
+  }
+
+  context ctx_;
+  std::atomic<int> running_{0};
+  actors::call_pool pool_{shell_threads};
+  std::optional<relay> relay_;
+};
+
+} // namespace
+
+std::uint64_t context::leader_of(engine::shard_no shard) const {
+  return node.cluster() ? node.cluster()->links().leaders().find(shard).node : node.id();
+}
+
+std::unique_ptr<http::shell_api> make_admin_shell(actors::node& node,
+                                                  const config::node_options& options,
+                                                  const engine::shard_reader& rows) {
+  return std::make_unique<admin_shell>(node, options, rows);
+}
+
+} // namespace tutti::shell

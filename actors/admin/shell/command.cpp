@@ -1,0 +1,76 @@
+#include "actors/admin/shell/command.hpp"
+
+#include "config/options/nearest.hpp"
+
+#include <algorithm>
+
+namespace tutti::shell {
+
+namespace {
+
+status check_word_count(const command& of, std::size_t count) {
+  std::string expected;
+  std::size_t least = 0;
+  for (const auto word : of.words) {
+    expected.append(" ").append(word);
+    least += word.starts_with('[') ? 0U : 1U;
+  }
+  if (count >= least && count <= of.words.size())
+    return unit{};
+  return bad_request(std::string{of.name} + " expects"
+                     + (expected.empty() ? " no word" : expected));
+}
+
+status complete_option(const option& declared, arguments& given) {
+  const std::string name{declared.name};
+  if (!given.options.contains(name))
+    given.options.set(name, std::string{declared.fallback});
+  if (declared.value != "N" && declared.value != "TIME")
+    return unit{};
+  const auto read = declared.value == "N" ? config::read_integer : config::read_duration;
+  const auto number = read(given.text(name), declared.range);
+  if (!number)
+    return bad_request("--" + name + " " + given.text(name) + ": " + number.error().message);
+  given.numbers.set(name, *number);
+  return unit{};
+}
+
+} // namespace
+
+const std::vector<command>& all_commands() {
+  static const auto all = [] {
+    auto out = look_commands();
+    for (const auto& more : {stream_commands(), act_commands()})
+      out.insert(out.end(), more.begin(), more.end());
+    return out;
+  }();
+  return all;
+}
+
+result<const command*> find_command(const std::string& name) {
+  std::vector<std::string> known;
+  for (const auto& x : all_commands()) {
+    if (x.name == name)
+      return &x;
+    known.emplace_back(x.name);
+  }
+  return error{ec::not_found, "unknown command '" + name + "'" + config::did_you_mean(name, known)};
+}
+
+result<arguments> check_arguments(const command& of, const http::shell_call& call) {
+  if (auto ok = check_word_count(of, call.words.size()); !ok)
+    return ok.error();
+  for (const auto& given : call.options)
+    if (std::none_of(of.options.begin(), of.options.end(),
+                     [&](const option& x) { return x.name == given.first; }))
+      return bad_request(call.command + " has no option --" + given.first);
+  if (call.confirmed && !of.acts)
+    return bad_request(call.command + " changes nothing; ask for it with GET");
+  arguments out{call};
+  for (const auto& declared : of.options)
+    if (auto ok = complete_option(declared, out); !ok)
+      return ok.error();
+  return out;
+}
+
+} // namespace tutti::shell

@@ -1,0 +1,238 @@
+#include "actors/admin/shell/actor_names.hpp"
+#include "actors/admin/shell/actor_state.hpp"
+#include "actors/admin/shell/command.hpp"
+#include "actors/admin/shell/context.hpp"
+#include "actors/admin/sql/query.hpp"
+#include "actors/node/cluster/cluster_part.hpp"
+#include "actors/node/version.hpp"
+#include "config/options/nearest.hpp"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+
+namespace tutti::shell {
+
+namespace {
+
+using boost::json::array;
+using boost::json::object;
+
+constexpr std::int64_t look_timeout_ms = 10'000;
+constexpr std::int64_t look_rows_max = 100'000;
+
+object table_json(sql::result_set& found) {
+  object out;
+  out["columns"] = std::move(found.columns);
+  out["rows"] = std::move(found.rows);
+  return out;
+}
+
+/// Answers a look with a query, cut at its option `max` if it has one.
+answer list_rows(context& ctx, const arguments& given, const std::string& text,
+                 sql::row parameters = {}) {
+  const auto max = given.numbers.contains("max") ? given.number("max") : look_rows_max;
+  auto found = sql::run_query(ctx.tables,
+                              {text + " limit " + std::to_string(max + 1), std::move(parameters),
+                               max, look_timeout_ms},
+                              ctx.stopping);
+  if (!found)
+    return found.error();
+  const auto count = found->rows.size();
+  auto out = table_json(*found);
+  if (found->truncated)
+    out["message"] = "These are the first " + std::to_string(count) + "; --max shows more.";
+  return out;
+}
+
+answer list_table(context& ctx, const arguments& given) {
+  return list_rows(ctx, given, "select * from " + given.command);
+}
+
+/// An empty list must not come from a word that can match nothing.
+result<std::string> pattern_in(const arguments& given) {
+  auto word = given.word_or("*");
+  if (is_actor_pattern(word))
+    return word;
+  const auto id = parse_actor_name(word);
+  if (!id)
+    return bad_request(id.error().message + "; or a pattern, such as *" + word + "*");
+  return actor_name(*id);
+}
+
+answer list_actors(context& ctx, const arguments& given) {
+  const auto pattern = pattern_in(given);
+  if (!pattern)
+    return pattern.error();
+  const ordered_map<std::string> orders{
+    {"mailbox", "mailbox"}, {"age", "age_ms"}, {"idle", "idle_ms"}, {"handled", "handled"}};
+  const auto* order = orders.find(given.text("top"));
+  if (!order)
+    return bad_request("--top " + given.text("top") + ": must be mailbox, age, idle or handled");
+  const auto& type = given.text("type");
+  const auto types = actor_types();
+  if (!type.empty() && std::find(types.begin(), types.end(), type) == types.end())
+    return bad_request("--type " + type + ": no such type of actor"
+                       + config::did_you_mean(type, types));
+  return list_rows(ctx, given,
+                   "select * from actors where actor glob ?1 and ?2 in ('', type) order by "
+                     + *order + " desc, idle_ms",
+                   sql::make_row(*pattern, type));
+}
+
+answer list_types(context& ctx, const arguments& given) {
+  return list_rows(ctx, given,
+                   "select type, count(*) actors, sum(mailbox) mailbox, max(age_ms) oldest_ms "
+                   "from actors group by 1 order by 2 desc");
+}
+
+answer list_mailbox(context& ctx, const arguments& given) {
+  const auto pattern = pattern_in(given);
+  if (!pattern)
+    return pattern.error();
+  return list_rows(ctx, given,
+                   "select * from messages where actor glob ?1 order by age_ms desc, number",
+                   sql::make_row(*pattern));
+}
+
+answer list_timers(context& ctx, const arguments& given) {
+  return list_rows(ctx, given, "select * from timers(?1) order by due_time",
+                   sql::make_row(given.number("max") + 1));
+}
+
+answer list_outboxes(context& ctx, const arguments& given) {
+  return list_rows(ctx, given, "select * from outboxes order by unconfirmed desc, total desc");
+}
+
+answer list_slow(context& ctx, const arguments& given) {
+  return list_rows(ctx, given, "select * from slow order by decide_ms desc");
+}
+
+answer run_sql(context& ctx, const arguments& given) {
+  const std::unique_lock turn{ctx.query_turn, std::chrono::seconds{1}};
+  if (!turn)
+    return error{ec::overloaded, "another query is running on this node; try again"};
+  auto found = sql::run_query(ctx.tables,
+                              {given.words[0], {}, given.number("max"), given.number("timeout")},
+                              ctx.stopping);
+  if (!found)
+    return found.error();
+  auto out = table_json(*found);
+  out["truncated"] = found->truncated;
+  return out;
+}
+
+answer show_actor(context& ctx, const arguments& given) {
+  const auto id = parse_actor_name(given.words[0]);
+  if (!id)
+    return id.error();
+  const auto reports = ctx.node.inspect().keepers({.entities = true, .only = *id});
+  if (!reports)
+    return reports.error();
+  auto state = actor_state(*id, ctx.rows.of(*id));
+  if (!state)
+    return state.error();
+  const auto& keeper = reports->front();
+  if (state->is_null() && keeper.entities.empty())
+    return error{ec::not_found, "there is no actor " + given.words[0]};
+  object out{{"actor", actor_name(*id)},
+             {"shard", keeper.shard},
+             {"leader", ctx.leader_of(keeper.shard)}};
+  if (keeper.serving)
+    out["in_memory"] = !keeper.entities.empty();
+  for (const auto& x : keeper.entities)
+    out.insert({{"mailbox", x.mailbox},
+                {"handled", x.handled},
+                {"age_ms", x.age_ms},
+                {"idle_ms", x.idle_ms},
+                {"held", x.held}});
+  out["state"] = std::move(*state);
+  return object{{"value", std::move(out)}};
+}
+
+object node_summary(context& ctx) {
+  const auto gauges = ctx.node.gauges();
+  const auto& keepers = *ctx.node.counters().keepers;
+  const auto trouble = ctx.node.trouble();
+  object out{{"node", ctx.node.id()},
+             {"version", actors::program_version},
+             {"uptime_ms", gauges.uptime_ms},
+             {"ready", ctx.node.is_operational() && !trouble},
+             {"shards", ctx.node.shards()},
+             {"shards_led", keepers.serving.load()},
+             {"actors", keepers.active.load()},
+             {"resident_bytes", gauges.resident_bytes},
+             {"free_disk_bytes", gauges.free_disk_bytes}};
+  if (const auto* cluster = ctx.node.cluster())
+    out["cluster"] = cluster->seat().cluster;
+  if (trouble)
+    out["trouble"] = trouble->message;
+  return out;
+}
+
+answer show_status(context& ctx, const arguments&) {
+  return object{{"value", node_summary(ctx)}};
+}
+
+object command_json(const command& x) {
+  array options;
+  for (const auto& one : x.options)
+    options.push_back(object{{"name", one.name}, {"value", one.value}, {"default", one.fallback}});
+  return {{"name", x.name},
+          {"words", array(x.words.begin(), x.words.end())},
+          {"summary", x.summary},
+          {"options", std::move(options)},
+          {"needs", to_string(x.needs)},
+          {"acts", x.acts}};
+}
+
+answer show_help(context& ctx, const arguments&) {
+  auto out = node_summary(ctx);
+  array commands;
+  for (const auto& x : all_commands())
+    commands.push_back(command_json(x));
+  object tables;
+  for (const auto& table : ctx.tables) {
+    auto& names = tables[table.name].emplace_array();
+    for (const auto& column : table.columns)
+      if (column.type != sql::column_type::argument)
+        names.emplace_back(column.name);
+  }
+  const auto types = actor_types();
+  out["commands"] = std::move(commands);
+  out["tables"] = std::move(tables);
+  out["types"] = array(types.begin(), types.end());
+  return object{{"value", std::move(out)}};
+}
+
+} // namespace
+
+std::vector<command> look_commands() {
+  constexpr auto view = access::role::view;
+  constexpr auto admin = access::role::admin;
+  constexpr option max{"max", "N", "20", {1, 10'000}};
+  // clang-format off
+  return {
+    {"help", {}, view, "this list; with a command, its options", show_help},
+    {"status", {}, view, "version, uptime and health of the node", show_status},
+    {"types", {}, view, "how many actors of each type are in memory", list_types},
+    {"actors", {"[PATTERN]"}, admin, "the actors in memory", list_actors,
+     {{"type", "TYPE"}, {"top", "mailbox|age|idle|handled", "mailbox"}, max}},
+    {"actor", {"ACTOR"}, admin, "the state of an actor, as JSON", show_actor},
+    {"mailbox", {"[PATTERN]"}, admin, "unhandled messages, oldest first", list_mailbox, {max}},
+    {"slow", {}, admin, "recent decisions that took long", list_slow, {max}},
+    {"shards", {}, view, "leader, term, lag and queue of each shard", list_table},
+    {"queues", {}, view, "where work waits, and for how long", list_table},
+    {"timers", {}, admin, "the timers that are due next", list_timers, {max}},
+    {"outboxes", {}, view, "messages between shards", list_outboxes, {max}},
+    {"executors", {}, view, "process slots and connected workers", list_table},
+    {"processes", {}, admin, "the steps that hold process slots", list_table},
+    {"storage", {}, view, "sizes and activity of the store", list_table},
+    {"config", {}, admin, "the options of the node", list_table},
+    {"sql", {"QUERY"}, admin, "a SELECT; 'help sql' lists the tables", run_sql,
+     {{"max", "N", "1000", {1, look_rows_max}}, {"timeout", "TIME", "5s", {1, 20'000}}}},
+  };
+  // clang-format on
+}
+
+} // namespace tutti::shell

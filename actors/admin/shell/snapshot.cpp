@@ -1,0 +1,73 @@
+#include "actors/admin/shell/snapshot.hpp"
+
+#include "actors/executors/process/unique_fd.hpp"
+#include "actors/transport/peer/durable_file.hpp"
+#include "runtime/base/text.hpp"
+
+#include <fcntl.h>
+
+#include <algorithm>
+#include <fstream>
+#include <sstream>
+
+namespace tutti::shell {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+status fill_snapshot(const storage::node_store& store, const fs::path& data, const fs::path& to) {
+  if (auto ok = actors::make_durable_folder(to); !ok)
+    return ok;
+  if (auto ok = store.checkpoint((to / "store").string()); !ok)
+    return ok;
+  for (const auto* name : {"format", "cluster", "login", "secret.key", "step-token.key"}) {
+    if (std::error_code why; !fs::exists(data / name, why) && !why)
+      continue;
+    std::ostringstream bytes;
+    if (!(bytes << std::ifstream{data / name, std::ios::binary}.rdbuf()))
+      return error{ec::io, "cannot read " + (data / name).string()};
+    if (auto ok = actors::write_durable_file(to / name, bytes.str()); !ok)
+      return ok;
+  }
+  return unit{};
+}
+
+status rename_durably(const fs::path& from, const fs::path& to) {
+  const worker::unique_fd parent{::open(to.parent_path().c_str(), O_RDONLY | O_CLOEXEC)};
+  if (parent && ::rename(from.c_str(), to.c_str()) == 0 && ::fsync(parent.get()) == 0)
+    return unit{};
+  const auto why = std::generic_category().message(errno);
+  return error{ec::io, "cannot make " + to.string() + ": " + why};
+}
+
+} // namespace
+
+result<fs::path> snapshot_folder(const fs::path& data, const std::string& name) {
+  const auto is_plain = [](char c) {
+    return is_digit(c) || (lower(c) >= 'a' && lower(c) <= 'z') || c == '-' || c == '_' || c == '.';
+  };
+  if (name.empty() || name.size() > 100 || name.front() == '.'
+      || !std::all_of(name.begin(), name.end(), is_plain))
+    return bad_request("'" + name
+                       + "' cannot name a snapshot: use up to 100 letters, digits, '-', "
+                         "'_' and '.', with no '.' in front");
+  std::error_code ignored;
+  auto folder = fs::absolute(data, ignored) / "snapshots" / name;
+  if (fs::exists(folder, ignored))
+    return error{ec::conflict, folder.string() + " exists; remove it or choose another name"};
+  return folder;
+}
+
+status write_snapshot(const storage::node_store& store, const fs::path& data, const fs::path& to) {
+  const auto unfinished = to.parent_path() / ".unfinished";
+  std::error_code ignored;
+  fs::remove_all(unfinished, ignored);
+  auto ok = fill_snapshot(store, data, unfinished);
+  if (ok)
+    ok = rename_durably(unfinished, to);
+  fs::remove_all(unfinished, ignored);
+  return ok;
+}
+
+} // namespace tutti::shell

@@ -1,0 +1,179 @@
+#include "actors/api/security/workflow_checks.hpp"
+#include "actors/api/api_parts.hpp"
+#include "actors/http/errors.hpp"
+#include "runtime/engine/signal/match.hpp"
+#include "runtime/model/ids.hpp"
+#include "runtime/model/signal_flaws.hpp"
+
+#include <cmath>
+
+/// Signals: announced and read (spec 05 §9), and steps that go on without them (05 §5.10).
+namespace tutti::http {
+
+namespace views = engine::views;
+
+namespace {
+
+const std::string signals_path = "/api/v3/signals";
+
+/// All that is no member of a request, and the members of `payload` if that is an object.
+std::optional<ordered_map<model::raw_json>> payload_of(const model::signal_create_request& asked) {
+  ordered_map<model::raw_json> out;
+  for (auto& [name, text] : asked.extras) {
+    auto value = name == "payload" ? model::parse_text(text) : error{};
+    if (value && value->is_object())
+      for (auto& member : value->get_object())
+        out.set(member.key(), {model::to_text(member.value())});
+    else if (!value || !value->is_null())
+      out.set(name, {text});
+  }
+  if (out.empty())
+    return std::nullopt;
+  return out;
+}
+
+/// Maestro cuts 1.9 to 1, which wakes the steps that wait for 1. Its clients keep that.
+std::optional<error> refuse_fractions(const request& asked) {
+  if (asked.body.find_first_of(".-") == std::string::npos)
+    return std::nullopt;
+  boost::system::error_code failure;
+  const auto body = boost::json::parse(asked.body, failure, {}, {.max_depth = 1000});
+  const auto* params = body.is_object() ? body.get_object().if_contains("params") : nullptr;
+  if (params && params->is_object())
+    for (const auto& [name, value] : params->get_object())
+      if (value.is_double() && std::trunc(value.get_double()) != value.get_double())
+        return error{ec::bad_request, "param [" + std::string{name}
+                                        + "] of the signal has decimals, expected a whole number "
+                                          "or a text; put it in quotes, or into the payload"};
+  return std::nullopt;
+}
+
+void announce(const api_deps& deps, const request& asked, responder to) {
+  auto body = read_body<model::signal_create_request>(asked, "SignalCreateRequest");
+  if (!body)
+    return to(to_response(body.error()));
+  if (auto flaw = model::name_flaw(body->name))
+    return to(to_response({ec::bad_request, validation_failure, {"name " + *flaw}}));
+  if (auto ok = require(asked, {access::role::run, access::resource::signal, body->name}); !ok)
+    return to(to_response(ok.error()));
+  if (auto size = std::ssize(asked.body); size > deps.limits.definition_max_bytes)
+    return to(to_response({ec::bad_request, "signal [" + body->name + "] has "
+                                              + std::to_string(size) + " bytes, more than "
+                                              + std::to_string(deps.limits.definition_max_bytes)}));
+  param_reader read{asked};
+  const auto strict = read.flag("strict", asks_for_problems(asked.accept));
+  if (read.refusal())
+    return to(*read.refusal());
+  if (const auto refused = refuse_fractions(asked)) {
+    if (strict)
+      return to(to_response(*refused));
+    to = to.adding([](response& x) {
+      x.headers.emplace_back("Warning",
+                             R"(299 - "decimals of params are cut off; strict=true refuses them")");
+    });
+  }
+  engine::announce_signal order;
+  // Maestro refuses a known request id. A service link repeats by itself and needs the first
+  // answer.
+  const auto repeats = asked.caller.method == access::login_method::service && body->request_id;
+  order.request = repeats ? *body->request_id : deps.make_uuid();
+  order.what.name = body->name;
+  order.what.instance_id = body->request_id.value_or("");
+  order.what.payload = payload_of(*body);
+  order.what.params = std::move(body->params);
+  mark_announced_params(asked, order.what);
+  order.what.request_time = body->request_time.value_or(deps.now());
+  if (auto flaw = model::instance_flaw(order.what))
+    return to(
+      to_response({ec::bad_request, "signal [" + body->name + "] cannot be stored: " + *flaw}));
+  ask(deps, engine::signal_entity(body->name), engine::make_message(std::move(order)), to);
+}
+
+/// An instance that does not exist is an empty answer (spec 05 §9.2, a surprise that clients know).
+void read_one(const api_deps& deps, const request& asked, const responder& to) {
+  param_reader read{asked};
+  auto name = read.required_text("signalName");
+  auto text = read.required_text("seq");
+  auto number = number_or_latest(text);
+  if (!number)
+    return to(to_response(number.error()));
+  // The word and the number 0 are told apart here.
+  auto is_word = *number == 0 && text.find_first_of("0123456789") == std::string::npos;
+  auto found = views::signal(deps.rows, name, is_word ? -1 : *number);
+  if (found && found->is_null())
+    return to(response{});
+  reply(to, found);
+}
+
+// -- bypass ---------------------------------------------------------------------------------------
+
+/// Which step is meant, or why it cannot go on.
+result<engine::entity_id> waiting_step(const api_deps& deps, views::run_name name,
+                                       const std::string& step_id) {
+  auto latest = views::latest_run(deps.rows, name.workflow_id, name.instance_id);
+  if (!latest)
+    return latest.error();
+  name.run_id = *latest;
+  auto status = views::status_of_run(deps.rows, name);
+  if (!status)
+    return status.error();
+  if (is_terminal(*status))
+    return error{ec::bad_request, "Cannot manually BYPASS_STEP_DEPENDENCIES the step [" + step_id
+                                    + "] as its workflow instance status ["
+                                    + std::string{to_string(*status)} + "] is terminal"};
+  auto attempt = views::attempt(deps.rows, name, step_id, 0);
+  if (!attempt)
+    return error{ec::bad_request, "Cannot manually BYPASS_STEP_DEPENDENCIES the step [" + step_id
+                                    + "]: " + attempt.error().message};
+  return engine::step_entity(name.workflow_id, name.instance_id, name.run_id, step_id);
+}
+
+/// `blocking` makes no difference: the answer comes when the step has gone on.
+void bypass(const api_deps& deps, const request& asked, const responder& to) {
+  param_reader read{asked};
+  auto name = instance_name(read);
+  auto step_id = read.required_text("stepId");
+  read.flag("blocking", true);
+  if (read.refusal())
+    return to(*read.refusal());
+  auto step = waiting_step(deps, std::move(name), step_id);
+  if (!step)
+    return to(to_response(step.error()));
+  ask(deps, std::move(*step), engine::make_message(engine::bypass_signals{asked.user}), to);
+}
+
+} // namespace
+
+std::function<void(response)> behind_triggers(const api_deps& deps, std::string workflow_id,
+                                              responder to) {
+  return [shards = deps.shards, id = std::move(workflow_id), to = std::move(to)](response with) {
+    shards->ask(engine::triggers_entity(id), engine::make_message(engine::await_triggers{}),
+                [to, with = std::move(with)](const result<engine::answer>&) { to(with); });
+  };
+}
+
+void add_signal_routes(route_table& to, const deps_ptr& deps) {
+  to.add(needs::in_handler(access::role::run, access::resource::signal).also_for_steps(),
+         {"POST", signals_path,
+          [deps](request asked, responder answer) { announce(*deps, asked, answer); },
+          body_kind::json});
+  to.add(needs::named(access::role::view, access::resource::signal, "signalName").also_for_steps(),
+         {"GET", signals_path + "/{signalName}/instances/{seq}",
+          [deps](request asked, responder answer) { read_one(*deps, asked, answer); }});
+  add_read(to, needs::named(access::role::view, access::resource::signal, "name").also_for_steps(),
+           signals_path, [deps](param_reader& read) -> views::json_result {
+             auto name = read.required_text("name");
+             auto page = page_of(read);
+             return page ? views::signals(deps->rows, name, *page) : page.error();
+           });
+  add_read(to, needs::view_workflow, workflow_path + "/signal-triggers",
+           [deps](param_reader& read) {
+             return views::signal_triggers(deps->rows, read.required_text("workflowId"));
+           });
+  to.add(needs::run_workflow,
+         {"PUT", instance_path + "/steps/{stepId}/actions/bypass",
+          [deps](request asked, responder answer) { bypass(*deps, asked, answer); }, body_kind::any,
+          true});
+}
+
+} // namespace tutti::http

@@ -1,0 +1,83 @@
+#include "actors/api/events/remote_changes.hpp"
+
+#include <algorithm>
+#include <numeric>
+
+namespace tutti::http {
+
+namespace {
+
+/// The end of a run is indexed a little after its time, and clocks differ.
+constexpr engine::time_ms remote_overlap_ms = 5000;
+
+std::vector<engine::shard_no> remote_shards_of(const api_deps& deps) {
+  const auto& feed = *deps.changes;
+  if (feed.may_have_dropped_replicas()) {
+    std::vector<engine::shard_no> all(deps.rows.shards);
+    std::iota(all.begin(), all.end(), engine::shard_no{0});
+    return all;
+  }
+  return feed.unseen_shards ? feed.unseen_shards() : std::vector<engine::shard_no>{};
+}
+
+} // namespace
+
+void remote_changes::start(const api_deps& deps) {
+  const std::lock_guard guard{lock_};
+  if (started_at_)
+    return;
+  started_at_ = collected_at_ = deps.now();
+  const auto shards = remote_shards_of(deps);
+  if (shards.empty())
+    return;
+  auto applied = deps.changes->applied_at_leaders();
+  for (const auto shard : shards)
+    positions_[shard] = {applied[shard], collected_at_};
+}
+
+void remote_changes::stop() {
+  const std::lock_guard guard{lock_};
+  started_at_.reset();
+  positions_.clear();
+}
+
+bool remote_changes::empty() {
+  const std::lock_guard guard{lock_};
+  return positions_.empty();
+}
+
+void remote_changes::collect(const api_deps& deps, applied_changes& into) {
+  const std::lock_guard guard{lock_};
+  const auto now = deps.now();
+  if (!started_at_)
+    started_at_ = collected_at_ = now;
+  const auto shards = remote_shards_of(deps);
+  for (const auto shard : shards)
+    positions_.try_emplace(shard, position{0, collected_at_});
+  collected_at_ = now;
+  if (positions_.empty())
+    return;
+  auto applied = deps.changes->applied_at_leaders();
+  const auto session = deps.read_session();
+  for (auto& [shard, known] : positions_) {
+    if (applied[shard] == 0)
+      continue;
+    if (applied[shard] != known.applied) {
+      const auto since = std::max(*started_at_, known.read_at - remote_overlap_ms);
+      const auto found = engine::views::survey::events_since(deps.rows, {shard}, since);
+      if (!found)
+        continue;
+      into.runs.insert(into.runs.end(), found->runs.begin(), found->runs.end());
+      into.runs_partial = into.runs_partial || !found->complete;
+      // Only runs have an index by time.
+      into.progressed_partial = into.names_partial = true;
+    }
+    known = {applied[shard], now};
+  }
+  // A replica arrives as a snapshot, which shows no changes, so its shard is read one last time.
+  std::erase_if(positions_, [&](const auto& entry) {
+    return entry.second.read_at == now && std::ranges::count(shards, entry.first) == 0;
+  });
+}
+
+} // namespace tutti::http

@@ -1,0 +1,200 @@
+#include "actors/api/insight/survey.hpp"
+
+#include "actors/api/security/permissions.hpp"
+#include "actors/http/filters.hpp"
+#include "actors/shard/entity/activity_meter.hpp"
+#include "runtime/base/text.hpp"
+#include "runtime/engine/index/state.hpp"
+#include "runtime/engine/views/survey/history.hpp"
+
+#include <algorithm>
+#include <limits>
+
+namespace tutti::http {
+
+namespace {
+
+namespace survey = engine::views::survey;
+using engine::views::json_result;
+
+constexpr std::int64_t survey_day_ms = 86'400'000;
+constexpr auto survey_number_max = std::numeric_limits<std::int64_t>::max();
+
+struct survey_call {
+  const api_deps& deps;
+  param_reader& params;
+  filter_reader filters;
+  engine::shard_reader rows = deps.rows;
+
+  /// Clients of these lists know the message about a bad size.
+  status check_old_list() {
+    if (const auto size = list_size(params, 1); !size)
+      return size.error();
+    return filters.check_leniently();
+  }
+};
+
+bool filters_runs(const survey::query& x) {
+  return !x.statuses.empty() || x.since != 0 || x.until != survey::far_future_ms
+         || x.filter != survey::workflow_filter{};
+}
+
+survey::query run_query(filter_reader& filters, std::int64_t first, std::int64_t span_ms = 0) {
+  auto asked = filters.workflows(first);
+  filters.add_statuses(asked);
+  filters.add_times(asked, span_ms);
+  asked.cursor = filters.text("cursor");
+  return asked;
+}
+
+json_result survey_runs(survey_call& call) {
+  const auto asked = run_query(call.filters, 50);
+  const auto ok = call.filters.check();
+  return ok ? survey::find_runs(call.rows, asked) : ok.error();
+}
+
+json_result survey_late(survey_call& call) {
+  auto asked = run_query(call.filters, 50, survey_day_ms);
+  asked.late_by_ms = std::max(call.filters.duration("by", 0), engine::late_start_ms);
+  const auto ok = call.filters.check();
+  auto page = ok ? survey::find_runs(call.rows, asked) : ok.error();
+  if (!page || call.rows.visible)
+    return page;
+  // Rows do not know who has the process slots.
+  for (auto& run : page->at("elements").as_array())
+    if (run.at("late") == "wait" && run.at("waits_for") == "process")
+      run.at("message").as_string().append("; ").append(call.deps.node->describe_slots());
+  return page;
+}
+
+json_result survey_active(survey_call& call) {
+  auto asked = run_query(call.filters, 100);
+  if (const auto ok = call.check_old_list(); !ok)
+    return ok.error();
+  if (!filters_runs(asked) && !call.rows.visible)
+    return engine::views::active_runs(call.rows, static_cast<std::int64_t>(asked.first),
+                                      asked.cursor);
+  if (asked.statuses.empty())
+    asked.statuses = {model::run_status::in_progress, model::run_status::created};
+  return survey::find_runs(call.rows, asked);
+}
+
+json_result survey_instances(survey_call& call) {
+  const auto page = page_of(call.params);
+  if (!page)
+    return page.error();
+  const auto id = call.params.required_text("workflowId");
+  const auto aggregated = call.params.flag("aggregated", true);
+  survey::query asked;
+  call.filters.add_statuses(asked);
+  call.filters.add_times(asked);
+  if (const auto ok = call.filters.check_leniently(); !ok)
+    return ok.error();
+  return filters_runs(asked) ? survey::find_instances(call.rows, id, *page, aggregated, asked)
+                             : engine::views::instances(call.rows, id, *page, aggregated);
+}
+
+json_result survey_workflows(survey_call& call) {
+  auto asked = call.filters.workflows();
+  call.filters.add_statuses(asked, true);
+  asked.cursor = call.filters.text("cursor");
+  const auto runs = static_cast<std::size_t>(call.filters.number("runs", 20, 0, 20));
+  const auto ok = call.check_old_list();
+  return ok ? survey::find_workflows(call.rows, asked, runs) : ok.error();
+}
+
+json_result survey_attention(survey_call& call) {
+  auto asked = call.filters.workflows();
+  asked.since = call.filters.time("since", asked.now - survey_day_ms);
+  const auto ok = call.filters.check();
+  return ok ? survey::attention(call.rows, asked) : ok.error();
+}
+
+json_result survey_starts(survey_call& call) {
+  auto asked = call.filters.workflows();
+  asked.until = call.filters.time("until", asked.now + survey_day_ms, true);
+  const auto ok = call.filters.check();
+  return ok ? survey::starts(call.rows, asked) : ok.error();
+}
+
+json_result survey_grid(survey_call& call) {
+  const auto runs = static_cast<std::size_t>(call.filters.number("runs", 40, 1, 200));
+  const auto before = call.filters.number("cursor", survey_number_max, 1, survey_number_max);
+  const auto ok = call.filters.check();
+  return ok ? survey::grid(call.rows, call.params.required_text("workflowId"), runs, before)
+            : ok.error();
+}
+
+json_result survey_lineage(survey_call& call) {
+  const auto focus = call.filters.text("focus");
+  if (focus.empty())
+    call.filters.refuse("focus", focus, "the name of a signal or workflow");
+  const auto hops = call.filters.number("hops", 2, 1, 6);
+  const auto event = call.filters.number("event", 0, 1, survey_number_max);
+  const auto ok = call.filters.check();
+  return ok ? survey::lineage(call.rows, focus, hops, event) : ok.error();
+}
+
+json_result survey_signals(survey_call& call) {
+  survey::query asked;
+  asked.filter.part = call.filters.text("q");
+  asked.first = static_cast<std::size_t>(call.filters.number("first", 50, 1, 200));
+  asked.cursor = call.filters.text("cursor");
+  const auto ok = call.filters.check();
+  return ok ? survey::signal_names(call.rows, asked) : ok.error();
+}
+
+json_result survey_history(survey_call& call) {
+  constexpr std::int64_t points_max = 1500;
+  auto& filters = call.filters;
+  const auto now = call.deps.now();
+  survey::history_query asked{.name = lower(filters.text("name"))};
+  if (asked.name.empty())
+    asked.name = "start_delay";
+  if (asked.name != "start_delay" && asked.name != "steps" && asked.name != "waiting_steps")
+    filters.refuse("name", asked.name, "start_delay, steps or waiting_steps");
+  asked.until = std::min(filters.time("until", now), now);
+  asked.from = filters.time("from", asked.until - survey_day_ms);
+  if (asked.from > asked.until)
+    filters.refuse("from", filters.text("from"), "a time in the past and before until");
+  asked.from = std::max(asked.from, asked.until - engine::samples_kept_ms);
+  const auto span = asked.until - asked.from;
+  const auto step = std::max(filters.duration("step", span / 96), span / points_max + 1);
+  asked.step_ms = (step + engine::sample_ms - 1) / engine::sample_ms * engine::sample_ms;
+  asked.node = static_cast<std::uint64_t>(filters.number("node", 0, 1, survey_number_max));
+  if (const auto ok = filters.check(); !ok)
+    return ok.error();
+  return survey::metric_history(call.rows, asked,
+                                call.deps.activity ? call.deps.activity->sample(now)
+                                                   : std::vector<engine::node_sample>{});
+}
+
+} // namespace
+
+void add_survey_routes(route_table& to, const deps_ptr& deps) {
+  const auto add = [&](need wanted, std::string path, json_result (*view)(survey_call&)) {
+    add_read(to, wanted, std::move(path), [deps, view](param_reader& params) {
+      survey_call call{*deps, params, {params.asked(), deps->now()}};
+      const auto& rights = params.asked().rights;
+      call.rows.visible = visibility_for(rights);
+      auto out = view(call);
+      if (const auto failure = rights ? rights->failure() : std::nullopt)
+        out = *failure;
+      return out;
+    });
+  };
+  constexpr auto each = needs::filtered(access::resource::workflow);
+  add(each, "/api/v3/runs", survey_runs);
+  add(each, "/api/v3/late", survey_late);
+  add(each, "/api/v3/instances", survey_active);
+  add(each, "/api/v3/attention", survey_attention);
+  add(each, "/api/v3/starts", survey_starts);
+  add(each, "/api/v3/lineage", survey_lineage);
+  add(needs::filtered(access::resource::signal), "/api/v3/signal-names", survey_signals);
+  add(needs::view_metrics, "/api/v3/metrics/history", survey_history);
+  add(each, workflows_path, survey_workflows);
+  add(needs::view_workflow, workflow_path + "/instances", survey_instances);
+  add(needs::view_workflow, workflow_path + "/grid", survey_grid);
+}
+
+} // namespace tutti::http

@@ -1,0 +1,58 @@
+#include "actors/api/api_parts.hpp"
+#include "actors/http/errors.hpp"
+#include "runtime/base/text.hpp"
+#include "runtime/engine/views/run_pages.hpp"
+
+#include <charconv>
+
+namespace tutti::http {
+
+namespace {
+
+constexpr std::string_view flatten_instance_path
+  = "/api/v3/views/flatten/workflows/{workflowId}/instances/{workflowInstanceId}";
+
+status resolve_latest_instance(const api_deps& deps, request& asked) {
+  auto& instance = asked.path_vars[1].second;
+  if (lower(instance) != "latest")
+    return unit{};
+  const auto newest = engine::views::newest_instance(deps.rows, asked.path_vars[0].second);
+  if (!newest)
+    return newest.error();
+  instance = std::to_string(*newest);
+  return unit{};
+}
+
+/// A bad number and a failed read are left to the route, which may not need the workflow's shard.
+status refuse_expired_instance(const api_deps& deps, const request& asked) {
+  const auto& instance = asked.path_vars[1].second;
+  const auto* end = instance.data() + instance.size();
+  std::int64_t number = 0;
+  if (std::from_chars(instance.data(), end, number).ptr != end)
+    return unit{};
+  const auto ok = engine::views::check_not_expired(deps.rows, asked.path_vars[0].second, number);
+  return !ok && ok.error().code == ec::not_found ? ok : status{unit{}};
+}
+
+} // namespace
+
+void resolve_instances(route_table& table, const deps_ptr& deps) {
+  table.wrap_handlers([&](const route& one) -> handler {
+    if (!one.pattern.starts_with(instance_path) && !one.pattern.starts_with(flatten_instance_path))
+      return one.serve;
+    // Clients call these after each start. Their views look for the reason only after a miss.
+    const auto explains_itself = one.pattern.ends_with("/status")
+                                 || one.pattern.ends_with("/{workflowRun}");
+    return [deps, explains_itself, serve = one.serve](request asked, responder answer) {
+      auto ok = resolve_latest_instance(*deps, asked);
+      if (ok && !explains_itself)
+        ok = refuse_expired_instance(*deps, asked);
+      if (ok)
+        serve(std::move(asked), std::move(answer));
+      else
+        answer(to_response(ok.error()));
+    };
+  });
+}
+
+} // namespace tutti::http

@@ -1,0 +1,286 @@
+#include "actors/api/runs/iterations.hpp"
+
+#include "actors/api/events/change_feed.hpp"
+#include "actors/api/named_values.hpp"
+#include "actors/api/security/workflow_checks.hpp"
+#include "actors/http/errors.hpp"
+#include "actors/http/gzip.hpp"
+#include "runtime/engine/views/iterations/answers.hpp"
+#include "runtime/engine/views/iterations/feed.hpp"
+#include "runtime/engine/views/iterations/traceback.hpp"
+#include "runtime/engine/views/restart_point.hpp"
+
+namespace tutti::http {
+
+namespace iterations = engine::iterations;
+namespace views = engine::views;
+
+namespace {
+
+/// A request to a loop step, with the loop read.
+struct loop_call {
+  views::run_name run;
+  named_values given;
+  iterations::loop_snapshot loop;
+
+  iterations::selection selection() const {
+    return {.where = given.text("where"),
+            .statuses = given.text("status"),
+            .cause = given.text("cause")};
+  }
+};
+
+result<loop_call> read_loop_call(const api_deps& deps, const request& asked, param_reader& read,
+                                 std::initializer_list<std::string_view> known) {
+  auto run = instance_name(read);
+  const auto run_id = number_or_latest(read.required_text("workflowRun"));
+  if (!run_id)
+    return run_id.error();
+  run.run_id = *run_id;
+  auto given = named_values::read(asked, known);
+  if (!given)
+    return given.error();
+  auto loop = iterations::read_loop(deps.rows, run, read.required_text("stepId"));
+  if (!loop)
+    return loop.error();
+  return loop_call{.run = std::move(run), .given = std::move(*given), .loop = std::move(*loop)};
+}
+
+// -- reads ----------------------------------------------------------------------------------------
+
+views::json_result loop_statuses(const api_deps& deps, const request& asked, param_reader& read) {
+  auto call = read_loop_call(deps, asked, read, {});
+  if (!call)
+    return call.error();
+  return iterations::status_json(deps.rows, std::move(call->loop));
+}
+
+views::json_result loop_durations(const api_deps& deps, const request& asked, param_reader& read) {
+  const auto call = read_loop_call(deps, asked, read, {"from", "to"});
+  if (!call)
+    return call.error();
+  return iterations::durations_json(deps.rows, call->loop, read.int64("from").value_or(1),
+                                    read.int64("to").value_or(INT64_MAX));
+}
+
+views::json_result loop_list(const api_deps& deps, const request& asked, param_reader& read) {
+  auto call = read_loop_call(deps, asked, read,
+                             {"where", "status", "cause", "sort", "first", "cursor", "offset"});
+  const auto size = list_size(read, 50);
+  if (!call || !size)
+    return call ? size.error() : call.error();
+  const iterations::list_request page{.wanted = call->selection(),
+                                      .sort = call->given.text("sort"),
+                                      .first = *size,
+                                      .cursor = read.int64("cursor"),
+                                      .offset = read.int64("offset").value_or(0)};
+  return iterations::list_json(deps.rows, std::move(call->loop), page);
+}
+
+views::json_result loop_failures(const api_deps& deps, const request& asked, param_reader& read) {
+  const auto call = read_loop_call(deps, asked, read, {"first"});
+  const auto size = list_size(read, 20);
+  if (!call || !size)
+    return call ? size.error() : call.error();
+  return iterations::failures_json(deps.rows, call->loop, *size, [&](const std::string& uuid) {
+    constexpr std::int64_t tail_bytes = 16'384;
+    auto log = deps.node->read_log(uuid, true, 0, tail_bytes);
+    if (log && log->size > tail_bytes)
+      log = deps.node->read_log(uuid, true, log->size - tail_bytes, tail_bytes);
+    return log ? iterations::place_in_traceback(log->text) : "";
+  });
+}
+
+// -- the stream -----------------------------------------------------------------------------------
+
+constexpr std::chrono::milliseconds loop_stream_pause{1'000};
+constexpr int loop_ticks_per_ping = 15;
+
+/// Says at each tick of a stream whether its loop may have changed.
+class loop_watch {
+public:
+  loop_watch(std::shared_ptr<change_feed> changes, const iterations::loop_snapshot& loop)
+    : changes_(std::move(changes)) {
+    if (changes_) {
+      of_step_ = changes_->steps.watch(loop.step.workflow_id);
+      of_iterations_ = changes_->steps.watch(loop.inline_id);
+    }
+  }
+
+  bool take_change() {
+    if (!changes_ || (changes_->unseen_shards && !changes_->unseen_shards().empty()))
+      return true;
+    const auto writes = of_step_->load() + of_iterations_->load();
+    if (std::exchange(writes_, writes) != writes)
+      looks_left_ = looks_per_change;
+    if (looks_left_ == 0)
+      return false;
+    --looks_left_;
+    return true;
+  }
+
+private:
+  /// A feed tells that an iteration waits only when it finds it running for the second time.
+  static constexpr int looks_per_change = 2;
+
+  std::shared_ptr<change_feed> changes_;
+  step_writes::counter of_step_;
+  step_writes::counter of_iterations_;
+  std::uint64_t writes_ = 0;
+  int looks_left_ = looks_per_change;
+};
+
+struct loop_stream {
+  deps_ptr deps;
+  loop_watch watch;
+  iterations::feed changes;
+  stream to;
+  std::function<bool()> allowed;
+  int ticks = 0;
+};
+
+/// False when the stream is over.
+bool send_loop_changes(loop_stream& x, bool ping) {
+  const auto& deps = *x.deps;
+  const auto session = deps.read_session();
+  const auto events = x.changes.look(deps.rows, deps.now());
+  if (!events) {
+    // Without an `end` the client connects again.
+    if (events.error().code != ec::unavailable)
+      x.to.send_event("end", to_response(events.error()).body);
+    return false;
+  }
+  for (const auto& event : *events)
+    if (!x.to.send_event(event.name, event.data) || event.name == "end")
+      return false;
+  if (ping && events->empty())
+    x.to.send_event("ping", {});
+  return true;
+}
+
+void tick_loop_stream(const std::shared_ptr<loop_stream>& x) {
+  if (x->to.client_gone() || !x->allowed() || x->deps->node->ending())
+    return x->to.close();
+  // A ping reads, too: a replica that is cut off or gets a snapshot applies no single rows.
+  x->ticks = (x->ticks + 1) % loop_ticks_per_ping;
+  const auto ping = x->ticks == 0;
+  if ((x->watch.take_change() || ping) && !send_loop_changes(*x, ping))
+    return x->to.close();
+  x->deps->later(loop_stream_pause, [x] { tick_loop_stream(x); });
+}
+
+void open_loop_stream(const deps_ptr& deps, const request& asked, const responder& to) {
+  param_reader read{asked};
+  const auto call = read_loop_call(*deps, asked, read, {});
+  if (read.refusal() || !call)
+    return to(read.refusal() ? *read.refusal() : to_response(call.error()));
+  tick_loop_stream(
+    std::make_shared<loop_stream>(loop_stream{.deps = deps,
+                                              .watch = loop_watch{deps->changes, call->loop},
+                                              .changes = iterations::feed{call->loop},
+                                              .to = to.open_stream(),
+                                              .allowed = still_allowed(asked)}));
+}
+
+// -- restart --------------------------------------------------------------------------------------
+
+result<iterations::restart_plan> plan_loop_restart(const api_deps& deps, loop_call& call) {
+  const auto latest = latest_of(deps, call.run);
+  if (!latest)
+    return latest.error();
+  if (call.run.run_id != 0 && call.run.run_id != latest->run_id)
+    return error{ec::conflict, "Cannot restart iterations of run ["
+                                 + std::to_string(call.run.run_id) + "]: the latest run is ["
+                                 + std::to_string(latest->run_id) + "]"};
+  call.run = *latest;
+  const auto how = call.given.text("restart_policy");
+  if (!how.empty() && how != "RESTART_FROM_INCOMPLETE" && how != "RESTART_FROM_BEGINNING")
+    return error{ec::bad_request,
+                 "restart_policy must be RESTART_FROM_INCOMPLETE or RESTART_FROM_BEGINNING"};
+  auto wanted = call.selection();
+  // `{"store": 318}` means `store=318`.
+  if (const auto values = model::parse_text(wanted.where);
+      values && values->is_object() && !values->as_object().empty()) {
+    wanted.where.clear();
+    for (const auto& x : values->as_object())
+      wanted.where.append(x.key()).append("=\"").append(plain_text(x.value())).append("\",");
+  }
+  return iterations::plan_restart(deps.rows, call.loop, std::move(wanted),
+                                  how == "RESTART_FROM_BEGINNING");
+}
+
+response iterations_restarted(std::int64_t count, const views::run_name& run,
+                              std::int64_t version = 0) {
+  boost::json::object out{{"restarted", count},
+                          {"workflow_id", run.workflow_id},
+                          {"workflow_instance_id", run.instance_id},
+                          {"workflow_run_id", run.run_id}};
+  if (version != 0)
+    out["workflow_version_id"] = version;
+  return json_response(out);
+}
+
+void restart_iterations(const api_deps& deps, const request& asked, const responder& to) {
+  param_reader read{asked};
+  auto call = read_loop_call(deps, asked, read,
+                             {"cause", "where", "status", "restart_policy", "version"});
+  if (read.refusal() || !call)
+    return to(read.refusal() ? *read.refusal() : to_response(call.error()));
+  auto plan = plan_loop_restart(deps, *call);
+  if (!plan || plan->count == 0)
+    return to(plan ? iterations_restarted(0, call->run) : to_response(plan.error()));
+  auto point = views::find_restart_point(deps.rows, std::move(plan->config));
+  if (!point)
+    return to(to_response(point.error()));
+  if (const auto version = call->given.text("version"); !version.empty())
+    if (auto chosen = views::choose_version(*point, version); !chosen)
+      return to(to_response(chosen.error()));
+  if (auto ok = check_restart_rights(asked, call->run, *point); !ok)
+    return to(to_response(ok.error()));
+  point->order.caller = asked.user;
+  point->order.uuid = deps.make_uuid();
+  point->order.request_time = deps.now();
+  const auto& top = point->run;
+  deps.ask(engine::instance_entity(top.workflow_id, top.instance_id, top.run_id),
+           engine::make_message(std::move(point->order)),
+           [to, count = plan->count](const result<engine::answer>& got) {
+             if (const auto* run = got ? std::get_if<engine::started>(&*got) : nullptr)
+               to(iterations_restarted(run->status == engine::start_status::stopped ? 0 : count,
+                                       {run->workflow_id, run->instance_id, run->run_id},
+                                       run->version_id));
+             else
+               to(got ? answer_of(*got) : to_response(got.error()));
+           });
+}
+
+} // namespace
+
+void add_iteration_routes(route_table& to, const deps_ptr& deps) {
+  const auto loop = instance_path + "/runs/{workflowRun}/steps/{stepId}";
+  const auto add_view = [&](const char* path, decltype(&loop_list) view) {
+    to.add(needs::view_workflow,
+           {"GET", loop + path, [deps, view](const request& asked, const responder& answer) {
+              param_reader read{asked};
+              const auto out = view(*deps, asked, read);
+              if (read.refusal() || !out)
+                return answer(read.refusal() ? *read.refusal() : to_response(out.error()));
+              answer(tagged_and_compressed(asked, json_response(*out)));
+            }});
+  };
+  add_view("/iterations", loop_list);
+  add_view("/iterations/status", loop_statuses);
+  add_view("/iterations/durations", loop_durations);
+  add_view("/failures", loop_failures);
+  to.add(needs::view_workflow, {"GET", loop + "/iterations/stream",
+                                [deps](const request& asked, const responder& answer) {
+                                  open_loop_stream(deps, asked, answer);
+                                },
+                                body_kind::any, false, "text/event-stream"});
+  to.add(needs::run_workflow, {"POST", loop + "/actions/restart",
+                               [deps](const request& asked, const responder& answer) {
+                                 restart_iterations(*deps, asked, answer);
+                               },
+                               body_kind::any, true});
+}
+
+} // namespace tutti::http

@@ -1,0 +1,317 @@
+#include "actors/api/api_parts.hpp"
+#include "actors/api/events/change_feed.hpp"
+#include "actors/http/errors.hpp"
+#include "runtime/engine/views/worker.hpp"
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <cctype>
+
+/// The logs of an attempt: read in pieces, followed, and searched.
+namespace tutti::http {
+
+namespace {
+
+constexpr std::int64_t log_limit_default = 65'536;
+constexpr std::int64_t log_limit_max = 1'048'576;
+constexpr std::int64_t log_wait_max_ms = 60'000;
+constexpr std::chrono::milliseconds log_pause{100};
+/// One search reads so many pieces; the client goes on from `next_offset`.
+constexpr int searched_pieces_max = 20;
+constexpr std::size_t match_bytes_max = 1000;
+
+struct log_request {
+  deps_ptr deps;
+  engine::views::run_name name;
+  std::string step_id;
+  std::int64_t attempt = 0;
+  bool of_stderr = false;
+  std::int64_t offset = 0;
+  std::int64_t limit = log_limit_max;
+  std::int64_t wait_ms = 0;
+  bool with_times = false;
+};
+
+result<log_request> read_log_request(const deps_ptr& deps, param_reader& read) {
+  const auto offset = read.int64("offset").value_or(0);
+  const auto limit = read.int64("limit").value_or(log_limit_default);
+  auto name = run_of(read);
+  if (!name)
+    return name.error();
+  const auto attempt = number_or_latest(read.required_text("stepAttempt"));
+  if (!attempt)
+    return attempt.error();
+  const auto* which = read.text("stream");
+  if (which && *which != "stdout" && *which != "stderr")
+    return error{ec::bad_request, "stream is [" + *which + "], expected stdout or stderr"};
+  if (offset < 0 || limit < 1)
+    return error{ec::bad_request, "offset must be 0 or more and limit 1 or more, found "
+                                    + std::to_string(offset) + " and " + std::to_string(limit)};
+  return log_request{.deps = deps,
+                     .name = std::move(*name),
+                     .step_id = read.required_text("stepId"),
+                     .attempt = *attempt,
+                     .of_stderr = which && *which == "stderr",
+                     .offset = offset,
+                     .limit = std::min(limit, log_limit_max),
+                     .wait_ms = std::clamp<std::int64_t>(read.int64("wait_ms").value_or(0), 0,
+                                                         log_wait_max_ms),
+                     .with_times = read.flag("times", false)};
+}
+
+/// Workers have one stream, which counts as stdout.
+result<log_text> read_worker_log(const log_request& x,
+                                 const engine::views::attempt_brief& attempt) {
+  if (x.of_stderr)
+    return log_text{.text = {}, .offset = x.offset, .next_offset = x.offset};
+  auto piece = engine::views::worker_log(x.deps->rows, attempt, x.offset, x.limit);
+  if (!piece)
+    return piece.error();
+  const auto next = x.offset + std::ssize(piece->text);
+  return log_text{.text = std::move(piece->text),
+                  .offset = x.offset,
+                  .next_offset = next,
+                  .size = *attempt.worker_log_bytes,
+                  .time_marks = std::move(piece->time_marks)};
+}
+
+/// Kubernetes merges both streams of a container, which count as stdout.
+log_text read_pod_log(const log_request& request, const std::string& log) {
+  log_text piece{.text = {}, .offset = request.offset, .next_offset = request.offset};
+  if (request.of_stderr)
+    return piece;
+  piece.size = std::ssize(log);
+  piece.text = log.substr(static_cast<std::size_t>(std::min(request.offset, piece.size)),
+                          static_cast<std::size_t>(request.limit));
+  piece.next_offset += std::ssize(piece.text);
+  return piece;
+}
+
+/// A log that may still come is empty.
+result<log_text> read_log_piece(const log_request& x, const engine::views::attempt_brief& attempt) {
+  if (attempt.worker_log_bytes)
+    return read_worker_log(x, attempt);
+  if (attempt.pod_log)
+    return read_pod_log(x, *attempt.pod_log);
+  auto piece = x.deps->node->read_log(attempt.step_uuid, x.of_stderr, x.offset, x.limit);
+  if (piece || piece.error().code != ec::not_found)
+    return piece;
+  auto none = engine::views::why_no_log(x.deps->rows, x.name, x.step_id, x.attempt);
+  if (!none.may_come)
+    return none.why;
+  return log_text{.text = {}, .offset = x.offset, .next_offset = x.offset};
+}
+
+/// Calls `visit(line, offset, time)` until it returns false. A line includes its line break; its
+/// time is null if the log has none.
+template <class Visit>
+void each_log_line(const log_text& piece, Visit visit) {
+  const std::string_view all = piece.text;
+  const auto& marks = piece.time_marks;
+  boost::json::value time;
+  for (std::size_t at = 0, mark = 0; at < all.size();) {
+    const auto offset = piece.offset + static_cast<std::int64_t>(at);
+    for (; mark + 1 < marks.size() && marks[mark] <= offset; mark += 2)
+      time = marks[mark + 1];
+    const auto end = std::min(all.find('\n', at), all.size() - 1) + 1;
+    if (!visit(all.substr(at, end - at), offset, time))
+      return;
+    at = end;
+  }
+}
+
+// -- reading --------------------------------------------------------------------------------------
+
+/// A character may be cut at the end of a piece: its bytes come with the next one.
+void keep_whole_characters(log_text& x) {
+  for (std::size_t back = 1; back <= 3 && back < x.text.size(); ++back) {
+    auto at = x.text.size() - back;
+    auto byte = static_cast<unsigned char>(x.text[at]);
+    if ((byte & 0xC0U) == 0x80U)
+      continue;
+    auto size = byte >= 0xF0U ? 4U : byte >= 0xE0U ? 3U : byte >= 0xC0U ? 2U : 1U;
+    if (size > back) {
+      x.text.resize(at);
+      x.next_offset -= static_cast<std::int64_t>(back);
+    }
+    return;
+  }
+}
+
+boost::json::value log_json(log_text piece, bool over, bool with_times) {
+  const auto nothing = piece.text.empty();
+  keep_whole_characters(piece);
+  boost::json::object out{{"text", boost::json::string_view{piece.text}},
+                          {"offset", piece.offset},
+                          {"next_offset", piece.next_offset},
+                          {"dropped", piece.dropped},
+                          {"complete", over && nothing},
+                          {"size", nothing ? piece.size : std::max(piece.size, piece.next_offset)}};
+  if (with_times)
+    each_log_line(piece, [&times = out["times"].emplace_array()](auto, auto, const auto& time) {
+      times.push_back(time);
+      return true;
+    });
+  return out;
+}
+
+/// A request for a piece of a log, until it is answered.
+class log_wait final : public run_follower {
+public:
+  log_wait(log_request asked, responder to)
+    : asked_(std::move(asked)),
+      to_(std::move(to)),
+      may_wait_(asked_.wait_ms > 0) {}
+
+  next_look look() override {
+    if (answered_)
+      return next_look::none;
+    // The status comes first, so that all that an ended attempt wrote is there.
+    const auto& x = asked_;
+    const auto attempt = engine::views::attempt(x.deps->rows, x.name, x.step_id, x.attempt);
+    auto piece = attempt ? read_log_piece(x, *attempt) : attempt.error();
+    if (!piece)
+      return answer(to_response(piece.error()));
+    const auto over = model::is_terminal(attempt->status);
+    if (!piece->text.empty() || over || !may_wait_ || x.deps->node->ending() || to_.client_gone())
+      return answer(json_response(log_json(std::move(*piece), over, x.with_times)));
+    // A process writes to a file, on any node.
+    const auto in_file = !attempt->worker_log_bytes
+                         && attempt->status >= model::step_status::starting;
+    return in_file ? next_look::after_pause : next_look::after_write;
+  }
+
+  bool tick() override { return answered_ || to_.client_gone(); }
+
+  /// May come during a look: the second answer is ignored.
+  void expire() {
+    may_wait_ = false;
+    look();
+  }
+
+private:
+  next_look answer(response with) {
+    answered_ = true;
+    to_(std::move(with));
+    return next_look::none;
+  }
+
+  log_request asked_;
+  responder to_;
+  std::atomic<bool> may_wait_;
+  std::atomic<bool> answered_{false};
+};
+
+void answer_log(const log_request& x, const responder& to) {
+  const auto wait = std::make_shared<log_wait>(x, to);
+  if (wait->look() == next_look::none || !to.begin_wait())
+    return;
+  x.deps->changes->followers.add(x.deps, x.name, log_pause, wait);
+  x.deps->later(std::chrono::milliseconds{x.wait_ms}, [weak = std::weak_ptr{wait}] {
+    if (const auto late = weak.lock())
+      late->expire();
+  });
+}
+
+// -- searching ------------------------------------------------------------------------------------
+
+std::string folded_log_text(std::string_view line) {
+  std::string folded{line};
+  for (auto& c : folded)
+    c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  return folded;
+}
+
+/// Finds a word that ends like a complaint: `ValueError:` does, `errors=0` and `error_rate` do not.
+std::size_t find_error_word(const std::string& folded) {
+  constexpr std::array<std::string_view, 9> words{
+    "error",    "exception", "traceback",         "fatal",       "panic",
+    "critical", "not found", "permission denied", "no such file"};
+  for (const auto word : words)
+    for (auto at = folded.find(word); at != std::string::npos; at = folded.find(word, at + 1))
+      if (const auto next = static_cast<unsigned char>(folded[at + word.size()]);
+          std::isalnum(next) == 0 && next != '_' && next != '=')
+        return at;
+  return std::string::npos;
+}
+
+struct log_search {
+  /// In lower case; empty looks for errors.
+  std::string wanted;
+  std::size_t count_max = 0;
+  boost::json::array matches{};
+
+  /// Returns the offset at which the search goes on.
+  std::int64_t scan(log_text piece) {
+    // A line that the piece cuts off is read again with the next one.
+    if (const auto last = piece.text.rfind('\n');
+        std::ssize(piece.text) == log_limit_max && last != std::string::npos)
+      piece.text.resize(last + 1);
+    auto next = piece.next_offset;
+    each_log_line(piece, [&](std::string_view line, std::int64_t offset, const auto& time) {
+      next = offset + std::ssize(line);
+      const auto folded = folded_log_text(line);
+      const auto at = wanted.empty() ? find_error_word(folded) : folded.find(wanted);
+      if (at == std::string::npos)
+        return true;
+      if (line.size() > match_bytes_max)
+        line = line.substr(at - std::min(at, match_bytes_max / 2), match_bytes_max);
+      line = line.substr(0, line.find_last_not_of("\r\n") + 1);
+      matches.push_back(boost::json::object{{"offset", offset}, {"text", line}, {"time", time}});
+      return matches.size() < count_max;
+    });
+    return next;
+  }
+};
+
+engine::views::json_result search_log(const deps_ptr& deps, param_reader& read) {
+  auto x = read_log_request(deps, read);
+  const auto count_max = x ? list_size(read, 100) : x.error();
+  if (!count_max)
+    return count_max.error();
+  const auto* wanted = read.text("find");
+  log_search search{.wanted = wanted ? folded_log_text(*wanted) : "",
+                    .count_max = static_cast<std::size_t>(*count_max)};
+  if (read.flag("errors", false) != search.wanted.empty()
+      || search.wanted.size() > match_bytes_max / 2)
+    return error{ec::bad_request, "expected either find=TEXT of at most 500 bytes, or errors=true"};
+  const auto attempt = engine::views::attempt(deps->rows, x->name, x->step_id, x->attempt);
+  if (!attempt)
+    return attempt.error();
+  x->limit = log_limit_max;
+  bool more = true;
+  for (int i = 0; more && i < searched_pieces_max && search.matches.size() < search.count_max;
+       ++i) {
+    auto piece = read_log_piece(*x, *attempt);
+    if (!piece)
+      return piece.error();
+    const auto size = piece->size;
+    more = !piece->text.empty();
+    x->offset = search.scan(std::move(*piece));
+    more = more && x->offset != size;
+  }
+  return boost::json::value(boost::json::object{
+    {"matches", std::move(search.matches)}, {"next_offset", x->offset}, {"has_more", more}});
+}
+
+} // namespace
+
+void add_log_routes(route_table& to, const deps_ptr& deps) {
+  const auto logs = instance_path
+                    + "/runs/{workflowRun}/steps/{stepId}/attempts/{stepAttempt}/logs";
+  to.add(needs::view_workflow,
+         {.method = "GET",
+          .pattern = logs,
+          .serve = [deps](const request& asked, const responder& answer) {
+            param_reader read{asked};
+            auto x = read_log_request(deps, read);
+            if (read.refusal() || !x)
+              return answer(read.refusal() ? *read.refusal() : to_response(x.error()));
+            answer_log(*x, answer);
+          }});
+  add_read(to, needs::view_workflow, logs + "/matches",
+           [deps](param_reader& read) { return search_log(deps, read); });
+}
+
+} // namespace tutti::http

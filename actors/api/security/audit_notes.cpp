@@ -1,0 +1,77 @@
+#include "actors/api/security/audit_notes.hpp"
+
+#include "actors/api/api.hpp"
+#include "runtime/engine/views/rows.hpp"
+#include "runtime/model/json.hpp"
+
+#include <boost/json.hpp>
+
+#include <set>
+
+namespace tutti::http {
+
+namespace {
+
+/// `ROLE:SUBJECT` for each entry of `control` that `other` lacks, the highest roles first.
+boost::json::array access_entries_beyond(const model::access_control& control,
+                                         const model::access_control& other) {
+  using model::access_control;
+  constexpr std::pair<const char*, std::vector<std::string> access_control::*> roles[]
+    = {{"admin:", &access_control::admin},
+       {"edit:", &access_control::edit},
+       {"run:", &access_control::run},
+       {"view:", &access_control::view}};
+  boost::json::array entries;
+  for (const auto& [prefix, list] : roles) {
+    std::set<std::string> known{(other.*list).begin(), (other.*list).end()};
+    for (const auto& subject : control.*list)
+      if (known.insert(subject).second)
+        // A long list is cut off in the log, and must not hide the widest grant.
+        entries.emplace(subject == "everyone" ? entries.begin() : entries.end(), prefix + subject);
+  }
+  return entries;
+}
+
+void add_property_notes(name_values& notes, const model::properties& before,
+                        const model::properties& requested, const std::string& caller) {
+  const auto note = [&](const char* name, const boost::json::value& value) {
+    notes.emplace_back(name, model::to_text(value));
+  };
+  const std::string previous_owner = before.owner ? std::string{before.owner->name} : caller;
+  if (requested.owner && std::string{requested.owner->name} != previous_owner) {
+    note("owner", boost::json::string{std::string{requested.owner->name}});
+    if (before.owner)
+      note("previous_owner", boost::json::string{previous_owner});
+  }
+  const auto control = before.access_control.value_or(model::access_control{});
+  if (requested.access_control && *requested.access_control != control) {
+    note("access_control", model::to_json(*requested.access_control));
+    if (auto granted = access_entries_beyond(*requested.access_control, control); !granted.empty())
+      note("granted", std::move(granted));
+    if (auto revoked = access_entries_beyond(control, *requested.access_control); !revoked.empty())
+      note("revoked", std::move(revoked));
+  }
+  const auto retention = before.retention.value_or(model::retention{});
+  if (requested.retention && *requested.retention != retention) {
+    note("retention", model::to_json(*requested.retention));
+    note("previous_retention", model::to_json(retention));
+  }
+}
+
+} // namespace
+
+status note_property_changes(const api_deps& deps, const request& req,
+                             const std::string& workflow_id, const model::properties& requested) {
+  if (!req.notes || !(requested.owner || requested.access_control || requested.retention))
+    return unit{};
+  const auto state = engine::views::read_workflow(deps.rows, workflow_id);
+  if (!state)
+    return state.error();
+  const auto exists = *state && (*state)->latest_version != 0;
+  add_property_notes(req.notes->changes,
+                     exists ? (*state)->snapshot.properties : model::properties{}, requested,
+                     req.user);
+  return unit{};
+}
+
+} // namespace tutti::http

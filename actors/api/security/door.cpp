@@ -1,0 +1,148 @@
+#include "actors/api/security/door.hpp"
+
+#include "actors/api/security/audit_notes.hpp"
+#include "actors/api/security/permissions.hpp"
+#include "actors/api/system/metrics.hpp"
+#include "actors/http/errors.hpp"
+#include "actors/security/authorization/grants.hpp"
+
+namespace tutti::http {
+
+namespace {
+
+bool is_change(const route* way) {
+  return way && way->method != "GET" && way->needs.audited;
+}
+
+/// Gives the request its `rights`. From here on the verified name is the author of all changes.
+status admit_caller(const deps_ptr& deps, request& asked) {
+  auto& who = asked.caller;
+  asked.user = who.user;
+  asked.has_user = true;
+  if (who.step) {
+    auto owner = absent_user(*deps->records, who.user);
+    if (!owner)
+      return owner.error();
+    who.groups = std::move(owner->groups);
+    who.admin = owner->admin;
+  }
+  asked.rights = std::make_shared<permissions>(deps, who);
+  return unit{};
+}
+
+error login_missing(const request& asked, const route* way) {
+  const auto& failure = asked.login_failure;
+  if (failure && failure->code != ec::unauthorized)
+    return *failure;
+  auto text = (failure ? failure->message + "; " : "") + "this request needs a login";
+  if (way && way->needs.how != need::check::login)
+    text += " and the right [" + need_text(way->needs) + "]";
+  return {ec::unauthorized, text
+                              + "; run 'tutti login', or send 'Authorization: Bearer TOKEN' with "
+                                "a token from an admin of the cluster"};
+}
+
+bool reads_own_instance(const request& asked, const route& way) {
+  const auto& step = *asked.caller.step;
+  return way.method == "GET" && way.pattern.starts_with(instance_path)
+         && asked.path_vars[0].second == step.workflow_id
+         && asked.path_vars[1].second == std::to_string(step.instance_id);
+}
+
+status check_need(const request& asked, const route* way) {
+  if (way && way->needs.how == need::check::nothing)
+    return unit{};
+  if (!asked.rights)
+    return login_missing(asked, way);
+  if (!way)
+    return unit{};
+  const auto& wanted = way->needs;
+  if (asked.caller.step && !wanted.open_to_steps && !reads_own_instance(asked, *way))
+    return error{ec::forbidden,
+                 "the token of a step may start workflows, announce signals and read its own "
+                 "instance; this request needs a user's token and ["
+                   + need_text(wanted) + "]"};
+  if (wanted.how != need::check::right)
+    return unit{};
+  if (wanted.parameter.empty())
+    return require(asked, {wanted.level, wanted.on});
+  const auto* name = param_reader{asked}.text(wanted.parameter);
+  if (!name)
+    return bad_request("Required parameter '" + std::string{wanted.parameter}
+                       + "' is not present.");
+  return require(asked, {wanted.level, wanted.on, *name});
+}
+
+void end_audit(const access_deps::audit_end& end, response answer,
+               const std::shared_ptr<permissions>& rights, const responder& to) {
+  const auto noted = rights ? rights->noted(answer.status == 403) : "";
+  end(std::move(answer), noted, to);
+}
+
+responder audited_answer(const api_deps& deps, request& asked, const route* way,
+                         const responder& to) {
+  asked.notes = std::make_shared<audit_notes>();
+  auto end = deps.rights.audit(asked, way);
+  if (!end) {
+    asked.notes = nullptr;
+    return to;
+  }
+  return to.by_way_of([end = std::move(end), rights = asked.rights, to](response x) {
+    end_audit(end, std::move(x), rights, to);
+  });
+}
+
+/// For a request that is no change, but that its handler may refuse.
+responder audited_refusal(const deps_ptr& deps, const request& asked, const route* way,
+                          const responder& to) {
+  return to.by_way_of([deps, asked, way, to](response x) {
+    if (x.status == 403)
+      end_audit(deps->rights.audit(asked, way), std::move(x), asked.rights, to);
+    else
+      to(std::move(x));
+  });
+}
+
+} // namespace
+
+void serve_checked(const route_table& routes, const deps_ptr& deps, request asked,
+                   responder answer) {
+  const auto method = asked.caller.method;
+  const auto checked = deps->rights.needs_login() || method == access::login_method::service;
+  asked.rights = nullptr;
+  auto ok = checked && method != access::login_method::none ? admit_caller(deps, asked) : unit{};
+  auto found = routes.find(asked);
+  auto* no_way = std::get_if<response>(&found);
+  const auto* way = no_way ? nullptr : std::get<const route*>(found);
+  if (deps->requests)
+    answer = deps->requests->watch(way, asked, answer);
+  if (ok && checked)
+    ok = check_need(asked, way);
+  if (deps->rights.audit) {
+    const auto code = ok ? ec::ok : ok.error().code;
+    if (is_change(way) || code == ec::unauthorized || code == ec::forbidden)
+      answer = audited_answer(*deps, asked, way, answer);
+    else if (way && asked.rights && way->needs.how != need::check::right)
+      answer = audited_refusal(deps, asked, way, answer);
+  }
+  if (!ok)
+    return answer(to_response(ok.error()));
+  if (no_way)
+    return answer(std::move(*no_way));
+  if (asked.rights && is_change(way))
+    note_groups(*deps->records, asked.caller, asked.notes.get());
+  way->serve(std::move(asked), std::move(answer));
+}
+
+std::string need_text(const need& x) {
+  if (x.how == need::check::nothing)
+    return "none";
+  if (x.how == need::check::login)
+    return "login";
+  if (x.how == need::check::in_handler && !x.parameter.empty())
+    return std::string{to_string(x.level)} + " on " + std::string{x.parameter};
+  return std::string{to_string(x.level)} + (x.how == need::check::filter ? " on each " : " on ")
+         + std::string{to_string(x.on)};
+}
+
+} // namespace tutti::http

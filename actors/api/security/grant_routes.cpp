@@ -1,0 +1,243 @@
+#include "actors/api/named_values.hpp"
+#include "actors/api/security/door.hpp"
+#include "actors/api/security/permissions.hpp"
+#include "actors/http/errors.hpp"
+#include "actors/http/filters.hpp"
+#include "actors/security/authorization/grants.hpp"
+#include "runtime/base/log.hpp"
+
+#include <algorithm>
+
+/// Granting, revoking and listing roles, and asking for a right.
+namespace tutti::http {
+
+namespace {
+
+constexpr std::size_t grants_per_scope_max = 500;
+
+boost::json::object grant_json(const access::grant& x) {
+  return {{"subject", x.subject},
+          {"role", to_string(x.level)},
+          {"scope", scope_text(x.what())},
+          {"author", x.author},
+          {"create_time", x.time}};
+}
+
+result<actors::record_table_ptr> all_grants(const api_deps& deps) {
+  if (!deps.records)
+    return error{ec::unavailable, "this node keeps no grants"};
+  return deps.records->table(grants_table);
+}
+
+result<std::string> subject_named(const std::string& text) {
+  if (auto subject = model::canonical_subject(text))
+    return std::move(*subject);
+  return bad_request("subject: " + model::subject_flaw(text));
+}
+
+/// The changes that erase all grants on a scope.
+std::vector<engine::record_change> grants_on(const actors::record_table& grants,
+                                             const access::right& scope) {
+  std::vector<engine::record_change> out;
+  const auto suffix = grant_key({}, scope);
+  for (const auto& [key, x] : grants)
+    if (key.ends_with(suffix))
+      out.push_back({.table = grants_table, .key = key, .expected = x.version});
+  return out;
+}
+
+/// The grant that a request names, if the caller may change it. A revocation may omit the role.
+result<access::grant> grant_named(const request& asked) {
+  const auto given = named_values::read(asked, {"subject", "role", "scope"});
+  const auto subject = given ? subject_named(given->text("subject")) : given.error();
+  if (!subject)
+    return subject.error();
+  const auto any_role = asked.method == "DELETE" && given->text("role").empty();
+  const auto what = access::parse_right(any_role ? "view" : given->text("role"),
+                                        given->text("scope"));
+  if (!what)
+    return what.error();
+  if (auto ok = require(asked, {access::role::admin, what->on, what->name}); !ok)
+    return ok.error();
+  return access::grant{*subject, any_role ? access::role::none : what->level, what->on, what->name};
+}
+
+void write_grant(const api_deps& deps, engine::record_change change, const access::grant& shown,
+                 const responder& to) {
+  deps.records->write({std::move(change)}, [to, shown](const result<std::int64_t>& written) {
+    to(written ? json_response(grant_json(shown)) : to_response(written.error()));
+  });
+}
+
+void give_grant(const api_deps& deps, const request& asked, const responder& to) {
+  auto x = grant_named(asked);
+  const auto grants = x ? all_grants(deps) : x.error();
+  if (!grants)
+    return reply(to, grants.error());
+  const auto key = grant_key(x->subject, x->what());
+  if (!(*grants)->contains(key) && grants_on(**grants, x->what()).size() >= grants_per_scope_max)
+    return reply(to, bad_request("[" + scope_text(x->what()) + "] has "
+                                 + std::to_string(grants_per_scope_max)
+                                 + " grants, the most it may have; grant to a group"));
+  if (x->on == access::resource::workflow) {
+    const auto facts = read_access_facts(deps, x->name);
+    if (!facts)
+      return reply(to, facts.error());
+    x->internal_id = facts->internal_id;
+  }
+  x->author = asked.user;
+  x->time = deps.now();
+  write_grant(deps, {grants_table, key, grant_value(*x)}, *x, to);
+}
+
+void revoke_grant(const api_deps& deps, const request& asked, const responder& to) {
+  const auto x = grant_named(asked);
+  const auto grants = x ? all_grants(deps) : x.error();
+  if (!grants)
+    return reply(to, grants.error());
+  const auto found = (*grants)->find(grant_key(x->subject, x->what()));
+  if (found == (*grants)->end())
+    return reply(to, error{ec::not_found,
+                           "[" + x->subject + "] has no grant on [" + scope_text(x->what()) + "]"});
+  const auto held = grant_of(found->second);
+  if (x->level != access::role::none && x->level != held.level)
+    return reply(to, error{ec::conflict, "[" + x->subject + "] has [" + to_string(held.what())
+                                           + "], not [" + to_string(x->what()) + "]"});
+  write_grant(deps, {grants_table, found->first, std::nullopt, found->second.version}, held, to);
+}
+
+/// The beginning and the end of the keys that a list asks for.
+result<std::pair<std::string, std::string>> grant_filter(filter_reader& filters) {
+  std::pair<std::string, std::string> out;
+  if (const auto text = filters.text("subject"); !text.empty()) {
+    const auto subject = subject_named(text);
+    if (!subject)
+      return subject.error();
+    out.first = *subject + '\t';
+  }
+  if (const auto text = filters.text("scope"); !text.empty()) {
+    const auto scope = access::parse_right("view", text);
+    if (!scope)
+      return scope.error();
+    out.second = grant_key({}, *scope);
+  }
+  if (const auto ok = filters.check(); !ok)
+    return ok.error();
+  return out;
+}
+
+/// Callers see their own grants, and those that they could revoke.
+engine::views::json_result list_grants(const api_deps& deps, const request& asked) {
+  constexpr std::size_t visits_max = 5000;
+  filter_reader filters{asked, deps.now()};
+  const auto size
+    = static_cast<std::size_t>(filters.number("first", 200, 1, engine::table_records_max));
+  auto cursor = filters.text("cursor");
+  const auto wanted = grant_filter(filters);
+  const auto grants = wanted ? all_grants(deps) : wanted.error();
+  if (!grants)
+    return grants.error();
+  const auto own = access::subjects_of(asked.caller);
+  boost::json::array elements;
+  auto at = (*grants)->upper_bound(std::max(cursor, wanted->first));
+  const auto more = [&] { return at != (*grants)->end() && at->first.starts_with(wanted->first); };
+  for (std::size_t visits = 0; more() && elements.size() < size && visits < visits_max; ++at) {
+    if (!at->first.ends_with(wanted->second))
+      continue;
+    ++visits;
+    cursor = at->first;
+    const auto x = grant_of(at->second);
+    if (std::ranges::count(own, x.subject) > 0 || may(asked, {access::role::admin, x.on, x.name}))
+      elements.push_back(grant_json(x));
+  }
+  if (const auto failure = asked.rights ? asked.rights->failure() : std::nullopt)
+    return *failure;
+  boost::json::object info{{"end_cursor", nullptr}, {"has_next_page", more()}};
+  if (more())
+    info["end_cursor"] = cursor;
+  return boost::json::value(
+    boost::json::object{{"page_info", std::move(info)}, {"elements", std::move(elements)}});
+}
+
+/// Whether a user, any member of a `group:NAME`, or `everyone` has a right.
+status require_of_subject(const deps_ptr& deps, const std::string& name,
+                          const access::right& wanted) {
+  constexpr std::string_view group = "group:";
+  const auto subject = model::canonical_subject(name).value_or("");
+  if (subject != "everyone" && !subject.starts_with(group)) {
+    auto user = absent_user(*deps->records, name);
+    return user ? permissions{deps, std::move(*user)}.require({wanted, {}}) : user.error();
+  }
+  access::identity member;
+  if (subject.starts_with(group))
+    member.groups.push_back(subject.substr(group.size()));
+  const auto allowed = permissions{deps, std::move(member)}.allows(wanted);
+  if (allowed && !*allowed)
+    return error{ec::forbidden, "[" + subject + "] lacks the right [" + to_string(wanted) + "]"};
+  return allowed ? status{unit{}} : allowed.error();
+}
+
+engine::views::json_result check_right(const deps_ptr& deps, const request& asked) {
+  const auto given = named_values::read(asked, {"role", "scope", "user"});
+  const auto wanted = given ? access::parse_right(given->text("role"), given->text("scope"))
+                            : given.error();
+  const auto grants = wanted ? all_grants(*deps) : wanted.error();
+  if (!grants)
+    return grants.error();
+  const auto user = given->text("user");
+  const auto of_other = !user.empty() && (!asked.rights || user != asked.user);
+  if (of_other)
+    if (auto ok = require(asked, {access::role::admin, wanted->on, wanted->name}); !ok)
+      return ok.error();
+  const auto verdict = of_other ? require_of_subject(deps, user, *wanted) : require(asked, *wanted);
+  if (!verdict && verdict.error().code != ec::forbidden)
+    return verdict.error();
+  boost::json::object out{{"allowed", verdict.has_value()},
+                          {"user", user.empty() ? asked.user : user},
+                          {"role", to_string(wanted->level)},
+                          {"scope", scope_text(*wanted)}};
+  if (!verdict)
+    out["message"] = verdict.error().message;
+  else if (!asked.rights && !of_other)
+    out["message"] = "this node needs no login, so everybody may do everything";
+  return boost::json::value(std::move(out));
+}
+
+} // namespace
+
+void add_grant_routes(route_table& to, const deps_ptr& deps) {
+  const std::string path = "/api/v3/grants";
+  constexpr need administer{need::check::in_handler, access::role::admin, access::resource::cluster,
+                            "scope"};
+  to.add(administer, {"POST", path,
+                      [deps](const request& asked, const responder& answer) {
+                        give_grant(*deps, asked, answer);
+                      },
+                      body_kind::json});
+  to.add(administer, {"DELETE", path, [deps](const request& asked, const responder& answer) {
+                        revoke_grant(*deps, asked, answer);
+                      }});
+  add_read(to, needs::login, path,
+           [deps](param_reader& read) { return list_grants(*deps, read.asked()); });
+  add_read(to, needs::login, path + "/check",
+           [deps](param_reader& read) { return check_right(deps, read.asked()); });
+}
+
+responder erasing_grants(const api_deps& deps, const std::string& workflow_id,
+                         const responder& to) {
+  const auto grants = all_grants(deps);
+  if (!grants)
+    return to;
+  const auto changes = grants_on(**grants,
+                                 {access::role::admin, access::resource::workflow, workflow_id});
+  return to.adding([records = deps.records, changes, workflow_id](const response& x) {
+    if (x.status == 200 && !changes.empty())
+      records->write(changes, [workflow_id](const result<std::int64_t>& written) {
+        if (!written)
+          log::warning("grants-not-erased",
+                       {{"workflow", workflow_id}, {"why", written.error().message}});
+      });
+  });
+}
+
+} // namespace tutti::http

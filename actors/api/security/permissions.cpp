@@ -1,0 +1,164 @@
+#include "actors/api/security/permissions.hpp"
+
+#include "actors/security/authorization/checks.hpp"
+#include "actors/security/authorization/grants.hpp"
+#include "runtime/engine/views/rows.hpp"
+
+#include <algorithm>
+
+namespace tutti::http {
+
+namespace {
+
+/// Iterations have the rights of their workflow. An inline id of no workflow is in no namespace.
+status resolve_inline(const api_deps& deps, access::right& x) {
+  if (x.on != access::resource::workflow || !engine::is_inline(x.name))
+    return unit{};
+  auto id = pushed_workflow_id(deps, x.name);
+  if (!id)
+    return id.error();
+  if (*id == x.name)
+    x = {x.level, access::resource::cluster};
+  else
+    x.name = std::move(*id);
+  return unit{};
+}
+
+} // namespace
+
+result<bool> permissions::allows(access::right wanted) const {
+  if (who_.admin)
+    return true;
+  const auto grants = deps_->records->table(grants_table);
+  if (!grants)
+    return grants.error();
+  if (auto ok = resolve_inline(*deps_, wanted); !ok)
+    return ok.error();
+  // Most grants answer without a look at the workflow, which may be on another node.
+  if (holds(**grants, who_, wanted))
+    return true;
+  if (wanted.on != access::resource::workflow)
+    return false;
+  const auto facts = read_access_facts(*deps_, wanted.name);
+  if (!facts)
+    return facts.error();
+  return holds(**grants, who_, wanted, *facts);
+}
+
+status permissions::require(access::demand what) {
+  constexpr std::size_t noted_max = 32;
+  auto& wanted = what.wanted;
+  if (auto ok = resolve_inline(*deps_, wanted); !ok)
+    return ok;
+  const auto allowed = allows(wanted);
+  if (!allowed)
+    return allowed.error();
+  {
+    const std::lock_guard guard{lock_};
+    if (!*allowed) {
+      missing_ = to_string(wanted);
+    } else if (std::ranges::count(required_, wanted) == 0) {
+      required_.resize(std::min(required_.size(), noted_max - 1));
+      required_.push_back(wanted);
+    }
+  }
+  if (*allowed)
+    return unit{};
+  const auto facts = wanted.on == access::resource::workflow
+                       ? read_access_facts(*deps_, wanted.name)
+                       : access::workflow_facts{};
+  const auto grants = facts ? deps_->records->table(grants_table) : facts.error();
+  return grants ? refusal_for(**grants, who_.user, what, *facts) : grants.error();
+}
+
+bool permissions::may(const access::right& wanted) {
+  const auto allowed = allows(wanted);
+  if (allowed)
+    return *allowed;
+  const std::lock_guard guard{lock_};
+  failure_ = allowed.error();
+  return false;
+}
+
+std::optional<error> permissions::failure() const {
+  const std::lock_guard guard{lock_};
+  return failure_;
+}
+
+bool permissions::still_holds() {
+  constexpr engine::time_ms pause_ms = 500;
+  const auto now = deps_->now();
+  std::unique_lock guard{lock_};
+  // A stream that may have left something out ends, so that its client catches up.
+  if (failure_)
+    return false;
+  if (held_at_ <= now && now < held_at_ + pause_ms)
+    return true;
+  const auto all = required_;
+  guard.unlock();
+  const auto& valid = deps_->rights.credential_valid;
+  if ((who_.expires_at != 0 && now >= who_.expires_at) || (valid && !valid(who_))
+      || !std::ranges::all_of(all, [this](const auto& x) { return may(x); }))
+    return false;
+  guard.lock();
+  held_at_ = now;
+  return true;
+}
+
+std::string permissions::noted(bool missing) const {
+  const std::lock_guard guard{lock_};
+  if (missing)
+    return missing_;
+  std::string out;
+  for (const auto& x : required_)
+    out.append(out.empty() ? "" : ", ").append(to_string(x));
+  return out;
+}
+
+result<access::workflow_facts> read_access_facts(const api_deps& deps, const std::string& id) {
+  const auto state = engine::views::read_workflow(deps.rows, id);
+  if (!state)
+    return state.error();
+  if (!*state || (*state)->latest_version == 0)
+    return access::workflow_facts{};
+  return access::facts_from((*state)->internal_id, (*state)->snapshot.properties);
+}
+
+result<std::string> pushed_workflow_id(const api_deps& deps, const std::string& id) {
+  if (!engine::is_inline(id))
+    return id;
+  const auto loop = engine::views::read_loop_view(deps.rows, id);
+  if (!loop)
+    return loop.error();
+  return *loop ? engine::pushed_workflow_of(id, (*loop)->spec.initiator) : id;
+}
+
+engine::visibility visibility_for(const std::shared_ptr<permissions>& rights) {
+  if (!rights || rights->may({access::role::view, access::resource::cluster}))
+    return nullptr;
+  return [rights, known = std::map<std::pair<access::resource, std::string>, bool>{}](
+           access::resource on, const std::string& name) mutable {
+    const auto [at, fresh] = known.try_emplace({on, name});
+    if (fresh)
+      at->second = !rights->failure() && rights->may({access::role::view, on, name});
+    return at->second;
+  };
+}
+
+status require(const request& asked, const access::right& wanted, std::string purpose) {
+  return asked.rights ? asked.rights->require({wanted, std::move(purpose)}) : unit{};
+}
+
+bool may(const request& asked, const access::right& wanted) {
+  return !asked.rights || asked.rights->may(wanted);
+}
+
+result<bool> allows(const request& asked, const access::right& wanted) {
+  return asked.rights ? asked.rights->allows(wanted) : result<bool>{true};
+}
+
+std::function<bool()> still_allowed(const request& asked) {
+  return [rights = asked.rights] { return !rights || rights->still_holds(); };
+}
+
+} // namespace tutti::http

@@ -1,0 +1,140 @@
+#include "actors/api/security/secret_routes.hpp"
+
+#include "actors/http/filters.hpp"
+#include "actors/security/secrets/secret_store.hpp"
+#include "actors/security/secrets/step_tokens.hpp"
+#include "runtime/base/base64.hpp"
+
+namespace tutti::http {
+
+namespace {
+
+using engine::views::json_result;
+
+boost::json::object secret_json(const std::string& name, const actors::sealed_secret& x,
+                                bool readable) {
+  boost::json::object out;
+  out["name"] = name;
+  out["version"] = x.version;
+  out["modify_time"] = x.modify_time;
+  out["modified_by"] = x.modified_by;
+  out["key_id"] = x.key_id;
+  out["readable"] = readable;
+  return out;
+}
+
+/// The name that the right was checked for.
+result<std::string> secret_name_of(const request& asked) {
+  const auto* name = find_value(asked.query, "name");
+  if (!name)
+    return bad_request("the parameter 'name' is missing");
+  return *name;
+}
+
+/// Not by `read_body`, whose errors quote what they find.
+result<std::string> secret_value_of(const request& asked) {
+  const auto body = auth::read_object(asked.body);
+  if (body && body->size() == 1 && body->begin()->value().is_string()) {
+    if (body->contains("value"))
+      return auth::text_claim(*body, "value");
+    if (body->contains("value_base64"))
+      if (auto bytes = from_base64(auth::text_claim(*body, "value_base64")))
+        return std::move(*bytes);
+  }
+  return bad_request("the body must be a JSON object with one member: 'value', a text, or "
+                     "'value_base64', any bytes in Base64");
+}
+
+json_result list_secrets(const api_deps& deps, const request& asked) {
+  filter_reader read{asked, deps.now()};
+  const auto prefix = read.text("prefix");
+  const auto cursor = read.text("cursor");
+  const auto size = read.number("first", 50, 1, 200);
+  if (auto ok = read.check(); !ok)
+    return ok.error();
+  const auto ring = deps.secrets->keys();
+  boost::json::array elements;
+  boost::json::object info;
+  info["has_next_page"] = false;
+  const auto take = [&](const std::string& name, const actors::sealed_secret& x) {
+    if (!name.starts_with(prefix))
+      return false;
+    if (name == cursor || !may(asked, {access::role::view, access::resource::secret, name}))
+      return true;
+    if (std::ssize(elements) == size) {
+      info["has_next_page"] = true;
+      return false;
+    }
+    info["end_cursor"] = name;
+    elements.emplace_back(secret_json(name, x, ring && ring->has(x.key_id)));
+    return true;
+  };
+  if (auto ok = deps.secrets->each(std::max(prefix, cursor), take); !ok)
+    return ok.error();
+  return boost::json::value{{"page_info", std::move(info)}, {"elements", std::move(elements)}};
+}
+
+json_result set_secret(const api_deps& deps, const request& asked) {
+  const auto name = secret_name_of(asked);
+  const auto value = name ? secret_value_of(asked) : name.error();
+  const auto made = value ? deps.secrets->set(*name, *value, asked.user, deps.now())
+                          : value.error();
+  if (!made)
+    return made.error();
+  return boost::json::value(secret_json(*name, *made, true));
+}
+
+json_result delete_secret(const api_deps& deps, const request& asked) {
+  const auto name = secret_name_of(asked);
+  if (auto ok = name ? deps.secrets->remove(*name) : name.error(); !ok)
+    return ok.error();
+  return boost::json::value{{"name", boost::json::string_view{*name}}, {"deleted", true}};
+}
+
+json_result reseal_secrets(const api_deps& deps, const request&) {
+  const auto done = deps.secrets->reseal();
+  if (!done)
+    return done.error();
+  return boost::json::value{{"key_id", boost::json::string_view{done->key_id}},
+                            {"resealed", done->resealed},
+                            {"left", done->left}};
+}
+
+json_result renew_step_token(const api_deps& deps, const request& asked) {
+  filter_reader read{asked, deps.now()};
+  const auto audience = read.text("audience");
+  const auto ok = read.check();
+  const auto made = ok ? deps.step_tokens->renew(asked.caller, audience) : ok.error();
+  if (!made)
+    return made.error();
+  return boost::json::value{{"token", boost::json::string_view{made->text}},
+                            {"expire_time", made->expire_time}};
+}
+
+json_result list_step_keys(const api_deps& deps, const request&) {
+  const auto keys = deps.step_tokens->public_keys();
+  return keys ? model::parse_text(auth::write_jwks(*keys)) : keys.error();
+}
+
+} // namespace
+
+void add_secret_routes(route_table& to, const deps_ptr& deps) {
+  if (!deps->secrets)
+    return;
+  const auto by = [&](json_result (*act)(const api_deps&, const request&)) -> handler {
+    return [deps, act](const request& asked, const responder& answer) {
+      reply(answer, act(*deps, asked));
+    };
+  };
+  const std::string path = "/api/v3/secrets";
+  constexpr auto edit = needs::named(access::role::edit, access::resource::secret, "name");
+  to.add(needs::filtered(access::resource::secret), {"GET", path, by(list_secrets)});
+  to.add(edit, {"PUT", path, by(set_secret), body_kind::json});
+  to.add(edit, {"DELETE", path, by(delete_secret)});
+  to.add(needs::admin_cluster, {"POST", path + "/actions/reseal", by(reseal_secrets)});
+  to.add(needs::login.also_for_steps().unaudited(),
+         {"POST", "/api/v3/step-token", by(renew_step_token)});
+  to.add(needs::nothing, {"GET", "/.well-known/jwks.json", by(list_step_keys)});
+}
+
+} // namespace tutti::http

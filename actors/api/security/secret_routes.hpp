@@ -1,0 +1,10 @@
+#pragma once
+
+#include "actors/api/api_parts.hpp"
+
+namespace tutti::http {
+
+/// Secrets, and the tokens of steps. No route gives the value of a secret.
+void add_secret_routes(route_table& to, const deps_ptr& deps);
+
+} // namespace tutti::http

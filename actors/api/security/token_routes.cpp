@@ -1,0 +1,289 @@
+#include "actors/api/api_parts.hpp"
+#include "actors/api/security/routes.hpp"
+#include "actors/http/errors.hpp"
+#include "actors/security/authentication/names.hpp"
+#include "actors/security/authorization/checks.hpp"
+#include "actors/security/authorization/grants.hpp"
+#include "runtime/base/api_limits.hpp"
+
+#include <algorithm>
+#include <future>
+
+namespace tutti::auth {
+
+namespace {
+
+constexpr std::int64_t token_day_s = 86'400;
+constexpr std::int64_t token_default_s = 30 * token_day_s;
+constexpr std::int64_t own_token_max_s = 90 * token_day_s;
+constexpr std::size_t token_groups_max = 200;
+
+access::right right_to_all_tokens() {
+  return {access::role::admin, access::resource::cluster};
+}
+
+boost::json::object token_json(const token_record& token) {
+  auto out = identity_json(token.holder);
+  out["id"] = token.holder.credential;
+  out["purpose"] = token.purpose;
+  out["created_by"] = token.created_by;
+  out["created_at"] = token.created_at;
+  out["session"] = token.session;
+  return out;
+}
+
+status check_token_groups(const boost::json::value& groups) {
+  if (!groups.is_array() || groups.get_array().size() > token_groups_max)
+    return bad_request("[groups] must be a list of at most " + std::to_string(token_groups_max)
+                       + " names");
+  for (const auto& one : groups.get_array())
+    if (auto ok = check_name("each of [groups]", one.is_string() ? one.get_string().subview() : "");
+        !ok)
+      return ok;
+  return unit{};
+}
+
+status check_token_member(const boost::json::object& body, const std::string& name) {
+  const auto& value = body.at(name);
+  if (name == "user" || name == "purpose")
+    return check_name("[" + name + "]", text_claim(body, name));
+  if (name == "groups")
+    return check_token_groups(value);
+  if (name == "admin" || name == "speaks_for_others")
+    return value.is_bool() ? status{unit{}} : bad_request("[" + name + "] must be true or false");
+  if (name != "valid_seconds")
+    return bad_request(
+      "unknown member [" + name
+      + "]; a token has purpose, user, groups, valid_seconds, admin and speaks_for_others");
+  if (!value.is_int64() || value.get_int64() < 1 || value.get_int64() > policy::token_max_s)
+    return bad_request("[valid_seconds] must be an integer in 1.."
+                       + std::to_string(policy::token_max_s));
+  return unit{};
+}
+
+result<token_record> read_token_request(const http::request& asked, std::int64_t now) {
+  auto value = http::read_json_body(asked, "TokenRequest");
+  if (!value)
+    return value.error();
+  auto* body = value->if_object();
+  if (!body || !body->contains("purpose"))
+    return bad_request("[purpose] is missing: say what the token is for");
+  body->emplace("user", asked.user);
+  body->emplace("valid_seconds", token_default_s);
+  for (const auto& member : *body)
+    if (auto ok = check_token_member(*body, member.key()); !ok)
+      return ok.error();
+  token_record token{.purpose = text_claim(*body, "purpose"),
+                     .created_by = asked.user,
+                     .created_at = now};
+  auto& holder = token.holder;
+  holder.user = text_claim(*body, "user");
+  holder.groups = holder.user == asked.caller.user && !body->contains("groups")
+                    ? asked.caller.groups
+                    : list_claim(*body, "groups");
+  holder.groups_unknown = holder.user == asked.caller.user && !body->contains("groups")
+                          && asked.caller.groups_unknown;
+  holder.method = access::login_method::token;
+  holder.admin = (*body)["admin"] == true;
+  holder.speaks_for_others = (*body)["speaks_for_others"] == true;
+  holder.expires_at = now + time_claim_ms(*body, "valid_seconds");
+  return token;
+}
+
+/// What only an admin may ask for, as words that follow "needed to"; empty if there is nothing.
+std::string beyond_caller(const token_record& token, const access::identity& caller) {
+  const auto& holder = token.holder;
+  if (holder.user != caller.user)
+    return "make a token for another user";
+  if (holder.admin || holder.speaks_for_others)
+    return "make a token that is an admin or speaks for others";
+  if (holder.expires_at - token.created_at > own_token_max_s * 1000)
+    return "make a token for more than " + std::to_string(own_token_max_s / token_day_s) + " days";
+  for (const auto& group : holder.groups)
+    if (std::ranges::count(caller.groups, group) == 0)
+      return "make a token with the group [" + group + "], which this login lacks";
+  return {};
+}
+
+status permit_token(const gate& door, const http::request& asked, token_record& token) {
+  const auto& caller = asked.caller;
+  if (!caller.via.empty())
+    return error{ec::forbidden,
+                 caller.via + " speaks for " + caller.user + ", and makes no tokens that way"};
+  if (auto more = beyond_caller(token, caller);
+      !more.empty() || http::may(asked, right_to_all_tokens()))
+    return http::require(asked, right_to_all_tokens(), std::move(more));
+  if (caller.method == access::login_method::certificate)
+    token.holder.expires_at = std::min(token.holder.expires_at, caller.expires_at);
+  if (caller.method == access::login_method::service)
+    return error{ec::forbidden, "a service link makes no tokens; ask an admin of the cluster"};
+  return caller.method == access::login_method::token ? derive_from_caller(door, caller, token)
+                                                      : unit{};
+}
+
+/// Waits for the handler that `begin` gives to the token store.
+template <class T, class Begin>
+result<T> await_token_store(const Begin& begin) {
+  auto answer = std::make_shared<std::promise<result<T>>>();
+  auto future = answer->get_future();
+  begin([answer = std::move(answer)](result<T> x) { answer->set_value(std::move(x)); });
+  try {
+    return future.get();
+  } catch (const std::future_error&) {
+    return error{ec::unavailable, "this node is shutting down"};
+  }
+}
+
+/// Lets the workflows of a user act with the groups of a new token, also if others push them.
+status widen_owner(actors::record_store& records, const access::identity& holder,
+                   http::audit_notes* notes) {
+  if (holder.groups.empty())
+    return unit{};
+  auto owner = http::absent_user(records, holder.user);
+  if (!owner)
+    return owner.error();
+  for (const auto& group : holder.groups)
+    if (std::ranges::count(owner->groups, group) == 0)
+      owner->groups.push_back(group);
+  if (auto changes = http::remember_user(records, *owner, true, notes); !changes.empty())
+    if (const auto written = records.write_and_wait(std::move(changes)); !written)
+      return written.error();
+  return unit{};
+}
+
+/// The ways in which the holder of a token is known to log in without it.
+result<std::vector<access::identity>> other_logins(const gate& door, const access::identity& caller,
+                                                   const access::identity& ending) {
+  const auto all = door.tokens().list(door.now());
+  if (!all)
+    return all.error();
+  std::vector<access::identity> out;
+  for (const auto& x : *all)
+    if (x.holder.user == ending.user && x.holder.credential != ending.credential
+        && std::ranges::count(x.parents, ending.credential) == 0)
+      out.push_back(x.holder);
+  if (caller.user == ending.user && caller.via.empty() && !has_stored_token(caller))
+    out.push_back(caller);
+  return out;
+}
+
+/// Leaves the workflows of a user only the groups and the admin flag of their other logins. Looks
+/// again after a write, which may have overtaken that of another revocation.
+status narrow_owner(const gate& door, const http::request& asked, const access::identity& ending) {
+  constexpr int rounds_max = 5;
+  auto& records = door.records();
+  for (auto round = 0; round < rounds_max; ++round) {
+    auto owner = http::absent_user(records, ending.user);
+    const auto left = owner ? other_logins(door, asked.caller, ending) : owner.error();
+    if (!left)
+      return left.error();
+    owner->admin = owner->admin && std::ranges::any_of(*left, &access::identity::admin);
+    std::erase_if(owner->groups, [&](const std::string& group) {
+      return std::ranges::none_of(*left, [&](const auto& x) {
+        return std::ranges::count(x.groups, group) > 0;
+      });
+    });
+    auto changes = http::remember_user(records, *owner, true, asked.notes.get());
+    if (changes.empty())
+      break;
+    if (const auto written = records.write_and_wait(std::move(changes)); !written)
+      return written.error();
+  }
+  return unit{};
+}
+
+void create_token(const gate& door, const http::request& asked, const http::responder& to) {
+  auto token = read_token_request(asked, door.now());
+  if (auto ok = token ? permit_token(door, asked, *token) : token.error(); !ok)
+    return to(http::to_response(ok.error()));
+  const auto made = await_token_store<issued_token>(
+    [&](auto done) { door.tokens().issue(*token, std::move(done)); });
+  // The token cannot be shown again, and the next push of its user mends a failure.
+  if (made)
+    (void)widen_owner(door.records(), token->holder, asked.notes.get());
+  to(issued_response(made));
+}
+
+engine::views::json_result list_tokens(const gate& door, http::param_reader& read) {
+  const auto size = http::list_size(read, 200);
+  if (!size)
+    return size.error();
+  const auto all = door.tokens().list(door.now());
+  if (!all)
+    return all.error();
+  const auto* cursor = read.text("cursor");
+  const auto* user = read.text("for");
+  const auto sees_all = http::may(read.asked(), right_to_all_tokens());
+  boost::json::object page;
+  boost::json::array shown;
+  for (const auto& token : *all) {
+    const auto& holder = token.holder;
+    if ((cursor && holder.credential <= *cursor) || (user && holder.user != *user)
+        || (!sees_all && holder.user != read.asked().caller.user))
+      continue;
+    if (std::ssize(shown) == *size) {
+      page["next_cursor"] = shown.back().at("id");
+      break;
+    }
+    shown.emplace_back(token_json(token));
+  }
+  page["tokens"] = std::move(shown);
+  return boost::json::value(std::move(page));
+}
+
+void revoke_token(const gate& door, const http::request& asked, const http::responder& to) {
+  const auto id = http::param_reader{asked}.required_text("tokenId");
+  const auto token = door.tokens().find(id, door.now());
+  if (!token)
+    return to(http::to_response(token.error()));
+  if (token->holder.user != asked.caller.user)
+    if (auto ok = http::require(asked, right_to_all_tokens(), "revoke a token of another user");
+        !ok)
+      return to(http::to_response(ok.error()));
+  // Before, so that a request that fails can be repeated; after, for what has happened meanwhile.
+  if (auto ok = narrow_owner(door, asked, token->holder); !ok)
+    return to(http::to_response(ok.error()));
+  const auto written = await_token_store<std::int64_t>(
+    [&](auto done) { door.tokens().revoke(id, std::move(done)); });
+  const auto ok = written ? narrow_owner(door, asked, token->holder) : written.error();
+  to(ok ? http::json_response(token_json(*token)) : http::to_response(ok.error()));
+}
+
+} // namespace
+
+http::response issued_response(const result<issued_token>& made) {
+  if (!made)
+    return http::to_response(made.error());
+  auto body = token_json(made->record);
+  body["token"] = made->text;
+  auto answer = http::json_response(body);
+  answer.headers.emplace_back("Cache-Control", "no-store");
+  return answer;
+}
+
+status derive_from_caller(const gate& door, const access::identity& caller, token_record& token) {
+  const auto parent = door.tokens().find(caller.credential, token.created_at);
+  if (!parent)
+    return parent.error();
+  token.parents = parent->parents;
+  token.parents.push_back(caller.credential);
+  token.holder.expires_at = std::min(token.holder.expires_at, caller.expires_at);
+  return unit{};
+}
+
+void add_token_routes(http::route_table& to, const gate_ptr& door) {
+  const std::string path = "/api/v3/tokens";
+  to.add(http::needs::login, {"POST", path,
+                              [door](const http::request& asked, const http::responder& answer) {
+                                create_token(*door, asked, answer);
+                              },
+                              http::body_kind::json});
+  http::add_read(to, http::needs::login, path,
+                 [door](http::param_reader& read) { return list_tokens(*door, read); });
+  to.add(http::needs::login, {"DELETE", path + "/{tokenId}",
+                              [door](const http::request& asked, const http::responder& answer) {
+                                revoke_token(*door, asked, answer);
+                              }});
+}
+
+} // namespace tutti::auth

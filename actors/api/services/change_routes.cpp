@@ -1,0 +1,144 @@
+#include "actors/api/events/change_feed.hpp"
+#include "actors/api/services/change_page.hpp"
+#include "actors/api/services/routes.hpp"
+#include "actors/http/errors.hpp"
+#include "actors/http/filters.hpp"
+#include "actors/security/authorization/checks.hpp"
+#include "runtime/engine/index/change_log.hpp"
+
+#include <algorithm>
+#include <mutex>
+
+namespace tutti::http {
+
+namespace {
+
+using std::chrono::milliseconds;
+
+/// One request for changes, from its arrival to its answer.
+class change_poll : public std::enable_shared_from_this<change_poll> {
+public:
+  change_poll(deps_ptr deps, request asked, responder to)
+    : deps_(std::move(deps)),
+      asked_(std::move(asked)),
+      to_(std::move(to)) {}
+
+  void begin() {
+    filter_reader read{asked_, deps_->now()};
+    const auto& workflow = wanted_.filter.workflow = read.text("workflow");
+    wanted_.filter.tag = read.text("tag");
+    read.add_statuses(wanted_);
+    const auto given = read.text("cursor");
+    const milliseconds wait{read.number("wait_ms", 0, 0, 60'000)};
+    const auto shards = deps_->rows.shards;
+    for (engine::shard_no shard = 0; shard < shards; ++shard)
+      if (workflow.empty() || shard == shard_of(engine::workflow_entity(workflow), shards))
+        cursor_[shard] = 0;
+    if (!given.empty() && !read_cursor(given, cursor_))
+      read.refuse("cursor", given, "that of an answer for the same workflow filter");
+    auto ok = read.check();
+    if (ok && !workflow.empty())
+      ok = require(asked_, {access::role::view, access::resource::workflow, workflow});
+    if (!ok)
+      return reply(to_, ok.error());
+    if (given.empty())
+      open_logs();
+    else if (wait.count() == 0 || to_.begin_wait())
+      wait_for_changes(wait);
+  }
+
+private:
+  /// Answers with the cursor of now. A log that is opened here begins behind entry 0.
+  void open_logs() {
+    std::vector<engine::shard_no> closed;
+    for (auto& [shard, seq] : cursor_) {
+      const auto last = engine::last_change(deps_->rows.rows(shard));
+      if (!last)
+        return reply(to_, last.error());
+      seq = last->value_or(0);
+      if (!*last)
+        closed.push_back(shard);
+    }
+    if (closed.empty())
+      return answer({});
+    unopened_ = closed.size();
+    for (const auto shard : closed)
+      deps_->ask(engine::census_entity(shard), engine::make_message(engine::open_change_log{}),
+                 [self = shared_from_this()](const result<engine::answer>& got) {
+                   if (!got)
+                     reply(self->to_, got.error());
+                   else if (--self->unopened_ == 0)
+                     self->answer({});
+                 });
+  }
+
+  void wait_for_changes(milliseconds wait) {
+    allowed_ = still_allowed(asked_);
+    deps_->changes->heads.add_waiter(this, [weak = weak_from_this()](engine::shard_no shard) {
+      // The pause gathers a burst into one answer.
+      const auto self = weak.lock();
+      if (self && self->cursor_.contains(shard) && !self->woken_.exchange(true))
+        self->deps_->later(milliseconds{5}, [self] { self->look(false); });
+    });
+    tick(wait);
+  }
+
+  /// Notices the end of the wait, of the node and of the client, and shards without a replica here.
+  void tick(milliseconds left) {
+    if (look(left.count() == 0 || deps_->node->ending() || to_.client_gone()))
+      return;
+    const auto pause = std::min(left, milliseconds{1000});
+    deps_->later(pause, [self = shared_from_this(), rest = left - pause] { self->tick(rest); });
+  }
+
+  /// True once the request is answered.
+  bool look(bool last) {
+    const std::lock_guard guard{lock_};
+    if (answered_)
+      return true;
+    woken_ = false;
+    const auto session = deps_->read_session();
+    // A caller who has lost the right gets nothing here, and the reason with the next request.
+    const auto allowed = allowed_();
+    auto page = allowed ? read_changes(*deps_, asked_, wanted_, cursor_) : change_page{};
+    if (allowed && !last && page && page->changes.empty() && !page->more && !page->missed)
+      return false;
+    answered_ = true;
+    deps_->changes->heads.remove_waiter(this);
+    if (page)
+      answer(std::move(*page));
+    else
+      reply(to_, page.error());
+    return true;
+  }
+
+  void answer(change_page page) const {
+    to_(json_response(boost::json::object{{"changes", std::move(page.changes)},
+                                          {"cursor", cursor_text(cursor_)},
+                                          {"missed", page.missed}}));
+  }
+
+  deps_ptr deps_;
+  request asked_;
+  responder to_;
+  engine::views::survey::query wanted_;
+  std::function<bool()> allowed_;
+  std::atomic<std::size_t> unopened_{0};
+  std::atomic<bool> woken_{false};
+  std::mutex lock_; ///< guards what follows, but for the keys of the cursor, which never change
+  change_cursor cursor_;
+  bool answered_ = false;
+};
+
+} // namespace
+
+void add_change_routes(route_table& to, const deps_ptr& deps) {
+  to.add(needs::filtered(access::resource::workflow),
+         {"GET", "/api/v3/changes", [deps](request asked, const responder& answer) {
+            if (!deps->changes)
+              return reply(answer, error{ec::unavailable, "this node follows no changes"});
+            std::make_shared<change_poll>(deps, std::move(asked), answer)->begin();
+          }});
+}
+
+} // namespace tutti::http

@@ -1,0 +1,191 @@
+#include "actors/api/services/client_registry.hpp"
+
+#include "actors/shard/records/record_store.hpp"
+#include "runtime/base/log.hpp"
+#include "runtime/base/units.hpp"
+#include "runtime/model/stored.hpp"
+
+#include <algorithm>
+
+namespace tutti::actors {
+
+namespace {
+
+constexpr auto clients_table = "clients";
+constexpr auto authority_table = "client-authority";
+constexpr auto authority_name = "tutti-services";
+constexpr std::size_t clients_max = 1000;
+constexpr std::int64_t clock_skew_s = 86'400;
+constexpr std::int64_t authority_life_s = std::int64_t{30} * 365 * 86'400;
+
+link::validity from_now(std::int64_t now, std::int64_t seconds) {
+  return {now / ms_per_s - clock_skew_s, now / ms_per_s + seconds};
+}
+
+} // namespace
+
+result<std::string> client_registry::make_token(client_record& wanted) const {
+  const auto signer = authority(wanted.create_time);
+  const auto secret = link::make_secret();
+  if (!signer || !secret)
+    return signer ? secret.error() : signer.error();
+  const auto fingerprint = link::fingerprint_of(signer->certificate);
+  const auto digest = link::digest_of(*secret);
+  if (!fingerprint || !digest)
+    return fingerprint ? digest.error() : fingerprint.error();
+  const auto all = list();
+  if (!all)
+    return all.error();
+  std::vector<engine::record_change> changes;
+  for (const auto& x : *all)
+    if (std::max(x.token_end, x.certificate_end) + clock_skew_s * ms_per_s < wanted.create_time
+        && changes.size() + 1 < engine::record_changes_max)
+      changes.push_back({clients_table, x.id});
+  if (all->size() - changes.size() >= clients_max)
+    return error{ec::conflict, "there are " + std::to_string(all->size())
+                                 + " client tokens already; revoke some, or share one by its uses"};
+  wanted.digest = *digest;
+  wanted.id = digest->substr(0, link::service_id_size);
+  changes.push_back({clients_table, wanted.id, model::encode(wanted)});
+  if (const auto ok = records_->write_and_wait(std::move(changes)); !ok)
+    return ok.error();
+  return to_string(link::join_token{*secret, *fingerprint});
+}
+
+result<std::vector<client_record>> client_registry::list() const {
+  const auto table = records_->table(clients_table);
+  if (!table)
+    return table.error();
+  std::vector<client_record> out;
+  for (const auto& x : **table) {
+    auto one = model::decode<client_record>(x.second.value);
+    if (!one)
+      return one.error();
+    out.push_back(std::move(*one));
+  }
+  return out;
+}
+
+result<std::size_t> client_registry::revoke(const std::string& id_or_name) const {
+  const auto all = list();
+  if (!all)
+    return all.error();
+  std::vector<engine::record_change> changes;
+  for (const auto& x : *all)
+    if (x.id == id_or_name || x.name == id_or_name)
+      changes.push_back({clients_table, x.id});
+  if (changes.empty())
+    return error{ec::not_found, "no client has the id or name [" + id_or_name + "]"};
+  if (const auto ok = records_->write_and_wait(changes); !ok)
+    return ok.error();
+  return changes.size();
+}
+
+result<std::string> client_registry::enrol(const std::string& secret,
+                                           const std::string& key_request, std::int64_t now) const {
+  const auto digest = link::digest_of(secret);
+  const auto use = link::digest_of(key_request);
+  if (!digest || !use)
+    return digest ? use.error() : digest.error();
+  auto found = find(digest->substr(0, link::service_id_size));
+  if (!found)
+    return found.error();
+  auto& client = found->record;
+  if (!link::same_secret(client.digest, *digest))
+    return error{ec::unauthorized, "the token is unknown"};
+  if (now > client.token_end)
+    return error{ec::unauthorized, "the token has expired; 'tutti client token' makes a new one"};
+  if (std::ranges::count(client.uses, *use) == 0)
+    client.uses.push_back(*use);
+  if (std::ssize(client.uses) > client.uses_max)
+    return error{ec::unauthorized, "the token is used up; 'tutti client token' makes a new one"};
+  return certify(std::move(*found), key_request, now);
+}
+
+result<std::string> client_registry::renew(const std::string& id, const std::string& key_request,
+                                           std::int64_t now) const {
+  auto found = find(id);
+  if (!found)
+    return found.error();
+  return certify(std::move(*found), key_request, now);
+}
+
+result<access::identity> client_registry::identify(const std::string& id) const {
+  const auto found = find(id);
+  if (!found)
+    return found.error();
+  return access::identity{.user = found->record.name,
+                          .method = access::login_method::service,
+                          .credential = id};
+}
+
+result<link::node_identity> client_registry::identity_of_node(std::uint64_t node,
+                                                              std::int64_t now) const {
+  const auto signer = authority(now);
+  const auto key = link::make_key_request();
+  if (!signer || !key)
+    return signer ? key.error() : signer.error();
+  // The key stays in the memory of this process, so the certificate needs no renewal.
+  const auto made = link::issue(*signer, key->request, {authority_name, node},
+                                from_now(now, authority_life_s));
+  if (!made)
+    return made.error();
+  return link::node_identity{{*made, key->key}, signer->certificate};
+}
+
+result<client_registry::versioned> client_registry::find(const std::string& id) const {
+  const auto stored = records_->get(clients_table, id);
+  if (!stored)
+    return stored.error();
+  if (!*stored)
+    return error{ec::unauthorized, "client [" + id
+                                     + "] is revoked or unknown; 'tutti client token' makes a new "
+                                       "token"};
+  auto one = model::decode<client_record>((*stored)->value);
+  if (!one)
+    return one.error();
+  return versioned{std::move(*one), (*stored)->version};
+}
+
+/// Whoever needs it first makes it.
+result<link::credential> client_registry::authority(std::int64_t now) const {
+  auto table = records_->table(authority_table);
+  if (table && (*table)->empty()) {
+    const auto made = link::make_authority(authority_name, from_now(now, authority_life_s));
+    if (!made)
+      return made.error();
+    const auto ok
+      = records_->write_and_wait({{authority_table, "certificate", made->certificate, 0},
+                                  {authority_table, "key", made->key, 0}});
+    if (!ok && ok.error().code != ec::conflict)
+      return ok.error();
+    table = records_->table(authority_table);
+  }
+  if (!table)
+    return table.error();
+  if (!(*table)->contains("certificate") || !(*table)->contains("key"))
+    return error{ec::unavailable, "the authority for services is being made; try again"};
+  return link::credential{(*table)->at("certificate").value, (*table)->at("key").value};
+}
+
+result<std::string> client_registry::certify(versioned client, const std::string& key_request,
+                                             std::int64_t now) const {
+  const auto signer = authority(now);
+  if (!signer)
+    return signer.error();
+  auto& record = client.record;
+  auto made = link::issue(*signer, key_request, {authority_name, 0, record.id},
+                          from_now(now, record.certificate_ms / ms_per_s));
+  if (!made)
+    return made;
+  record.certificate_end = now + record.certificate_ms;
+  // The version keeps this write from undoing a revocation or another use of the token.
+  const auto ok
+    = records_->write_and_wait({{clients_table, record.id, model::encode(record), client.version}});
+  if (!ok)
+    return error{ec::unavailable, ok.error().message};
+  log::info("client-certified", {{"client", record.id}, {"name", record.name}});
+  return made;
+}
+
+} // namespace tutti::actors

@@ -1,0 +1,97 @@
+#include "actors/api/services/client_registry.hpp"
+#include "actors/api/services/routes.hpp"
+#include "actors/http/filters.hpp"
+#include "runtime/base/api_limits.hpp"
+#include "runtime/base/text.hpp"
+#include "runtime/base/units.hpp"
+
+#include <algorithm>
+
+namespace tutti::http {
+
+namespace {
+
+using engine::views::json_result;
+
+bool is_service_name(std::string_view name) {
+  const auto plain = [](char c) { return is_digit(c) || (lower(c) >= 'a' && lower(c) <= 'z'); };
+  return !name.empty() && name.size() <= 64 && plain(name.front())
+         && std::ranges::all_of(name, [&](char c) {
+              return plain(c) || c == '.' || c == '_' || c == '-';
+            });
+}
+
+boost::json::object client_json(const actors::client_record& x) {
+  boost::json::object out{{"id", x.id},
+                          {"name", x.name},
+                          {"created_by", x.created_by},
+                          {"create_time", x.create_time},
+                          {"token_end_time", x.token_end},
+                          {"uses", x.uses_max},
+                          {"used", x.uses.size()}};
+  if (x.certificate_end != 0)
+    out["certificate_end_time"] = x.certificate_end;
+  return out;
+}
+
+json_result make_client_token(const api_deps& deps, const request& asked) {
+  constexpr std::int64_t day_s = 86'400;
+  constexpr auto longest_s = policy::client_credential_max_s;
+  const auto now = deps.now();
+  filter_reader read{asked, now};
+  actors::client_record wanted{
+    .name = read.text("name"),
+    .created_by = asked.user,
+    .create_time = now,
+    .token_end = now + read.number("valid_s", 3600, 1, longest_s) * ms_per_s,
+    .uses_max = read.number("uses", 1, 1, 1000),
+    .certificate_ms = read.number("certificate_s", 90 * day_s, 5, longest_s) * ms_per_s};
+  if (!is_service_name(wanted.name))
+    return bad_request("the name [" + wanted.name
+                       + "] must have 1 to 64 letters, digits, '.', '_' and '-', and begin with a "
+                         "letter or digit");
+  if (const auto ok = read.check(); !ok)
+    return ok.error();
+  const auto token = actors::client_registry{deps.records}.make_token(wanted);
+  if (!token)
+    return token.error();
+  auto out = client_json(wanted);
+  out["token"] = *token;
+  return boost::json::value(std::move(out));
+}
+
+json_result list_clients(const api_deps& deps) {
+  auto all = actors::client_registry{deps.records}.list();
+  if (!all)
+    return all.error();
+  std::ranges::sort(*all, {}, &actors::client_record::name);
+  boost::json::array elements;
+  for (const auto& x : *all)
+    elements.push_back(client_json(x));
+  return boost::json::value(boost::json::object{{"elements", std::move(elements)}});
+}
+
+json_result revoke_client(const api_deps& deps, const request& asked) {
+  const auto which = param_reader{asked}.required_text("client");
+  const auto count = actors::client_registry{deps.records}.revoke(which);
+  if (!count)
+    return count.error();
+  return boost::json::value(boost::json::object{{"revoked", *count}});
+}
+
+} // namespace
+
+void add_client_routes(route_table& to, const deps_ptr& deps) {
+  const std::string path = "/api/v3/clients";
+  to.add(needs::admin_cluster,
+         {"POST", path, [deps](const request& asked, const responder& answer) {
+            reply(answer, make_client_token(*deps, asked));
+          }});
+  add_read(to, needs::admin_cluster, path, [deps](param_reader&) { return list_clients(*deps); });
+  to.add(needs::admin_cluster,
+         {"DELETE", path + "/{client}", [deps](const request& asked, const responder& answer) {
+            reply(answer, revoke_client(*deps, asked));
+          }});
+}
+
+} // namespace tutti::http

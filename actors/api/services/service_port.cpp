@@ -1,0 +1,278 @@
+#include "actors/api/services/service_port.hpp"
+
+#include "actors/http/errors.hpp"
+#include "actors/http/reply.hpp"
+#include "actors/http/target.hpp"
+#include "actors/transport/peer/service_hub.hpp"
+#include "config/options/values.hpp"
+#include "runtime/base/log.hpp"
+#include "runtime/model/stored.hpp"
+
+#include <map>
+
+namespace tutti::actors {
+
+namespace {
+
+constexpr std::size_t link_requests_max = 4096;
+constexpr std::size_t port_requests_max = 20'000;
+constexpr std::size_t port_bytes_max = std::size_t{256} << 20U;
+constexpr std::size_t request_head_max = std::size_t{16} << 10U;
+
+/// One connected service. Used on the thread of the hub only.
+struct served_link final : http::connection {
+  link::service_hub* hub = nullptr;
+  link::link_no number = 0;
+  std::string client_id;
+  std::string address;
+  std::map<std::uint64_t, std::weak_ptr<http::reply_token>> open;
+  std::weak_ptr<http::reply_token> renewal;
+
+  void answer(std::uint64_t request, http::response with) override {
+    open.erase(request);
+    if (with.body.size() + request_head_max > link::service_frame_max)
+      with = http::to_response({ec::too_large, "the answer is too large for a service link"});
+    hub->send(number, link::service_word::answer,
+              model::encode(link::service_answer{request, with.status, std::move(with.body)}));
+    if (with.status == http::http_status(ec::unauthorized))
+      hub->close(number, "it is revoked");
+  }
+
+  void start_stream(std::uint64_t request, std::shared_ptr<http::stream_state> state) override {
+    state->gone = true;
+    answer(request, http::to_response(bad_request("a service link carries no event streams")));
+  }
+
+  void send_events(std::string_view) override {}
+
+  void finish_stream() override {}
+
+  void drop_slow_stream() override {}
+};
+
+void abandon(const std::weak_ptr<http::reply_token>& request) {
+  if (const auto token = request.lock())
+    token->set_gone();
+}
+
+class listening_port final : public service_port {
+public:
+  explicit listening_port(service_port_deps deps)
+    : deps_(std::move(deps)),
+      hub_({std::bind_front(&listening_port::on_up, this),
+            std::bind_front(&listening_port::on_frame, this),
+            std::bind_front(&listening_port::on_down, this),
+            std::bind_front(&listening_port::on_join, this)}) {}
+
+  listening_port(const listening_port&) = delete;
+  listening_port& operator=(const listening_port&) = delete;
+
+  ~listening_port() override {
+    box_->close();
+    hub_.stop();
+    while (!links_.empty())
+      on_down(links_.begin()->first, "this node ends");
+  }
+
+  status listen() {
+    const auto where = config::read_endpoint(deps_.listen);
+    if (!where)
+      return where.error();
+    auto ok = hub_.listen(where->host, static_cast<std::uint16_t>(where->port), deps_.links_max);
+    if (ok)
+      get_identity(std::chrono::milliseconds{25});
+    return ok;
+  }
+
+private:
+  /// Repeats until shard 0 has a leader, and all members are of a release that keeps records.
+  void get_identity(std::chrono::milliseconds pause) {
+    static constexpr std::chrono::milliseconds pause_max{3200};
+    deps_.in_background(
+      [this, pause, box = box_, clients = deps_.clients, node = deps_.node, now = deps_.now()] {
+        box->post([this, pause, made = clients.identity_of_node(node, now)] {
+          const auto ok = made ? hub_.set_identity(*made) : status{made.error()};
+          if (ok)
+            return log::info("services-welcome", {{"listen", deps_.listen}});
+          if (2 * pause == pause_max)
+            log::warning("services-must-wait", {{"why", ok.error().message}});
+          hub_.after(pause, [this, pause] { get_identity(std::min(2 * pause, pause_max)); });
+        });
+      });
+  }
+
+  void on_join(link::link_no from, const link::join_request& asked) {
+    deps_.in_background(
+      [this, from, asked, box = box_, clients = deps_.clients, now = deps_.now()] {
+        const auto made = asked.address.empty()
+                            ? clients.enrol(asked.secret, asked.key_request, now)
+                            : bad_request("this port is for services; a node joins at 'listen'");
+        link::join_answer answer;
+        if (made) {
+          answer.certificate = *made;
+        } else {
+          answer.refused = made.error().message;
+          answer.try_later = made.error().code == ec::unavailable;
+        }
+        box->post([this, from, answer] { hub_.answer_join(from, answer); });
+      });
+  }
+
+  void on_up(link::link_no number, const std::string& client_id, const std::string& address) {
+    auto made = std::make_shared<served_link>();
+    made->hub = &hub_;
+    made->number = number;
+    made->client_id = client_id;
+    made->address = address;
+    links_[number] = std::move(made);
+    if (!std::exchange(watching_, true))
+      cut_revoked_soon();
+  }
+
+  /// Each request is checked when it comes. This ends those that wait already, and idle links.
+  void cut_revoked_soon() {
+    hub_.after(std::chrono::seconds{2}, [this] {
+      watching_ = !links_.empty();
+      if (watching_)
+        deps_.in_background([this, box = box_, clients = deps_.clients,
+                             known = links_of_clients()] {
+          for (const auto& [id, numbers] : known)
+            if (const auto who = clients.identify(id); !who && who.error().code == ec::unauthorized)
+              box->post(std::bind_front(&listening_port::cut, this, numbers));
+          box->post([this] { cut_revoked_soon(); });
+        });
+    });
+  }
+
+  std::map<std::string, std::vector<link::link_no>> links_of_clients() const {
+    std::map<std::string, std::vector<link::link_no>> out;
+    for (const auto& [number, x] : links_)
+      out[x->client_id].push_back(number);
+    return out;
+  }
+
+  void cut(const std::vector<link::link_no>& numbers) {
+    for (const auto number : numbers)
+      hub_.close(number, "it is revoked");
+  }
+
+  void on_down(link::link_no number, const std::string& why) {
+    log::debug("service-link-ended", {{"why", why}});
+    if (const auto gone = links_.extract(number))
+      for (const auto& x : gone.mapped()->open)
+        abandon(x.second);
+  }
+
+  void on_frame(link::link_no number, link::service_word kind, std::string_view payload) {
+    const auto& from = links_.at(number);
+    auto asked = model::decode<link::service_request>(payload);
+    if (!asked)
+      return hub_.close(number, "a request cannot be read: " + asked.error().message);
+    if (const auto at = from->open.find(asked->number); at != from->open.end())
+      return kind == link::service_word::cancel ? abandon(at->second)
+                                                : hub_.close(number, "a number is used twice");
+    if (kind == link::service_word::cancel)
+      return;
+    if (const auto ok = check_room(*from, asked->body.size(), payload.size()); !ok)
+      return from->answer(asked->number, http::to_response(ok.error()));
+    ++count_->in_flight;
+    count_->body_bytes += payload.size();
+    const auto token = std::make_shared<http::reply_token>(
+      box_, count_, from, asked->number, 0, http::admission{.body_bytes = payload.size()});
+    from->open[asked->number] = token;
+    if (kind == link::service_word::request)
+      route(*from, std::move(*asked), http::responder{token});
+    else if (kind == link::service_word::renew)
+      renew(*from, asked->body, token);
+    else
+      token->answer(http::to_response(bad_request("this node does not know that kind of frame")));
+  }
+
+  status check_room(const served_link& from, std::size_t body_bytes, std::size_t bytes) const {
+    if (body_bytes > deps_.body_max || bytes - body_bytes > request_head_max)
+      return error{ec::too_large, "the request has " + std::to_string(bytes)
+                                    + " bytes, more than this node takes (request-body-max)"};
+    if (from.open.size() >= link_requests_max || count_->in_flight >= port_requests_max
+        || count_->body_bytes + bytes > port_bytes_max)
+      return error{ec::overloaded, "too many requests of services are under way; try again later"};
+    return unit{};
+  }
+
+  void route(const served_link& from, link::service_request said, const http::responder& to) const {
+    http::request asked;
+    if (const auto ok = http::read_target(said.target, asked); !ok)
+      return to(http::to_response(ok.error()));
+    if (!asked.path.starts_with("/api/"))
+      return to(http::to_response({ec::not_found, "a service link serves only /api/"}));
+    asked.method = std::move(said.method);
+    asked.content_type = std::move(said.content_type);
+    asked.body = std::move(said.body);
+    asked.peer = {.address = from.address, .tls = true};
+    asked.caller = {.method = access::login_method::service, .credential = from.client_id};
+    try {
+      deps_.serve(std::move(asked), to);
+    } catch (const std::exception& why) {
+      to(http::to_response({ec::internal, std::string{"the handler failed: "} + why.what()}));
+    }
+  }
+
+  void renew(served_link& from, const std::string& key_request,
+             const std::shared_ptr<http::reply_token>& token) const {
+    if (!from.renewal.expired())
+      return token->answer(http::to_response({ec::overloaded, "a renewal is under way"}));
+    from.renewal = token;
+    deps_.in_background(
+      [token, key_request, id = from.client_id, clients = deps_.clients, now = deps_.now()] {
+        const auto made = clients.renew(id, key_request, now);
+        if (!made)
+          return token->answer(http::to_response(made.error()));
+        http::response out;
+        out.body = *made;
+        token->answer(std::move(out));
+      });
+  }
+
+  service_port_deps deps_;
+  std::shared_ptr<http::counters> count_ = std::make_shared<http::counters>();
+  /// The way back from other threads, which may outlive the port.
+  std::shared_ptr<http::mailbox> box_
+    = std::make_shared<http::mailbox>([this] { hub_.post([this] { box_->run(); }); });
+  std::map<link::link_no, std::shared_ptr<served_link>> links_;
+  bool watching_ = false;
+  link::service_hub hub_;
+};
+
+} // namespace
+
+result<std::unique_ptr<service_port>> service_port::start(service_port_deps deps) {
+  const auto failed = "cannot listen for services on '" + deps.listen + "' (service-listen): ";
+  try {
+    auto made = std::make_unique<listening_port>(std::move(deps));
+    if (const auto ok = made->listen(); !ok)
+      return error{ok.error().code, failed + ok.error().message};
+    return std::unique_ptr<service_port>{std::move(made)};
+  } catch (const std::exception& why) {
+    return error{ec::unavailable, failed + why.what()};
+  }
+}
+
+http::handler identify_services(client_registry clients, http::handler serve) {
+  return [clients = std::move(clients), serve = std::move(serve)](http::request asked,
+                                                                  const http::responder& to) {
+    auto who = clients.identify(asked.caller.credential);
+    if (!who)
+      return to(http::to_response(who.error()));
+    asked.caller = std::move(*who);
+    serve(std::move(asked), to);
+  };
+}
+
+credential_check also_for_services(client_registry clients, credential_check others) {
+  return [clients = std::move(clients), others = std::move(others)](const access::identity& who) {
+    if (who.method == access::login_method::service)
+      return clients.identify(who.credential).has_value();
+    return !others || others(who);
+  };
+}
+
+} // namespace tutti::actors

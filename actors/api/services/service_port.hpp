@@ -1,0 +1,42 @@
+#pragma once
+
+#include "actors/api/services/client_registry.hpp"
+#include "actors/http/server.hpp"
+
+#include <functional>
+#include <memory>
+#include <string>
+
+namespace tutti::actors {
+
+struct service_port_deps {
+  std::string listen; ///< `IP:PORT`
+  std::uint64_t node = 0;
+  std::size_t links_max = 0;
+  std::size_t body_max = 0;
+  client_registry clients;
+  /// Must lead to a handler made by `identify_services`.
+  http::handler serve;
+  /// Calls a function on a thread that may wait.
+  std::function<void(std::function<void()>)> in_background;
+  std::function<std::int64_t()> now;
+};
+
+/// Where services connect. Their frames become requests to the route table.
+class service_port {
+public:
+  static result<std::unique_ptr<service_port>> start(service_port_deps deps);
+
+  /// Cuts all links; their services go on at another node.
+  virtual ~service_port() = default;
+};
+
+/// Completes the caller of a request from the port, or answers 401. May wait in a cluster.
+http::handler identify_services(client_registry clients, http::handler serve);
+
+using credential_check = std::function<bool(const access::identity&)>;
+
+/// Extends a check of credentials, which may be null, to the certificates of services.
+credential_check also_for_services(client_registry clients, credential_check others);
+
+} // namespace tutti::actors

@@ -1,0 +1,63 @@
+#include "actors/api/system/metrics.hpp"
+
+#include "actors/http/gzip.hpp"
+#include "actors/http/request_cost.hpp"
+
+#include <chrono>
+
+namespace tutti::http {
+
+request_meter::entry& request_meter::entry_of(const route* found) {
+  const std::scoped_lock guard{mutex_};
+  const auto [at, fresh] = entries_.try_emplace(found);
+  if (fresh) {
+    // Never the client's own words: they would make series without end.
+    at->second.counts.method = found ? found->method : "other";
+    at->second.counts.pattern = found ? found->pattern : "other";
+  }
+  return at->second;
+}
+
+responder request_meter::watch(const route* found, const request& asked, const responder& answer) {
+  using clock = std::chrono::steady_clock;
+  const auto begun = class_of(asked) == request_class::waiting ? clock::time_point{} : clock::now();
+  // Two words fit into a std::function without an allocation.
+  return answer.adding([to = &entry_of(found), begun](const response& given) {
+    if (begun != clock::time_point{})
+      to->counts.times.observe(
+        static_cast<std::uint64_t>((clock::now() - begun) / std::chrono::microseconds{1}));
+    const std::scoped_lock guard{to->mutex};
+    ++to->counts.by_code[given.status];
+  });
+}
+
+void request_meter::for_each(const std::function<void(const route_counts&)>& visit) {
+  const std::scoped_lock guard{mutex_};
+  for (auto& x : entries_) {
+    const std::scoped_lock entry_guard{x.second.mutex};
+    visit(x.second.counts);
+  }
+}
+
+void request_meter::set_server(const server* listening) {
+  const std::scoped_lock guard{mutex_};
+  server_ = listening;
+}
+
+server_stats request_meter::totals_of_server() {
+  const std::scoped_lock guard{mutex_};
+  return server_ ? server_->stats() : server_stats{};
+}
+
+void add_metrics_route(route_table& to, std::function<std::string()> scrape) {
+  const auto serve = [scrape = std::move(scrape)](const request& asked, const responder& answer) {
+    response out;
+    out.content_type = "text/plain; version=0.0.4; charset=utf-8";
+    out.body = scrape();
+    answer(tagged_and_compressed(asked, std::move(out)));
+  };
+  to.add(needs::view_metrics,
+         {.method = "GET", .pattern = "/metrics", .serve = serve, .produces = ""});
+}
+
+} // namespace tutti::http

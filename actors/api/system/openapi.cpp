@@ -1,0 +1,97 @@
+#include "actors/api/system/openapi.hpp"
+
+#include "actors/api/security/door.hpp"
+#include "runtime/base/embedded_file.hpp"
+
+#include <boost/json.hpp>
+
+#include <cctype>
+#include <memory>
+#include <mutex>
+#include <span>
+
+namespace tutti {
+
+std::span<const embedded_file> openapi_files();
+
+} // namespace tutti
+
+namespace tutti::http {
+
+namespace {
+
+boost::json::object& openapi_object(boost::json::value& place) {
+  return place.is_object() ? place.get_object() : place.emplace_object();
+}
+
+void merge_openapi(boost::json::value& into, const boost::json::value& part) {
+  if (!into.is_object() || !part.is_object())
+    into = part;
+  else
+    for (const auto& [name, value] : part.get_object())
+      merge_openapi(into.get_object()[name], value);
+}
+
+boost::json::object openapi_ref(const std::string& component) {
+  return {{"$ref", "#/components/" + component}};
+}
+
+/// Adds what the table knows: the parameters of the path, the header `user`, the right, errors.
+void complete_operation(boost::json::object& operation, const route& what) {
+  boost::json::array parameters;
+  const auto& path = what.pattern;
+  for (auto at = path.find('{'); at != std::string::npos; at = path.find('{', at + 1))
+    parameters.push_back(
+      openapi_ref("parameters/" + path.substr(at + 1, path.find('}', at) - at - 1)));
+  if (what.needs_user)
+    parameters.push_back(openapi_ref("parameters/user"));
+  if (const auto* described = operation["parameters"].if_array())
+    parameters.insert(parameters.end(), described->begin(), described->end());
+  operation["parameters"] = std::move(parameters);
+  operation["x-right"] = need_text(what.needs);
+  if (what.needs.how == need::check::nothing)
+    operation["security"].emplace_array();
+  for (const auto* range : {"4XX", "5XX"})
+    openapi_object(operation["responses"])[range] = openapi_ref("responses/Error");
+}
+
+std::string openapi_text(const route_table& table) {
+  boost::json::value merged;
+  for (const auto& file : openapi_files())
+    if (file.name.ends_with(".json"))
+      merge_openapi(merged, boost::json::parse(file.bytes, {}, {.max_depth = 100}));
+  auto& described = openapi_object(openapi_object(merged)["paths"]);
+  boost::json::object paths;
+  for (const auto* what : table.all()) {
+    auto method = what->method;
+    for (auto& c : method)
+      c = static_cast<char>(std::tolower(c));
+    auto& operation = openapi_object(openapi_object(described[what->pattern])[method]);
+    complete_operation(operation, *what);
+    openapi_object(paths[what->pattern])[method] = std::move(operation);
+  }
+  described = std::move(paths);
+  return boost::json::serialize(merged);
+}
+
+/// Made by the first request, so that a start of the node does not pay for it.
+struct openapi_cache {
+  std::mutex mutex;
+  response answer;
+};
+
+} // namespace
+
+void add_openapi_routes(route_table& to) {
+  const auto serve = [table = &to, cache = std::make_shared<openapi_cache>()](
+                       const request&, const responder& answer) {
+    const std::scoped_lock guard{cache->mutex};
+    if (cache->answer.body.empty())
+      cache->answer.body = openapi_text(*table);
+    answer(cache->answer);
+  };
+  for (const auto* path : {"/api/v3/openapi.json", "/openapi.json"})
+    to.add(needs::login, {.method = "GET", .pattern = path, .serve = serve});
+}
+
+} // namespace tutti::http

@@ -1,0 +1,60 @@
+#include "actors/api/system/shell.hpp"
+
+#include "actors/api/api_parts.hpp"
+#include "actors/http/errors.hpp"
+
+namespace tutti::http {
+
+namespace {
+
+shell_call shell_call_of(const request& asked, std::string command) {
+  shell_call call{.command = std::move(command),
+                  .confirmed = asked.method == "POST",
+                  .user = asked.user,
+                  .from = asked.peer.address};
+  for (const auto& [name, value] : asked.query) {
+    if (name == "word")
+      call.words.push_back(value);
+    else if (name == "cursor")
+      call.cursor = value;
+    else if (name != "node")
+      call.options.set(name, value);
+  }
+  return call;
+}
+
+void serve_shell(shell_api& shell, const request& asked, const responder& to) {
+  param_reader read{asked};
+  const auto node = read.int64("node");
+  auto call = shell_call_of(asked, read.required_text("command"));
+  if (read.refusal())
+    return to(*read.refusal());
+  if (node && *node < 1)
+    return to(to_response({ec::not_found, "there is no node " + std::to_string(*node)}));
+  const auto right = shell.right_for(call.command);
+  if (const auto ok = require(asked, right ? *right : access::right{access::role::view}); !ok)
+    return to(to_response(ok.error()));
+  if (!right)
+    return to(to_response(right.error()));
+  shell.run(static_cast<std::uint64_t>(node.value_or(0)), std::move(call),
+            [to](const result<std::string>& text) {
+              if (!text)
+                return to(to_response(text.error()));
+              response out;
+              out.body = *text;
+              to(std::move(out));
+            });
+}
+
+} // namespace
+
+void add_shell_routes(route_table& to, shell_api& shell) {
+  const std::string path = "/api/v3/shell/{command}";
+  const handler serve = [&shell](const request& asked, const responder& answer) {
+    serve_shell(shell, asked, answer);
+  };
+  to.add(needs::in_handler(access::role::view, access::resource::cluster), {"GET", path, serve});
+  to.add(needs::admin_cluster, {"POST", path, serve});
+}
+
+} // namespace tutti::http

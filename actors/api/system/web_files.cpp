@@ -1,0 +1,86 @@
+#include "actors/api/system/web_files.hpp"
+
+#include "runtime/base/embedded_file.hpp"
+
+#include <algorithm>
+#include <array>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace tutti {
+
+std::span<const embedded_file> web_files();
+
+} // namespace tutti
+
+namespace tutti::http {
+
+namespace {
+
+/// The first segments of the pages' URLs. The browser routes them, so all get `index.html`.
+constexpr std::array<std::string_view, 6> page_roots{"", "w", "s", "edit", "new", "cluster"};
+
+/// Scripts come from this server only, so text of users that slips into markup cannot run.
+constexpr const char* content_security_policy
+  = "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; "
+    "object-src 'none'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
+
+const embedded_file* find_web_file(std::string_view name) {
+  for (const auto& file : web_files())
+    if (file.name == name)
+      return &file;
+  return nullptr;
+}
+
+std::string_view web_media_type(std::string_view name) {
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 5> types{{
+    {".html", "text/html; charset=utf-8"},
+    {".js", "text/javascript; charset=utf-8"},
+    {".css", "text/css; charset=utf-8"},
+    {".svg", "image/svg+xml"},
+    {".txt", "text/plain; charset=utf-8"},
+  }};
+  for (const auto& [ending, type] : types)
+    if (name.ends_with(ending))
+      return type;
+  return "application/octet-stream";
+}
+
+} // namespace
+
+std::optional<response> serve_web_file(const request& asked) {
+  if ((asked.method != "GET" && asked.method != "HEAD") || !asked.path.starts_with('/')
+      || asked.path.starts_with("/api/"))
+    return std::nullopt;
+  auto name = asked.path.substr(1);
+  if (std::count(page_roots.begin(), page_roots.end(), name.substr(0, name.find('/'))) != 0)
+    name = "index.html";
+  const auto* file = find_web_file(name);
+  if (!file)
+    return std::nullopt;
+
+  response out;
+  out.content_type = web_media_type(name);
+  if (const auto* packed = find_web_file(name + ".gz"); packed && accepts_gzip(asked)) {
+    file = packed;
+    out.headers.emplace_back("Content-Encoding", "gzip");
+  }
+  const auto etag = '"' + std::string{file->digest} + '"';
+  out.headers.emplace_back("ETag", etag);
+  out.headers.emplace_back("Vary", "Accept-Encoding");
+  // The names of assets hold a hash of their content.
+  out.headers.emplace_back("Cache-Control", name.starts_with("assets/")
+                                              ? "max-age=31536000, immutable"
+                                              : "no-cache");
+  out.headers.emplace_back("Content-Security-Policy", content_security_policy);
+  out.headers.emplace_back("X-Content-Type-Options", "nosniff");
+  if (asked.if_none_match.find(etag) != std::string::npos)
+    out.status = 304;
+  else
+    out.body = file->bytes;
+  return out;
+}
+
+} // namespace tutti::http

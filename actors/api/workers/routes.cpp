@@ -1,0 +1,130 @@
+#include "actors/api/workers/routes.hpp"
+
+#include "actors/api/workers/poll_json.hpp"
+#include "actors/http/errors.hpp"
+#include "actors/security/authorization/checks.hpp"
+
+#include <set>
+
+namespace tutti::http {
+
+namespace json = boost::json;
+
+namespace {
+
+/// Who waits for the response to a poll.
+struct poll_client {
+  deps_ptr deps;
+  responder to;
+  jobs::worker_demand demand;
+  /// Set where the right may end during the wait. It may block, so the broker must not call it.
+  std::function<bool()> allowed;
+
+  void operator()(result<actors::poll_response> got) const {
+    if (!got)
+      return to(to_response(got.error()));
+    if (!allowed || got->handed.empty())
+      return deliver(*got, true);
+    deps->later({}, [self = *this, what = std::move(*got)] { self.deliver(what, self.allowed()); });
+  }
+
+  void deliver(const actors::poll_response& what, bool is_allowed) const {
+    if (is_allowed && (what.handed.empty() || !to.client_gone())) {
+      response out;
+      out.body = poll_text(what, demand.lease_ms);
+      return to(std::move(out));
+    }
+    std::vector<jobs::job_ticket> tickets;
+    tickets.reserve(what.handed.size());
+    for (const auto& one : what.handed)
+      tickets.push_back({one.job.step, one.job.fence});
+    deps->broker->give_back(demand, std::move(tickets));
+    to(to_response(is_allowed ? bad_request("a client that has closed its side gets no jobs")
+                              : error{ec::forbidden, "the right to work on " + demand.type
+                                                       + " has ended during the wait"}));
+  }
+};
+
+void serve_poll(const deps_ptr& deps, const request& asked, const responder& to) {
+  const auto body = read_json_body(asked, "WorkerPoll");
+  auto poll = body ? read_poll(*find_value(asked.path_vars, "stepType"), *body) : body.error();
+  if (!poll)
+    return to(to_response(poll.error()));
+  const auto& broker = deps->broker;
+  if (!broker)
+    return to(to_response({ec::unavailable, "this node takes no workers"}));
+  // A node that is short of connections still takes the reports of a request that wants to wait.
+  if (!poll->reports.empty() && !to.can_wait())
+    poll->demand.wait_ms = 0;
+  const auto number = broker->next_number();
+  poll_client client{deps, to, poll->demand, {}};
+  if (poll->demand.wait_ms > 0) {
+    if (!to.begin_wait([broker, number] { broker->cancel(number); }))
+      return;
+    if (asked.caller.method != access::login_method::none)
+      client.allowed = still_allowed(asked);
+  }
+  broker->poll(number, std::move(*poll), std::move(client));
+}
+
+json::object step_type_json(const jobs::step_type_counts& x) {
+  json::array workers;
+  std::int64_t capacity = 0;
+  std::int64_t running = 0;
+  for (const auto& one : x.workers) {
+    capacity += one.capacity;
+    running += one.running;
+    workers.push_back(json::object{{"name", one.name},
+                                   {"node", one.node},
+                                   {"capacity", one.capacity},
+                                   {"running", one.running},
+                                   {"labels", json::array(one.labels.begin(), one.labels.end())}});
+  }
+  return {{"type", x.type},     {"waiting", x.waiting}, {"oldest_wait_ms", x.oldest_wait_ms},
+          {"running", running}, {"capacity", capacity}, {"workers", std::move(workers)}};
+}
+
+void gather_worker_types(const std::vector<model::step>& steps, std::set<std::string>& out) {
+  for (const auto& x : steps) {
+    if (x.type == model::step_type::worker && x.sub_type)
+      out.insert(*x.sub_type);
+    if (x.steps)
+      gather_worker_types(*x.steps, out);
+  }
+}
+
+} // namespace
+
+void add_worker_routes(route_table& to, const deps_ptr& deps) {
+  to.add(needs::named(access::role::run, access::resource::step_type, "stepType").unaudited(),
+         {.method = "POST",
+          .pattern = "/api/v3/workers/{stepType}/poll",
+          .serve = [deps](const request& asked,
+                          const responder& answer) { serve_poll(deps, asked, answer); },
+          .body = body_kind::json});
+  add_read(to, needs::view_cluster, "/api/v3/workers",
+           [deps](param_reader&) -> engine::views::json_result {
+             const auto counts = deps->broker ? deps->broker->counts() : jobs::broker_counts{};
+             json::array types;
+             for (const auto& one : counts.cluster)
+               types.push_back(step_type_json(one));
+             return json::value(json::object{{"step_types", std::move(types)}});
+           });
+}
+
+std::vector<std::string> unserved_types(const api_deps& deps, const model::workflow& definition) {
+  std::set<std::string> types;
+  gather_worker_types(definition.steps, types);
+  std::vector<std::string> out;
+  if (types.empty() || !deps.broker)
+    return out;
+  const auto counts = deps.broker->counts();
+  for (const auto& type : types)
+    if (!jobs::find_served(counts, type))
+      out.push_back("no worker for " + type
+                    + " is connected, so its steps will wait for one; if a job template was meant, "
+                      "create it and push again");
+  return out;
+}
+
+} // namespace tutti::http

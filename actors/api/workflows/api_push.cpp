@@ -1,0 +1,306 @@
+#include "actors/api/security/audit_notes.hpp"
+#include "actors/api/security/workflow_checks.hpp"
+#include "actors/api/api_parts.hpp"
+#include "actors/http/errors.hpp"
+#include "actors/api/workflows/definition_advice.hpp"
+#include "actors/api/workflows/editor.hpp"
+#include "actors/api/runs/retention_guard.hpp"
+#include "actors/api/workflows/risky_settings.hpp"
+#include "actors/api/workers/routes.hpp"
+#include "runtime/base/md5.hpp"
+#include "runtime/dsl/changes.hpp"
+#include "runtime/dsl/dsl.hpp"
+#include "runtime/dsl/places.hpp"
+#include "runtime/params/timed_evaluator.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <memory>
+#include <utility>
+
+namespace tutti::http {
+
+namespace json = boost::json;
+using model::workflow_create_request;
+
+namespace {
+
+/// A job type that is no step type names a job template.
+result<workflow_create_request> from_yaml(const api_deps& deps, const request& asked,
+                                          std::vector<dsl::mistake>& hints) {
+  auto find = engine::views::templates_of(deps.rows);
+  // A template that cannot be read must not pass for a type of workers.
+  std::optional<error> unreadable;
+  auto read = dsl::read_workflow(
+    asked.body,
+    [&](std::string_view job_type, std::string_view version) {
+      auto found = find(job_type, version);
+      if (!found)
+        unreadable = found.error();
+      return found && *found && (*found)->definition ? (*found)->definition->step_type
+                                                     : std::optional<model::step_type>{};
+    },
+    &hints);
+  if (unreadable)
+    return *unreadable;
+  return read;
+}
+
+/// `WorkflowCreateResponse`.
+json::value pushed_json(const engine::pushed& x, const std::vector<std::string>& warnings,
+                        const json::array& hints, engine::time_ms now) {
+  json::object out;
+  out["properties_snapshot"] = model::to_json(x.snapshot);
+  out["metadata"] = model::to_json(x.version.metadata);
+  out["workflow"] = model::to_json(x.version.workflow);
+  out["is_active"] = x.is_active;
+  if (x.is_active) {
+    out["activate_time"] = x.activate_time;
+    out["activated_by"] = json::string_view{x.activated_by};
+  }
+  out["is_latest"] = true;
+  out["is_default"] = x.is_default;
+  out["internal_id"] = x.internal_id;
+  out["modify_time"] = x.modify_time;
+  json::object answer{{"workflow_definition", std::move(out)}};
+  if (!warnings.empty())
+    answer["warnings"] = json::value_from(warnings);
+  add_retention_change(answer, x.retention, now);
+  if (!hints.empty())
+    answer["hints"] = hints;
+  return answer;
+}
+
+/// What a definition may have, but a push may not (spec 05 §2.1).
+std::optional<error> not_for_push(const workflow_create_request& x) {
+  if (!x.properties || !x.properties->tags || x.properties->tags->empty())
+    return std::nullopt;
+  return error{ec::bad_request,
+               "Cannot set workflow property tags (also known as dynamic tags) for workflow ["
+                 + x.workflow.id + "]. Please use addWorkflowTag endpoint for that."};
+}
+
+/// A definition on its way through the checks.
+struct submission {
+  deps_ptr deps;
+  request asked;
+  responder to;
+  bool yaml = false;
+  bool details = false;    ///< a validation is to answer with all that an editor shows
+  bool if_changed = false; ///< a push is to make no version that repeats the active one
+  bool readable = false;
+  workflow_create_request body{};
+  std::vector<dsl::mistake> hints{};
+  json::value stored{};   ///< the active version, else the latest; null if none could be read
+  push_verdict verdict{}; ///< of the slow lane
+};
+
+using verdict_use = void (*)(submission&, push_verdict);
+
+push_verdict judge(const submission& x, const params::expression_evaluator& language) {
+  auto verdict = judge_push(x.body, x.deps->limits, language, x.deps->now(),
+                            engine::views::templates_of(x.deps->rows), x.asked.user,
+                            x.deps->default_params.get());
+  // The response to a JSON body is recorded from Maestro, and has no details.
+  if (x.yaml && verdict.invalid && verdict.invalid->details.empty())
+    if (auto size = size_mistake(x.body, x.deps->limits.definition_max_bytes))
+      verdict.invalid->details.push_back(std::move(*size));
+  return verdict;
+}
+
+/// Its expressions are tried out: where that takes long, on a thread that serves nobody else.
+void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, verdict_use then) {
+  auto x = std::make_shared<submission>(submission{
+    .deps = deps, .asked = std::move(asked), .to = std::move(to), .yaml = kind == body_kind::yaml});
+  param_reader read{x->asked};
+  x->details = read.flag("details", false);
+  x->if_changed = read.flag("if_changed", false);
+  if (read.refusal())
+    return x->to(*read.refusal());
+  auto body = x->yaml ? from_yaml(*deps, x->asked, x->hints)
+                      : read_body<workflow_create_request>(x->asked, "WorkflowCreateRequest");
+  if (!body)
+    return then(*x, {.invalid = body.error(), .unfit = {}});
+  x->readable = true;
+  x->body = *std::move(body);
+  if (auto ok = check_push_rights(x->asked, x->body, x->asked.method != "POST"); !ok)
+    return x->to(to_response(ok.error()));
+  if (x->details || x->asked.method == "POST") {
+    auto stored = engine::views::workflow_definition(deps->rows, x->body.workflow.id, "default");
+    if (stored)
+      x->stored = *std::move(stored);
+    else if (x->details && stored.error().code != ec::not_found)
+      return x->to(to_response(stored.error()));
+  }
+  if (!deps->slow)
+    return then(*x, judge(*x, *deps->language));
+  const params::timed_evaluator brief{*deps->language, deps->slow->short_time()};
+  auto verdict = judge(*x, brief);
+  if (!brief.over())
+    return then(*x, std::move(verdict));
+  deps->slow->run({[x](const params::hourglass& time_is_up) {
+                     const auto session = x->deps->read_session();
+                     const params::timed_evaluator patient{*x->deps->language, time_is_up};
+                     x->verdict = judge(*x, patient);
+                     return !patient.over();
+                   },
+                   [x, then] { then(*x, std::move(x->verdict)); }});
+}
+
+std::vector<std::string> warnings_of_hooks(const submission& x) {
+  if (!x.readable || !x.deps->hook_warnings)
+    return {};
+  const auto& properties = x.body.properties;
+  return x.deps->hook_warnings(x.asked, x.body.workflow,
+                               properties && properties->owner ? properties->owner->name : "");
+}
+
+void push(submission& sent, push_verdict verdict) {
+  const auto& deps = *sent.deps;
+  const auto& to = sent.to;
+  if (verdict.invalid)
+    return to(to_response(*verdict.invalid));
+  if (verdict.unfit)
+    return to(to_response(*verdict.unfit));
+  if (auto why = not_for_push(sent.body))
+    return to(to_response(*why));
+  if (auto ok = check_retention_rights(deps, sent.asked, sent.body.workflow.id,
+                                       sent.body.properties);
+      !ok)
+    return to(to_response(ok.error()));
+  const auto pushed = sent.stored.is_null() ? json::value{} : model::to_json(sent.body);
+  if (sent.if_changed && !pushed.is_null() && dsl::repeats_version(sent.stored, pushed))
+    return to(
+      json_response(json::object{{"workflow_definition", sent.stored}, {"unchanged", true}}));
+  auto warnings = dsl::dropped_triggers(sent.stored, pushed);
+  for (auto& x : dsl::reactivated_triggers(sent.stored, pushed))
+    warnings.push_back(std::move(x));
+  std::ranges::move(warnings_of_hooks(sent), std::back_inserter(warnings));
+  const auto unserved = unserved_types(deps, sent.body.workflow);
+  warnings.insert(warnings.end(), unserved.begin(), unserved.end());
+  auto advice = definition_hints(nullptr, sent.hints, {}, *deps.language);
+  if (auto risks = risky_setting_hints(sent.body); !risks.empty())
+    for (auto& x :
+         dsl::with_places(sent.yaml ? sent.asked.body : std::string_view{}, std::move(risks)))
+      advice.push_back(std::move(x));
+  const auto hints = placed_sentences(advice);
+  if (const auto& properties = sent.body.properties)
+    if (auto ok = note_property_changes(deps, sent.asked, sent.body.workflow.id, *properties); !ok)
+      return to(to_response(ok.error()));
+  engine::push_definition order{std::move(sent.body), {}};
+  if (const auto* id = find_value(sent.asked.query, "request_id"); id && !id->empty())
+    order.request_id = md5_hex(*id);
+  order.author.name = sent.asked.user;
+  auto entity = engine::workflow_entity(order.request.workflow.id);
+  auto then = behind_triggers(deps, order.request.workflow.id, to);
+  deps.ask(std::move(entity), engine::make_message(std::move(order)),
+           [then, to, warnings, hints, now = deps.now](result<engine::answer> got) {
+             if (!got)
+               return to(to_response(got.error()));
+             auto* x = std::get_if<engine::pushed>(&*got);
+             if (!x)
+               return to(to_response({ec::internal, "the push was answered by something else"}));
+             if (x->is_active && x->version.workflow.signal_triggers)
+               then(json_response(pushed_json(*x, warnings, hints, now())));
+             else
+               to(json_response(pushed_json(*x, warnings, hints, now())));
+           });
+}
+
+std::string_view yaml_of(const submission& x) {
+  return x.yaml ? x.asked.body : std::string_view{};
+}
+
+json::array hints_json(const submission& x) {
+  return placed_sentences(
+    definition_hints(x.readable ? &x.body : nullptr, x.hints, yaml_of(x), *x.deps->language));
+}
+
+/// Why a push would be refused, also where Maestro's validation does not say it.
+std::optional<error> refusal_of_push(const submission& x, const push_verdict& verdict) {
+  if (auto size = x.readable ? size_mistake(x.body, x.deps->limits.definition_max_bytes)
+                             : std::nullopt)
+    return bad_request(std::move(*size));
+  if (verdict.invalid || verdict.unfit)
+    return verdict.invalid ? verdict.invalid : verdict.unfit;
+  if (x.stored.is_null() && !(x.body.properties && x.body.properties->owner))
+    return bad_request("the first version needs an owner");
+  return not_for_push(x.body);
+}
+
+json::value details_json(const submission& x, const push_verdict& verdict,
+                         const std::string& retention_warning) {
+  const auto refusal = refusal_of_push(x, verdict);
+  const auto pushed = x.readable ? model::to_json(x.body) : json::value{};
+  const auto known = !x.stored.is_null();
+  json::object out{{"valid", !refusal}};
+  out["errors"] = refusal ? placed_sentences(
+                    definition_mistakes(x.readable ? &x.body : nullptr, *refusal, yaml_of(x)))
+                          : json::array{};
+  out["hints"] = hints_json(x);
+  out["definition"] = pushed;
+  out["base_version_id"] = known ? x.stored.at("metadata").at("workflow_version_id")
+                                 : json::value{};
+  out["unchanged"] = known && dsl::repeats_version(x.stored, pushed);
+  out["changes"] = known ? dsl::changes_of_push(x.stored, pushed) : json::array{};
+  out["warnings"] = json::value_from(dsl::dropped_triggers(x.stored, pushed));
+  for (const auto& warning : dsl::reactivated_triggers(x.stored, pushed))
+    out["warnings"].get_array().emplace_back(warning);
+  if (!retention_warning.empty())
+    out["warnings"].get_array().emplace_back(retention_warning);
+  for (const auto& warning : warnings_of_hooks(x))
+    out["warnings"].as_array().emplace_back(warning);
+  return out;
+}
+
+void validate(submission& x, push_verdict verdict) {
+  const auto& to = x.to;
+  const auto retention_warning = preview_retention_warning(*x.deps, x.body.workflow.id,
+                                                           x.body.properties);
+  if (!retention_warning)
+    return to(to_response(retention_warning.error()));
+  if (x.details)
+    return to(json_response(details_json(x, verdict, *retention_warning)));
+  if (verdict.invalid)
+    return to(to_response(*verdict.invalid));
+  if (verdict.unfit)
+    return to(to_response(
+      {ec::bad_request, "Invalid workflow create request", std::move(verdict.unfit->details)}));
+  model::timeline_event event;
+  event.timestamp = x.deps->now();
+  event.type = model::timeline_type::action;
+  event.action = "VALIDATE";
+  event.author = x.asked.user;
+  event.message = "the workflow definition is valid.";
+  auto answer = model::to_json(event);
+  if (auto hints = x.yaml ? hints_json(x) : json::array{}; !hints.empty())
+    answer.get_object()["hints"] = std::move(hints);
+  auto warnings = warnings_of_hooks(x);
+  if (!retention_warning->empty())
+    warnings.push_back(*retention_warning);
+  if (!warnings.empty())
+    answer.get_object()["warnings"] = json::value_from(warnings);
+  to(json_response(answer));
+}
+
+} // namespace
+
+void add_push_routes(route_table& to, const deps_ptr& deps) {
+  auto add = [&](const char* method, std::string path, body_kind kind, verdict_use then) {
+    to.add(then == push
+             ? needs::in_handler(access::role::edit, access::resource::workflow)
+             : needs::in_handler(access::role::view, access::resource::workflow).unaudited(),
+           {method, std::move(path),
+            [deps, then, kind](request asked, responder answer) {
+              submit(deps, kind, std::move(asked), std::move(answer), then);
+            },
+            kind, true});
+  };
+  add("POST", workflows_path, body_kind::json, push);
+  add("POST", workflows_path + "/yaml", body_kind::yaml, push);
+  add("PUT", workflows_path + "/actions/validate", body_kind::json, validate);
+  add("PUT", workflows_path + "/actions/validate/yaml", body_kind::yaml, validate);
+  add_editor_routes(to, deps);
+}
+
+} // namespace tutti::http

@@ -1,0 +1,197 @@
+#include "actors/api/api_parts.hpp"
+#include "runtime/cron/push_checks.hpp"
+#include "runtime/engine/job/isolation.hpp"
+#include "runtime/engine/run/dry_run.hpp"
+#include "runtime/params/evaluator.hpp"
+
+namespace tutti::http {
+
+namespace {
+
+/// Collects what this version cannot run.
+class support_check {
+public:
+  support_check(const params::expression_evaluator& language, bool strict)
+    : language_(language),
+      strict_(strict) {}
+
+  std::vector<std::string> take() { return std::move(found_); }
+
+  void check(const model::workflow& x) {
+    if (x.params)
+      check_params("workflow [" + x.id + "]", *x.params);
+    check_steps(x.steps);
+  }
+
+private:
+  void add(std::string sentence) { found_.push_back(std::move(sentence)); }
+
+  void check_steps(const std::vector<model::step>& steps) {
+    for (auto& x : steps)
+      check(x);
+  }
+
+  void check(const model::step& x) {
+    auto name = "step [" + x.id + "]";
+    switch (x.type) {
+      case model::step_type::noop:
+      case model::step_type::sleep:
+      case model::step_type::worker:
+      case model::step_type::foreach:
+      case model::step_type::subworkflow:
+        break;
+      case model::step_type::while_:
+        check_condition(name + ", condition", x.condition.value_or(std::string{}));
+        break;
+      case model::step_type::template_:
+        if (!x.sub_type)
+          add(name + " is a template step without sub_type, which names the workflow that it runs");
+        break;
+      case model::step_type::shell:
+        check_shell(name, x);
+        break;
+      case model::step_type::kubernetes:
+        check_entry(name, x, "kubernetes", "image", "the image of its container");
+        break;
+      case model::step_type::notebook:
+        check_entry(name, x, "notebook", "input_path", "the notebook that it runs");
+        break;
+      case model::step_type::http:
+        check_state_rule(name, x);
+        break;
+      default:
+        add(name + " has the type " + std::string{to_string(x.type)}
+            + ", which this version cannot run; it runs NoOp, Sleep, Shell, Http, Kubernetes, "
+              "Notebook, "
+              "foreach, while, subworkflow and template");
+    }
+    if (const auto checked = engine::check_isolation(x); !checked)
+      add(name + ": " + checked.error().message);
+    if (x.signal_dependencies)
+      for (auto& dependency : *x.signal_dependencies)
+        if (dependency.match_params)
+          for (auto& [key, wanted] : *dependency.match_params)
+            check_param(name + ", signal dependency [" + dependency.name + "]", key, wanted.param);
+    if (x.signal_outputs)
+      for (auto& output : *x.signal_outputs)
+        for (auto* part : {&output.params, &output.payload})
+          if (*part)
+            check_params(name + ", signal output [" + output.name + "]", **part);
+    for (auto& [to, condition] : x.transition.successors)
+      check_condition(name + ", condition of successor [" + to + "]", condition);
+    if (x.params)
+      check_params(name, *x.params);
+    if (x.steps)
+      check_steps(*x.steps);
+  }
+
+  void check_shell(const std::string& name, const model::step& x) {
+    // A job template may bring them; without, the step fails when run.
+    if (x.sub_type)
+      return;
+    auto has = [&](std::string_view param) { return x.params && x.params->contains(param); };
+    if (has("command") == has("script"))
+      add(name + " is a Shell step with " + (has("command") ? "both" : "neither")
+          + " of the params command and script; exactly one of them must be defined");
+  }
+
+  /// The entry of a MAP that nothing else gives, unless it is an expression. Outside of loops the
+  /// dry run finds that it is missing, too, in fewer words.
+  void check_entry(const std::string& name, const model::step& x, std::string_view map,
+                   std::string_view entry, std::string_view meaning) {
+    auto* found = x.params ? x.params->find(map) : nullptr;
+    if (!strict_ || x.sub_type || (found && !found->literal))
+      return;
+    auto* entries = found ? found->literal->as<model::param_map>() : nullptr;
+    if (!entries || !entries->contains(entry))
+      add(name + " is a " + std::string{to_string(x.type)} + " step without " + std::string{map}
+          + "." + std::string{entry} + ", " + std::string{meaning} + "; " + std::string{map}
+          + " must be a param of type MAP with this entry");
+  }
+
+  /// The text of `state_expr` is an expression, unless parts of it are known only when it runs.
+  void check_state_rule(const std::string& name, const model::step& x) {
+    auto* rule = x.params ? x.params->find("state_expr") : nullptr;
+    auto* text = rule && rule->literal ? rule->literal->as<std::string>() : nullptr;
+    if (text && text->find('$') == std::string::npos)
+      check_expression(name + ", param [state_expr]", *text);
+  }
+
+  void check_params(const std::string& owner, const model::param_map& params) {
+    for (auto& [name, x] : params)
+      check_param(owner, name, x);
+  }
+
+  void check_param(const std::string& owner, const std::string& name, const model::param& x) {
+    auto place = owner + ", param [" + name + "]";
+    if (x.expression)
+      check_expression(place, *x.expression);
+    if (auto* entries = x.literal ? x.literal->as<model::param_map>() : nullptr)
+      check_params(place, *entries);
+  }
+
+  void check_condition(const std::string& place, const std::string& condition) {
+    if (strict_ && condition.find_first_not_of(" \t\r\n") == std::string::npos)
+      add(place + ": the condition is empty");
+    else
+      check_expression(place, condition);
+  }
+
+  void check_expression(const std::string& place, const std::string& expression) {
+    if (!strict_)
+      return;
+    if (auto ok = language_.check(expression); !ok)
+      add(place + ": the expression [" + expression + "] is not readable: " + ok.error().message);
+  }
+
+  const params::expression_evaluator& language_;
+  bool strict_;
+  std::vector<std::string> found_;
+};
+
+} // namespace
+
+std::vector<std::string> unsupported_parts(const model::workflow& definition,
+                                           const params::expression_evaluator& language,
+                                           bool strict) {
+  support_check check{language, strict};
+  check.check(definition);
+  return check.take();
+}
+
+push_verdict judge_push(const model::workflow_create_request& asked, const model::limits& bounds,
+                        const params::expression_evaluator& language, engine::time_ms now,
+                        const engine::template_reader& templates, std::string_view caller,
+                        const params::operator_defaults* default_params) {
+  push_verdict verdict;
+  if (std::ssize(model::json_text(asked)) > bounds.definition_max_bytes) {
+    verdict.invalid = error{ec::bad_request, validation_failure};
+    return verdict;
+  }
+  auto found = model::violations(asked, bounds);
+  for (auto& x : cron::violations(asked.workflow, now))
+    found.push_back(std::move(x));
+  if (asked.properties)
+    for (auto& x : cron::violations(*asked.properties))
+      found.push_back(std::move(x));
+  if (!found.empty()) {
+    verdict.invalid = error{ec::bad_request, validation_failure, std::move(found)};
+    return verdict;
+  }
+  if (auto ok = model::check_graph(asked.workflow, bounds.strict_push); !ok) {
+    verdict.unfit = engine::dry_run_failure(asked.workflow.id, ok.error());
+    return verdict;
+  }
+  if (auto parts = unsupported_parts(asked.workflow, language, bounds.strict_push);
+      !parts.empty()) {
+    auto first = parts.front();
+    verdict.unfit = engine::dry_run_failure(asked.workflow.id,
+                                            {ec::bad_request, std::move(first), std::move(parts)});
+    return verdict;
+  }
+  if (auto ok = engine::dry_run(asked, language, templates, caller, default_params, bounds); !ok)
+    verdict.unfit = ok.error();
+  return verdict;
+}
+
+} // namespace tutti::http

@@ -1,0 +1,111 @@
+#include "actors/api/workflows/date_hints.hpp"
+
+#include "runtime/cron/schedule.hpp"
+#include "runtime/cron/wall_time.hpp"
+#include "runtime/model/json.hpp"
+#include "runtime/params/defaults.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <map>
+#include <set>
+
+namespace tutti::http {
+
+namespace {
+
+constexpr std::int64_t seconds_per_day = 86'400;
+/// A fixed year, so that a document gets the same hints whenever it is read.
+constexpr std::int64_t sample_year_s = 1'767'225'600;
+constexpr std::int64_t sample_year_end_s = sample_year_s + 365 * seconds_per_day;
+constexpr std::string_view trigger_zone_param = "WORKFLOW_CRON_TIMEZONE";
+
+/// `name` as a whole word of a JSON text.
+bool json_mentions(std::string_view json, std::string_view name) {
+  const auto is_letter = [&](std::size_t at) {
+    return std::isalnum(static_cast<unsigned char>(json[at])) != 0 || json[at] == '_';
+  };
+  // The text starts and ends with a brace, so each match has a character on either side.
+  for (auto at = json.find(name); at != std::string_view::npos; at = json.find(name, at + 1))
+    if ((!is_letter(at - 1) || json[at - 2] == '\\') && !is_letter(at + name.size()))
+      return true;
+  return false;
+}
+
+/// Whether the date in `other` is sometimes the local date of a run and sometimes not, for the same
+/// local time. A trigger that fires many times a day does not identify its runs by date.
+bool date_shifts(const cron::schedule& times, const cron::zone& local, const cron::zone& other,
+                 bool from_full_hour) {
+  constexpr std::size_t times_of_day_max = 4;
+  constexpr int runs_per_season = 8;
+  std::map<std::int64_t, std::set<std::int64_t>> shifts; // by the time of day
+  for (const auto season : {sample_year_s, sample_year_s + 182 * seconds_per_day}) {
+    auto at = times.next(season * 1000);
+    for (int i = 0; at && i < runs_per_season; ++i, at = times.next(*at)) {
+      const auto wall = cron::wall_time_at(local, *at / 1000).local_s;
+      const auto instant = *at / 1000 - (from_full_hour ? wall % 3600 : 0);
+      shifts[wall % seconds_per_day].insert(
+        cron::wall_time_at(other, instant).local_s / seconds_per_day - wall / seconds_per_day);
+    }
+  }
+  return shifts.size() <= times_of_day_max
+         && std::ranges::any_of(shifts, [](const auto& x) { return x.second.size() > 1; });
+}
+
+/// Whether the trigger fires in both passes of an hour that the clock repeats.
+bool hour_repeats(const cron::schedule& times, const cron::zone& local) {
+  for (auto span = local.span_at(sample_year_s); span.end_s < sample_year_end_s;) {
+    const auto next = local.span_at(span.end_s);
+    if (const auto shift_s = span.offset_s - next.offset_s; shift_s > 0) {
+      auto at = times.next((span.end_s - shift_s) * 1000 - 1);
+      const auto in_first_pass = at && *at < span.end_s * 1000;
+      while (at && *at < span.end_s * 1000)
+        at = times.next(*at);
+      if (in_first_pass && at && *at < (span.end_s + shift_s) * 1000)
+        return true;
+    }
+    span = next;
+  }
+  return false;
+}
+
+} // namespace
+
+std::vector<std::string> dates_read_by(const model::workflow& definition) {
+  const auto json = model::json_text(definition);
+  std::vector<std::string> out;
+  for (const auto& x : params::system_defaults())
+    if (!x.from.empty() && json_mentions(json, x.name)
+        && !(definition.params && definition.params->contains(x.name)))
+      out.emplace_back(x.name);
+  return out;
+}
+
+std::vector<std::string> date_hints(const model::time_trigger& trigger,
+                                    const std::vector<std::string>& names_read) {
+  std::vector<std::string> out;
+  auto plain = cron::trigger_of(trigger);
+  plain.fuzzy_max_delay.reset();
+  const auto times = cron::make_schedule(plain, {}, 0);
+  const auto local = cron::find_zone(trigger.timezone.value_or(""));
+  if (!times || !local || plain.kind == cron::trigger_kind::interval)
+    return out;
+  for (const auto& name : names_read) {
+    const auto& date = *params::find_default(params::system_defaults(), name);
+    if (date.hour_only && hour_repeats(*times, *local))
+      out.push_back(
+        " gives two runs the same " + name
+        + " when the clocks go back (daylight saving); use RUN_TS, or the time zone UTC");
+    if (date.hour_only || date.zone == trigger_zone_param)
+      continue;
+    if (const auto other = cron::find_zone(date.zone);
+        other && date_shifts(*times, *local, *other, date.from != "RUN_TS"))
+      out.push_back(" repeats one " + name
+                    + " and skips another when the clocks change, because that is a date in "
+                    + std::string{date.zone}
+                    + "; TARGET_RUN_DATE is the date in the time zone of the schedule");
+  }
+  return out;
+}
+
+} // namespace tutti::http

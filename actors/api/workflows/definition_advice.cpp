@@ -1,0 +1,162 @@
+#include "actors/api/workflows/definition_advice.hpp"
+
+#include "actors/api/workflows/date_hints.hpp"
+#include "actors/api/workflows/pod_advice.hpp"
+#include "actors/api/workflows/risky_settings.hpp"
+#include "actors/api/workflows/unknown_names.hpp"
+#include "actors/api/workflows/unreadable_steps.hpp"
+#include "runtime/cron/schedule.hpp"
+#include "runtime/dsl/places.hpp"
+#include "runtime/engine/run/validators.hpp"
+#include "runtime/model/durations.hpp"
+#include "runtime/model/json.hpp"
+#include "runtime/params/shadowing.hpp"
+
+#include <algorithm>
+
+namespace tutti::http {
+
+namespace {
+
+using sentences = std::vector<std::string>;
+
+std::string trigger_path(std::size_t index) {
+  return "workflow.timeTriggers[" + std::to_string(index) + "]";
+}
+
+/// The JSON form reads times as Maestro does, which skips what it does not know.
+void hint_at_time(const std::string& owner, const std::optional<model::parsable_long>& x,
+                  sentences& out) {
+  const auto* text = x && !model::has_reference(*x) ? std::get_if<std::string>(&x->v) : nullptr;
+  if (!text)
+    return;
+  const auto read = model::parse_duration_ms(*text);
+  const auto meant = model::whole_duration_ms(*text);
+  if (read && meant != *read && (meant || *read != 0))
+    out.push_back(owner + " " + model::written(*x) + " is read as " + model::duration_words(*read)
+                  + ", as in Maestro; write "
+                  + (meant ? model::duration_words(*meant) : "whole numbers with d, h, min or s"));
+}
+
+void hint_at_steps(const std::vector<model::step>& steps, sentences& out) {
+  for (const auto& x : steps) {
+    const auto owner = "step [" + x.id + "], [";
+    hint_at_time(owner + "timeout]:", x.timeout, out);
+    if (x.retry_policy && x.retry_policy->backoff)
+      model::for_each_field<model::backoff>([&](const auto& field) {
+        const auto& value = (*x.retry_policy->backoff).*(field.member);
+        if constexpr (!std::is_enum_v<std::remove_cvref_t<decltype(value)>>)
+          hint_at_time(owner + std::string{field.name} + "]:", value, out);
+      });
+    if (x.kind == model::step_kind::foreach && x.failure_mode == model::failure_mode::ignore_failure
+        && !x.max_failures)
+      out.push_back(owner
+                    + "failure_mode]: no iteration begins after the first failure, and the run "
+                      "succeeds all the same; max_failures: all runs the rest");
+    warn_about_pod_entries(x, out);
+    if (x.steps)
+      hint_at_steps(*x.steps, out);
+  }
+}
+
+void hint_at_triggers(const std::vector<model::time_trigger>& all, sentences& out) {
+  for (std::size_t i = 0; i < std::min(all.size(), dsl::hint_limit); ++i) {
+    const auto& x = all[i];
+    hint_at_time(trigger_path(i) + ".fuzzy_max_delay", x.fuzzy_max_delay, out);
+    if (x.interval)
+      hint_at_time(trigger_path(i) + ".interval", model::parsable_long{*x.interval}, out);
+    else if (!x.run_in_gap && cron::meets_gap(cron::trigger_of(x)))
+      out.push_back(
+        trigger_path(i)
+        + " has no run on the day when the clock change (daylight saving) skips its time, as in "
+          "Maestro; with run_in_gap: true it runs when the clock has jumped");
+  }
+}
+
+void hint_at_dates(const model::workflow& workflow, sentences& out) {
+  const auto& all = *workflow.time_triggers;
+  const auto names = dates_read_by(workflow);
+  for (std::size_t i = 0; !names.empty() && i < std::min(all.size(), dsl::hint_limit); ++i)
+    for (const auto& hint : date_hints(all[i], names))
+      out.push_back(trigger_path(i) + hint);
+}
+
+/// Maestro tells one flaw of a trigger three times, with the names of Java's classes.
+void reword_trigger_flaws(const std::vector<model::time_trigger>& all, sentences& found) {
+  for (std::size_t i = 0; i < std::min(all.size(), dsl::hint_limit); ++i) {
+    const auto trigger = cron::trigger_of(all[i]);
+    const auto flaws = cron::check_trigger(trigger, {}, 0);
+    const auto about_it = [head = trigger_path(i)](const std::string& x) {
+      return x.starts_with(head);
+    };
+    if (!flaws.empty() && std::erase_if(found, about_it) > 0)
+      for (const auto& flaw : flaws)
+        found.push_back(trigger_path(i) + " " + cron::plain_words(trigger, flaw));
+  }
+}
+
+} // namespace
+
+sentences definition_hints(const model::workflow_create_request* request,
+                           const std::vector<dsl::mistake>& of_reader, std::string_view yaml,
+                           const params::expression_evaluator& language) {
+  sentences out;
+  out.reserve(of_reader.size());
+  for (const auto& x : of_reader)
+    out.push_back(to_string(x));
+  if (!request)
+    return out;
+  const auto& workflow = request->workflow;
+  auto more = unknown_names(workflow, language, dsl::mistake_limit);
+  for (auto& x : params::shadowing_hints(workflow, language, dsl::mistake_limit))
+    more.push_back(std::move(x));
+  for (auto& hint : unreadable_steps(workflow, dsl::mistake_limit))
+    more.push_back(std::move(hint));
+  for (auto& x : risky_setting_hints(*request))
+    more.push_back(std::move(x));
+  for (auto& x : engine::validator_hints(workflow))
+    more.push_back(std::move(x));
+  hint_at_time("workflow.timeout", workflow.timeout, more);
+  hint_at_steps(workflow.steps, more);
+  if (workflow.time_triggers) {
+    hint_at_triggers(*workflow.time_triggers, more);
+    hint_at_dates(workflow, more);
+  }
+  more.resize(std::min(more.size(), dsl::hint_limit));
+  if (!more.empty())
+    more = dsl::with_places(yaml, std::move(more));
+  out.insert(out.end(), more.begin(), more.end());
+  return out;
+}
+
+sentences definition_mistakes(const model::workflow_create_request* request, const error& refusal,
+                              std::string_view yaml) {
+  auto found = refusal.details.empty() ? sentences{refusal.message} : refusal.details;
+  found.erase(std::unique(found.begin(), found.end()), found.end());
+  if (request && request->workflow.time_triggers)
+    reword_trigger_flaws(*request->workflow.time_triggers, found);
+  for (auto& x : found)
+    x += dollar_advice(x);
+  return dsl::with_places(yaml, std::move(found));
+}
+
+std::optional<std::string> size_mistake(const model::workflow_create_request& request,
+                                        std::int64_t bytes_max) {
+  const auto size = std::ssize(model::json_text(request));
+  if (size <= bytes_max)
+    return std::nullopt;
+  return "the definition has " + std::to_string(size) + " bytes as JSON and is larger than "
+         + std::to_string(bytes_max)
+         + " bytes (option definition-max-bytes); keep large data in files, and pass their names";
+}
+
+std::string dollar_advice(std::string_view message) {
+  constexpr std::string_view head = "non-existing param [";
+  const auto at = message.find(head);
+  if (at == std::string_view::npos)
+    return {};
+  message.remove_prefix(at + head.size());
+  return "; for a dollar in a text write $$" + std::string{message.substr(0, message.find(']'))};
+}
+
+} // namespace tutti::http

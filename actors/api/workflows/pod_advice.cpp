@@ -1,0 +1,27 @@
+#include "actors/api/workflows/pod_advice.hpp"
+
+#include "runtime/model/commands.hpp"
+
+namespace tutti::http {
+
+void warn_about_pod_entries(const model::step& step, std::vector<std::string>& warnings) {
+  if (step.type != model::step_type::kubernetes && step.type != model::step_type::notebook)
+    return;
+  const auto* param = step.params ? step.params->find("kubernetes") : nullptr;
+  const auto* entries = param && param->literal ? param->literal->as<model::param_map>() : nullptr;
+  if (!entries)
+    return;
+  for (const auto& entry : *entries) {
+    const auto& name = entry.first;
+    auto known = name == "pod";
+    model::for_each_field<model::kubernetes_command>(
+      [&](const auto& field) { known = known || name == field.name; });
+    if (!known)
+      warnings.push_back(
+        "step [" + step.id + "], [" + name
+        + "]: unknown entry of kubernetes, so the step will fail; set other pod "
+          "fields under pod, for example pod: {spec: {nodeSelector: {disk: ssd}}}");
+  }
+}
+
+} // namespace tutti::http

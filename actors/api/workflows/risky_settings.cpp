@@ -1,0 +1,68 @@
+#include "actors/api/workflows/risky_settings.hpp"
+
+#include "runtime/base/text.hpp"
+#include "runtime/dsl/dsl.hpp"
+#include "runtime/dsl/hints/shell_errors.hpp"
+
+namespace tutti::http {
+
+namespace {
+
+std::string_view literal_text_param(const model::step& step, std::string_view name) {
+  const auto* param = step.params ? step.params->find(name) : nullptr;
+  const auto* text = param && param->literal ? param->literal->as<std::string>() : nullptr;
+  return text ? std::string_view{*text} : std::string_view{};
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): the depth of a definition is limited
+void add_script_hints(const std::vector<model::step>& steps, std::vector<std::string>& out) {
+  for (const auto& step : steps) {
+    if (step.steps)
+      add_script_hints(*step.steps, out);
+    if (step.type != model::step_type::shell || step.sub_type)
+      continue;
+    for (const std::string name : {"script", "command"}) {
+      const auto interpreter = name == "script" ? literal_text_param(step, "interpreter")
+                                                : std::string_view{};
+      const auto command = dsl::unchecked_command(literal_text_param(step, name), interpreter);
+      if (!command.empty() && out.size() < dsl::hint_limit)
+        out.push_back(std::string{"step ["}
+                        .append(step.id)
+                        .append("], param [")
+                        .append(name)
+                        .append("]: if ")
+                        .append(command)
+                        .append(" fails, the script continues and the step can succeed; start it "
+                                "with 'set -e', or with 'set +e' if that is intended"));
+    }
+  }
+}
+
+} // namespace
+
+std::vector<std::string> unitless_age_hints(const std::optional<model::properties>& properties) {
+  std::vector<std::string> out;
+  const auto check = [&](const std::string& name, const std::optional<model::parsable_long>& age) {
+    if (!age || model::retention_age_ms(*age).value_or(model::forever_ms) == model::forever_ms)
+      return;
+    const auto* seconds = std::get_if<std::int64_t>(&age->v);
+    const auto text = seconds ? std::to_string(*seconds)
+                              : std::string{trimmed(std::get<std::string>(age->v))};
+    if (digits_at(text, 0) == text.size())
+      out.push_back("properties.retention." + name + " " + text + " has no unit and means " + text
+                    + " seconds; write " + text + "d for days, or " + text + "s");
+  };
+  if (properties && properties->retention) {
+    check("max_age", properties->retention->max_age);
+    check("keep_failed", properties->retention->keep_failed);
+  }
+  return out;
+}
+
+std::vector<std::string> risky_setting_hints(const model::workflow_create_request& request) {
+  auto out = unitless_age_hints(request.properties);
+  add_script_hints(request.workflow.steps, out);
+  return out;
+}
+
+} // namespace tutti::http

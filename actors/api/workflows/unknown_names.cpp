@@ -1,0 +1,170 @@
+#include "actors/api/workflows/unknown_names.hpp"
+
+#include "config/options/nearest.hpp"
+#include "runtime/params/defaults.hpp"
+#include "runtime/params/interpolate.hpp"
+
+#include <set>
+
+namespace tutti::http {
+
+namespace {
+
+/// What a text of one level may mention.
+class names_in_sight {
+public:
+  explicit names_in_sight(const model::workflow& x) {
+    for (auto& one : params::system_defaults())
+      add(std::string{one.name});
+    for (auto& one : params::step_defaults())
+      add(std::string{one.name});
+    add_all(params::workflow_default_params());
+    if (x.params)
+      add_all(*x.params);
+    add_steps(x.steps);
+    if (x.signal_triggers)
+      for (const auto& trigger : *x.signal_triggers) {
+        waits_for_signals_ = true;
+        add_all(trigger.params.value_or(model::param_map{}));
+      }
+  }
+
+  void add_all(const model::param_map& params) {
+    for (auto& [name, x] : params)
+      add(name);
+  }
+
+  std::size_t size() const { return names_.size(); }
+
+  void forget_after(std::size_t size) {
+    for (; names_.size() > size; names_.pop_back())
+      known_.erase(names_.back());
+  }
+
+  /// Whether a reference can mean something; `step__name` only needs the step, or a signal.
+  bool has(const std::string& name) const {
+    if (known_.contains(name))
+      return true;
+    auto split = name.find("__");
+    return split != std::string::npos
+           && (waits_for_signals_ || steps_.contains(name.substr(0, split)));
+  }
+
+  std::string guess(const std::string& name) const { return config::did_you_mean(name, names_); }
+
+  void add(const std::string& name) {
+    if (known_.insert(name).second)
+      names_.push_back(name);
+  }
+
+private:
+  void add_steps(const std::vector<model::step>& steps) {
+    for (auto& x : steps) {
+      steps_.insert(x.id);
+      waits_for_signals_ = waits_for_signals_ || x.signal_dependencies.has_value();
+      if (x.steps)
+        add_steps(*x.steps);
+    }
+  }
+
+  std::vector<std::string> names_;
+  std::set<std::string> known_; ///< the same names, for look-ups
+  std::set<std::string> steps_;
+  bool waits_for_signals_ = false;
+};
+
+class name_search {
+public:
+  name_search(const model::workflow& x, const params::expression_evaluator& language,
+              std::size_t limit)
+    : sight_(x),
+      language_(language),
+      limit_(limit) {
+    if (x.params)
+      look("workflow [" + x.id + "]", *x.params);
+    look(x.steps);
+  }
+
+  std::vector<std::string> take() { return std::move(found_); }
+
+private:
+  void look(const std::vector<model::step>& steps) {
+    for (auto& x : steps) {
+      if (x.type == model::step_type::template_)
+        continue;
+      const auto before = sight_.size();
+      sight_.add_all(params::type_defaults(x.type));
+      if (x.runs_on)
+        for (const auto* name : {"run_status", "run_message", "failed_step", "failure_message"})
+          sight_.add(name);
+      look_at_signals(x);
+      if (x.params) {
+        sight_.add_all(*x.params);
+        if (auto* loop = x.params->find("loop_params"); loop && loop->literal)
+          if (auto* names = loop->literal->as<model::param_map>())
+            sight_.add_all(*names);
+        look("step [" + x.id + "]", *x.params);
+      }
+      if (x.steps)
+        look(*x.steps);
+      sight_.forget_after(before);
+    }
+  }
+
+  void look_at_signals(const model::step& x) {
+    if (x.signal_dependencies)
+      for (const auto& signal : *x.signal_dependencies)
+        if (signal.match_params)
+          for (const auto& [name, wanted] : *signal.match_params)
+            look("step [" + x.id + "], signal [" + signal.name + "]", {{name, wanted.param}});
+  }
+
+  void look(const std::string& owner, const model::param_map& params) {
+    for (auto& [name, x] : params) {
+      if (x.expression)
+        if (auto names = language_.references(*x.expression))
+          look(owner, name, *names, false);
+      if (!x.literal)
+        continue;
+      if (auto* text = x.literal->as<std::string>())
+        look(owner, name, params::references_in(*text), true);
+      if (const auto* texts = x.literal->as<std::vector<std::string>>())
+        for (const auto& text : *texts)
+          look(owner, name, params::references_in(text), true);
+      if (const auto* texts = x.literal->as<model::string_map>())
+        for (const auto& entry : *texts)
+          look(owner, name, params::references_in(entry.second), true);
+      if (auto* entries = x.literal->as<model::param_map>())
+        look(owner, *entries);
+    }
+  }
+
+  void look(const std::string& owner, const std::string& param,
+            const std::vector<std::string>& names, bool in_text) {
+    const auto head = owner + ", param [" + param + "]: nothing here gives a value to [";
+    for (const auto& name : names) {
+      if (name == "params" || sight_.has(name) || found_.size() >= limit_)
+        continue;
+      auto& text = found_.emplace_back(head);
+      text.append(name).append("], so a start must bring it, or it fails there");
+      if (in_text && name.find("__") == std::string::npos)
+        text.append("; for the shell's own variable, or a dollar, write $$").append(name);
+      text += sight_.guess(name);
+    }
+  }
+
+  names_in_sight sight_;
+  const params::expression_evaluator& language_;
+  std::vector<std::string> found_;
+  std::size_t limit_;
+};
+
+} // namespace
+
+std::vector<std::string> unknown_names(const model::workflow& definition,
+                                       const params::expression_evaluator& language,
+                                       std::size_t limit) {
+  return name_search{definition, language, limit}.take();
+}
+
+} // namespace tutti::http

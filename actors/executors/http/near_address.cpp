@@ -1,0 +1,75 @@
+#include "actors/executors/http/near_address.hpp"
+
+#include <ifaddrs.h>
+#include <netinet/in.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <cstring>
+#include <initializer_list>
+#include <iterator>
+#include <memory>
+#include <vector>
+
+namespace tutti::remote {
+
+namespace {
+
+using address_bytes = std::vector<std::uint8_t>;
+
+constexpr std::size_t v4_size = 4;
+
+bool begins_with(const address_bytes& ip, std::initializer_list<std::uint8_t> prefix) {
+  return std::equal(prefix.begin(), prefix.end(), ip.begin());
+}
+
+/// Of IPv4 where an address stands for one; empty if it is neither IPv4 nor IPv6.
+address_bytes bytes_of(const sockaddr& address) {
+  const void* whole = &address;
+  if (address.sa_family == AF_INET) {
+    sockaddr_in v4{};
+    std::memcpy(&v4, whole, sizeof v4);
+    address_bytes ip(v4_size);
+    std::memcpy(ip.data(), &v4.sin_addr, v4_size);
+    return ip;
+  }
+  if (address.sa_family != AF_INET6)
+    return {};
+  sockaddr_in6 v6{};
+  std::memcpy(&v6, whole, sizeof v6);
+  address_bytes ip(std::begin(v6.sin6_addr.s6_addr), std::end(v6.sin6_addr.s6_addr));
+  // Mapped, translated (RFC 6052), or compatible. The last takes :: and ::1 to 0.0.0.0/8.
+  if (begins_with(ip, {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff})
+      || begins_with(ip, {0, 0x64, 0xff, 0x9b, 0, 0, 0, 0, 0, 0, 0, 0})
+      || begins_with(ip, {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}))
+    ip.erase(ip.begin(), ip.end() - v4_size);
+  return ip;
+}
+
+/// Loopback, link-local, no address at all, which means this machine too, or that of a cloud.
+bool is_special(const address_bytes& ip) {
+  if (ip.size() == v4_size)
+    return ip[0] == 127 || ip[0] == 0 || begins_with(ip, {169, 254});
+  return (ip[0] == 0xfe && (ip[1] & 0xc0U) == 0x80) || begins_with(ip, {0xfd, 0, 0x0e, 0xc2});
+}
+
+/// Whether an interface of this machine has the address. Nobody knows: yes.
+bool is_own(const address_bytes& ip) {
+  ifaddrs* all = nullptr;
+  if (::getifaddrs(&all) != 0)
+    return true;
+  const std::unique_ptr<ifaddrs, decltype(&::freeifaddrs)> owner{all, &::freeifaddrs};
+  for (const auto* x = all; x != nullptr; x = x->ifa_next)
+    if (x->ifa_addr != nullptr && bytes_of(*x->ifa_addr) == ip)
+      return true;
+  return false;
+}
+
+} // namespace
+
+bool is_near_address(const sockaddr& address) {
+  const auto ip = bytes_of(address);
+  return ip.empty() || is_special(ip) || is_own(ip);
+}
+
+} // namespace tutti::remote

@@ -1,0 +1,219 @@
+#pragma once
+
+#include "actors/executors/kubernetes/pod_log.hpp"
+#include "actors/executors/kubernetes/pods.hpp"
+
+#include <caf/send.hpp>
+#include <caf/typed_event_based_actor.hpp>
+
+#include <deque>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <utility>
+
+/// The actor that `spawn_pods` makes; only its own files include this. By topic: `pods.cpp` (orders
+/// and reports), `pods_requests.cpp` (the life of one pod), `pods_logs.cpp` (logs of ended pods),
+/// `pods_secrets.cpp`, `pods_obstacles.cpp` (pods that cannot be created, started or deleted).
+namespace tutti::remote::pod_actor {
+
+using phase = engine::pod_update::phase_type;
+
+/// Tries to read a log, and to take a label away, while the API has trouble that may pass. With the
+/// usual pauses they take ten minutes, which outlasts the restart of a control plane.
+inline constexpr int tries_max = 16;
+/// Tries to read a log that is refused: an API that has just started may not know its roles yet.
+inline constexpr int log_refusals_max = 3;
+
+/// The watch goes on for so long when no step waits: the next pod may come soon.
+inline constexpr std::chrono::seconds idle_watch{60};
+
+inline constexpr std::string_view not_readable = "n/a";
+
+inline bool is_good(const result<http_response>& x) {
+  return x && x->status >= 200 && x->status < 300;
+}
+
+/// The same request may succeed later. 401: tokens are renewed.
+inline bool is_passing(const result<http_response>& x) {
+  return !x || x->status == 401 || x->status == 408 || x->status == 429 || x->status >= 500;
+}
+
+inline bool is_forbidden(const result<http_response>& response) {
+  return response && response->status == 403;
+}
+
+inline std::string why(const result<http_response>& x) {
+  return x ? complaint(*x) : x.error().message;
+}
+
+inline bool is_about_image(const std::string& reason) {
+  return reason.starts_with("ErrImagePull") || reason.starts_with("ImagePullBackOff");
+}
+
+/// A pod that a step waits for.
+struct awaited_pod {
+  engine::entity_id step;
+  std::uint64_t term = 0; ///< in which it was ordered
+  std::string name;
+  std::string manifest;     ///< until the pod is there
+  std::string uid;          ///< once it is there
+  std::uint64_t since = 0;  ///< lists after this one must have it
+  std::uint64_t listed = 0; ///< the last list that had it, or after which the watch told of it
+  bool removing = false;
+  bool deleted = false; ///< the API has taken the order to delete it
+  bool busy = false;    ///< an answer, or the end of a pause, will come
+  bool reading = false; ///< it has ended, and its log comes
+  int tries = 0;
+  int log_refusals = 0;
+  std::string refusal; ///< of the order, until it is known whether the pod is there all the same
+  rejection refusal_kind = rejection::other;
+  int denials = 0; ///< creations that an API server denied while it may have been starting
+  std::int64_t grace_s = 30; ///< of the pod
+  engine::time_ms removal_start = 0;
+  bool killed = false;
+  std::string told; ///< the last reason to wait
+  std::optional<engine::pod_update> end;
+  std::optional<engine::credential_order> credentials; ///< if it has a Secret, or gets one
+  bool secret_made = false;
+  /// Its `credentials`, if they were dropped because the node may not create Secrets.
+  std::optional<engine::credential_order> dropped_credentials;
+};
+
+class pods : public wire::pods_actor::base {
+public:
+  using super = wire::pods_actor::base;
+
+  pods(caf::actor_config& cfg, pods_deps deps)
+    : super(cfg),
+      deps_(std::move(deps)),
+      link_(make_link()),
+      watch_(link_,
+             {[this](const pod_seen& x) { on_seen(x); }, [this](const pod_seen& x) { on_gone(x); },
+              [this](std::uint64_t list) { on_listed(list); }}) {}
+
+  behavior_type make_behavior() override {
+    set_error_handler([](caf::error&) {
+      // An error answer to a plain send is no reason to end.
+    });
+    return {
+      [this](const wire::work& x) { on_work(x); },
+      [](const wire::pod_event& x) { x.what(); },
+    };
+  }
+
+  const char* name() const override { return "pods"; }
+
+  void on_exit() override {
+    watch_.end();
+    pods_.clear();
+    deps_ = {};
+  }
+
+private:
+  using handler = void (pods::*)(const std::string& uuid, awaited_pod& x,
+                                 const result<http_response>& answer);
+
+  // -- the way to the API -------------------------------------------------------------------------
+
+  /// Wraps what the client calls, so that it comes as a message.
+  template <class Arg>
+  auto as_message(std::function<void(const Arg&)> then) {
+    return [to = caf::actor_cast<caf::actor>(this->address()), then = std::move(then)](auto&& x) {
+      caf::anon_send(to, wire::pod_event{
+                           [then, copy = Arg{std::forward<decltype(x)>(x)}] { then(copy); }});
+    };
+  }
+
+  kube_link make_link();
+  /// Sends a request about a pod; nothing comes of the answer if nobody waits for the pod then.
+  void ask(const std::string& uuid, awaited_pod& x, http_request what, handler then);
+
+  // -- orders -------------------------------------------------------------------------------------
+
+  void on_work(const wire::work& x);
+  void on_order(const wire::work& by, const engine::run_pod& order);
+  void on_remove(const wire::work& by, const engine::end_remote& order);
+  /// The end is recorded.
+  void on_forget(const engine::end_remote& order);
+  /// Repeats a request whose answer nobody needs, while the API has trouble.
+  void insist(const http_request& what, int attempt);
+
+  // -- the Secret of a pod ------------------------------------------------------------------------
+
+  void make_secret(const std::string& uuid, awaited_pod& x);
+  void on_secret_made(const std::string& uuid, awaited_pod& x, const result<http_response>& answer);
+  /// An earlier order may have made the pod.
+  void refuse_unless_made(const std::string& uuid, awaited_pod& x, std::string reason,
+                          rejection kind = rejection::other);
+  void bind_secret(const std::string& uuid, const awaited_pod& x);
+  void remove_secret(const std::string& uuid, const awaited_pod& x);
+  void request_masks(const pod_seen& now);
+  void on_masks(awaited_pod& x, const pod_seen& now, const result<http_response>& answer);
+
+  // -- one pod ------------------------------------------------------------------------------------
+
+  void go_on(const std::string& uuid, awaited_pod& x);
+  void try_again(const std::string& uuid, awaited_pod& x, const std::string& reason);
+  void on_made(const std::string& uuid, awaited_pod& x, const result<http_response>& answer);
+  /// The name is taken, or was.
+  void on_looked(const std::string& uuid, awaited_pod& x, const result<http_response>& answer);
+  void on_removed(const std::string& uuid, awaited_pod& x, const result<http_response>& answer);
+  /// The pod was rejected, and is known not to exist.
+  void on_rejected(const std::string& uuid, awaited_pod& pod, const std::string& reason);
+  /// A pod of another attempt has the same `job_deduplication_key`.
+  void on_name_taken(const std::string& uuid, awaited_pod& pod, const pod_seen& other);
+  void on_name_freed(const std::string& uuid, awaited_pod& pod,
+                     const result<http_response>& response);
+  void fail_unstartable(const std::string& uuid, awaited_pod& pod, const pod_seen& now);
+  /// Ends the step with a warning once its pod has outlasted the grace period and the margin.
+  void limit_removal(const std::string& uuid);
+  /// A pod of ours as it is now.
+  void take(const std::string& uuid, awaited_pod& x, const pod_seen& now);
+  void on_end(const std::string& uuid, awaited_pod& x, const pod_seen& now);
+
+  // -- the log of a pod that has ended ------------------------------------------------------------
+
+  void read_log(const std::string& uuid, awaited_pod& x, const pod_seen& now);
+  /// Null if nobody waits for the log any more.
+  awaited_pod* reader_of(const pod_seen& now);
+  void read_next_logs();
+  void request_log(const pod_seen& now, masker masks);
+  void on_log_failed(awaited_pod& x, const pod_seen& now, const result<http_response>& answer);
+  engine::pod_update end_of(const pod_seen& now) const;
+  /// An outage that has cost the outputs fails the attempt. Where logs are forbidden or removed at
+  /// once, each further attempt would end the same way, so the step only warns.
+  void end_without_log(awaited_pod& x, const pod_seen& now, const result<http_response>& answer);
+  void end_with_log(awaited_pod& x, const pod_seen& now, const pod_log& text);
+
+  // -- what the watch tells -----------------------------------------------------------------------
+
+  void on_seen(const pod_seen& now);
+  void on_gone(const pod_seen& last);
+  /// What a whole list does not have is gone. A pod that was made meanwhile may also be newer than
+  /// the list: one look tells.
+  void on_listed(std::uint64_t list);
+  void look(const std::string& uuid, awaited_pod& x);
+  void look_later(const std::string& uuid, std::chrono::milliseconds pause);
+  void on_missing(const std::string& uuid, awaited_pod& x);
+
+  // -- steps --------------------------------------------------------------------------------------
+
+  engine::pod_update news_of(const std::string& uuid, phase what, std::string message = {}) const;
+  void tell(const awaited_pod& x, const engine::pod_update& news) const;
+  void tell_waiting(const std::string& uuid, awaited_pod& x, const std::string& reason);
+  void tell_reading(const std::string& uuid, awaited_pod& x, const std::string& reason);
+  /// The step says when it has recorded the end. Until then it is told again: the word may have
+  /// gone to a node that did not lead it.
+  void end(awaited_pod& x, engine::pod_update news);
+  void tell_again_later(const std::string& uuid, int times);
+
+  pods_deps deps_;
+  kube_link link_;
+  pod_watch watch_;
+  std::unordered_map<std::string, awaited_pod> pods_; ///< by the uuid of the attempt
+  std::deque<pod_seen> log_queue_;                    ///< ended pods whose logs wait for their turn
+  std::size_t log_reads_ = 0;                         ///< under way
+};
+
+} // namespace tutti::remote::pod_actor

@@ -1,0 +1,102 @@
+#include "actors/executors/kubernetes/pods_actor.hpp"
+#include "runtime/params/masked.hpp"
+
+namespace tutti::remote::pod_actor {
+
+void pods::read_log(const std::string& uuid, awaited_pod& x, const pod_seen& now) {
+  x.reading = true;
+  x.tries = 0;
+  tell_reading(uuid, x, "its log is being read");
+  log_queue_.push_back(now);
+  read_next_logs();
+}
+
+awaited_pod* pods::reader_of(const pod_seen& now) {
+  const auto i = pods_.find(now.step_uuid);
+  return i != pods_.end() && i->second.reading && !i->second.end ? &i->second : nullptr;
+}
+
+void pods::read_next_logs() {
+  for (; !log_queue_.empty() && log_reads_ < deps_.log_reads_max; log_queue_.pop_front())
+    if (const auto* x = reader_of(log_queue_.front()))
+      x->credentials ? request_masks(log_queue_.front()) : request_log(log_queue_.front(), {});
+}
+
+void pods::request_log(const pod_seen& now, masker masks) {
+  ++log_reads_;
+  auto text = std::make_shared<pod_log>(std::move(masks));
+  auto ended
+    = as_message<result<http_response>>([this, now, text](const result<http_response>& answer) {
+        --log_reads_;
+        text->finish();
+        if (auto* x = reader_of(now))
+          is_good(answer) ? end_with_log(*x, now, *text) : on_log_failed(*x, now, answer);
+        read_next_logs();
+      });
+  // The log is the client's until its end has come.
+  auto sent = deps_.client->stream(
+    read_log_request(link_.place, now.name), [text](std::string_view bytes) { text->feed(bytes); },
+    ended);
+  if (!sent)
+    ended(result<http_response>{sent.error()});
+}
+
+void pods::on_log_failed(awaited_pod& x, const pod_seen& now, const result<http_response>& answer) {
+  // Whoever leads the step now reads the log, too, and may well reach the API.
+  if (!deps_.leads(x.step, x.term)) {
+    pods_.erase(now.step_uuid);
+    return;
+  }
+  const auto may_pass = is_passing(answer);
+  // With few descriptors the client has few streams; waiting for one is no failure of the API.
+  const auto no_stream = !answer && answer.error().code == ec::overloaded;
+  const auto tries = no_stream ? 1 : may_pass ? ++x.tries : ++x.log_refusals;
+  if (tries >= (may_pass ? tries_max : log_refusals_max))
+    return end_without_log(x, now, answer);
+  if (const auto reason = "its log is asked for again: " + why(answer); reason != x.told)
+    tell_reading(now.step_uuid, x, reason);
+  link_.later(pause_before(link_, tries), [this, now] {
+    log_queue_.push_back(now);
+    read_next_logs();
+  });
+}
+
+engine::pod_update pods::end_of(const pod_seen& now) const {
+  if (now.phase == pod_seen::phase_type::succeeded)
+    return news_of(now.step_uuid, phase::succeeded);
+  return news_of(now.step_uuid, phase::failed,
+                 now.message.empty() ? "" : "Its pod has failed: " + now.message);
+}
+
+void pods::end_without_log(awaited_pod& x, const pod_seen& now,
+                           const result<http_response>& answer) {
+  auto news = end_of(now);
+  const auto loss
+    = "The log of its pod cannot be read, so any outputs that it has printed are lost: "
+      + why(answer);
+  if (news.phase == phase::succeeded && is_passing(answer))
+    return end(x, news_of(now.step_uuid, phase::gone, loss));
+  news.last_lines = not_readable;
+  news.warning = loss;
+  end(x, std::move(news));
+}
+
+void pods::end_with_log(awaited_pod& x, const pod_seen& now, const pod_log& text) {
+  auto news = end_of(now);
+  news.last_lines = text.last_lines();
+  masked_places masked;
+  auto outputs = text.outputs(&masked);
+  news.masked_outputs = params::to_masked_outputs(masked);
+  if (outputs)
+    news.outputs_json = *std::move(outputs);
+  else if (news.phase == phase::succeeded) {
+    // A job whose outputs cannot be read has failed its contract.
+    news.phase = phase::failed;
+    news.message = "Its output data cannot be used: " + outputs.error().message;
+    if (!news.masked_outputs.empty())
+      news.message += "; " + params::describe_masked(news.masked_outputs.back());
+  }
+  end(x, std::move(news));
+}
+
+} // namespace tutti::remote::pod_actor

@@ -1,0 +1,186 @@
+#include "actors/executors/kubernetes/pods_actor.hpp"
+
+namespace tutti::remote::pod_actor {
+
+// -- one pod --------------------------------------------------------------------------------------
+
+void pods::go_on(const std::string& uuid, awaited_pod& x) {
+  if (x.busy || x.end || x.reading || x.deleted)
+    return;
+  if (x.removing && !x.uid.empty())
+    ask(uuid, x, delete_pod_request(link_.place, x.name, x.uid), &pods::on_removed);
+  else if (x.removing || x.manifest.empty())
+    ask(uuid, x, get_pod_request(link_.place, x.name), &pods::on_looked);
+  else if (x.credentials && !x.secret_made)
+    make_secret(uuid, x);
+  else
+    ask(uuid, x, make_pod_request(link_.place, x.manifest), &pods::on_made);
+}
+
+void pods::try_again(const std::string& uuid, awaited_pod& x, const std::string& reason) {
+  tell_waiting(uuid, x, "retrying the request to Kubernetes: " + reason);
+  x.busy = true;
+  link_.later(pause_before(link_, ++x.tries), [this, uuid] {
+    auto i = pods_.find(uuid);
+    if (i == pods_.end())
+      return;
+    i->second.busy = false;
+    // Whoever leads the step now has ordered the same.
+    if (deps_.leads(i->second.step, i->second.term))
+      go_on(uuid, i->second);
+    else
+      pods_.erase(i);
+  });
+}
+
+void pods::on_made(const std::string& uuid, awaited_pod& x, const result<http_response>& answer) {
+  constexpr long status_conflict = 409;
+  if (is_passing(answer) || is_write_conflict(*answer))
+    return try_again(uuid, x, why(answer));
+  if (answer->status == status_conflict)
+    return ask(uuid, x, get_pod_request(link_.place, x.name), &pods::on_looked);
+  auto made = is_good(answer) ? parse_pod(answer->body) : error{};
+  if (made)
+    return take(uuid, x, *made);
+  // Quotas are checked before names, so a repeated order may be refused while its pod runs.
+  refuse_unless_made(uuid, x, "Kubernetes has refused its pod: " + why(answer),
+                     classify_rejection(*answer));
+}
+
+void pods::on_looked(const std::string& uuid, awaited_pod& x, const result<http_response>& answer) {
+  constexpr long status_not_found = 404;
+  const auto refusal = std::exchange(x.refusal, {});
+  auto found = is_good(answer) ? parse_pod(answer->body) : error{};
+  // Only a pod or a 404 says whether the job runs. Giving up earlier would let a retry run it
+  // twice.
+  if (!found && (!answer || answer->status != status_not_found))
+    return x.deleted ? look_later(uuid, pause_before(link_, ++x.tries))
+                     : try_again(uuid, x, why(answer));
+  const auto is_own = found && found->step_uuid == uuid;
+  if (is_own)
+    return take(uuid, x, *found);
+  if (x.removing)
+    return end(x, news_of(uuid, phase::deleted));
+  if (!refusal.empty())
+    return on_rejected(uuid, x, refusal);
+  if (found && !x.manifest.empty())
+    return on_name_taken(uuid, x, *found);
+  // A name of its own was taken by nobody else: the pod was there, and must not run twice.
+  if (x.manifest.empty() || x.name == uuid)
+    end(x, news_of(uuid, phase::gone, "Its pod was deleted by somebody else"));
+  else
+    try_again(uuid, x, "the pod that had the name is gone");
+}
+
+void pods::on_removed(const std::string& uuid, awaited_pod& x,
+                      const result<http_response>& answer) {
+  constexpr long status_not_found = 404;
+  constexpr long status_conflict = 409;
+  if (is_good(answer))
+    x.deleted = true; // The watch tells when it has gone.
+  else if (answer && (answer->status == status_not_found || answer->status == status_conflict))
+    end(x, news_of(uuid, phase::deleted));
+  else
+    try_again(uuid, x, why(answer));
+}
+
+void pods::take(const std::string& uuid, awaited_pod& x, const pod_seen& now) {
+  if (x.end || x.reading)
+    return;
+  if (x.uid.empty()) {
+    x.since = watch_.list();
+    x.uid = now.uid;
+    x.grace_s = now.grace_s;
+    bind_secret(uuid, x);
+    x.manifest = {};
+    x.tries = 0;
+    tell(x, news_of(uuid, phase::created));
+  }
+  if (now.has_ended())
+    on_end(uuid, x, now);
+  else if (x.removing)
+    go_on(uuid, x);
+  else if (now.cannot_start)
+    fail_unstartable(uuid, x, now);
+  else if (now.phase == pod_seen::phase_type::waiting)
+    tell_waiting(uuid, x, now.message);
+  else if (!std::exchange(x.told, {}).empty())
+    tell(x, news_of(uuid, phase::running));
+}
+
+void pods::on_end(const std::string& uuid, awaited_pod& x, const pod_seen& now) {
+  // Behind an exit code stand the last words of a container, and no masks are at hand here.
+  const auto is_unsafe = x.credentials && !x.credentials->secrets.empty()
+                         && now.message.starts_with("exit code");
+  const auto cause = is_unsafe ? now.message.substr(0, now.message.find(',')) : now.message;
+  if (x.removing)
+    end(x, news_of(uuid, phase::deleted));
+  else if (now.phase == pod_seen::phase_type::evicted)
+    end(x, news_of(uuid, phase::gone, "Its pod was ended from outside: " + cause));
+  else if (now.phase == pod_seen::phase_type::rejected)
+    end(x, news_of(uuid, phase::gone, "Kubernetes could not run its pod: " + cause));
+  else
+    read_log(uuid, x, now);
+}
+
+// -- what the watch tells -------------------------------------------------------------------------
+
+void pods::on_seen(const pod_seen& now) {
+  auto i = pods_.find(now.step_uuid);
+  if (i == pods_.end())
+    return;
+  i->second.listed = watch_.list();
+  take(i->first, i->second, now);
+}
+
+void pods::on_gone(const pod_seen& last) {
+  auto i = pods_.find(last.step_uuid);
+  if (i == pods_.end())
+    return;
+  auto& x = i->second;
+  // The answer that it was made is still on its way.
+  if (x.uid.empty())
+    return look(i->first, x);
+  if (x.uid != last.uid)
+    return;
+  // Somebody cleans up quickly; the log may be gone, too.
+  if (last.phase == pod_seen::phase_type::succeeded && !x.removing && !x.reading && !x.end)
+    return read_log(i->first, x, last);
+  on_missing(i->first, x);
+}
+
+void pods::on_listed(std::uint64_t list) {
+  for (auto& [uuid, x] : pods_)
+    if (x.uid.empty() || x.listed == list)
+      continue;
+    else if (x.since < list)
+      on_missing(uuid, x);
+    else
+      look(uuid, x);
+}
+
+void pods::look(const std::string& uuid, awaited_pod& x) {
+  if (x.end || x.reading)
+    return;
+  if (x.busy)
+    return look_later(uuid, link_.pause_min);
+  ask(uuid, x, get_pod_request(link_.place, x.name), &pods::on_looked);
+}
+
+void pods::look_later(const std::string& uuid, std::chrono::milliseconds pause) {
+  link_.later(pause, [this, uuid] {
+    if (auto i = pods_.find(uuid); i != pods_.end())
+      look(uuid, i->second);
+  });
+}
+
+void pods::on_missing(const std::string& uuid, awaited_pod& x) {
+  // What it came to is known.
+  if (x.end || x.reading)
+    return;
+  x.deleted = true;
+  end(x, x.removing ? news_of(uuid, phase::deleted)
+                    : news_of(uuid, phase::gone, "Its pod was deleted by somebody else"));
+}
+
+} // namespace tutti::remote::pod_actor

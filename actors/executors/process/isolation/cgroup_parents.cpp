@@ -1,0 +1,110 @@
+#include "actors/executors/process/isolation/cgroup_parents.hpp"
+
+#include "actors/executors/process/kernel_files.hpp"
+#include "runtime/base/list_text.hpp"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace tutti::actors {
+
+namespace {
+
+constexpr char cgroup_top[] = "/sys/fs/cgroup";
+constexpr char steps_group[] = "/tutti-steps";
+
+bool lists_controller(std::string_view text, char separator, const std::string& controller) {
+  const auto all = split_list(text, separator);
+  return std::find(all.begin(), all.end(), controller) != all.end();
+}
+
+bool offers_controller(const std::string& group, const std::string& controller) {
+  return lists_controller(worker::read_kernel_file(group + "/cgroup.controllers"), ' ', controller);
+}
+
+std::string group_above(const std::string& group) {
+  return group.substr(0, group.rfind('/'));
+}
+
+/// The group of this process that the controller governs.
+worker::cgroup_limit own_cgroup(const std::string& controller, const std::string& root) {
+  const auto top = root + cgroup_top;
+  worker::cgroup_limit own{.controller = controller};
+  for (const auto& line : split_list(worker::read_kernel_file(root + "/proc/self/cgroup"), '\n')) {
+    const auto first = line.find(':') + 1;
+    const auto second = line.find(':', first);
+    const auto controllers = line.substr(first, second - first);
+    if (lists_controller(controllers, ',', controller)) {
+      auto group = top;
+      group.append("/").append(controllers).append(line, second + 1);
+      return {controller, 0, std::move(group), false};
+    }
+    if (controllers.empty())
+      own.parent = top + line.substr(second + 1);
+  }
+  return own;
+}
+
+/// In v2 a group with processes, such as the server's own, cannot limit groups below it.
+std::string group_for_steps(const std::string& own, const std::string& top) {
+  const auto beside = group_above(own) + steps_group;
+  return own.ends_with("/tuttid") || ::access(beside.c_str(), F_OK) == 0 ? beside
+                                                                         : top + steps_group;
+}
+
+status check_may_make_groups(const std::string& group) {
+  if (::access(group.c_str(), W_OK) != 0)
+    return error{ec::io, "the server may not make groups in the cgroup " + group};
+  return unit{};
+}
+
+status check_can_limit(const std::string& group, const std::string& controller) {
+  if (!offers_controller(group, controller))
+    return error{ec::io, "the cgroup " + group + " has no controller " + controller};
+  // Only the top group of the machine has no type, and only it may have both. That of a container
+  // is not the machine's.
+  if (::access((group + "/cgroup.type").c_str(), F_OK) == 0
+      && !worker::read_kernel_file(group + "/cgroup.procs").empty())
+    return error{ec::io, "the cgroup " + group
+                           + " has processes of its own, so it cannot limit groups below it"};
+  return check_may_make_groups(group);
+}
+
+/// Moving a process takes the right to the nearest group above both places.
+status check_may_move(const std::string& from, const std::string& to, const std::string& top) {
+  auto common = from;
+  while (!(to + "/").starts_with(common + "/") && !common.empty())
+    common = group_above(common);
+  const auto procs = common + "/cgroup.procs";
+  // Of a tree that is mounted elsewhere, only a trial can tell.
+  if (common.starts_with(top) && ::access(procs.c_str(), W_OK) != 0)
+    return error{ec::io, "the server may not move processes to the cgroup " + to
+                           + ": it cannot write " + procs};
+  return unit{};
+}
+
+} // namespace
+
+result<worker::cgroup_limit> find_cgroup_parent(const std::string& controller,
+                                                const std::string& given, const std::string& root) {
+  const auto own = own_cgroup(controller, root);
+  if (given.empty() && !own.v2) {
+    if (auto allowed = check_may_make_groups(own.parent); !allowed)
+      return allowed.error();
+    return own;
+  }
+  const auto top = root + cgroup_top;
+  const auto parent = given.empty() ? group_for_steps(own.parent, top) : given;
+  // A supervisor makes the group for steps, and hands the controller down to it, if need be.
+  const auto is_ready = !given.empty() || offers_controller(parent, controller);
+  auto usable = check_can_limit(is_ready ? parent : group_above(parent), controller);
+  if (usable && own.v2)
+    usable = check_may_move(own.parent, parent, top);
+  if (!usable)
+    return usable.error();
+  return worker::cgroup_limit{controller, 0, parent};
+}
+
+} // namespace tutti::actors

@@ -1,0 +1,318 @@
+#include "actors/executors/process/isolation/node_isolation.hpp"
+
+#include "actors/executors/process/isolation/cgroup_parents.hpp"
+#include "actors/executors/process/isolation/system_users.hpp"
+#include "actors/executors/process/kernel_files.hpp"
+#include "actors/executors/process/supervisor_process.hpp"
+#include "runtime/base/list_text.hpp"
+#include "runtime/base/log.hpp"
+
+#include <unistd.h>
+
+#include <cstdlib>
+#include <filesystem>
+
+namespace tutti::actors {
+
+namespace {
+
+namespace feature = model::node_feature;
+
+/// One limit, as a job asks for it and as the node bounds it; 0 is none.
+struct limit_terms {
+  const char* controller;
+  const char* feature;
+  const char* option;
+  const char* unit;
+  std::int64_t asked;
+  std::int64_t most;
+};
+
+std::array<limit_terms, 3> terms_of(const config::isolation_options& options,
+                                    const model::job_isolation& job) {
+  constexpr std::int64_t megabyte = 1 << 20;
+  return {{{"memory", feature::memory, "sandbox-memory", " MB", job.memory_mb,
+            (options.sandbox_memory_bytes + megabyte - 1) / megabyte},
+           {"cpu", feature::cpu, "sandbox-cpu-percent", " thousandths of a core", job.cpu_millis,
+            options.sandbox_cpu_percent * 10},
+           {"pids", feature::pids, "sandbox-pids", " processes", job.pids, options.sandbox_pids}}};
+}
+
+std::string feature_words(const std::string& label) {
+  return label.substr(feature::prefix.size());
+}
+
+std::string server_variable(const char* name) {
+  const auto* value = std::getenv(name); // NOLINT(concurrency-mt-unsafe): nobody changes them
+  return value ? value : "";
+}
+
+/// Empty if there is none.
+std::string locate_program(const std::string& name) {
+  const auto is_path = name.find('/') != std::string::npos;
+  std::error_code failure;
+  for (const auto& folder : split_list(is_path ? "." : server_variable("PATH"), ':'))
+    if (const auto path = std::filesystem::absolute(folder, failure) / name;
+        ::access(path.c_str(), X_OK) == 0)
+      return path;
+  return {};
+}
+
+/// Empty if crun will do. It refuses machines that have controllers in both cgroup v1 and v2.
+std::string runc_if_needed() {
+  const auto mixed = worker::read_kernel_file("/sys/fs/cgroup/unified/cgroup.controllers");
+  return mixed.size() > 1 || locate_program("crun").empty() ? locate_program("runc") : "";
+}
+
+status try_sandbox(const std::string& step_binary, std::vector<std::string> argv,
+                   worker::sandbox_plan plan) {
+  if (::geteuid() == 0)
+    plan.uid = plan.gid = engine::nobody_id;
+  return worker::probe_order(step_binary, {.step_uuid = "probe-" + std::to_string(::getpid()),
+                                           .argv = std::move(argv),
+                                           .env = {},
+                                           .working_dir = "/",
+                                           .sandbox = std::move(plan)});
+}
+
+error refusal_of_step(const error& why) {
+  return {why.code,
+          why.code == ec::forbidden ? model::isolation_refusal + why.message : why.message};
+}
+
+} // namespace
+
+result<std::shared_ptr<const node_isolation>>
+node_isolation::open(const config::node_options& options, const std::string& step_binary) {
+  auto view = host_view::make(options, step_binary);
+  if (!view)
+    return view.error();
+  const auto has_login = config::asks_for_login(options);
+  node_isolation made;
+  made.options_ = options;
+  made.is_root_ = ::geteuid() == 0;
+  made.view_ = std::move(*view);
+  for (const auto& done : {made.read_rules(), made.choose_mode(has_login)})
+    if (!done)
+      return done.error();
+  made.probe_sandboxes(step_binary);
+  made.probe_podman(step_binary);
+  if (auto fit = made.report(has_login); !fit)
+    return fit.error();
+  return std::make_shared<const node_isolation>(std::move(made));
+}
+
+status node_isolation::read_rules() {
+  auto rules = engine::parse_run_as_rules(options_.run_as);
+  if (!rules)
+    return rules.error();
+  rules_ = std::move(*rules);
+  for (auto& [owner, accounts] : rules_)
+    for (auto& account : accounts) {
+      if (account.uid >= 0 || account.name == engine::owner_placeholder)
+        continue;
+      auto user = look_up_user(account, owner);
+      if (!user)
+        return bad_request("run-as, rule for '" + owner + "': " + user.error().message);
+      account.uid = user->uid;
+      account.gid = user->gid;
+      users_[account.name] = std::move(*user);
+    }
+  return unit{};
+}
+
+status node_isolation::choose_mode(bool has_login) {
+  if (!options_.sandbox_cgroup.empty() && !options_.sandbox_cgroup.starts_with('/'))
+    return bad_request("sandbox-cgroup is '" + options_.sandbox_cgroup
+                       + "', it must be an absolute path");
+  if (is_root_ && !options_.run_as.empty())
+    demanded_.emplace_back(feature::users);
+  if (!options_.sandbox_network)
+    demanded_.emplace_back(feature::network);
+  for (const auto& terms : terms_of(options_, {}))
+    if (terms.most > 0)
+      demanded_.emplace_back(terms.feature);
+  if (options_.sandbox == "off" && !demanded_.empty())
+    return bad_request("sandbox is off, but other options ask for "
+                       + feature_words(demanded_.front()) + ", which only a sandbox gives");
+  if (options_.sandbox == "on")
+    demanded_.emplace_back(feature::sandbox);
+  isolates_all_ = options_.sandbox != "off"
+                  && (has_login || !demanded_.empty() || !options_.run_as.empty());
+  return unit{};
+}
+
+/// A node that does not isolate all steps makes no cgroup before a step asks for one.
+void node_isolation::probe_sandboxes(const std::string& step_binary) {
+  constexpr std::int64_t trial_limit = 100;
+  const auto trial = [&](bool network, std::vector<worker::cgroup_limit> limits) {
+    worker::sandbox_plan plan{.network = network, .limits = std::move(limits)};
+    view_.fill(plan, {});
+    return try_sandbox(step_binary, {"/bin/sh", "-c", ":"}, std::move(plan));
+  };
+  const auto note = [&](const char* label, const status& tried) {
+    if (!tried)
+      lacking_[label] = tried.error().message;
+  };
+  const auto plain = trial(true, {});
+  const auto thorough = plain && isolates_all_;
+  note(feature::sandbox, plain);
+  note(feature::users,
+       is_root_ ? plain
+                : error{ec::io, "the server is not root, so all steps run as its own user"});
+  note(feature::network, thorough ? trial(false, {}) : plain);
+  for (const auto& terms : terms_of(options_, {})) {
+    auto limit = find_cgroup_parent(terms.controller, options_.sandbox_cgroup);
+    if (!limit) {
+      note(terms.feature, limit.error());
+      continue;
+    }
+    limit->value = terms.most > 0 ? terms.most : trial_limit;
+    note(terms.feature, thorough ? trial(true, {*limit}) : plain);
+    cgroups_[terms.controller] = std::move(*limit);
+  }
+}
+
+void node_isolation::probe_podman(const std::string& step_binary) {
+  for (const auto* name :
+       {"PATH", "HOME", "USER", "XDG_RUNTIME_DIR", "XDG_CONFIG_HOME", "XDG_DATA_HOME",
+        "CONTAINERS_CONF", "CONTAINERS_STORAGE_CONF", "CONTAINERS_REGISTRIES_CONF",
+        "REGISTRY_AUTH_FILE", "HTTPS_PROXY", "https_proxy", "NO_PROXY", "no_proxy"})
+    if (const auto value = server_variable(name); !value.empty())
+      podman_env_.push_back(name + ("=" + value));
+  const auto name = options_.podman.empty() ? "podman" : options_.podman;
+  podman_ = name == "none" ? "" : locate_program(name);
+  runc_ = is_root_ && !podman_.empty() ? runc_if_needed() : "";
+  worker::sandbox_plan plan;
+  add_image(worker::empty_image, plan);
+  status works = unit{};
+  if (podman_.empty())
+    works = error{ec::io,
+                  name == "none" ? "the option podman is none" : name + " is not installed"};
+  else if (isolates_all_ || !options_.podman.empty())
+    works = try_sandbox(step_binary, {"/proc/self/exe", worker::probe_flag}, std::move(plan));
+  if (!works)
+    lacking_[feature::images] = works.error().message;
+}
+
+void node_isolation::add_image(const std::string& image, worker::sandbox_plan& plan) const {
+  plan.image = image;
+  plan.podman = podman_;
+  plan.podman_env = podman_env_;
+  plan.runc = runc_;
+}
+
+status node_isolation::report(bool has_login) const {
+  for (const auto& label : demanded_)
+    if (lacking_.contains(label))
+      return bad_request("the options ask for " + feature_words(label)
+                         + ", which this machine does not allow: " + lacking_.at(label));
+  if (!isolates_all_) {
+    // One quiet line: most such nodes never get a step that asks for any of it.
+    std::string all;
+    for (const auto& [label, why] : lacking_)
+      all.append(all.empty() ? "" : "; ").append(feature_words(label)).append(": ").append(why);
+    if (!all.empty())
+      log::info("isolation-unavailable", {{"why", all}});
+    if (has_login)
+      log::warning(
+        "steps-not-isolated",
+        {{"why", "sandbox is off, so whoever may edit a workflow has all rights of the server"}});
+    return unit{};
+  }
+  for (const auto& [label, why] : lacking_)
+    log::write(label == feature::images ? log::level::info : log::level::warning,
+               "isolation-unavailable", {{"what", feature_words(label)}, {"why", why}});
+  if (lacking_.contains(feature::sandbox))
+    log::error(
+      "no-local-steps",
+      {{"why",
+        "this node cannot isolate processes and runs none, unless the option sandbox is off"}});
+  return unit{};
+}
+
+std::vector<std::string> node_isolation::features() const {
+  std::vector<std::string> all;
+  for (const std::string label : feature::all)
+    if (!lacking_.contains(label) || (label == feature::images && options_.container_ignore_image))
+      all.push_back(label);
+  return all;
+}
+
+std::shared_ptr<const engine::run_as_policy> node_isolation::policy() const {
+  if (!isolates_all_ && options_.run_as.empty())
+    return nullptr;
+  engine::run_as_policy made{rules_, demanded_};
+  if (isolates_all_)
+    made.features.emplace_back(feature::sandbox);
+  return std::make_shared<const engine::run_as_policy>(std::move(made));
+}
+
+bool node_isolation::runs_in_image(const model::job_isolation& job) const {
+  return !job.image.empty() && !lacking_.contains(feature::images);
+}
+
+bool node_isolation::is_isolated(const model::job_isolation& job, bool cluster_has_login) const {
+  return runs_in_image(job) || job.sandbox || isolates_all_
+         || (cluster_has_login && options_.sandbox != "off");
+}
+
+result<worker::sandbox_plan> node_isolation::user_of(const model::job_isolation& job) const {
+  if (!is_root_ && options_.run_as.empty())
+    return worker::sandbox_plan{};
+  const auto account = engine::choose_account(rules_, job.owner, job.run_as);
+  if (!account)
+    return account.error();
+  if (!is_root_)
+    return worker::sandbox_plan{};
+  const auto known = users_.find(account->name);
+  return known != users_.end() ? known->second : look_up_user(*account, job.owner);
+}
+
+status node_isolation::add_limits(const model::job_isolation& job,
+                                  worker::sandbox_plan& plan) const {
+  for (const auto& terms : terms_of(options_, job)) {
+    if (terms.most > 0 && terms.asked > terms.most)
+      return error{ec::forbidden, "it asks for " + std::to_string(terms.asked) + terms.unit
+                                    + ", and the option " + terms.option + " of the server allows "
+                                    + std::to_string(terms.most)};
+    const auto value = terms.asked > 0 ? terms.asked : terms.most;
+    if (value == 0)
+      continue;
+    if (lacking_.contains(terms.feature))
+      return error{ec::io, lacking_.at(terms.feature)};
+    plan.limits.emplace_back(cgroups_.at(terms.controller)).value = value;
+  }
+  return unit{};
+}
+
+result<std::optional<worker::sandbox_plan>> node_isolation::plan(const model::job_isolation& job,
+                                                                 bool cluster_has_login) const {
+  const auto in_image = runs_in_image(job);
+  if (!job.image.empty() && !in_image && !options_.container_ignore_image)
+    return error{ec::io, lacking_.at(feature::images)};
+  if (!is_isolated(job, cluster_has_login))
+    return std::optional<worker::sandbox_plan>{};
+  auto made = user_of(job);
+  if (auto limited = made ? add_limits(job, *made) : made.error(); !limited)
+    return refusal_of_step(limited.error());
+  made->network = options_.sandbox_network && !job.no_network;
+  if (in_image)
+    add_image(job.image, *made);
+  view_.fill(*made, job.owner);
+  return std::optional{std::move(*made)};
+}
+
+bool node_isolation::plan_may_wait(const model::job_isolation& job, bool cluster_has_login) const {
+  if (!is_isolated(job, cluster_has_login))
+    return false;
+  if (view_.has_owner_shares())
+    return true;
+  const auto account = engine::choose_account(rules_, job.owner, job.run_as);
+  if (!is_root_ || !account)
+    return false;
+  const auto known = users_.find(account->name);
+  return known != users_.end() ? !known->second.home.empty() : account->uid < 0;
+}
+
+} // namespace tutti::actors

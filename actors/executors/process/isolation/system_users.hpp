@@ -1,0 +1,13 @@
+#pragma once
+
+#include "actors/executors/process/sandbox_plan.hpp"
+#include "runtime/engine/job/run_as.hpp"
+
+namespace tutti::actors {
+
+/// A plan with nothing but the user: ids, groups, name and home. An account with ids is not looked
+/// up. Fails if the machine has no such user, or if it would be root or, for `{owner}`, a system
+/// user without a rule saying so.
+result<worker::sandbox_plan> look_up_user(const engine::account& account, const std::string& owner);
+
+} // namespace tutti::actors

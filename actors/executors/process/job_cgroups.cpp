@@ -1,0 +1,152 @@
+#include "actors/executors/process/job_cgroups.hpp"
+
+#include "actors/executors/process/kernel_files.hpp"
+#include "actors/executors/process/run_folder.hpp"
+
+#include <fcntl.h>
+#include <sys/eventfd.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <charconv>
+#include <csignal>
+#include <filesystem>
+#include <set>
+
+namespace tutti::worker {
+
+namespace {
+
+constexpr std::int64_t cgroup_mb = 1 << 20;
+
+/// The number behind `key`; 0 if there is none.
+std::int64_t cgroup_counter(const std::string& path, const std::string& key = {}) {
+  const auto text = "\n" + read_kernel_file(path);
+  std::int64_t number = 0;
+  if (const auto at = text.find("\n" + key); at != std::string::npos)
+    std::from_chars(text.data() + at + 1 + key.size(), text.data() + text.size(), number);
+  return number;
+}
+
+status enable_controller(const cgroup_limit& limit) {
+  const auto enable = [&](const std::string& group) {
+    return write_kernel_file(group + "/cgroup.subtree_control", "+" + limit.controller);
+  };
+  if (enable(limit.parent))
+    return unit{};
+  // The last write tells whether these have worked.
+  if (::mkdir(limit.parent.c_str(), 0755) == 0)
+    ::chmod(limit.parent.c_str(), 0755);
+  (void)enable(limit.parent + "/..");
+  return enable(limit.parent);
+}
+
+status limit_memory(const cgroup_limit& limit, const std::string& group) {
+  const auto bytes = std::to_string(limit.value * cgroup_mb);
+  auto done = write_kernel_file(group + (limit.v2 ? "memory.max" : "memory.limit_in_bytes"), bytes);
+  // A kernel that does not count swap has no such file.
+  (void)write_kernel_file(group + (limit.v2 ? "memory.swap.max" : "memory.memsw.limit_in_bytes"),
+                          limit.v2 ? "0" : bytes);
+  return done && limit.v2 ? write_kernel_file(group + "memory.oom.group", "1") : done;
+}
+
+status set_cgroup_limit(const cgroup_limit& limit, const std::string& group) {
+  if (limit.controller == "memory")
+    return limit_memory(limit, group);
+  if (limit.controller == "pids")
+    return write_kernel_file(group + "pids.max", std::to_string(limit.value));
+  // Microseconds of each period, which is 100 ms in a new group.
+  return write_kernel_file(group + (limit.v2 ? "cpu.max" : "cpu.cfs_quota_us"),
+                           std::to_string(limit.value * 100));
+}
+
+void explain_memory(const cgroup_limit& limit, const std::string& group, job_result& ended) {
+  const auto peak
+    = cgroup_counter(group + (limit.v2 ? "memory.peak" : "memory.max_usage_in_bytes"));
+  // With cgroup v1, a script may have gone on to its end without the process that was killed.
+  ended.how = job_result::outcome::signalled;
+  ended.exit_code = 0;
+  ended.signal = SIGKILL;
+  ended.message = "killed for memory: limit " + std::to_string(limit.value) + " MB, used "
+                  + std::to_string((peak > 0 ? peak : ended.max_rss_bytes) / cgroup_mb) + " MB";
+  // Counts only the times that this group's own limit was the cause.
+  if (limit.v2 && cgroup_counter(group + "memory.events", "oom ") == 0)
+    ended.message += "; the machine, or a cgroup above the step, had no more";
+}
+
+} // namespace
+
+result<std::vector<unique_fd>> job_cgroups::create() const {
+  std::vector<unique_fd> entries;
+  std::set<std::string> joined;
+  for (const auto& limit : limits_) {
+    const auto group = limit.parent + name_;
+    if (auto enabled = limit.v2 ? enable_controller(limit) : unit{}; !enabled)
+      return enabled.error();
+    if (::mkdir(group.c_str(), 0755) != 0 && errno != EEXIST)
+      return io_error("cannot make the cgroup " + group, errno);
+    // Runtimes such as Java's read their limits there.
+    ::chmod(group.c_str(), 0755);
+    if (auto set = set_cgroup_limit(limit, group); !set)
+      return set.error();
+    if (!joined.insert(group).second)
+      continue;
+    // `tasks` takes no lock of the whole machine.
+    const auto entry = group + (limit.v2 ? "cgroup.procs" : "tasks");
+    if (!entries.emplace_back(::open(entry.c_str(), O_WRONLY | O_CLOEXEC)))
+      return io_error("cannot open " + entry, errno);
+  }
+  return entries;
+}
+
+std::set<std::string> job_cgroups::directories() const {
+  std::set<std::string> paths;
+  for (const auto& limit : limits_) {
+    std::error_code failure;
+    if (const auto path = std::filesystem::canonical(limit.parent + name_, failure); !failure)
+      paths.insert(path);
+  }
+  return paths;
+}
+
+unique_fd job_cgroups::watch_memory() const {
+  const auto limit = std::ranges::find(limits_, "memory", &cgroup_limit::controller);
+  if (limit == limits_.end() || limit->v2)
+    return {};
+  const auto group = limit->parent + name_;
+  unique_fd alarm{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+  const unique_fd control{::open((group + "memory.oom_control").c_str(), O_RDONLY | O_CLOEXEC)};
+  // If the kernel refuses, the kill is found when the job ends.
+  (void)write_kernel_file(group + "cgroup.event_control",
+                          std::to_string(alarm.get()) + " " + std::to_string(control.get()));
+  return alarm;
+}
+
+bool job_cgroups::has_memory_kill() const {
+  return std::any_of(limits_.begin(), limits_.end(), [&](const cgroup_limit& x) {
+    const auto file = x.parent + name_ + (x.v2 ? "memory.events" : "memory.oom_control");
+    return x.controller == "memory" && cgroup_counter(file, "oom_kill ") > 0;
+  });
+}
+
+void job_cgroups::explain(job_result& ended) const {
+  for (const auto& limit : limits_) {
+    const auto group = limit.parent + name_;
+    if (limit.controller == "memory" && has_memory_kill())
+      explain_memory(limit, group, ended);
+    if (limit.controller == "pids" && (ended.exit_code != 0 || ended.signal != 0)
+        && cgroup_counter(group + "pids.events", "max ") > 0)
+      ended.message = "out of processes: limit " + std::to_string(limit.value)
+                      + ", threads included" + (ended.message.empty() ? "" : "; ") + ended.message;
+  }
+}
+
+void job_cgroups::remove() const {
+  int pauses_left = 250;
+  for (const auto& limit : limits_)
+    while (::rmdir((limit.parent + name_).c_str()) != 0 && errno == EBUSY && pauses_left-- > 0)
+      ::usleep(2000);
+}
+
+} // namespace tutti::worker

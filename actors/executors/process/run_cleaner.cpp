@@ -1,0 +1,139 @@
+#include "actors/executors/process/run_cleaner.hpp"
+
+#include "runtime/base/log.hpp"
+
+#include <chrono>
+#include <optional>
+#include <utility>
+
+namespace tutti::worker {
+
+namespace {
+
+constexpr std::int64_t day_ms = 24LL * 3600 * 1000;
+constexpr std::size_t sweep_most = 200;
+constexpr auto sweep_pause = std::chrono::hours{1};
+constexpr auto disk_check_pause = std::chrono::seconds{10};
+constexpr auto spares_idle_max = std::chrono::milliseconds{500};
+constexpr auto cleaner_portion_time = std::chrono::milliseconds{100};
+
+} // namespace
+
+run_cleaner::run_cleaner(std::shared_ptr<process_runner> runner, cleaner_options options)
+  : runner_(std::move(runner)),
+    options_(std::move(options)),
+    thread_([this]() noexcept { run(); }) {}
+
+run_cleaner::~run_cleaner() {
+  stop();
+}
+
+void run_cleaner::stop() {
+  {
+    std::lock_guard guard{mutex_};
+    stopping_ = true;
+  }
+  wake_.notify_all();
+  if (thread_.joinable())
+    thread_.join();
+}
+
+void run_cleaner::forget(std::string step_uuid) {
+  add({std::move(step_uuid), false});
+}
+
+void run_cleaner::erase(std::string step_uuid) {
+  add({std::move(step_uuid), true});
+}
+
+void run_cleaner::add(task what) {
+  {
+    std::lock_guard guard{mutex_};
+    if (waiting_.size() >= waiting_max)
+      return;
+    waiting_.push_back(std::move(what));
+  }
+  wake_.notify_one();
+}
+
+std::int64_t run_cleaner::today() const {
+  return options_.now_ms() / day_ms;
+}
+
+/// True if more is left to remove.
+bool run_cleaner::sweep() {
+  auto more = runner_->remove_ended_before(today() - (options_.keep_ms + day_ms - 1) / day_ms,
+                                           sweep_most);
+  if (!more)
+    log::warning("old-runs-not-removed", {{"why", more.error().message}});
+  return more && *more;
+}
+
+void run_cleaner::perform(const task& what) {
+  auto ok = what.erase ? runner_->erase(what.step_uuid)
+                       : runner_->put_away(what.step_uuid, today());
+  if (!ok)
+    log::warning(what.erase ? "run-not-erased" : "run-not-put-away",
+                 {{"step_uuid", what.step_uuid}, {"why", ok.error().message}});
+}
+
+/// True if more may have to go.
+bool run_cleaner::relieve_disk() {
+  const auto count = runner_->relieve_disk(options_.reserve_bytes);
+  dropped_count_ += count;
+  if (const auto now = std::chrono::steady_clock::now();
+      dropped_count_ > 0 && now >= next_warning_) {
+    log::warning("step-logs-dropped",
+                 {{"attempts", std::to_string(std::exchange(dropped_count_, 0))},
+                  {"why", "the disk is short of space or inodes"}});
+    next_warning_ = now + std::chrono::minutes{1};
+  }
+  return count > 0;
+}
+
+/// Works for a short while. False if there was nothing to do.
+bool run_cleaner::perform_some() {
+  const auto until = std::chrono::steady_clock::now() + cleaner_portion_time;
+  for (bool worked = false;; worked = true) {
+    std::unique_lock lock{mutex_};
+    if (waiting_.empty() || (worked && std::chrono::steady_clock::now() >= until))
+      return worked;
+    const auto next = std::move(waiting_.front());
+    waiting_.pop_front();
+    lock.unlock();
+    perform(next);
+  }
+}
+
+void run_cleaner::run() {
+  using clock = std::chrono::steady_clock;
+  auto next_sweep = clock::now();
+  auto spares_until = clock::now();
+  std::optional<std::int64_t> looked_day;
+  for (bool stopped = false; !stopped;) {
+    // What a crash leaves is too fresh at the next start, and the one after that may be years away.
+    if (const auto day = today(); std::exchange(looked_day, day) != day)
+      runner_->put_away_left(day);
+    const auto worked = perform_some();
+    const auto now = clock::now();
+    if (worked)
+      spares_until = now + spares_idle_max;
+    else if (now >= spares_until)
+      runner_->drop_spares();
+    if (now >= next_sweep && !sweep())
+      next_sweep = now + sweep_pause;
+    const auto until = relieve_disk()
+                         ? now
+                         : std::min(next_sweep,
+                                    now < spares_until ? spares_until : now + disk_check_pause);
+    std::unique_lock lock{mutex_};
+    wake_.wait_until(lock, until, [this] { return stopping_ || !waiting_.empty(); });
+    stopped = stopping_;
+  }
+  for (const auto until = clock::now() + std::chrono::seconds{1}; clock::now() < until;)
+    if (!perform_some())
+      break;
+  runner_->drop_spares();
+}
+
+} // namespace tutti::worker

@@ -1,0 +1,121 @@
+#include "actors/executors/process/ended_runs.hpp"
+#include "actors/executors/process/job_order.hpp"
+#include "actors/executors/process/runner_loop.hpp"
+#include "actors/executors/process/supervisor_process.hpp"
+#include "actors/executors/process/tree_removal.hpp"
+
+#include <cerrno>
+
+/// How the runner begins a job: its folder, and a supervisor for it.
+namespace tutti::worker {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+/// Short beside a lease: a job must not begin when other nodes may have given it up.
+constexpr auto begin_patience = 10s;
+
+} // namespace
+
+void runner_loop::on(launch_job& command) {
+  const auto& step_uuid = command.spec.step_uuid;
+  if (const auto known = ids_.find(step_uuid); known != ids_.end()) {
+    if (const auto started = jobs_.at(known->second).started)
+      on_event_(step_uuid, *started);
+    return;
+  }
+  auto& one = remember(step_uuid);
+  one.launched = true;
+  one.unstarted = std::move(command.spec);
+  one.begin_by = clock::now() + begin_patience;
+  look(one);
+}
+
+/// False if its folder has to say what became of the job. Else it runs, waits for the next try, or
+/// has ended.
+bool runner_loop::try_to_begin(job& one) {
+  if (!one.told_to_end && clock::now() < one.begin_by) {
+    const auto begun = begin(one, *one.unstarted);
+    one.refusal = begun ? "" : "step " + one.step_uuid + ": " + begun.error().message;
+    const auto lacks_room = !begun && begun.error().code == ec::disk_full;
+    // Its failure would only pass the slot to the next job, until the whole queue has failed.
+    if (lacks_room && one.unstarted->limits.lease_ms == 0)
+      one.begin_by = clock::now() + begin_patience;
+    if (lacks_room || (!begun && begun.error().code == ec::unavailable))
+      return true;
+  }
+  const auto repeated = one.unstarted->repeated;
+  one.unstarted.reset();
+  if (one.refusal.empty())
+    return static_cast<bool>(one.link);
+  // An earlier order may have started it.
+  if (repeated)
+    return false;
+  refuse(one);
+  return true;
+}
+
+/// Fills a folder under a spare name and then renames it, so a folder of an attempt is complete.
+status runner_loop::publish_folder(const job_spec& spec) {
+  const auto spare = queue_.spares.take();
+  const auto path = spare ? *spare : queue_.spares.new_path();
+  const auto folder = spare ? run_folder::open(path) : run_folder::create(path);
+  auto done = folder
+                ? write_job(spec, options_, *folder, spare ? folder_use::reused : folder_use::fresh)
+                : folder.error();
+  if (done && ::rename(path.c_str(), path_of(spec.step_uuid).c_str()) != 0)
+    done = io_error("cannot make run folder " + path_of(spec.step_uuid), errno);
+  if (done)
+    return done;
+  if (::rmdir(path.c_str()) != 0)
+    (void)remove_tree(path);
+  // A damaged spare folder is no reason to refuse the job.
+  return spare ? publish_folder(spec) : done;
+}
+
+/// False if the job may have been started before.
+result<bool> runner_loop::prepare_folder(const job_spec& spec) {
+  std::unique_lock guard{queue_.folder_mutex};
+  const auto folder = spec.repeated
+                        ? ended_runs{options_.ended_dir}.open(options_.runs_dir, spec.step_uuid)
+                        : run_folder::open(path_of(spec.step_uuid));
+  if (folder) {
+    if (auto unstarted = is_unstarted(*folder, spec.step_uuid, options_.boot_id);
+        !unstarted || !*unstarted)
+      return unstarted;
+  } else if (folder.error().code == ec::conflict) {
+    return false;
+  } else if (folder.error().code != ec::not_found) {
+    return folder.error();
+  } else {
+    guard.unlock();
+  }
+  if (auto written = folder ? write_job(spec, options_, *folder) : publish_folder(spec); !written)
+    return written.error();
+  return true;
+}
+
+status runner_loop::begin(job& one, const job_spec& spec) {
+  const auto prepared = prepare_folder(spec);
+  if (!prepared)
+    return prepared.error();
+  if (!*prepared) {
+    // What became of the job is found out by looking.
+    one.launched = false;
+    return unit{};
+  }
+  auto started = supervisors_.assign(path_of(one.step_uuid));
+  if (!started)
+    return started.error();
+  if (auto sent = spec.secrets.empty() ? unit{} : send_secrets(started->link, spec.secrets);
+      !sent) {
+    supervisors_.expect_exit(started->pid);
+    return sent;
+  }
+  one.supervisor = started->pid;
+  adopt_link(one, std::move(started->link));
+  return unit{};
+}
+
+} // namespace tutti::worker

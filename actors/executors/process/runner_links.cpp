@@ -1,0 +1,136 @@
+#include "actors/executors/process/runner_loop.hpp"
+#include "actors/executors/process/supervisor_process.hpp"
+
+#include <boost/json/object.hpp>
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+
+#include <sys/epoll.h>
+#include <sys/socket.h>
+
+#include <array>
+#include <cerrno>
+
+/// The runner's talk with the supervisors of its jobs.
+namespace tutti::worker {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+/// Longer than any line a supervisor sends; such a one is broken.
+constexpr std::size_t line_max_bytes = report_max_bytes + 1024;
+constexpr std::size_t unstored_max = 10'000;
+constexpr std::size_t unstored_max_bytes = 2 * report_max_bytes;
+
+std::int64_t int_of(const boost::json::object& from, const char* name) {
+  const auto* value = from.if_contains(name);
+  return value && value->is_int64() ? value->get_int64() : 0;
+}
+
+} // namespace
+
+void runner_loop::adopt_link(job& one, unique_fd link) {
+  const auto id = ids_.at(one.step_uuid);
+  epoll_event event{};
+  event.events = EPOLLIN;
+  event.data.u64 = id;
+  if (::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, link.get(), &event) != 0)
+    return;
+  one.link = std::move(link);
+  one.received.clear();
+  std::erase(unlinked_, id);
+  tell_termination(one);
+}
+
+void runner_loop::tell_termination(job& one) {
+  if (!one.terminate_grace || !one.link)
+    return;
+  if (send_line(one.link, {{"op", "terminate"}, {"grace_ms", *one.terminate_grace}}))
+    one.terminate_grace.reset();
+}
+
+void runner_loop::on(keep_jobs&) {
+  for (auto& [id, one] : jobs_)
+    if (one.link)
+      send_line(one.link, {{"op", "alive"}});
+}
+
+void runner_loop::hear(job& one) {
+  const auto id = ids_.at(one.step_uuid);
+  std::array<char, 16'384> bytes{};
+  for (;;) {
+    const auto n = ::recv(one.link.get(), bytes.data(), bytes.size(), MSG_DONTWAIT);
+    if (n < 0 && errno == EINTR)
+      continue;
+    if (n < 0 && errno == EAGAIN)
+      return;
+    if (n <= 0 || one.received.size() > line_max_bytes)
+      return lose_link(one);
+    one.received.append(bytes.data(), static_cast<std::size_t>(n));
+    for (auto line = one.received.find('\n'); line != std::string::npos;
+         line = one.received.find('\n')) {
+      const auto text = one.received.substr(0, line);
+      one.received.erase(0, line + 1);
+      take_line(one, text);
+      if (!jobs_.contains(id) || !one.link)
+        return;
+    }
+  }
+}
+
+void runner_loop::take_line(job& one, std::string_view line) {
+  boost::json::parse_options options;
+  options.allow_invalid_utf8 = true;
+  boost::system::error_code failure;
+  const auto value = boost::json::parse({line.data(), line.size()}, failure, {}, options);
+  if (failure || !value.is_object())
+    return;
+  const auto& event = value.get_object();
+  const auto* kind = event.if_contains("event");
+  if (!kind || !kind->is_string())
+    return;
+  if (kind->get_string() == "started") {
+    one.started = job_started{.pid = int_of(event, "pid"), .time = int_of(event, "time")};
+    on_event_(one.step_uuid, *one.started);
+  } else if (kind->get_string() == "ended") {
+    // A result comes with the message only if it could not be stored.
+    if (const auto* unstored = event.if_contains("result"))
+      keep_unstored(one.step_uuid, boost::json::serialize(*unstored));
+    take_end(one, event.contains("idle"));
+  }
+}
+
+void runner_loop::keep_unstored(const std::string& step_uuid, std::string text) {
+  unstored_bytes_ += text.size();
+  unstored_.push_back({step_uuid, std::move(text)});
+  while (unstored_.size() > unstored_max || unstored_bytes_ > unstored_max_bytes) {
+    unstored_bytes_ -= unstored_.front().text.size();
+    unstored_.pop_front();
+  }
+}
+
+void runner_loop::take_end(job& one, bool idle) {
+  if (idle && one.supervisor > 0
+      && ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, one.link.get(), nullptr) == 0)
+    supervisors_.keep({.pid = std::exchange(one.supervisor, -1), .link = std::move(one.link)});
+  const auto folder = run_folder::open(path_of(one.step_uuid));
+  const auto report = folder ? stored_report(one, *folder) : folder.error();
+  // A job without a link gets a closer look.
+  if (!report || !deliver(one, *folder, *report))
+    lose_link(one);
+}
+
+void runner_loop::lose_link(job& one) {
+  one.link.reset();
+  one.received.clear();
+  if (one.supervisor > 0)
+    supervisors_.expect_exit(one.supervisor);
+  // Our own supervisor has ended; another one may prefer another daemon, so no busy loop.
+  one.look_at = clock::now() + (one.supervisor > 0 ? 0ms : first_pause);
+  one.supervisor = -1;
+  one.pause = first_pause;
+  unlinked_.push_back(ids_.at(one.step_uuid));
+}
+
+} // namespace tutti::worker

@@ -1,0 +1,197 @@
+#include "actors/executors/process/ended_runs.hpp"
+#include "actors/executors/process/job_order.hpp"
+#include "actors/executors/process/job_traces.hpp"
+#include "actors/executors/process/outputs.hpp"
+#include "actors/executors/process/process_tree.hpp"
+#include "actors/executors/process/runner_loop.hpp"
+#include "actors/executors/process/supervisor_process.hpp"
+#include "runtime/base/log.hpp"
+
+#include <algorithm>
+
+/// How the runner finds out from a folder what became of a job.
+namespace tutti::worker {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr auto longest_pause = 500ms;
+constexpr int stray_rounds = 50;
+/// A job whose folder cannot be read for so long is lost; sooner if it was told to end.
+constexpr auto read_patience = 3600s;
+constexpr auto ending_read_patience = 30s;
+
+job_report lost_report(std::string why) {
+  job_report report;
+  report.result.how = job_result::outcome::lost;
+  report.result.message = std::move(why);
+  report.result.end_time = now_ms();
+  return report;
+}
+
+job_report refused_report(std::string why) {
+  auto report = lost_report(std::move(why));
+  report.result.how = job_result::outcome::refused_to_start;
+  return report;
+}
+
+/// Says nothing about what the file holds, or whether it exists.
+bool is_read_failure(const error& why) {
+  return why.code == ec::io || why.code == ec::unavailable || why.code == ec::disk_full;
+}
+
+/// The last words of a supervisor that could not do its work.
+std::string complaint_of(const run_folder& folder) {
+  constexpr std::size_t complaint_max_bytes = 64 << 10;
+  auto text = folder.read(file_name::supervisor_log, complaint_max_bytes);
+  if (!text || text->empty())
+    return "its supervisor ended without a word";
+  while (!text->empty() && text->back() == '\n')
+    text->pop_back();
+  return text->substr(text->rfind('\n') + 1);
+}
+
+} // namespace
+
+void runner_loop::look_for_jobs() {
+  const auto now = clock::now();
+  // A copy, since jobs leave the list while it is walked.
+  for (const auto id : std::vector<std::uint64_t>{unlinked_})
+    if (auto& one = jobs_.at(id); one.look_at <= now)
+      look(one);
+}
+
+void runner_loop::look(job& one) {
+  one.look_at = clock::now() + one.pause;
+  one.pause = std::min<std::chrono::milliseconds>(one.pause * 2, longest_pause);
+  if (one.unstarted && try_to_begin(one))
+    return;
+  if (const auto seen = inspect(one); !seen)
+    on_unreadable(one, seen.error());
+}
+
+/// Ends the job, links it, or finds that it lives. After an error it is as it was.
+status runner_loop::inspect(job& one) {
+  const std::scoped_lock guard{queue_.folder_mutex};
+  const auto folder = find_or_create(one.step_uuid);
+  if (!folder)
+    return folder.error().code == ec::conflict ? end_from_pack(one) : folder.error();
+  if (const auto report = stored_report(one, *folder))
+    return deliver(one, *folder, *report);
+  auto link = connect_supervisor(*folder);
+  if (!link)
+    return judge(one, *folder);
+  one.unreadable_since.reset();
+  adopt_link(one, std::move(*link));
+  return unit{};
+}
+
+/// The folder is made if there is none, so that a verdict can be written down in it.
+result<run_folder> runner_loop::find_or_create(const std::string& step_uuid) const {
+  auto folder = ended_runs{options_.ended_dir}.open(options_.runs_dir, step_uuid);
+  if (folder || folder.error().code != ec::not_found)
+    return folder;
+  return run_folder::create(path_of(step_uuid));
+}
+
+status runner_loop::end_from_pack(job& one) {
+  const auto files = ended_runs{options_.ended_dir}.open_files(one.step_uuid);
+  const auto text = files ? files->read(file_name::result, 0, report_max_bytes) : files.error();
+  if (!text)
+    return text.error();
+  const auto report = decode_report(*text);
+  end(one, report ? report->result : lost_report(report.error().message).result);
+  return unit{};
+}
+
+void runner_loop::on_unreadable(job& one, const error& why) {
+  if (!one.unreadable_since) {
+    one.unreadable_since = clock::now();
+    log::warning("run-not-readable", {{"step_uuid", one.step_uuid}, {"why", why.message}});
+  }
+  if (clock::now() - *one.unreadable_since
+      >= (one.told_to_end ? ending_read_patience : read_patience))
+    end(one, lost_report("step " + one.step_uuid + ": " + why.message).result);
+}
+
+/// Whoever has the lock decides; as long as a supervisor has it, the job is alive.
+status runner_loop::judge(job& one, const run_folder& folder) {
+  const auto lock = folder.lock();
+  if (!lock)
+    return lock.error().code == ec::conflict ? status{unit{}} : status{lock.error()};
+  auto report = stored_report(one, folder);
+  if (!report && report.error().code == ec::not_found) {
+    report = deduce(one, folder);
+    // If the disk refuses, it also refuses the mark that a supervisor needs to start the job.
+    if (report)
+      (void)folder.write(file_name::result, encode(*report), run_folder::durable::yes);
+  }
+  if (!report)
+    return report.error();
+  return deliver(one, folder, *report);
+}
+
+result<job_report> runner_loop::deduce(const job& one, const run_folder& folder) const {
+  const auto text = folder.read(file_name::started, report_max_bytes);
+  if (!text && is_read_failure(text.error()))
+    return text.error();
+  if (!text && text.error().code == ec::not_found) {
+    const auto never = "step " + one.step_uuid + " was never started: ";
+    if (!one.launched)
+      return lost_report(
+        "step " + one.step_uuid
+        + " has left no trace of a start: it was never started, or the machine went down");
+    return refused_report(one.refusal.empty() ? never + complaint_of(folder) : one.refusal);
+  }
+  auto report = lost_report("step " + one.step_uuid
+                            + " was started, but its supervisor is gone and left no result");
+  // Nobody has masked the output file, and a lost job has no outputs.
+  report.file_text.emplace();
+  const auto mark = text ? decode_mark(*text) : result<start_mark>{text.error()};
+  if (mark)
+    report.result.start_time = mark->time;
+  const bool same_boot = !mark || mark->boot_id == options_.boot_id;
+  if (same_boot && !kill_marked(environment_mark(folder), stray_rounds))
+    report.result.message += "; some of its processes could not be killed";
+  remove_traces(folder, one.step_uuid);
+  return report;
+}
+
+void runner_loop::refuse(job& one) {
+  // Written down if possible, so that no later order starts what was told as refused.
+  if (!inspect(one))
+    end(one, refused_report(one.refusal).result);
+}
+
+/// Fails with not_found if there is none. Only one that was read and makes no sense is a lost job.
+result<job_report> runner_loop::stored_report(const job& one, const run_folder& folder) const {
+  const auto kept = std::find_if(unstored_.begin(), unstored_.end(),
+                                 [&](auto& x) { return x.step_uuid == one.step_uuid; });
+  const auto text = kept != unstored_.end() ? result<std::string>{kept->text}
+                                            : folder.read(file_name::result, report_max_bytes);
+  if (!text && (text.error().code == ec::not_found || is_read_failure(text.error())))
+    return text.error();
+  auto report = text ? decode_report(*text) : result<job_report>{text.error()};
+  if (!report)
+    return lost_report(folder.path() + ": " + report.error().message);
+  if (!report->step_uuid.empty() && report->step_uuid != one.step_uuid)
+    return lost_report("step " + one.step_uuid + " left no result: the machine went down");
+  return report;
+}
+
+status runner_loop::deliver(job& one, const run_folder& folder, const job_report& report) {
+  auto outcome = report.result;
+  const auto file = report.file_text ? *report.file_text
+                                     : folder.read(file_name::output, report.output_max_bytes());
+  // Other errors are the job's own doing: a link, or a file that the daemon may not read.
+  if (!file && file.error().code == ec::unavailable)
+    return file.error();
+  auto outputs = merge_outputs(file, report);
+  outcome.outputs_json = std::move(outputs.json);
+  outcome.outputs_error = std::move(outputs.error);
+  end(one, std::move(outcome));
+  return unit{};
+}
+
+} // namespace tutti::worker

@@ -1,0 +1,113 @@
+#include "actors/executors/scheduler/credential_runner.hpp"
+
+namespace tutti::actors {
+
+status credential_runner::launch_for(const engine::entity_id& step,
+                                     const engine::credential_order& order,
+                                     const model::job_isolation& isolation, worker::job_spec spec) {
+  const auto plans_aside = sandboxes_.may_wait(isolation);
+  if (!plans_aside && !source_->is_needed(order)) {
+    auto planned = sandboxes_.plan(isolation);
+    if (!planned)
+      return planned.error();
+    spec.sandbox = std::move(*planned);
+    return launch(std::move(spec));
+  }
+  const auto uuid = spec.step_uuid;
+  // A job that runs must not fail because its secret or its user has been deleted since.
+  if (knows(uuid))
+    return attach(uuid);
+  {
+    const std::lock_guard guard{lock_};
+    waiting_.emplace(uuid, waiting_job{std::move(spec), std::chrono::steady_clock::now()});
+  }
+  engine::credential_request request{
+    .step = step, .step_uuid = uuid, .order = order, .is_local = true};
+  auto plan = [self = shared_from_this(), request = std::move(request), isolation] {
+    if (self->is_waiting(request.step_uuid))
+      self->on_planned(request, self->sandboxes_.plan(isolation));
+  };
+  if (plans_aside)
+    sandboxes_.call_aside(std::move(plan));
+  else
+    plan();
+  return unit{};
+}
+
+status credential_runner::attach(std::string step_uuid) {
+  if (is_waiting(step_uuid))
+    return unit{};
+  return inner_->attach(std::move(step_uuid));
+}
+
+bool credential_runner::knows(const std::string& step_uuid) const {
+  return is_waiting(step_uuid) || inner_->knows(step_uuid);
+}
+
+result<bool> credential_runner::has_record(const std::string& step_uuid) const {
+  return is_waiting(step_uuid) ? result<bool>{true} : inner_->has_record(step_uuid);
+}
+
+status credential_runner::terminate(const std::string& step_uuid, std::int64_t grace_ms) {
+  const std::lock_guard guard{lock_};
+  if (waiting_.erase(step_uuid) == 0)
+    return inner_->terminate(step_uuid, grace_ms);
+  refuse(step_uuid, "ended before it was started");
+  return unit{};
+}
+
+bool credential_runner::is_waiting(const std::string& uuid) const {
+  const std::lock_guard guard{lock_};
+  return waiting_.contains(uuid);
+}
+
+/// The plan goes along with the look-up: a late answer may meet a later order for the same job,
+/// which must not begin without its sandbox.
+void credential_runner::on_planned(engine::credential_request request, result<sandbox> planned) {
+  const auto uuid = request.step_uuid;
+  if (!planned)
+    return on_resolved(uuid, {}, planned.error());
+  if (!source_->is_needed(request.order))
+    return on_resolved(uuid, std::move(*planned), engine::credentials{});
+  source_->resolve(std::move(request),
+                   [self = shared_from_this(), uuid,
+                    plan = std::move(*planned)](result<engine::credentials> found) {
+                     self->on_resolved(uuid, plan, std::move(found));
+                   });
+}
+
+void credential_runner::on_resolved(const std::string& uuid, sandbox planned,
+                                    result<engine::credentials> found) {
+  // Held during the launch, so that the job is known here or there at every moment.
+  const std::lock_guard guard{lock_};
+  auto job = waiting_.extract(uuid);
+  if (!job)
+    return;
+  if (const auto ok = found ? begin(std::move(job.mapped()), std::move(planned), std::move(*found))
+                            : found.error();
+      !ok)
+    refuse(uuid, ok.error().message);
+}
+
+status credential_runner::begin(waiting_job job, sandbox planned, engine::credentials with) {
+  // The lease counts from the order: other nodes may give the job up when it has run out.
+  if (auto& lease_ms = job.spec.limits.lease_ms; lease_ms != 0) {
+    const auto waited_ms = (std::chrono::steady_clock::now() - job.since)
+                           / std::chrono::milliseconds{1};
+    if (waited_ms > lease_ms / 2)
+      return error{ec::unavailable,
+                   "Its user or its credentials came too late to start it on this node"};
+    lease_ms -= waited_ms;
+  }
+  job.spec.sandbox = std::move(planned);
+  job.spec.secrets = {std::move(with.variables), std::move(with.files), std::move(with.masked),
+                      std::move(with.masked_names)};
+  return inner_->launch(std::move(job.spec));
+}
+
+void credential_runner::refuse(const std::string& uuid, std::string why) const {
+  on_end_(uuid, worker::job_ended{{.how = worker::job_result::outcome::refused_to_start,
+                                   .message = std::move(why)}});
+}
+
+} // namespace tutti::actors

@@ -1,0 +1,109 @@
+#include "actors/executors/scheduler/job_words.hpp"
+
+#include "runtime/engine/job/process_spec.hpp"
+
+#include <algorithm>
+#include <csignal>
+
+namespace tutti::actors {
+
+namespace {
+
+engine::job_update news_of(const std::string& uuid, engine::job_update::phase_type phase,
+                           engine::time_ms now) {
+  engine::job_update out;
+  out.step_uuid = uuid;
+  out.phase = phase;
+  out.time = now;
+  return out;
+}
+
+} // namespace
+
+engine::job_update refused_job(const std::string& uuid, engine::time_ms now) {
+  return news_of(uuid, engine::job_update::phase_type::refused, now);
+}
+
+engine::job_update unfit_job(const std::string& uuid, const error& why, engine::time_ms now) {
+  auto out = news_of(uuid, engine::job_update::phase_type::failed_to_start, now);
+  out.message = why.message;
+  return out;
+}
+
+engine::job_update lost_job(const std::string& uuid, engine::time_ms now) {
+  auto out = news_of(uuid, engine::job_update::phase_type::lost, now);
+  out.message = "the node it may have run on is gone";
+  return out;
+}
+
+engine::job_update vanished_job(const std::string& uuid, engine::time_ms now) {
+  auto out = news_of(uuid, engine::job_update::phase_type::lost, now);
+  out.message = "its process was lost: no node has its run folder any more";
+  return out;
+}
+
+engine::job_update unstarted_job(const std::string& uuid, engine::time_ms now) {
+  auto out = news_of(uuid, engine::job_update::phase_type::ended, now);
+  out.message = "ended before it was started";
+  out.signal = SIGTERM;
+  return out;
+}
+
+worker::job_spec spec_of(const engine::launch_job& job, const worker::job_limits& limits,
+                         std::int64_t grace_ms) {
+  worker::job_spec spec;
+  spec.step_uuid = job.step_uuid;
+  spec.argv = job.argv;
+  spec.script = job.script;
+  spec.interpreter = job.interpreter;
+  for (auto& [name, value] : job.env)
+    spec.env.emplace_back(name, value);
+  spec.params_json = engine::all_params_json(job);
+  spec.working_dir = job.working_dir;
+  spec.grace_ms = grace_ms;
+  spec.repeated = job.again;
+  spec.reserved_memory_mb = job.needs.memory_mb;
+  spec.limits = limits;
+  // Two segments of a log always stay, so they must be small beside its bound.
+  spec.limits.segment_bytes = std::min(limits.segment_bytes,
+                                       std::max<std::int64_t>(1, limits.log_max_bytes / 4));
+  return spec;
+}
+
+engine::job_update to_update(const std::string& step_uuid, const worker::job_event& event,
+                             engine::time_ms now) {
+  engine::job_update news;
+  news.step_uuid = step_uuid;
+  news.time = now;
+  auto* ended = std::get_if<worker::job_ended>(&event);
+  if (!ended) {
+    news.phase = engine::job_update::phase_type::started;
+    news.start_time = std::get<worker::job_started>(event).time;
+    news.process.emplace();
+    return news;
+  }
+  auto& r = ended->result;
+  using outcome = worker::job_result::outcome;
+  news.phase = r.how == outcome::lost ? engine::job_update::phase_type::lost
+               : r.how == outcome::refused_to_start
+                 ? engine::job_update::phase_type::failed_to_start
+                 : engine::job_update::phase_type::ended;
+  news.start_time = r.start_time;
+  // It may have ended long ago, before a timeout that its step has met meanwhile.
+  if (!r.terminated && r.how != outcome::lost && r.end_time != 0)
+    news.time = r.end_time;
+  news.process = {.cpu_ms = r.cpu_ms, .peak_memory_bytes = r.max_rss_bytes};
+  news.exit_code = r.exit_code;
+  news.signal = r.signal;
+  news.outputs_json = r.outputs_json;
+  news.masked_outputs = params::to_masked_outputs(r.masked_outputs);
+  news.message = r.message;
+  if (!r.outputs_error.empty() && news.exit_code == 0 && news.signal == 0) {
+    // A job whose outputs cannot be read has failed its contract: a user error.
+    news.exit_code = 1;
+    news.outputs_error = r.outputs_error;
+  }
+  return news;
+}
+
+} // namespace tutti::actors

@@ -1,0 +1,256 @@
+#include "actors/node/security/credential_part.hpp"
+
+#include "actors/api/api.hpp"
+#include "actors/api/security/audit_hook.hpp"
+#include "actors/node/cluster/cluster_part.hpp"
+#include "actors/node/node.hpp"
+#include "actors/security/audit/audit_log.hpp"
+#include "actors/security/authorization/checks.hpp"
+#include "actors/security/secrets/secret_store.hpp"
+#include "actors/security/secrets/step_tokens.hpp"
+#include "actors/shard/entity/shard_rows.hpp"
+#include "runtime/base/list_text.hpp"
+#include "runtime/base/log.hpp"
+#include "runtime/engine/audit/state.hpp"
+
+#include <cstdlib>
+#include <deque>
+#include <filesystem>
+
+namespace tutti::actors {
+
+namespace {
+
+constexpr std::size_t credential_threads = 2;
+constexpr std::size_t user_lookup_threads = 8;
+/// A look-up outlasts an election, and the start of the node.
+constexpr std::chrono::seconds credential_patience{12};
+constexpr std::chrono::milliseconds credential_retry_pause{100};
+
+key_location locate_secret_key(const node& of, const config::node_options& options) {
+  if (!options.secret_key_file.empty())
+    return {of.id(), options.secret_key_file, true};
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
+  if (const auto* folder = std::getenv("CREDENTIALS_DIRECTORY")) {
+    const auto file = std::string{folder} + "/secret-key";
+    if (std::error_code failure; std::filesystem::exists(file, failure))
+      return {of.id(), file, true};
+  }
+  http::server_options api;
+  api.address = options.http.host;
+  const auto is_local = http::listens_on_loopback(api);
+  return {of.id(), options.data + "/secret.key", false, !of.cluster() && is_local && *is_local};
+}
+
+/// Null on a single node.
+std::function<std::uint64_t()> cluster_protocol_of(const node& of) {
+  if (!of.cluster())
+    return nullptr;
+  return [&of] { return of.cluster()->protocol(); };
+}
+
+step_token_deps step_token_deps_of(const node& of, const config::node_options& options) {
+  const auto own = std::make_shared<std::deque<shard_rows>>();
+  for (engine::shard_no shard = 0; !of.cluster() && shard < of.shards(); ++shard)
+    own->emplace_back(of.rows(), shard);
+  const auto rows = [&of, own](const engine::entity_id& id) -> const engine::row_reader& {
+    const auto shard = engine::shard_of(id, of.shards());
+    return of.cluster() ? of.cluster()->rows().rows(shard) : (*own)[shard];
+  };
+  return {of.records(),
+          rows,
+          wall_ms,
+          of.id(),
+          of.cluster() != nullptr,
+          options.data + "/step-token.key",
+          options.step_token_lifetime_ms,
+          cluster_protocol_of(of)};
+}
+
+audit_deps audit_deps_of(node& of, const config::node_options& options) {
+  const auto store = [&of](const engine::append_audit& batch,
+                           std::function<void(result<std::int64_t>)> done) {
+    of.ask(engine::audit_entity(), engine::make_message(batch),
+           [done = std::move(done)](const result<engine::answer>& got) {
+             if (!got)
+               return done(got.error());
+             const auto* stored = std::get_if<engine::workflow_acted>(&*got);
+             done(stored ? stored->version_id : std::int64_t{0});
+           });
+  };
+  return {store, wall_ms, of.id(), options.audit_retention_ms, options.audit_max_bytes};
+}
+
+bool passes_soon(const error& why) {
+  return why.code == ec::unavailable || why.code == ec::overloaded || why.code == ec::timeout;
+}
+
+} // namespace
+
+result<std::shared_ptr<credential_part>>
+credential_part::make(node& of, const config::node_options& options) {
+  if (auto ok = step_server::check(options); !ok)
+    return ok.error();
+  const auto key = locate_secret_key(of, options);
+  auto secrets = std::make_shared<secret_store>(of.records(), key);
+  if (key.is_named) {
+    const auto ring = secrets->keys();
+    if (!ring)
+      return bad_request("the key for secrets: " + ring.error().message);
+    log::info("secret-key", {{"file", key.file}, {"id", ring->current_id()}});
+  }
+  return std::make_shared<credential_part>(of, options, std::move(secrets));
+}
+
+credential_part::credential_part(node& of, config::node_options options,
+                                 std::shared_ptr<secret_store> secrets)
+  : node_(of),
+    options_(std::move(options)),
+    server_(options_),
+    secrets_(std::move(secrets)),
+    tokens_(std::make_shared<step_tokens>(step_token_deps_of(of, options_))),
+    audit_(std::make_shared<audit_log>(audit_deps_of(of, options_))) {}
+
+void credential_part::wire_up(http::api_deps& deps) const {
+  deps.credentials = node_.credentials();
+  deps.secrets = secrets_;
+  deps.step_tokens = tokens_;
+  deps.rights.cluster_protocol = cluster_protocol_of(node_);
+  deps.rights.restricted_step_types = split_list(options_.restricted_step_types);
+  deps.audit = audit_;
+  if (options_.audit != "off")
+    deps.rights.audit = http::audit_hook(audit_, [this] {
+      return options_.audit == "all" || node_.login_required();
+    });
+}
+
+void credential_part::set_port(std::uint16_t port) {
+  port_ = port;
+  // Logs the faults of the certificate now, and not at the first step.
+  if (node_.login_required())
+    server_.find(port, true);
+}
+
+void credential_part::stop() {
+  {
+    const std::lock_guard guard{lock_};
+    stopping_ = true;
+  }
+  stopped_.notify_all();
+  if (pool_)
+    pool_->stop();
+  if (user_pool_)
+    user_pool_->stop();
+  audit_->flush();
+  audit_->stop();
+}
+
+bool credential_part::is_needed(const engine::credential_order& order) const {
+  return !order.secrets.empty() || (!order.owner.empty() && node_.login_required());
+}
+
+void credential_part::resolve(engine::credential_request request,
+                              std::function<void(result<engine::credentials>)> done) {
+  const auto deadline = std::chrono::steady_clock::now() + credential_patience;
+  const std::lock_guard guard{lock_};
+  if (stopping_)
+    return;
+  if (!pool_)
+    pool_.emplace(credential_threads);
+  (*pool_)([this, deadline, request = std::move(request), done = std::move(done)] {
+    auto found = look_up(request);
+    while (!found && passes_soon(found.error()) && std::chrono::steady_clock::now() < deadline) {
+      if (!pause(credential_retry_pause))
+        return;
+      found = look_up(request);
+    }
+    if (found || found.error().message.starts_with(engine::secret_refusal))
+      return done(std::move(found));
+    // The fault is the node's. Another attempt may run elsewhere, or after a repair.
+    log::warning("credentials-failed",
+                 {{"step", to_string(request.step)}, {"why", found.error().message}});
+    done(error{ec::unavailable, "The step got no credentials: " + found.error().message});
+  });
+}
+
+void credential_part::call_aside(std::function<void()> call) {
+  const std::lock_guard guard{lock_};
+  if (stopping_)
+    return;
+  if (!user_pool_)
+    user_pool_.emplace(user_lookup_threads);
+  (*user_pool_)(std::move(call));
+}
+
+bool credential_part::pause(std::chrono::milliseconds time) {
+  std::unique_lock guard{lock_};
+  return !stopped_.wait_for(guard, time, [&] { return stopping_; });
+}
+
+result<engine::credentials> credential_part::look_up(const engine::credential_request& request) {
+  engine::credentials out;
+  for (const auto& [name, wanted] : request.order.secrets) {
+    auto value = secret_for(request, wanted);
+    if (!value) {
+      auto why = value.error();
+      if (why.code == ec::forbidden || why.code == ec::not_found || why.code == ec::bad_request)
+        why.message.insert(0, std::string{engine::secret_refusal} + "[" + wanted.secret + "]: ");
+      return why;
+    }
+    auto& list = wanted.as == model::secret_form::file ? out.files : out.variables;
+    list.emplace_back(name, wanted.prefix.value_or("") + *value);
+    if (!wanted.mask.value_or(true))
+      continue;
+    out.masked.push_back(std::move(*value));
+    out.masked_names.push_back(wanted.secret);
+  }
+  if (request.with_token && node_.login_required())
+    if (auto ok = add_token(request, out); !ok)
+      return ok.error();
+  return out;
+}
+
+result<std::string> credential_part::secret_for(const engine::credential_request& request,
+                                                const model::secret_reference& wanted) const {
+  const auto& order = request.order;
+  const access::right right{access::role::run, access::resource::secret, wanted.secret};
+  // The right comes first, so that a refusal does not tell whether the secret exists.
+  const auto allowed = node_.login_required()
+                         ? http::require_of_user(*node_.records(), order.owner, right)
+                         : status{unit{}};
+  if (!allowed && allowed.error().code == ec::forbidden && options_.audit != "off")
+    audit_->add({.user = order.owner,
+                 .via = order.workflow_id + "/"
+                        + std::to_string(order.instance_id != 0 ? order.instance_id
+                                                                : request.step.instance_id)
+                        + "/" + request.step.step_id,
+                 .method = "LAUNCH",
+                 .right = to_string(right),
+                 .status = 403});
+  auto value = allowed ? secrets_->open(wanted.secret) : allowed.error();
+  if (value && wanted.as != model::secret_form::file && value->find('\0') != std::string::npos)
+    return bad_request("it has a zero byte, which no variable can hold; write 'as: file'");
+  return value;
+}
+
+status credential_part::add_token(const engine::credential_request& request,
+                                  engine::credentials& to) {
+  if (port_ == 0)
+    return error{ec::unavailable, "the API of the node does not listen yet"};
+  auto token = tokens_->issue(request);
+  if (!token)
+    return token.error();
+  to.variables.emplace_back("TUTTI_TOKEN", token->text);
+  to.masked.push_back(std::move(token->text));
+  to.masked_names.emplace_back("TUTTI_TOKEN");
+  auto server = server_.find(port_, request.is_local);
+  if (!server.url.empty())
+    to.variables.emplace_back("TUTTI_SERVER", std::move(server.url));
+  if (!server.certificate.empty())
+    to.variables.emplace_back("TUTTI_CA_PEM", std::move(server.certificate));
+  if (!server.tls_name.empty())
+    to.variables.emplace_back("TUTTI_TLS_SERVER_NAME", std::move(server.tls_name));
+  return unit{};
+}
+
+} // namespace tutti::actors

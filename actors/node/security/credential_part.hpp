@@ -1,0 +1,80 @@
+#pragma once
+
+#include "actors/node/threads/call_pool.hpp"
+#include "actors/security/secrets/step_server.hpp"
+#include "config/options/node_options.hpp"
+#include "runtime/engine/job/credentials.hpp"
+
+#include <atomic>
+#include <chrono>
+#include <condition_variable>
+#include <memory>
+#include <mutex>
+#include <optional>
+
+namespace tutti::http {
+
+struct api_deps;
+
+} // namespace tutti::http
+
+namespace tutti::actors {
+
+class audit_log;
+class node;
+class secret_store;
+class step_tokens;
+
+/// The secrets, step tokens and audit log of a node. It decides what a job gets when it begins, on
+/// threads that start with the first job that needs anything.
+class credential_part final : public engine::credential_source {
+public:
+  /// Fails if the options name a key file that cannot be used.
+  static result<std::shared_ptr<credential_part>> make(node& of,
+                                                       const config::node_options& options);
+
+  credential_part(node& of, config::node_options options, std::shared_ptr<secret_store> secrets);
+
+  bool is_needed(const engine::credential_order& order) const override;
+  void resolve(engine::credential_request request,
+               std::function<void(result<engine::credentials>)> done) override;
+
+  /// For the look-up of a job's user and folders. Its threads are apart from those of `resolve`, so
+  /// that a slow directory service keeps no secret or token waiting.
+  void call_aside(std::function<void()> call);
+
+  void wire_up(http::api_deps& deps) const;
+
+  const std::shared_ptr<step_tokens>& tokens() const { return tokens_; }
+
+  const audit_log& audit() const { return *audit_; }
+
+  /// Tells where the API listens. Jobs with a token wait for it.
+  void set_port(std::uint16_t port);
+
+  /// Stores the last audit entries. Jobs that still wait are ordered again by their steps.
+  void stop();
+
+private:
+  /// False once the part stops.
+  bool pause(std::chrono::milliseconds time);
+  result<engine::credentials> look_up(const engine::credential_request& request);
+  result<std::string> secret_for(const engine::credential_request& request,
+                                 const model::secret_reference& wanted) const;
+  status add_token(const engine::credential_request& request, engine::credentials& to);
+
+  node& node_;
+  config::node_options options_;
+  step_server server_;
+  std::shared_ptr<secret_store> secrets_;
+  std::shared_ptr<step_tokens> tokens_;
+  std::shared_ptr<audit_log> audit_;
+  std::mutex lock_;
+  std::condition_variable stopped_;
+  bool stopping_ = false;
+  std::atomic<std::uint16_t> port_{0};
+  std::optional<call_pool> pool_;
+  std::optional<call_pool> user_pool_;
+};
+
+} // namespace tutti::actors

@@ -1,0 +1,85 @@
+#include "actors/node/security/login_guard.hpp"
+
+#include "actors/node/data_folder.hpp"
+#include "actors/security/authentication/names.hpp"
+#include "actors/transport/peer/durable_file.hpp"
+#include "runtime/base/log.hpp"
+
+#include <array>
+#include <optional>
+
+namespace tutti::actors {
+
+namespace {
+
+constexpr std::array<std::string_view, 3> login_history_words{"loopback", "open", "required"};
+
+/// None for a new folder. A file that cannot be understood counts as `required`.
+std::optional<login_history> read_login_history(const std::filesystem::path& data) {
+  std::error_code ignored;
+  if (!std::filesystem::exists(data / "login", ignored)) {
+    if (std::filesystem::exists(data / "store" / "CURRENT", ignored))
+      return login_history::open;
+    return std::nullopt;
+  }
+  const auto word = auth::read_secret_file(data / "login");
+  for (std::size_t i = 0; word && i < login_history_words.size(); ++i)
+    if (*word == login_history_words.at(i))
+      return static_cast<login_history>(i);
+  return login_history::required;
+}
+
+status write_login_history(const std::filesystem::path& data, login_history history) {
+  return write_durable_file(
+    data / "login", std::string{login_history_words.at(static_cast<std::size_t>(history))} + "\n");
+}
+
+} // namespace
+
+result<login_history> settle_login(config::node_options& options, bool loopback) {
+  const auto history = read_login_history(options.data);
+  if (config::asks_for_login(options)
+      || (options.login == "auto" && history == login_history::required))
+    options.login = "required";
+  if (options.login == "auto" && !loopback && history != login_history::open)
+    return error{
+      ec::bad_request,
+      "http is " + config::print_endpoint(options.http)
+        + ", which other machines can reach, and nothing says who may come in; add one of these "
+          "(docs/operate/login.md):",
+      {"--login required    tokens, made with 'tutti token create'",
+       "--oidc-issuer, --tls-client-ca or --trusted-proxies    other ways to log in",
+       "--login none        all who reach the port may do everything, as behind a proxy"}};
+  if (history)
+    return *history;
+  // Before the store exists, or the next start would take the folder for one of an earlier release.
+  if (auto ok = prepare_data_folder(options.data); !ok)
+    return ok.error();
+  if (auto ok = write_login_history(options.data, login_history::loopback); !ok)
+    return ok.error();
+  return login_history::loopback;
+}
+
+status record_login(const config::node_options& options, bool loopback, login_history before) {
+  const auto address = config::print_endpoint(options.http);
+  auto now = before;
+  if (options.login == "required") {
+    now = login_history::required;
+    log::info("login-required", {{"first_token", "tutti token create --data " + options.data
+                                                   + " --for NAME --admin --purpose TEXT"}});
+    if (!loopback && options.tls_cert.empty())
+      log::warning("login-without-tls",
+                   {{"http", address},
+                    {"why", "tokens cross the network in the clear; set tls-cert and tls-key"}});
+  } else if (!loopback) {
+    // One start with `none` does not make a folder forget that it had a login.
+    if (before != login_history::required)
+      now = login_history::open;
+    log::warning("api-open", {{"http", address},
+                              {"why", "there is no login: all who reach this port may run commands "
+                                      "here; see docs/operate/login.md"}});
+  }
+  return now == before ? unit{} : write_login_history(options.data, now);
+}
+
+} // namespace tutti::actors

@@ -1,0 +1,84 @@
+#include "actors/node/security/login_part.hpp"
+
+#include "actors/api/security/routes.hpp"
+#include "actors/node/proxy_settings.hpp"
+#include "actors/security/secrets/step_tokens.hpp"
+#include "actors/transport/sockets/tls_certificates.hpp"
+#include "runtime/base/log.hpp"
+
+#include <exception>
+
+namespace tutti::actors {
+
+status login_part::settle(config::node_options& options) {
+  if (auto ok = auth::gate::check(options); !ok)
+    return ok;
+  if (!options.tls_cert.empty())
+    if (auto ok
+        = net::tls_certificates{options.tls_cert, options.tls_key, options.tls_client_ca}.refresh();
+        !ok)
+      return ok;
+  http::server_options where;
+  where.address = options.http.host;
+  const auto loopback = http::listens_on_loopback(where);
+  const auto history = loopback ? settle_login(options, *loopback) : loopback.error();
+  if (!history)
+    return history.error();
+  loopback_ = *loopback;
+  history_ = *history;
+  return unit{};
+}
+
+void login_part::wire_up(const config::node_options& options, http::api_deps& deps,
+                         call_pool& pool) {
+  auth::gate_deps with{.records = deps.records, .now = deps.now, .rights = deps.rights};
+  with.proxy = proxy_of(options);
+  with.run = [&pool](std::function<void()> task) {
+    pool([task = std::move(task)] {
+      try {
+        task();
+      } catch (const std::exception& why) {
+        log::error("handler-failed", {{"why", why.what()}});
+      }
+    });
+  };
+  with.verify_step_token = [steps = deps.step_tokens](std::string_view token) {
+    return steps->verify(token);
+  };
+  gate_ = std::make_shared<auth::gate>(options, std::move(with));
+  deps.rights.credential_valid = [door = gate_,
+                                  steps = deps.step_tokens](const access::identity& caller) {
+    return caller.step ? steps->is_running(caller) : door->still_valid(caller);
+  };
+  deps.more_routes.emplace_back([door = gate_](http::route_table& table) {
+    auth::add_token_routes(table, door);
+    auth::add_session_routes(table, door);
+    auth::add_oidc_routes(table, door);
+  });
+}
+
+void login_part::wire_up(http::server_options& server) const {
+  const auto& options = gate_->options();
+  server.tls_cert = options.tls_cert;
+  server.tls_key = options.tls_key;
+  server.tls_client_ca = options.tls_client_ca;
+  server.kept_headers = gate_->headers();
+}
+
+http::handler login_part::in_front_of(http::handler api) const {
+  return gate_->in_front_of(std::move(api));
+}
+
+status login_part::record(config::node_options options) const {
+  // The cluster may have demanded it.
+  if (gate_->login_required())
+    options.login = "required";
+  return record_login(options, loopback_, history_);
+}
+
+void login_part::stop() {
+  if (gate_)
+    gate_->stop();
+}
+
+} // namespace tutti::actors

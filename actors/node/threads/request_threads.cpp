@@ -1,0 +1,29 @@
+#include "actors/node/threads/request_threads.hpp"
+
+#include "actors/http/errors.hpp"
+#include "actors/http/request_cost.hpp"
+
+#include <exception>
+#include <memory>
+#include <utility>
+
+namespace tutti::actors {
+
+http::handler on_request_threads(http::handler serve, call_pool& pool, bool in_cluster) {
+  // Calls in the pool may outlive the server.
+  auto shared = std::make_shared<const http::handler>(std::move(serve));
+  return [shared, &pool, in_cluster](http::request asked, http::responder answer) {
+    if ((!in_cluster && http::is_quick(asked))
+        || http::class_of(asked) == http::request_class::health)
+      return (*shared)(std::move(asked), std::move(answer));
+    pool([shared, asked = std::move(asked), answer = std::move(answer)]() mutable {
+      try {
+        (*shared)(std::move(asked), answer);
+      } catch (const std::exception& why) {
+        answer(http::to_response({ec::internal, std::string{"the handler failed: "} + why.what()}));
+      }
+    });
+  };
+}
+
+} // namespace tutti::actors

@@ -1,9 +1,0 @@
-#pragma once
-
-#include "actors/http/api_parts.hpp"
-
-namespace tutti::http {
-
-void add_backfill_routes(route_table& to, const deps_ptr& deps);
-
-} // namespace tutti::http

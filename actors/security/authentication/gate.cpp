@@ -1,0 +1,237 @@
+#include "actors/security/authentication/gate.hpp"
+
+#include "actors/http/errors.hpp"
+#include "actors/http/request_cost.hpp"
+#include "actors/security/authentication/cookies.hpp"
+#include "actors/security/authentication/names.hpp"
+#include "actors/security/authorization/checks.hpp"
+#include "runtime/base/list_text.hpp"
+#include "runtime/base/log.hpp"
+#include "runtime/base/text.hpp"
+
+#include <algorithm>
+#include <fstream>
+#include <utility>
+
+namespace tutti::auth {
+
+using access::identity;
+using access::login_method;
+
+namespace {
+
+constexpr std::string_view address_header = "x-forwarded-for";
+
+/// The last address only: the proxy has seen that one, and its client has claimed those before.
+std::string forwarded_address(const http::request& asked) {
+  std::string_view last;
+  for (const auto& [name, value] : asked.headers)
+    if (name == address_header)
+      last = trimmed(std::string_view{value}.substr(value.rfind(',') + 1));
+  return std::string{last};
+}
+
+/// Empty for other schemes, which may be meant for a proxy.
+std::string_view bearer_of(const http::request& asked) {
+  constexpr std::string_view scheme = "bearer ";
+  const std::string_view header = asked.authorization;
+  return lower(header.substr(0, scheme.size())) == scheme ? trimmed(header.substr(scheme.size()))
+                                                          : std::string_view{};
+}
+
+void add_challenge(http::response& x) {
+  if (x.status == 401)
+    x.headers.emplace_back("WWW-Authenticate", R"(Bearer realm="tutti")");
+}
+
+} // namespace
+
+status gate::check(const config::login_options& options) {
+  const auto proxies = proxy_list::parse(options.trusted_proxies);
+  if (!proxies)
+    return proxies.error();
+  if (proxies->names_certificates() && options.tls_client_ca.empty())
+    return bad_request(
+      "trusted-proxies names a certificate, so tls-client-ca must name its authority");
+  if (options.oidc_issuer.empty())
+    return unit{};
+  if (const auto required = parse_required_claims(options.oidc_required_claims); !required)
+    return required.error();
+  if (!options.oidc_client_secret_file.empty())
+    if (const auto secret = read_secret_file(options.oidc_client_secret_file); !secret)
+      return bad_request("oidc-client-secret-file " + secret.error().message);
+  if (!options.oidc_ca_file.empty() && !std::ifstream{options.oidc_ca_file})
+    return bad_request("oidc-ca-file " + options.oidc_ca_file + " cannot be read");
+  return check_issuer_url("oidc-issuer", options.oidc_issuer);
+}
+
+gate::gate(config::login_options options, gate_deps deps)
+  : options_(std::move(options)),
+    deps_(std::move(deps)),
+    tokens_(deps_.records),
+    proxies_(*proxy_list::parse(options_.trusted_proxies)),
+    user_header_(lower(options_.proxy_user_header)),
+    groups_header_(lower(options_.proxy_groups_header)),
+    speakers_(split_list(options_.speak_for_others)) {
+  if (!options_.oidc_issuer.empty())
+    oidc_ = std::make_shared<oidc_client>(options_, deps_.run, deps_.now, deps_.proxy);
+  if (proxies_.has_address("127.0.0.1") || proxies_.has_address("::1"))
+    log::warning("proxy-on-loopback",
+                 {{"why", "each process of this machine, steps included, can name any user; trust "
+                          "the proxy by cert:NAME instead"}});
+}
+
+void gate::stop() {
+  if (oidc_)
+    oidc_->stop();
+}
+
+std::vector<std::string> gate::headers() const {
+  if (options_.trusted_proxies.empty())
+    return {std::string{scheme_header}};
+  return {std::string{scheme_header}, std::string{address_header}, user_header_, groups_header_};
+}
+
+bool gate::still_valid(const identity& caller) const {
+  return !has_stored_token(caller) || tokens_.find(caller.credential, now()).has_value();
+}
+
+http::handler gate::in_front_of(http::handler api) {
+  return [self = shared_from_this(), next = std::make_shared<const http::handler>(std::move(api))](
+           http::request asked, http::responder answer) {
+    // On an open node a token only stands in for the header `user`.
+    if ((!self->login_required() && (asked.has_user || asked.authorization.empty()))
+        || http::class_of(asked) == http::request_class::health)
+      return (*next)(std::move(asked), std::move(answer));
+    if (auto known = self->identify(asked))
+      return self->pass(*next, std::move(asked), std::move(answer), std::move(*known));
+    const auto held = std::make_shared<http::request>(std::move(asked));
+    self->oidc_->verify(std::string{bearer_of(*held)},
+                        [self, next, held, answer](result<identity> who) {
+                          self->pass(*next, std::move(*held), answer, std::move(who));
+                        });
+  };
+}
+
+void gate::pass(const http::handler& api, http::request asked, http::responder answer,
+                result<identity> who) const {
+  if (is_proxy(asked.peer))
+    asked.peer.forwarded_for = forwarded_address(asked);
+  if (!who)
+    asked.login_failure = who.error();
+  if (!who || who->method == login_method::none)
+    return api(std::move(asked), answer.adding(add_challenge));
+  asked.caller = std::move(*who);
+  const auto applied = apply_user_header(asked);
+  if (applied)
+    return api(std::move(asked), std::move(answer));
+  audit(asked, asked.caller, http::to_response(applied.error()), "speak for others", answer);
+}
+
+void gate::audit(http::request asked, const identity& who, http::response answer,
+                 const std::string& right, const std::function<void(http::response)>& send) const {
+  asked.caller = who;
+  asked.user = who.user;
+  // They may hold the code of a login.
+  asked.query.clear();
+  asked.body.clear();
+  if (const auto end = deps_.rights.audit ? deps_.rights.audit(asked, nullptr) : nullptr)
+    end(std::move(answer), right, send);
+  else
+    send(std::move(answer));
+}
+
+bool gate::is_proxy(const http::peer_facts& peer) const {
+  return !options_.trusted_proxies.empty()
+         && (proxies_.has_address(peer.address) || proxies_.has_certificate(peer.certificate_user));
+}
+
+status gate::apply_user_header(http::request& asked) const {
+  auto& caller = asked.caller;
+  // A step has the name of its owner, not the trust that the owner has as a service.
+  if (!caller.step && std::count(speakers_.begin(), speakers_.end(), caller.user) != 0)
+    caller.speaks_for_others = true;
+  if (!asked.user.empty() && asked.user != caller.user) {
+    if (!caller.speaks_for_others)
+      return error{
+        ec::forbidden,
+        caller.user + " may not speak for others, and the header 'user' names " + asked.user
+          + "; leave it out, or ask an admin of the cluster for a token with --speaks-for-others"};
+    if (auto ok = check_name("the header 'user'", asked.user); !ok)
+      return ok;
+    auto named = http::absent_user(*deps_.records, asked.user);
+    if (!named)
+      return named.error();
+    caller.via = std::exchange(caller.user, asked.user);
+    caller.groups = std::move(named->groups);
+    caller.groups_unknown = false;
+    caller.admin = false;
+    caller.speaks_for_others = false;
+  }
+  asked.user = caller.user;
+  asked.has_user = true;
+  return unit{};
+}
+
+/// None: the token is one of the issuer.
+std::optional<result<identity>> gate::identify(const http::request& asked) const {
+  const auto& peer = asked.peer;
+  if (const auto* named = http::find_value(asked.headers, user_header_);
+      named && !named->empty() && is_proxy(peer))
+    return by_proxy(asked);
+  if (const auto token = bearer_of(asked); !token.empty())
+    return by_bearer(token);
+  if (const auto token = cookie_value(asked, session_cookie); !token.empty())
+    return tokens_.verify(token, now());
+  if (!peer.certificate_user.empty() && !proxies_.has_certificate(peer.certificate_user))
+    return by_certificate(peer);
+  return identity{};
+}
+
+std::optional<result<identity>> gate::by_bearer(std::string_view token) const {
+  if (token.starts_with(token_prefix))
+    return tokens_.verify(token, now());
+  const auto said = peek_jwt(token);
+  if (!said)
+    return error{ec::unauthorized, said.error().message + ", and is not one of 'tutti token'"};
+  if (said->issuer == "tutti" && deps_.verify_step_token)
+    return deps_.verify_step_token(token);
+  if (!oidc_ || trimmed(said->issuer, "/") != trimmed(options_.oidc_issuer, "/"))
+    return error{ec::unauthorized, "the token is from an issuer that this server does not trust"};
+  return std::nullopt;
+}
+
+result<identity> gate::by_proxy(const http::request& asked) const {
+  if (!asked.peer.certificate_user.empty())
+    if (auto proxy = by_certificate(asked.peer); !proxy)
+      return proxy;
+  identity who{.method = login_method::proxy,
+               .groups_unknown = options_.missing_groups == "keep"
+                                 && !http::find_value(asked.headers, groups_header_)};
+  for (const auto& [name, value] : asked.headers) {
+    // A proxy that adds to a header, instead of replacing it, passes on what its client claims.
+    if ((name == user_header_ || name == groups_header_)
+        && &value != http::find_value(asked.headers, name))
+      return error{ec::unauthorized, "the proxy has sent the header " + name + " twice"};
+    if (name == user_header_)
+      who.user = value;
+    else if (name == groups_header_)
+      who.groups = split_list(value);
+  }
+  if (auto ok = check_name("the header " + user_header_, who.user); !ok)
+    return error{ec::unauthorized, ok.error().message};
+  return who;
+}
+
+result<identity> gate::by_certificate(const http::peer_facts& peer) const {
+  if (peer.certificate_end <= now())
+    return error{ec::unauthorized, "the client certificate has expired"};
+  if (auto ok = check_name("the common name of the certificate", peer.certificate_user); !ok)
+    return error{ec::unauthorized, ok.error().message};
+  return identity{.user = peer.certificate_user,
+                  .groups = peer.certificate_groups,
+                  .method = login_method::certificate,
+                  .expires_at = peer.certificate_end};
+}
+
+} // namespace tutti::auth

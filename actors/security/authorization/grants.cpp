@@ -1,0 +1,168 @@
+#include "actors/security/authorization/grants.hpp"
+
+#include "actors/security/audit/request_notes.hpp"
+#include "actors/security/authorization/checks.hpp"
+#include "runtime/base/log.hpp"
+#include "runtime/model/json.hpp"
+#include "runtime/model/stored.hpp"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+
+namespace tutti::http {
+
+namespace {
+
+constexpr char known_users_table[] = "users";
+
+bool subject_holds(const actors::record_table& grants, const std::string& subject,
+                   const access::right& wanted, const access::workflow_facts& facts) {
+  using access::resource;
+  for (const auto on : {resource::cluster, resource::name_space, wanted.on}) {
+    // Grants on workflows are many, and only one of them can match.
+    const auto exact = on == resource::workflow;
+    const auto prefix = grant_key(subject, {wanted.level, on, exact ? wanted.name : ""});
+    for (auto at = grants.lower_bound(prefix);
+         at != grants.end() && (exact ? at->first == prefix : at->first.starts_with(prefix)); ++at)
+      if (access::gives(grant_of(at->second), wanted, facts))
+        return true;
+  }
+  return false;
+}
+
+void report_group_changes(const access::identity& before, const access::identity& after,
+                          audit_notes* notes) {
+  const auto report = [&](const char* name, const auto& groups, const auto& other) {
+    boost::json::array changed;
+    for (const auto& group : groups)
+      if (std::ranges::count(other, group) == 0)
+        changed.emplace_back(group);
+    if (changed.empty())
+      return;
+    auto text = model::to_text(std::move(changed));
+    log::info("owner-groups-changed", {{"user", after.user}, {name, text}});
+    if (notes)
+      notes->side_effects.emplace_back(name, std::move(text));
+  };
+  report("groups_added", after.groups, before.groups);
+  report("groups_removed", before.groups, after.groups);
+}
+
+} // namespace
+
+std::string grant_key(const std::string& subject, const access::right& scope) {
+  return subject + '\t' + access::scope_text(scope);
+}
+
+std::string grant_value(const access::grant& x) {
+  return static_cast<char>(x.level) + model::encode(x);
+}
+
+access::grant grant_of(const engine::record& stored) {
+  if (stored.value.empty())
+    return {};
+  auto out = model::decode<access::grant>(std::string_view{stored.value}.substr(1));
+  return out ? std::move(*out) : access::grant{};
+}
+
+bool holds(const actors::record_table& grants, const access::identity& who,
+           const access::right& wanted, const access::workflow_facts& facts) {
+  if (who.admin || (facts.internal_id != 0 && access::role_by_workflow(who, facts) >= wanted.level))
+    return true;
+  return std::ranges::any_of(access::subjects_of(who), [&](const std::string& subject) {
+    return subject_holds(grants, subject, wanted, facts);
+  });
+}
+
+error refusal_for(const actors::record_table& grants, const std::string& user,
+                  const access::demand& missing, const access::workflow_facts& facts) {
+  constexpr std::size_t givers_max = 4;
+  std::vector<std::string> givers;
+  const auto add = [&](const std::string& giver) {
+    if (givers.size() < givers_max && std::ranges::count(givers, giver) == 0)
+      givers.push_back(giver);
+  };
+  if (!facts.owner.empty())
+    add("its owner [" + facts.owner + "]");
+  std::ranges::for_each(facts.control.admin, add);
+  for (auto at = grants.begin(); at != grants.end() && givers.size() < givers_max; ++at)
+    if (at->second.value.starts_with(static_cast<char>(access::role::admin)))
+      if (const auto x = grant_of(at->second); access::gives(x, missing.wanted, facts))
+        add(x.subject);
+  return access::missing_right(user, missing, givers);
+}
+
+result<access::identity> absent_user(actors::record_store& records, const std::string& user) {
+  const auto known = records.get(known_users_table, user);
+  if (!known)
+    return known.error();
+  if (!*known)
+    return access::identity{.user = user};
+  return model::decode<access::identity>((*known)->value);
+}
+
+std::vector<engine::record_change> remember_user(actors::record_store& records,
+                                                 const access::identity& who, bool replace,
+                                                 audit_notes* notes) {
+  const auto is_bare = who.groups.empty() && !who.admin;
+  // Neither a step nor a service knows the groups of the user that it acts for.
+  if (who.step || !who.via.empty() || who.method == access::login_method::local_socket
+      || (is_bare && !replace))
+    return {};
+  const auto known = records.get(known_users_table, who.user);
+  // A record without groups is kept, or the next change by an old token would restore them.
+  if (!known || (*known ? !replace : is_bare))
+    return {};
+  access::identity before;
+  if (auto stored = *known ? model::decode<access::identity>((*known)->value) : before)
+    before = std::move(*stored);
+  access::identity kept{.user = who.user,
+                        .groups = who.groups_unknown ? before.groups : who.groups,
+                        .admin = who.admin};
+  std::ranges::sort(kept.groups);
+  auto value = model::encode(kept);
+  if (*known && (*known)->value == value)
+    return {};
+  report_group_changes(before, kept, notes);
+  return {{.table = known_users_table, .key = who.user, .value = std::move(value)}};
+}
+
+void note_groups(actors::record_store& records, access::identity who, audit_notes* notes) {
+  // Only a push to a workflow of their own hands an admin's rights to steps.
+  who.admin = false;
+  // An issuer or proxy knows a user's groups as they are today; a token knows those of its making.
+  const auto current = who.method == access::login_method::oidc
+                       || who.method == access::login_method::proxy;
+  if (auto changes = remember_user(records, who, current, notes); !changes.empty())
+    records.write(std::move(changes), [](const result<std::int64_t>&) {
+      // If it failed, the user's next change tries again.
+    });
+}
+
+status require_of_user(actors::record_store& records, const std::string& user,
+                       const access::right& wanted) {
+  const auto who = absent_user(records, user);
+  const auto grants = who ? records.table(grants_table) : who.error();
+  if (!grants)
+    return grants.error();
+  if (holds(**grants, *who, wanted))
+    return unit{};
+  return refusal_for(**grants, user, {wanted, {}});
+}
+
+result<access::role> role_of_user(actors::record_store& records, const std::string& user,
+                                  const std::string& workflow_id,
+                                  const access::workflow_facts& facts) {
+  using access::role;
+  const auto who = absent_user(records, user);
+  const auto grants = who ? records.table(grants_table) : who.error();
+  if (!grants)
+    return grants.error();
+  for (const auto level : {role::admin, role::edit, role::run, role::view})
+    if (holds(**grants, *who, {level, access::resource::workflow, workflow_id}, facts))
+      return level;
+  return role::none;
+}
+
+} // namespace tutti::http

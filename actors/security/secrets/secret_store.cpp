@@ -1,0 +1,168 @@
+#include "actors/security/secrets/secret_store.hpp"
+
+#include "actors/shard/records/record_store.hpp"
+#include "actors/transport/peer/durable_file.hpp"
+#include "runtime/base/log.hpp"
+#include "runtime/base/masker.hpp"
+#include "runtime/model/secret.hpp"
+#include "runtime/model/stored.hpp"
+
+namespace tutti::actors {
+
+namespace {
+
+constexpr auto secrets_table = "secrets";
+constexpr std::size_t resealed_max = 100;
+
+error no_such_secret(const std::string& name) {
+  return {ec::not_found, "there is no secret [" + name + "]; 'tutti secret list' shows the names"};
+}
+
+bool key_file_is_absent(const std::string& file) {
+  std::error_code failure;
+  return !std::filesystem::exists(file, failure) && !failure;
+}
+
+status check_new_secret(const std::string& name, std::string_view value) {
+  if (auto flaw = model::secret_name_flaw(name); !flaw.empty())
+    return bad_request(std::move(flaw));
+  if (value.size() < masked_min_bytes)
+    return bad_request("a secret needs at least " + std::to_string(masked_min_bytes)
+                       + " bytes; a shorter value cannot be masked");
+  if (value.size() > secret_max_bytes)
+    return error{ec::too_large,
+                 "a secret has at most " + std::to_string(secret_max_bytes) + " bytes"};
+  return unit{};
+}
+
+} // namespace
+
+result<sealed_secret> secret_store::set(const std::string& name, std::string_view value,
+                                        const std::string& user, std::int64_t now) {
+  if (auto ok = check_new_secret(name, value); !ok)
+    return ok.error();
+  const auto all = records_->table(secrets_table);
+  if (!all)
+    return all.error();
+  if (auto ok = (*all)->empty() ? create_key() : status{unit{}}; !ok)
+    return ok.error();
+  const auto ring = keys();
+  auto box = ring ? ring->seal(name, value) : ring.error();
+  if (!box)
+    return box.error();
+  sealed_secret made{ring->current_id(), std::move(*box), 1, now, user};
+  std::int64_t expected = 0;
+  for (const auto& [other, stored] : **all) {
+    const auto x = model::decode<sealed_secret>(stored.value);
+    // The caller may have no right to learn the other name.
+    if (x && !ring->has(x->key_id))
+      return lacks_key({}, *x);
+    if (other == name) {
+      expected = stored.version;
+      made.version += x ? x->version : 0;
+    }
+  }
+  const auto written
+    = records_->write_and_wait({{secrets_table, name, model::encode(made), expected}});
+  if (!written)
+    return written.error();
+  return made;
+}
+
+status secret_store::remove(const std::string& name) {
+  const auto found = records_->get(secrets_table, name);
+  if (!found)
+    return found.error();
+  if (!*found)
+    return no_such_secret(name);
+  const auto written = records_->write_and_wait({{secrets_table, name, std::nullopt}});
+  return written ? status{unit{}} : written.error();
+}
+
+result<std::string> secret_store::open(const std::string& name) const {
+  const auto found = records_->get(secrets_table, name);
+  if (!found)
+    return found.error();
+  const auto x = *found ? model::decode<sealed_secret>((*found)->value) : no_such_secret(name);
+  const auto ring = x ? keys() : x.error();
+  if (!ring)
+    return ring.error();
+  return ring->has(x->key_id) ? ring->open(x->key_id, name, x->box) : lacks_key(name, *x);
+}
+
+status secret_store::each(std::string_view from, const visitor& visit) const {
+  const auto all = records_->table(secrets_table);
+  if (!all)
+    return all.error();
+  for (auto i = (*all)->lower_bound(from); i != (*all)->end(); ++i) {
+    const auto x = model::decode<sealed_secret>(i->second.value);
+    if (!visit(i->first, x ? *x : sealed_secret{}))
+      break;
+  }
+  return unit{};
+}
+
+result<reseal_progress> secret_store::reseal() {
+  const auto ring = keys();
+  const auto all = ring ? records_->table(secrets_table) : ring.error();
+  if (!all)
+    return all.error();
+  reseal_progress out{ring->current_id()};
+  std::vector<engine::record_change> changes;
+  for (const auto& [name, stored] : **all) {
+    auto x = model::decode<sealed_secret>(stored.value);
+    if (!x || x->key_id == out.key_id)
+      continue;
+    if (!ring->has(x->key_id))
+      return lacks_key(name, *x);
+    if (changes.size() == resealed_max) {
+      ++out.left;
+      continue;
+    }
+    const auto value = ring->open(x->key_id, name, x->box);
+    auto box = value ? ring->seal(name, *value) : value.error();
+    if (!box)
+      return box.error();
+    x->key_id = out.key_id;
+    x->box = std::move(*box);
+    changes.push_back({secrets_table, name, model::encode(*x), stored.version});
+  }
+  out.resealed = std::ssize(changes);
+  if (!changes.empty())
+    if (const auto written = records_->write_and_wait(std::move(changes)); !written)
+      return written.error();
+  return out;
+}
+
+result<key_ring> secret_store::keys() const {
+  if (key_.is_named || !key_file_is_absent(key_.file))
+    return key_ring::read(key_.file);
+  return error{ec::precondition_failed,
+               "node " + std::to_string(key_.node)
+                 + " has no key for secrets: give all nodes the same key by the option "
+                   "secret-key-file or the systemd credential secret-key; 'tutti secret keygen' "
+                   "makes a new one"};
+}
+
+status secret_store::create_key() {
+  const std::lock_guard guard{creating_};
+  if (!key_.may_create || !key_file_is_absent(key_.file))
+    return unit{};
+  const auto line = key_ring::make_key();
+  if (!line)
+    return line.error();
+  log::warning("secret-key-in-data-folder",
+               {{"file", key_.file},
+                {"advice", "beyond a trial, move it and set secret-key-file"}});
+  return write_durable_file(key_.file, *line);
+}
+
+error secret_store::lacks_key(const std::string& name, const sealed_secret& x) const {
+  return {ec::precondition_failed,
+          (name.empty() ? "a stored secret" : "the secret [" + name + "]")
+            + " is sealed with the key " + x.key_id + ", which node " + std::to_string(key_.node)
+            + " does not have in " + key_.file
+            + "; give it that key, or delete the secrets of a key that is lost"};
+}
+
+} // namespace tutti::actors

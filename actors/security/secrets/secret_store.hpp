@@ -1,0 +1,84 @@
+#pragma once
+
+#include "actors/security/secrets/key_ring.hpp"
+#include "runtime/model/fields.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+
+namespace tutti::actors {
+
+class record_store;
+
+inline constexpr std::size_t secret_max_bytes = std::size_t{32} << 10U;
+
+/// A record of the table `secrets`. Stored.
+struct sealed_secret {
+  std::string key_id{};
+  std::string box{};
+  std::int64_t version = 0;
+  std::int64_t modify_time = 0;
+  std::string modified_by{};
+
+  template <class self = sealed_secret>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "key_id", &self::key_id), field(2, "box", &self::box),
+                      field(3, "version", &self::version),
+                      field(4, "modify_time", &self::modify_time),
+                      field(5, "modified_by", &self::modified_by));
+  }
+};
+
+struct key_location {
+  std::uint64_t node = 0;
+  std::string file{};
+  bool is_named = false; ///< by the operator; else the file need not exist
+  bool may_create = false;
+};
+
+struct reseal_progress {
+  std::string key_id{};
+  std::int64_t resealed = 0;
+  std::int64_t left = 0;
+};
+
+/// The secrets of the cluster. It checks no rights. The key file is read at each use, so keys
+/// change without a restart. For threads that may wait.
+class secret_store {
+public:
+  using visitor = std::function<bool(const std::string& name, const sealed_secret&)>;
+
+  secret_store(std::shared_ptr<record_store> records, key_location key)
+    : records_(std::move(records)),
+      key_(std::move(key)) {}
+
+  /// Refused if this node cannot open the other secrets: its key is not that of the cluster.
+  result<sealed_secret> set(const std::string& name, std::string_view value,
+                            const std::string& user, std::int64_t now);
+  status remove(const std::string& name);
+
+  /// `precondition_failed` if this node lacks the key.
+  result<std::string> open(const std::string& name) const;
+
+  /// Visits the secrets from a name on, in order, until `visit` returns false.
+  status each(std::string_view from, const visitor& visit) const;
+
+  /// Seals with the first key a hundred of the secrets that have another.
+  result<reseal_progress> reseal();
+
+  result<key_ring> keys() const;
+
+private:
+  status create_key();
+  error lacks_key(const std::string& name, const sealed_secret& x) const;
+
+  std::shared_ptr<record_store> records_;
+  key_location key_;
+  std::mutex creating_;
+};
+
+} // namespace tutti::actors

@@ -1,0 +1,213 @@
+#include "actors/security/secrets/step_tokens.hpp"
+
+#include "actors/security/secrets/key_material.hpp"
+#include "actors/shard/records/record_store.hpp"
+#include "actors/transport/peer/durable_file.hpp"
+#include "runtime/base/units.hpp"
+#include "runtime/engine/membership/state.hpp"
+#include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/run/earlier_runs.hpp"
+#include "runtime/engine/step/state.hpp"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace tutti::actors {
+
+namespace {
+
+/// The public key of each node as a JWK, by the number of the node.
+constexpr auto step_keys_table = "step-keys";
+constexpr auto step_token_issuer = "tutti";
+
+/// The credential of the identity is `UUID` or, within a loop, `UUID@INLINE_ID`.
+access::identity identity_of_step(const boost::json::object& claims) {
+  const auto number = [&](const char* name) {
+    const auto* x = claims.if_contains(name);
+    return x && x->is_int64() ? x->get_int64() : 0;
+  };
+  access::identity out;
+  out.user = auth::text_claim(claims, "sub");
+  out.method = access::login_method::step_token;
+  out.credential = auth::text_claim(claims, "step_uuid");
+  out.step = {auth::text_claim(claims, "workflow_id"), number("workflow_instance_id"),
+              number("workflow_run_id"), auth::text_claim(claims, "step_id")};
+  const auto loop = auth::text_claim(claims, "loop_id");
+  if (loop.empty())
+    return out;
+  out.credential += "@" + loop;
+  auto& scope = *out.step;
+  scope.iteration = number("loop_iteration");
+  scope.iteration_run_id = number("loop_run_id");
+  // Before protocol 4, the claims for the instance held the iteration.
+  if (scope.iteration == 0) {
+    scope.iteration = std::exchange(scope.instance_id, 0);
+    scope.iteration_run_id = std::exchange(scope.run_id, 0);
+  }
+  return out;
+}
+
+/// The inverse. @pre the caller is a step
+engine::credential_request attempt_of_caller(const access::identity& caller) {
+  const auto& scope = *caller.step;
+  const auto at = caller.credential.find('@');
+  if (at == std::string::npos)
+    return {engine::step_entity(scope.workflow_id, scope.instance_id, scope.run_id, scope.step_id),
+            caller.credential,
+            {scope.workflow_id, caller.user}};
+  return {engine::step_entity(caller.credential.substr(at + 1), scope.iteration,
+                              scope.iteration_run_id, scope.step_id),
+          caller.credential.substr(0, at),
+          {scope.workflow_id, caller.user, {}, scope.instance_id, scope.run_id}};
+}
+
+result<auth::jwt_key> load_signing_key(const std::string& file) {
+  if (std::error_code failure; std::filesystem::exists(file, failure) || failure) {
+    const auto text = read_key_material(file);
+    if (!text)
+      return text.error();
+    if (auto key = auth::jwt_key::from_jwk(*text))
+      return key;
+    return error{ec::corrupt, file + " is damaged; remove it, and the node makes a new key"};
+  }
+  auto made = auth::jwt_key::generate();
+  if (auto ok = made ? write_durable_file(file, made->private_jwk()) : made.error(); !ok)
+    return ok.error();
+  return made;
+}
+
+} // namespace
+
+result<step_token> step_tokens::issue(const engine::credential_request& request) {
+  return sign(request, step_token_issuer);
+}
+
+result<step_token> step_tokens::renew(const access::identity& caller, const std::string& audience) {
+  if (!caller.step)
+    return bad_request("only a running step behind a login has a token to renew, its $TUTTI_TOKEN");
+  return sign(attempt_of_caller(caller), audience.empty() ? step_token_issuer : audience);
+}
+
+result<access::identity> step_tokens::verify(std::string_view token) const {
+  const auto keys = public_keys();
+  if (!keys)
+    return keys.error();
+  const auto said = auth::peek_jwt(token);
+  if (!said || std::none_of(keys->begin(), keys->end(), [&](const auth::jwt_key& key) {
+        return key.id() == said->key_id && key.has_signed(token);
+      }))
+    return error{ec::unauthorized, "no node of this cluster has signed the token of the step"};
+  if (auth::text_claim(said->claims, "aud") != step_token_issuer)
+    return error{ec::unauthorized, "the token of the step was made for another audience"};
+  auto caller = identity_of_step(said->claims);
+  if (auto ok = check_running(attempt_of_caller(caller)); !ok)
+    return ok.error();
+  if (auto ok = find_instance(caller); !ok)
+    return ok.error();
+  return caller;
+}
+
+/// Completes the identity from a token that names only the iteration.
+status step_tokens::find_instance(access::identity& caller) const {
+  auto& scope = *caller.step;
+  if (scope.iteration == 0 || scope.instance_id != 0)
+    return unit{};
+  const auto step = attempt_of_caller(caller).step;
+  const auto loop = engine::load_loop(step.workflow_id, step.run_id, deps_.rows(step));
+  if (!loop)
+    return loop.error();
+  const auto outermost = engine::defining_step((*loop)->spec);
+  scope.instance_id = outermost.instance_id;
+  scope.run_id = outermost.run_id;
+  return unit{};
+}
+
+bool step_tokens::is_running(const access::identity& caller) const {
+  return caller.step && check_running(attempt_of_caller(caller));
+}
+
+status step_tokens::check_running(const engine::credential_request& request) const {
+  const auto attempt = engine::load_latest_attempt(request.step, deps_.rows(request.step));
+  if (!attempt)
+    return attempt.error();
+  if (attempt->attempt == 0 || attempt->step_uuid != request.step_uuid
+      || model::is_terminal(attempt->state.status))
+    return error{ec::unauthorized, "the token belongs to an attempt of step "
+                                     + to_string(request.step) + " that has ended"};
+  return unit{};
+}
+
+result<std::vector<auth::jwt_key>> step_tokens::public_keys() const {
+  const auto all = deps_.records->table(step_keys_table);
+  if (!all)
+    return all.error();
+  std::vector<std::uint64_t> nodes{deps_.node};
+  if (deps_.in_cluster && !(*all)->empty()) {
+    const auto whole = engine::load_cluster(deps_.rows(engine::cluster_entity()));
+    if (!whole)
+      return whole.error();
+    for (const auto& member : whole->members.nodes)
+      if (member.first != deps_.node)
+        nodes.push_back(member.first);
+  }
+  std::vector<auth::jwt_key> out;
+  for (const auto number : nodes)
+    if (const auto found = (*all)->find(std::to_string(number)); found != (*all)->end())
+      if (auto key = auth::jwt_key::from_jwk(found->second.value))
+        out.push_back(std::move(*key));
+  return out;
+}
+
+result<step_token> step_tokens::sign(const engine::credential_request& request,
+                                     const std::string& audience) {
+  const auto key = signing_key();
+  if (!key)
+    return key.error();
+  const auto now_s = deps_.now() / ms_per_s;
+  const auto end_s = now_s + deps_.lifetime_ms / ms_per_s;
+  boost::json::object claims;
+  claims["iss"] = step_token_issuer;
+  claims["aud"] = audience;
+  claims["sub"] = request.order.owner;
+  claims["iat"] = now_s;
+  claims["exp"] = end_s;
+  claims["workflow_id"] = request.order.workflow_id;
+  if (request.step.workflow_id != request.order.workflow_id)
+    claims["loop_id"] = request.step.workflow_id;
+  claims["workflow_instance_id"] = request.step.instance_id;
+  claims["workflow_run_id"] = request.step.run_id;
+  // Older nodes would look for the attempt under the number of the instance.
+  if (request.order.instance_id != 0
+      && (!deps_.cluster_protocol || deps_.cluster_protocol() >= engine::protocol_4)) {
+    claims["workflow_instance_id"] = request.order.instance_id;
+    claims["workflow_run_id"] = request.order.run_id;
+    claims["loop_iteration"] = request.step.instance_id;
+    claims["loop_run_id"] = request.step.run_id;
+  }
+  claims["step_id"] = request.step.step_id;
+  claims["step_uuid"] = request.step_uuid;
+  auto text = key->sign(claims);
+  if (!text)
+    return text.error();
+  return step_token{std::move(*text), end_s * ms_per_s};
+}
+
+result<auth::jwt_key> step_tokens::signing_key() {
+  const std::lock_guard guard{key_lock_};
+  if (key_)
+    return *key_;
+  auto key = load_signing_key(deps_.key_file);
+  const auto name = std::to_string(deps_.node);
+  const auto known = key ? deps_.records->get(step_keys_table, name) : key.error();
+  if (!known)
+    return known.error();
+  if (const auto half = key->public_jwk(); !*known || (*known)->value != half)
+    if (const auto done = deps_.records->write_and_wait({{step_keys_table, name, half}}); !done)
+      return done.error();
+  key_ = *key;
+  return key;
+}
+
+} // namespace tutti::actors

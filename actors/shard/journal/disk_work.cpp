@@ -1,0 +1,79 @@
+#include "actors/shard/journal/disk_work.hpp"
+
+#include "runtime/base/log.hpp"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+namespace tutti::actors {
+
+namespace {
+
+/// The failure of the whole store behind `why`, if there is one. A store that has stopped fails
+/// every write, even an empty one.
+status store_failure(storage::node_store& store, const error& why) {
+  if (storage::is_temporary(why.code))
+    return why;
+  return store.write({}, false);
+}
+
+status write_shard_by_shard(storage::node_store& store, const disk_work& work,
+                            std::vector<storage::shard_id>& refused) {
+  std::map<storage::shard_id, std::vector<storage::shard_write>> by_shard;
+  for (const auto& part : work.parts)
+    by_shard[part.shard].push_back(part);
+  for (const auto& [shard, parts] : by_shard) {
+    auto ok = store.write(parts, false);
+    if (ok)
+      continue;
+    if (auto alive = store_failure(store, ok.error()); !alive)
+      return alive;
+    log::warning("write-refused", {{"shard", std::to_string(shard)}, {"why", ok.error().message}});
+    refused.push_back(shard);
+  }
+  return store.write({}, work.sync);
+}
+
+status perform_except(storage::node_store& store, disk_work& work,
+                      std::vector<storage::shard_id>& refused) {
+  for (auto shard : work.drops)
+    if (auto ok = store.drop(shard); !ok && !storage::is_temporary(ok.error().code))
+      return ok;
+  for (const auto& x : work.pictures) {
+    auto ok = store.install(x.shard, *x.rows);
+    if (ok)
+      continue;
+    if (auto alive = store_failure(store, ok.error()); !alive)
+      return alive;
+    log::warning("picture-refused",
+                 {{"shard", std::to_string(x.shard)}, {"why", ok.error().message}});
+    refused.push_back(x.shard);
+  }
+  for (auto shard : refused)
+    std::erase_if(work.parts, [&](const auto& part) { return part.shard == shard; });
+  if (work.parts.empty())
+    return unit{};
+  auto ok = store.write(work.parts, work.sync);
+  if (ok)
+    return ok;
+  if (auto alive = store_failure(store, ok.error()); !alive)
+    return alive;
+  return write_shard_by_shard(store, work, refused);
+}
+
+} // namespace
+
+status perform(storage::node_store& store, disk_work& work,
+               std::vector<storage::shard_id>& refused) {
+  for (const auto& fence : work.fences)
+    if (fence->closed)
+      refused.push_back(fence->shard);
+  auto ok = perform_except(store, work, refused);
+  for (const auto& fence : work.fences)
+    if (!ok || std::find(refused.begin(), refused.end(), fence->shard) != refused.end())
+      fence->closed = true;
+  return ok;
+}
+
+} // namespace tutti::actors

@@ -1,0 +1,192 @@
+#include "actors/shard/journal/keeper_actor.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+
+/// Back pressure. Work enters a shard from clients, who are refused when there is no room, and from
+/// its own rows (timers, recovery), which wait. Messages between entities are never held back, so
+/// whatever has begun can end.
+namespace tutti::actors::keeper {
+
+namespace {
+
+/// After such a pause due work may be of another size than before.
+constexpr engine::time_ms pace_memory_ms = 1000;
+
+template <class... Messages>
+bool is_any_of(const engine::message& x) {
+  return (std::holds_alternative<Messages>(x) || ...);
+}
+
+bool brings_new_work(const engine::message& x) {
+  if (const auto* change = std::get_if<engine::change_backfill>(&x))
+    return change->action != engine::backfill_action::stop;
+  return is_any_of<engine::push_definition, engine::start_run, engine::restart_instance,
+                   engine::restart_iteration, engine::announce_signal, engine::put_job_template,
+                   engine::start_backfill>(x);
+}
+
+bool cleans_up(const engine::message& x) {
+  return is_any_of<engine::delete_workflow, engine::change_properties, engine::change_activation,
+                   engine::pause_workflow, engine::stop_workflow, engine::stop_instance,
+                   engine::act_on_step>(x)
+         || (is_any_of<engine::change_backfill>(x) && !brings_new_work(x));
+}
+
+result<envelope> read_pending(const engine::row_reader& reader, std::uint64_t number) {
+  const auto row = reader.get(rows::pending(number));
+  if (!row)
+    return row.error();
+  if (!*row)
+    return error{ec::unavailable, "a later leader has handled message " + std::to_string(number)};
+  return engine::decode_envelope(**row);
+}
+
+} // namespace
+
+void shard_keeper::on_request(wire::request& x) {
+  if (deps_.resources && cleans_up(*x.what))
+    deps_.resources->on_cleanup();
+  if (!serving_) {
+    auto why = why_not_.empty()
+                 ? "shard " + std::to_string(deps_.shard) + " does not serve yet; try again"
+                 : why_not_;
+    refuse(x.client, {ec::unavailable, std::move(why)}, true);
+    return;
+  }
+  auto why = x.client != 0 ? refusal_of(*x.what) : std::nullopt;
+  if (!why)
+    deliver({std::move(x.to), std::move(x.what)}, origin::request, x.client, {});
+  else if (why->code == ec::disk_full) // In a cluster the next leader may have room.
+    refuse(x.client, {ec::unavailable, std::move(why->message)}, true);
+  else
+    refuse(x.client, std::move(*why));
+}
+
+std::optional<error> shard_keeper::refusal_of(const engine::message& request) const {
+  // A report belongs to work that has started, and a worker whose heartbeats are rejected loses its
+  // job. The gateway limits their number.
+  if (std::holds_alternative<engine::worker_report>(request))
+    return std::nullopt;
+  if (underway_.size() >= deps_.limits.underway_max)
+    return error{ec::overloaded, "shard " + std::to_string(deps_.shard) + " has "
+                                   + std::to_string(underway_.size())
+                                   + " messages under way, the most it takes; slow down"};
+  if (const auto bytes = deps_.counters->backlog_bytes.load();
+      bytes > deps_.limits.backlog_bytes_max)
+    return error{ec::overloaded, "the node of shard " + std::to_string(deps_.shard) + " has "
+                                   + std::to_string(bytes)
+                                   + " bytes that wait for the disk; slow down"};
+  if (deps_.resources && brings_new_work(request))
+    return deps_.resources->disk_shortage();
+  return std::nullopt;
+}
+
+void shard_keeper::on_progress() {
+  if (due_work_waits_)
+    admit_due();
+  else
+    publish_load();
+}
+
+/// The load is everything that holds memory or is about to: messages with entities, outcomes that
+/// are not committed, and messages that other shards have not confirmed.
+void shard_keeper::publish_load() {
+  auto sum = underway_.size() + open_.outcomes + book_.unconfirmed() + pace_.weight() * admitted()
+             + (backlog_bytes_ + open_.bytes) / bytes_per_message;
+  for (const auto& x : in_flight_)
+    sum += x.outcomes;
+  if (const auto load = static_cast<std::int64_t>(sum); load != published_load_)
+    deps_.counters->load += load - std::exchange(published_load_, load);
+}
+
+/// Due work that has begun and is not committed.
+std::size_t shard_keeper::admitted() const {
+  auto sum = admitted_at_work_ + open_.admitted;
+  for (const auto& x : in_flight_)
+    sum += x.admitted;
+  return sum;
+}
+
+bool shard_keeper::has_room(engine::time_ms now) {
+  constexpr engine::time_ms short_trickle_ms = 10 * trickle_ms;
+  const auto waited = std::abs(now - last_admission_);
+  if (!due_work_waits_ && waited >= pace_memory_ms)
+    pace_ = {};
+  publish_load();
+  // One slow piece must not hold up the others.
+  if (deps_.counters->load < deps_.limits.node_load_max)
+    return admitted() < (waited >= trickle_ms ? due_pace::window_max : pace_.window());
+  // The work that holds the budget may itself wait for something that is due here.
+  const auto is_short = deps_.counters->backlog_bytes > deps_.limits.backlog_bytes_max / 8
+                        || (deps_.resources && deps_.resources->memory_is_short());
+  return admitted() == 0 && waited >= (is_short ? short_trickle_ms : trickle_ms);
+}
+
+void shard_keeper::admit_due() {
+  const auto now = deps_.entity.now();
+  const auto is_due = [&] {
+    const auto next = clock_.next_due();
+    return !recovery_.empty() || (next != 0 && next <= now);
+  };
+  auto readable = true;
+  while (readable && is_due() && has_room(now)) {
+    last_admission_ = now;
+    if (!recovery_.empty())
+      recover_entity(recovery_.next());
+    else
+      readable = fire_next_timer(now);
+  }
+  due_work_waits_ = readable && is_due();
+  publish_load();
+  plan_tick();
+}
+
+/// Delivers what the last term left for an entity. No message of this term may overtake that.
+void shard_keeper::recover_entity(const entity_id& id) {
+  const auto debt = recovery_.take(id);
+  if (!debt)
+    return;
+  const auto admit = [this](std::uint64_t number, envelope message, origin from) {
+    auto& t = underway_[number];
+    t.letter = std::move(message);
+    t.from = from;
+    t.in_rows = from == origin::letter;
+    t.admitted = true;
+    hand(number, t);
+  };
+  for (const auto number : debt->pending) {
+    auto message = read_pending(*deps_.entity.rows, number);
+    if (!message) {
+      // The term ends before any outcome of what is delivered from here on arrives.
+      resign(message.error());
+      recovery_ = {};
+      return;
+    }
+    admit(number, std::move(*message), origin::letter);
+  }
+  if (debt->resume)
+    admit(++last_number_, {id, engine::make_message(engine::resume_entity{})}, origin::request);
+}
+
+/// Whether much is due at once. A wave goes on in other shards when this one is through.
+bool shard_keeper::in_wave() const {
+  constexpr engine::time_ms wave_ms = 10'000;
+  return due_work_waits_
+         || (deps_.counters->load > deps_.limits.node_load_max / 2
+             && deps_.entity.now() - last_admission_ < wave_ms);
+}
+
+/// Idle entities are only a cache, and those of steps that wait are large. A wave needs just enough
+/// of it to keep a workflow until its short run has ended, beside the entities of its due work.
+std::size_t shard_keeper::entities_max() const {
+  const auto usual = deps_.limits.active_max;
+  const auto least = usual / 16;
+  if (slots_.size() < least)
+    return usual;
+  if (deps_.resources && deps_.resources->memory_is_short())
+    return least;
+  return in_wave() ? std::min(usual, usual / 4 + 2 * admitted()) : usual;
+}
+
+} // namespace tutti::actors::keeper

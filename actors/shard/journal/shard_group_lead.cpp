@@ -1,0 +1,72 @@
+#include "actors/shard/journal/shard_group.hpp"
+
+#include <algorithm>
+#include <utility>
+
+/// How a replica wins, gives up and loses the lead.
+namespace tutti::actors {
+
+status shard_group::watch_lead(const raft::ready& what) {
+  auto hard = what.hard_state();
+  if (!what.lead() && !(hard && hard->term != term_))
+    return unit{};
+  auto now = replica_->state();
+  if (!now)
+    return now.error();
+  auto leads = now->lead.mine == raft::role::leader;
+  if (leading_ && (!leads || now->lead.term != term_))
+    lose({ec::unavailable,
+          now->lead.leader == 0 || now->lead.leader == settings_.node
+            ? name() + " has no leader now; try again"
+            : name() + " is led by node " + std::to_string(now->lead.leader) + " now; try again"});
+  leading_ = leads;
+  term_ = now->lead.term;
+  leader_ = now->lead.leader;
+  rest_.wake();
+  if (leader_ != 0)
+    rest_.leader_known();
+  return unit{};
+}
+
+status shard_group::resign(std::uint32_t pause_ticks) {
+  resignation_ = resignation{pause_ticks};
+  held_.clear();
+  return busy();
+}
+
+status shard_group::tick_resignation(const std::set<raft::node_no>& up) {
+  if (--resignation_->ticks_left > 0 || resignation_->transferring)
+    return unit{};
+  std::vector<raft::node_no> others;
+  for (const auto& x : members_)
+    if (x.voter && x.id != settings_.node && up.contains(x.id))
+      others.push_back(x.id);
+  if (others.empty())
+    return unit{};
+  // In a circle, so that two nodes that cannot serve do not keep the lead between them.
+  const auto next = std::upper_bound(others.begin(), others.end(), settings_.node);
+  resignation_ = resignation{settings_.election_ticks, true};
+  auto ok = transfer(next == others.end() ? others.front() : *next);
+  return replica_->dead() ? ok : status{unit{}};
+}
+
+void shard_group::lose(const error& why) {
+  auto told = std::exchange(told_, false);
+  leading_ = false;
+  resignation_.reset();
+  waiting_.clear();
+  retention_.forget_all();
+  held_.clear();
+  for (auto& x : under_way_) {
+    x.committed.clear();
+    x.leads = 0;
+  }
+  if (told)
+    listener_.on_step_down(shard_, why);
+}
+
+void shard_group::abandon(const error& why) {
+  lose(why);
+}
+
+} // namespace tutti::actors

@@ -1,0 +1,294 @@
+#include "actors/shard/journal/shard_group_log.hpp"
+#include "storage/journal/row_batch.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+/// What a replica has ready: writes for the disk, and what follows when they are durable.
+namespace tutti::actors {
+
+namespace {
+
+/// Whether the disk has to know of it now. A commit index alone is learned again.
+bool says_something(const storage::shard_write& part, bool must_sync) {
+  return must_sync || !part.append.empty() || part.applied || part.conf_state
+         || part.truncate_prefix_to;
+}
+
+bool changes_term_or_members(const raft::ready& what, storage::term_no term) {
+  auto has_change = [](std::span<const raftc_entry> entries) {
+    return std::any_of(entries.begin(), entries.end(),
+                       [](auto& x) { return x.type != RAFTC_NORMAL; });
+  };
+  const auto hard = what.hard_state();
+  return (hard && hard->term != term) || what.snapshot() || has_change(what.entries())
+         || has_change(what.committed());
+}
+
+} // namespace
+
+result<shard_group::gathered> shard_group::gather(disk_work& out) {
+  if (installing_)
+    return gathered::nothing;
+  if (auto ok = enter_held(); !ok)
+    return ok.error();
+  auto next = replica_->take_ready();
+  if (!next)
+    return next.error();
+  if (!*next)
+    return gathered::nothing;
+  installing_ = (*next)->snapshot().has_value();
+  aftermath then;
+  if (auto ok = take(**next, installing_ ? install_.emplace() : out, then); !ok)
+    return ok.error();
+  // Snapshots that the replica did not want would keep their files.
+  pictures_.clear();
+  under_way_.push_back(std::move(then));
+  if (under_way_.back().writes)
+    return installing_ ? gathered::install : gathered::write;
+  if (under_way_.size() == 1)
+    if (auto ok = conclude_oldest(); !ok)
+      return ok.error();
+  return gathered::no_write;
+}
+
+std::optional<disk_work> shard_group::take_install() {
+  if (under_way_.size() != 1)
+    return std::nullopt;
+  return std::exchange(install_, std::nullopt);
+}
+
+/// The answer to a heartbeat promises no entry, so it need not wait for a slow disk. The leader
+/// does conclude from it that this node knows the term and the members.
+void shard_group::route_mail(const raft::ready& what, aftermath& then) {
+  auto unsettled = [](const aftermath& x) { return x.changes_term_or_members; };
+  for (const auto& x : what.now())
+    if (auto mail = mail_of(x))
+      listener_.on_mail(std::move(*mail));
+  for (const auto& x : what.after()) {
+    auto mail = mail_of(x);
+    if (!mail)
+      continue;
+    if (x.type == RAFTC_MSG_HEARTBEAT_RESPONSE && !unsettled(then)
+        && std::none_of(under_way_.begin(), under_way_.end(), unsettled))
+      listener_.on_mail(std::move(*mail));
+    else
+      then.mail.push_back(std::move(*mail));
+  }
+}
+
+status shard_group::take(const raft::ready& what, disk_work& out, aftermath& then) {
+  then.changes_term_or_members = changes_term_or_members(what, term_);
+  if (auto ok = watch_lead(what); !ok)
+    return ok;
+  then.number = what.number();
+  route_mail(what, then);
+  if (auto snapshot = what.snapshot())
+    if (auto ok = take_picture(*snapshot, out, then); !ok)
+      return ok;
+  storage::shard_write part;
+  part.shard = shard_;
+  raft::add_to(part, what);
+  auto before = applied_.index;
+  for (const auto& entry : what.committed())
+    if (auto ok = take_committed(entry, part, then); !ok)
+      return ok;
+  if (sole_)
+    if (auto ok = apply_early(what, part); !ok)
+      return ok;
+  if (applied_.index > before) {
+    part.applied = applied_.index;
+    part.applied_term = applied_.term;
+  }
+  if (auto ok = cut_log(part, then); !ok)
+    return ok;
+  for (const auto& x : what.reads())
+    reads_.emplace_back(x.index, std::string{raft::text(x.context)});
+  serve_reads();
+  if (says_something(part, what.must_sync())) {
+    out.parts.push_back(std::move(part));
+    out.fences.push_back(fence_);
+    then.writes = true;
+    out.sync = out.sync || what.must_sync();
+  }
+  return unit{};
+}
+
+status shard_group::take_picture(const raft::snapshot_view& what, disk_work& out, aftermath& then) {
+  auto found = pictures_.find(what.index);
+  if (found == pictures_.end() || found->second->header().applied_term != what.term
+      || found->second->header().conf_state != what.conf_state)
+    return error{ec::internal, name() + ": the rows of the snapshot of entry "
+                                 + std::to_string(what.index) + " did not come with it"};
+  out.pictures.push_back({shard_, std::move(found->second)});
+  then.writes = true;
+  applied_ = committed_ = {what.index, what.term};
+  cut_ = known_cut_ = then.applied = members_since_ = what.index;
+  return set_members(what.conf_state);
+}
+
+status shard_group::take_committed(const raftc_entry& entry, storage::shard_write& part,
+                                   aftermath& then) {
+  if (entry.index > applied_.index)
+    if (auto ok = entry.type == RAFTC_NORMAL ? apply_rows(entry, part) : apply_members(entry, part);
+        !ok)
+      return ok;
+  committed_ = {entry.index, entry.term};
+  if (!sole_)
+    retention_.on_applied(entry.index, entry.data.n);
+  then.applied = entry.index;
+  if (leading_ && !told_ && entry.term == term_)
+    then.leads = term_;
+  while (!waiting_.empty() && waiting_.front().at.index <= entry.index) {
+    if (waiting_.front().at == raft::proposed{entry.index, entry.term})
+      then.committed.push_back(waiting_.front().batch);
+    waiting_.pop_front();
+  }
+  return unit{};
+}
+
+/// Nobody else has a say: what will be durable with this batch is committed then.
+status shard_group::apply_early(const raft::ready& what, storage::shard_write& part) {
+  for (const auto& entry : what.entries()) {
+    if (entry.index == applied_.index + 1 && entry.type == RAFTC_NORMAL) {
+      if (auto ok = apply_rows(entry, part); !ok)
+        return ok;
+      early_ = entry.index;
+    } else if (auto* asked = find(entry.index); asked && asked->bare)
+      return error{ec::internal, name() + ": entry " + std::to_string(entry.index)
+                                   + " has no rows and cannot be applied yet"};
+  }
+  return unit{};
+}
+
+status shard_group::apply_rows(const raftc_entry& entry, storage::shard_write& part) {
+  std::vector<storage::row_op> rows;
+  if (auto* asked = find(entry.index); asked && asked->at.term == entry.term)
+    rows = std::move(asked->rows);
+  else {
+    auto read = storage::decode_rows(raft::text(entry.data));
+    if (!read)
+      return error{read.error().code,
+                   name() + ", entry " + std::to_string(entry.index) + ": " + read.error().message};
+    rows = std::move(*read);
+  }
+  rows_written_ += rows.size();
+  if (part.apply.empty())
+    part.apply = std::move(rows);
+  else
+    part.apply.insert(part.apply.end(), std::move_iterator{rows.begin()},
+                      std::move_iterator{rows.end()});
+  applied_ = {entry.index, entry.term};
+  return unit{};
+}
+
+status shard_group::apply_members(const raftc_entry& entry, storage::shard_write& part) {
+  // A newcomer must not be sent entries of which the log has no copy: they are gone first.
+  if (committed_.index <= early_)
+    if (auto ok = tell_applied(committed_.index, committed_); !ok)
+      return ok;
+  auto conf = replica_->apply_conf(entry);
+  if (!conf)
+    return conf.error();
+  // Until it is told to be applied another one is refused.
+  members_change_ = true;
+  const auto before = members_;
+  if (auto ok = set_members(*conf); !ok)
+    return ok;
+  for (const auto& x : before)
+    if (!member(x.id))
+      retention_.forget(x.id);
+  part.conf_state = std::move(*conf);
+  applied_ = {entry.index, entry.term};
+  members_since_ = entry.index;
+  return unit{};
+}
+
+status shard_group::cut_log(storage::shard_write& part, aftermath& then) {
+  // A snapshot that is made now has only the rows that are written.
+  const auto to = sole_ ? applied_.index : retention_.next_cut(cut_, known_applied_);
+  if (to > cut_) {
+    part.truncate_prefix_to = to;
+    cut_ = to;
+  }
+  if (sole_) {
+    if (then.applied > 0 && then.applied <= cut_)
+      then.cut = committed_;
+  } else if (part.truncate_prefix_to) {
+    auto term = log_->term(to);
+    if (!term)
+      return term.error();
+    then.cut = place{to, *term};
+  }
+  return unit{};
+}
+
+status shard_group::tell_applied(storage::log_index applied, const std::optional<place>& cut) {
+  if (applied > known_applied_) {
+    if (auto ok = replica_->on_applied(applied); !ok)
+      return ok;
+    known_applied_ = applied;
+    if (members_change_) {
+      auto now = replica_->state();
+      if (!now)
+        return now.error();
+      members_change_ = now->conf_pending;
+    }
+  }
+  if (cut && cut->index > known_cut_) {
+    if (auto ok = replica_->on_compacted(cut->index, cut->term); !ok)
+      return ok;
+    known_cut_ = cut->index;
+  }
+  return unit{};
+}
+
+status shard_group::written() {
+  do {
+    if (auto ok = conclude_oldest(); !ok)
+      return ok;
+  } while (!under_way_.empty() && !under_way_.front().writes);
+  installing_ = installing_ && !under_way_.empty();
+  return unit{};
+}
+
+status shard_group::conclude_oldest() {
+  auto then = std::move(under_way_.front());
+  under_way_.pop_front();
+  if (auto ok = replica_->on_persist(then.number); !ok)
+    return ok;
+  if (auto ok = tell_applied(then.applied, then.cut); !ok)
+    return ok;
+  if (then.leads != 0 && then.leads == term_ && leading_ && !told_) {
+    told_ = true;
+    listener_.on_lead(shard_, term_);
+  }
+  for (auto batch : then.committed)
+    listener_.on_committed(shard_, term_, batch);
+  for (auto& x : then.mail)
+    listener_.on_mail(std::move(x));
+  serve_reads();
+  return unit{};
+}
+
+shard_group::waiting* shard_group::find(storage::log_index index) {
+  auto found = std::lower_bound(waiting_.begin(), waiting_.end(), index,
+                                [](const waiting& x, auto at) { return x.at.index < at; });
+  return found != waiting_.end() && found->at.index == index ? &*found : nullptr;
+}
+
+std::optional<wire::raft_mail> shard_group::mail_of(const raftc_msg& what) {
+  wire::raft_mail out{
+    shard_, settings_.node, what.to, what.type, std::string{raft::text(what.data)}, nullptr};
+  if (what.type == RAFTC_MSG_SNAPSHOT)
+    out.picture = log_->take_picture(what.to);
+  // Of several snapshots for a member the first one takes the picture along; one is enough.
+  if (what.type == RAFTC_MSG_SNAPSHOT && !out.picture)
+    return std::nullopt;
+  if (out.picture)
+    retention_.on_snapshot_sent(what.to, out.picture->header().applied);
+  return out;
+}
+
+} // namespace tutti::actors

@@ -1,0 +1,248 @@
+#include "actors/shard/records/record_store.hpp"
+
+#include "runtime/engine/record/state.hpp"
+#include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/rows/rows.hpp"
+
+#include <condition_variable>
+#include <deque>
+#include <future>
+#include <mutex>
+#include <thread>
+
+namespace tutti::actors {
+
+namespace {
+
+struct cached_table {
+  std::int64_t version = 0;
+  record_table_ptr records = std::make_shared<const record_table>();
+};
+
+using cached_tables = std::map<std::string, cached_table, std::less<>>;
+
+/// Reads the tables that have changed. The head is read first, so a table is never older than its
+/// version says.
+result<cached_tables> renewed_tables(cached_tables tables, const engine::row_reader& rows) {
+  const auto head = engine::load_records(engine::records_entity(), rows);
+  if (!head)
+    return head.error();
+  for (const auto& [name, stored] : head->tables) {
+    auto& cached = tables[name];
+    if (cached.version == stored.version)
+      continue;
+    auto records = std::make_shared<record_table>();
+    const auto range = engine::rows::range_of_prefix(engine::rows::record_key(name, {}));
+    const auto ok = engine::scan_rows<engine::record>(
+      rows, range.first, range.second, [&](std::string_view key, engine::record&& x) {
+        records->emplace_hint(records->end(), key.substr(range.first.size()), std::move(x));
+        return true;
+      });
+    if (!ok)
+      return ok.error();
+    cached = {stored.version, std::move(records)};
+  }
+  return tables;
+}
+
+error records_closed() {
+  return {ec::unavailable, "this node is starting or shutting down"};
+}
+
+} // namespace
+
+/// Rows are read by a thread of its own. So callers can stop waiting, and the read session of a
+/// caller, which may allow old rows, has no say in what all others see.
+class record_store::impl : public std::enable_shared_from_this<impl> {
+public:
+  void open(backend with) {
+    const std::lock_guard guard{lock_};
+    backend_ = std::move(with);
+    open_ = true;
+  }
+
+  void close() {
+    std::unique_lock guard{lock_};
+    open_ = false;
+    guard.unlock();
+    work_.notify_all();
+    renewed_.notify_all();
+    if (thread_.joinable())
+      thread_.join();
+    guard.lock();
+    backend_ = {};
+    const auto held = std::exchange(answers_, {});
+    guard.unlock();
+    for (const auto& x : held)
+      x.second();
+  }
+
+  result<record_table_ptr> table(std::string_view name) {
+    const auto now = clock::now();
+    std::unique_lock guard{lock_};
+    if (!open_)
+      return records_closed();
+    const auto is_fresh = [&, oldest = std::max(written_at_, now - lease)] {
+      return read_at_ > oldest;
+    };
+    // Under steady use the copy is renewed before anybody has to wait for it.
+    if (!is_fresh() || (!reading_ && read_at_ < now - lease / 2)) {
+      wanted_ = true;
+      wake();
+    }
+    if (!is_fresh() && !is_down(now) && std::this_thread::get_id() != thread_.get_id()) {
+      renewed_.wait_for(guard, patience, [&] { return !open_ || is_fresh() || failed_at_ >= now; });
+      if (!is_fresh())
+        failed_at_ = clock::now();
+    }
+    if (read_at_ < now - stale_max || (!is_fresh() && !backend_.in_cluster))
+      return error{ec::unavailable, "tokens, roles and secrets cannot be read: " + failure_};
+    const auto found = tables_.find(name);
+    return found == tables_.end() ? empty_ : found->second.records;
+  }
+
+  void write(std::vector<engine::record_change> changes, write_handler done) {
+    std::unique_lock guard{lock_};
+    const auto send = open_ ? backend_.write : nullptr;
+    guard.unlock();
+    if (!send)
+      return done(records_closed());
+    send(std::move(changes), [self = shared_from_this(), done = std::move(done)](
+                               const result<std::int64_t>& got) { self->on_written(got, done); });
+  }
+
+private:
+  using clock = std::chrono::steady_clock;
+
+  static constexpr std::chrono::seconds patience{3};
+
+  /// Nobody waits for a shard that has just failed to answer, except while the node starts.
+  bool is_down(clock::time_point now) const {
+    return failed_at_ > now - patience && read_at_ != clock::time_point::min()
+           && backend_.in_cluster;
+  }
+
+  void on_written(const result<std::int64_t>& got, const write_handler& done) {
+    std::unique_lock guard{lock_};
+    // Also after a conflict: the caller is about to read again.
+    written_at_ = clock::now();
+    if (got)
+      failed_at_ = clock::time_point::min();
+    if (got && open_ && backend_.in_cluster) {
+      answers_.emplace_back(written_at_ + lease, [got, done] { done(got); });
+      return wake();
+    }
+    guard.unlock();
+    done(got);
+  }
+
+  void wake() {
+    if (!thread_.joinable())
+      thread_ = std::thread{[this] { run(); }};
+    work_.notify_one();
+  }
+
+  void run() {
+    std::unique_lock guard{lock_};
+    while (open_)
+      if (!answers_.empty() && answers_.front().first <= clock::now())
+        answer_next(guard);
+      else if (std::exchange(wanted_, false))
+        renew(guard);
+      else if (answers_.empty())
+        work_.wait(guard);
+      else
+        work_.wait_until(guard, answers_.front().first);
+  }
+
+  void answer_next(std::unique_lock<std::mutex>& guard) {
+    auto answer = std::move(answers_.front().second);
+    answers_.pop_front();
+    // The handler may read, and this is the thread that it would wait for.
+    renew(guard);
+    guard.unlock();
+    std::exchange(answer, nullptr)();
+    guard.lock();
+  }
+
+  void renew(std::unique_lock<std::mutex>& guard) {
+    const auto begun = clock::now();
+    reading_ = true;
+    guard.unlock();
+    auto next = renewed_tables(tables_, *backend_.rows);
+    guard.lock();
+    reading_ = false;
+    failed_at_ = next ? clock::time_point::min() : clock::now();
+    if (next) {
+      tables_ = std::move(*next);
+      read_at_ = begun;
+    } else {
+      failure_ = next.error().message;
+    }
+    renewed_.notify_all();
+  }
+
+  const record_table_ptr empty_ = std::make_shared<const record_table>();
+  std::mutex lock_;
+  std::condition_variable work_;
+  std::condition_variable renewed_;
+  backend backend_;
+  bool open_ = false;
+  bool wanted_ = false;
+  bool reading_ = false;
+  cached_tables tables_;                                 ///< only the thread changes them
+  clock::time_point read_at_ = clock::time_point::min(); ///< when the last good read began
+  clock::time_point written_at_ = clock::time_point::min();
+  clock::time_point failed_at_ = clock::time_point::min();
+  std::string failure_ = "shard 0 does not answer";
+  /// Answers to writes that wait for the leases of other nodes to end.
+  std::deque<std::pair<clock::time_point, std::function<void()>>> answers_;
+  std::thread thread_;
+};
+
+record_store::record_store() : impl_(std::make_shared<impl>()) {
+  // nop
+}
+
+record_store::~record_store() {
+  close();
+}
+
+void record_store::open(backend with) {
+  impl_->open(std::move(with));
+}
+
+void record_store::close() {
+  impl_->close();
+}
+
+result<record_table_ptr> record_store::table(std::string_view name) {
+  return impl_->table(name);
+}
+
+result<std::optional<engine::record>> record_store::get(std::string_view table_name,
+                                                        std::string_view key) {
+  const auto all = table(table_name);
+  if (!all)
+    return all.error();
+  const auto found = (*all)->find(key);
+  return found == (*all)->end() ? std::nullopt : std::optional{found->second};
+}
+
+void record_store::write(std::vector<engine::record_change> changes, write_handler done) {
+  impl_->write(std::move(changes), std::move(done));
+}
+
+result<std::int64_t> record_store::write_and_wait(std::vector<engine::record_change> changes) {
+  auto answer = std::make_shared<std::promise<result<std::int64_t>>>();
+  auto future = answer->get_future();
+  write(std::move(changes),
+        [answer = std::move(answer)](result<std::int64_t> x) { answer->set_value(std::move(x)); });
+  try {
+    return future.get();
+  } catch (const std::future_error&) {
+    return records_closed();
+  }
+}
+
+} // namespace tutti::actors

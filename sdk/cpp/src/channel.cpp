@@ -1,0 +1,229 @@
+#include "sdk/cpp/src/channel.hpp"
+
+#include "runtime/base/invariant.hpp"
+#include "runtime/model/stored.hpp"
+
+#include "sdk/cpp/src/documents.hpp"
+
+#include <algorithm>
+#include <random>
+
+namespace tutti::client {
+
+namespace {
+
+constexpr std::size_t queued_bytes_max = std::size_t{16} << 20U;
+constexpr milliseconds pause_max{1000};
+/// A node that says 503 may be cut off or ending. It is left, but not more often than this.
+constexpr milliseconds stay_min{3000};
+
+} // namespace
+
+channel::channel(options with, service_credentials own, std::function<void(task)> to_actor)
+  : options_(std::move(with)),
+    own_(std::move(own)),
+    to_actor_(std::move(to_actor)),
+    node_(std::random_device{}() % options_.nodes.size()),
+    hub_({[this, post = to_actor_](link::link_no x, const std::string&, const std::string&) {
+            post([this, x] { on_up(x); });
+          },
+          [this, post = to_actor_](link::link_no x, link::service_word kind, std::string_view y) {
+            if (kind == link::service_word::answer)
+              post([this, x, payload = std::string{y}] { on_answer(x, payload); });
+          },
+          [this, post = to_actor_](link::link_no x, const std::string& why) {
+            post([this, x, why] { on_down(x, why); });
+          }}) {}
+
+void channel::open() {
+  const auto ok = hub_.set_identity(own_.identity);
+  invariant(ok.has_value(), "the credentials were checked");
+  renew_if_due();
+}
+
+void channel::close() {
+  closed_ = true;
+  hub_.stop();
+  fail_all(make_error(errc::unavailable, "the client has ended"));
+}
+
+caf::error channel::check_room() const {
+  if (calls_.size() < options_.requests_max && bytes_ < queued_bytes_max)
+    return {};
+  return make_error(errc::overloaded, std::to_string(calls_.size()) + " requests with "
+                                        + std::to_string(bytes_)
+                                        + " bytes are under way; wait for their answers");
+}
+
+void channel::after(milliseconds pause, task what) {
+  if (closed_)
+    return;
+  if (pause.count() == 0)
+    return to_actor_(std::move(what));
+  hub_.after(pause, [post = to_actor_, what = std::move(what)] { post(what); });
+}
+
+void channel::log(const std::string& line) const {
+  if (options_.log)
+    options_.log(line);
+}
+
+// -- calls ----------------------------------------------------------------------------------------
+
+std::uint64_t channel::call(link::service_request what, on_result then, milliseconds wait) {
+  return begin(link::service_word::request, std::move(what), std::move(then), wait);
+}
+
+std::uint64_t channel::begin(link::service_word kind, link::service_request what, on_result then,
+                             milliseconds wait) {
+  if (closed_)
+    return 0;
+  const auto number = what.number = ++last_call_;
+  auto payload = model::encode(what);
+  if (payload.size() > queued_bytes_max) {
+    after({}, [then] { then(make_error(errc::bad_request, "the request is over 16 MiB")); });
+    return number;
+  }
+  bytes_ += payload.size();
+  calls_[number] = {kind, std::move(payload), std::move(then),
+                    clock::now() + wait + options_.patience};
+  transmit(number);
+  watch_deadlines();
+  return number;
+}
+
+void channel::transmit(std::uint64_t number) {
+  const auto at = calls_.find(number);
+  if (at == calls_.end())
+    return;
+  if (state_ == link_state::idle)
+    dial();
+  else if (state_ == link_state::up && std::exchange(at->second.sent_on, link_) != link_)
+    hub_.send(link_, at->second.kind, at->second.payload);
+}
+
+void channel::cut_short(std::uint64_t number) {
+  if (const auto at = calls_.find(number); at != calls_.end()) {
+    hub_.send(at->second.sent_on, link::service_word::cancel,
+              model::encode(link::service_request{number}));
+    at->second.deadline = std::min(at->second.deadline, clock::now() + pause_max);
+  }
+}
+
+void channel::finish(std::uint64_t number, const call_result& with) {
+  if (const auto gone = calls_.extract(number)) {
+    bytes_ -= gone.mapped().payload.size();
+    gone.mapped().then(with);
+  }
+}
+
+void channel::fail_all(const caf::error& why) {
+  for (const auto last = last_call_; !calls_.empty() && calls_.begin()->first <= last;)
+    finish(calls_.begin()->first, why);
+}
+
+void channel::on_answer(link::link_no from, const std::string& payload) {
+  auto said = model::decode<link::service_answer>(payload);
+  if (!said)
+    return on_down(from, "its answer cannot be read");
+  const auto number = said->number;
+  if (said->status < 400) {
+    redial_pause_ = {};
+    return finish(number, std::move(said->body));
+  }
+  const auto at = calls_.find(number);
+  if (at == calls_.end() || at->second.sent_on != from)
+    return;
+  const auto why = error_of_answer(said->status, said->body);
+  if (why == errc::unauthorized)
+    return fail_all(why);
+  if (why != errc::unavailable)
+    return finish(number, why);
+  auto& again = at->second;
+  again.sent_on = 0;
+  again.refusal = describe(why);
+  again.pause = std::min(2 * again.pause, pause_max);
+  after(again.pause, [this, number] { transmit(number); });
+  if (said->status != 429 && options_.nodes.size() > 1 && clock::now() - up_since_ > stay_min)
+    on_down(from, describe(why));
+}
+
+void channel::watch_deadlines() {
+  if (calls_.empty() || std::exchange(watching_, true))
+    return;
+  after(milliseconds{250}, [this] {
+    const auto now = clock::now();
+    std::map<std::uint64_t, std::string> late;
+    for (const auto& [number, x] : calls_)
+      if (x.deadline <= now)
+        late[number] = x.refusal.empty() ? link_trouble_ : x.refusal;
+    for (const auto& [number, why] : late) {
+      cut_short(number);
+      finish(number,
+             make_error(errc::unavailable, "no answer in time" + (why.empty() ? "" : ": " + why)));
+    }
+    watching_ = false;
+    watch_deadlines();
+  });
+}
+
+// -- the link -------------------------------------------------------------------------------------
+
+void channel::dial() {
+  state_ = link_state::connecting;
+  after(redial_pause_, [this] { link_ = hub_.dial(options_.nodes[node_]); });
+  redial_pause_ = std::clamp(2 * redial_pause_, milliseconds{20}, pause_max);
+}
+
+void channel::on_up(link::link_no which) {
+  if (which != link_)
+    return;
+  state_ = link_state::up;
+  ++link_count_;
+  up_since_ = clock::now();
+  link_trouble_.clear();
+  for (const auto& x : calls_)
+    transmit(x.first);
+}
+
+void channel::on_down(link::link_no which, const std::string& why) {
+  if (which != link_)
+    return;
+  hub_.close(std::exchange(link_, 0), why);
+  link_trouble_ = options_.nodes[node_] + ": " + why;
+  log("no link to " + link_trouble_);
+  node_ = (node_ + 1) % options_.nodes.size();
+  state_ = link_state::idle;
+  if (own_.expired())
+    fail_all(make_error(errc::unauthorized, "the certificate has expired; get a new token"));
+  else if (!calls_.empty())
+    dial();
+}
+
+void channel::renew_if_due() {
+  const auto look_again = [this](std::int64_t seconds) {
+    after(std::chrono::seconds{std::min<std::int64_t>(seconds, 3600)}, [this] { renew_if_due(); });
+  };
+  if (const auto left = own_.renew_after_s - unix_seconds(); left > 0)
+    return look_again(left);
+  const auto key = link::make_key_request();
+  if (!key)
+    return look_again(60);
+  const auto take = [this, key, look_again](const call_result& got) {
+    look_again(got || got.error() == errc::unavailable ? 1 : 60);
+    if (!got)
+      return log("the certificate was not renewed: " + describe(got.error()));
+    auto next = own_;
+    next.take_certificate({*got, key->key});
+    auto ok = hub_.set_identity(next.identity);
+    if (ok) {
+      own_ = next;
+      ok = save_credentials(options_.credential_file, own_);
+    }
+    log(ok ? "the certificate was renewed"
+           : "the new certificate was not saved: " + ok.error().message);
+  };
+  begin(link::service_word::renew, {.body = key->request}, take, {});
+}
+
+} // namespace tutti::client

@@ -1,0 +1,97 @@
+#pragma once
+
+#include "actors/transport/peer/service_hub.hpp"
+
+#include "sdk/cpp/src/credentials.hpp"
+
+#include <map>
+
+namespace tutti::client {
+
+using milliseconds = std::chrono::milliseconds;
+using task = std::function<void()>;
+
+/// The body of a good answer.
+using call_result = caf::expected<std::string>;
+
+/// Calls to a cluster over a link to one of its nodes. Repeats them, at other nodes too, until they
+/// are answered or the patience ends; so each must be safe to repeat. Renews the certificate.
+/// Belongs to the client's actor, in which all its callbacks run.
+class channel {
+public:
+  using on_result = std::function<void(const call_result&)>;
+
+  /// `to_actor` makes the actor run a task; it is called from any thread.
+  channel(options with, service_credentials own, std::function<void(task)> to_actor);
+
+  void open();
+
+  /// Fails all calls and starts no more.
+  void close();
+
+  /// `errc::overloaded` if the user has too much under way.
+  caf::error check_room() const;
+
+  /// `wait` is how long the node may take on purpose. `then` is called once, never from in here.
+  std::uint64_t call(link::service_request what, on_result then, milliseconds wait = {});
+
+  /// Ends a call that waits. An answer that is on its way still arrives.
+  void cut_short(std::uint64_t number);
+
+  /// Changes with each new link, whose node may know nothing of this client.
+  std::uint64_t link_count() const { return link_count_; }
+
+  void after(milliseconds pause, task what);
+
+  void log(const std::string& line) const;
+
+private:
+  using clock = std::chrono::steady_clock;
+
+  struct open_call {
+    link::service_word kind = link::service_word::request;
+    std::string payload;
+    on_result then;
+    clock::time_point deadline;
+    link::link_no sent_on = 0;
+    milliseconds pause{10};
+    std::string refusal{}; ///< the latest one
+  };
+
+  std::uint64_t begin(link::service_word kind, link::service_request what, on_result then,
+                      milliseconds wait);
+  void transmit(std::uint64_t number);
+  void finish(std::uint64_t number, const call_result& with);
+  void fail_all(const caf::error& why);
+  void on_answer(link::link_no from, const std::string& payload);
+  void watch_deadlines();
+  void dial();
+  void on_up(link::link_no which);
+  void on_down(link::link_no which, const std::string& why);
+  void renew_if_due();
+
+  options options_;
+  service_credentials own_;
+  std::function<void(task)> to_actor_;
+  std::map<std::uint64_t, open_call> calls_;
+  std::uint64_t last_call_ = 0;
+  std::size_t bytes_ = 0;
+  bool watching_ = false;
+  bool closed_ = false;
+
+  enum class link_state : std::uint8_t {
+    idle,
+    connecting,
+    up
+  };
+  link_state state_ = link_state::idle;
+  link::link_no link_ = 0;
+  std::uint64_t link_count_ = 0;
+  std::size_t node_ = 0;
+  clock::time_point up_since_;
+  milliseconds redial_pause_{0};
+  std::string link_trouble_;
+  link::service_hub hub_;
+};
+
+} // namespace tutti::client

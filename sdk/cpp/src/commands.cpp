@@ -1,0 +1,199 @@
+#include "sdk/cpp/src/commands.hpp"
+
+#include "actors/transport/http_client/percent_encode.hpp"
+#include "runtime/base/invariant.hpp"
+#include "runtime/base/md5.hpp"
+#include "runtime/base/text.hpp"
+
+#include "sdk/cpp/src/documents.hpp"
+
+#include <algorithm>
+
+namespace tutti::client {
+
+namespace {
+
+std::string path_of(const std::string& workflow) {
+  return "/api/v3/workflows/" + percent_encode(workflow);
+}
+
+std::string path_of(const std::string& workflow, std::int64_t instance) {
+  return path_of(workflow) + "/instances/" + std::to_string(instance);
+}
+
+std::string path_of(const run_name& x) {
+  return path_of(x.workflow, x.instance) + "/runs/"
+         + (x.run == 0 ? "latest" : std::to_string(x.run));
+}
+
+/// Passes errors on, and what `read(document, text)` makes of an answer.
+template <class T, class Read>
+channel::on_result reading(const reply_to<T>& then, Read read) {
+  return [then, read](const call_result& got) {
+    if (got)
+      then(read(parse_document(*got), *got));
+    else
+      then(got.error());
+  };
+}
+
+bool is_duplicate(const document& answer) {
+  return text_in(answer, "status") == "DUPLICATED";
+}
+
+/// A repeat may be refused for what the first request did, such as a restart whose run is going.
+/// So the request id has the last word.
+void make_run(channel& by, const std::string& workflow, const std::string& target,
+              const boost::json::object& body, const reply_to<started>& then) {
+  const auto lookup = path_of(workflow) + "/requests/" + body.at("request_id").get_string().c_str();
+  by.call({0, "POST", target, serialize(body)}, [&by, lookup, then](const call_result& got) {
+    if (got) {
+      if (const auto answer = parse_document(*got); !is_duplicate(answer))
+        return then(started{run_in(answer)});
+    } else if (got.error() != errc::bad_request && got.error() != errc::conflict) {
+      return then(got.error());
+    }
+    by.call({0, "GET", lookup}, [got, then](const call_result& known) {
+      if (known)
+        then(started{run_in(parse_document(*known)), true});
+      else
+        then(got || known.error() == errc::unavailable ? known.error() : got.error());
+    });
+  });
+}
+
+std::string with_dashes(std::string digits) {
+  for (const auto at : {8U, 13U, 18U, 23U})
+    digits.insert(at, "-");
+  return digits;
+}
+
+} // namespace
+
+caf::error check_given(const std::string& member, const std::string& text) {
+  return text.empty() ? make_error(errc::bad_request, "the member '" + member + "' is empty")
+                      : caf::error{};
+}
+
+std::string request_uuid(const std::string& given) {
+  if (given.empty()) {
+    const auto random = link::make_secret();
+    invariant(random.has_value(), "there are random numbers");
+    return with_dashes(*random);
+  }
+  auto digits = lower(given);
+  std::erase_if(digits, [](char c) { return !is_digit(c) && (c < 'a' || c > 'f'); });
+  const auto is_uuid = digits.size() == 32 && with_dashes(digits) == lower(given);
+  return with_dashes(is_uuid ? digits : md5_hex(given));
+}
+
+void perform(channel& by, const push& x, const reply_to<pushed>& then) {
+  const auto text = x.definition.substr(x.definition.starts_with("\xEF\xBB\xBF") ? 3 : 0);
+  // YAML may begin with a brace too, but then its first key is not quoted as a rule.
+  const auto head = trimmed(text);
+  const auto is_json = head.starts_with('{') && trimmed(head.substr(1)).starts_with('"');
+  const std::string path = is_json ? "/api/v3/workflows" : "/api/v3/workflows/yaml";
+  by.call({0, "POST", path + "?request_id=" + request_uuid(x.request_id), text,
+           is_json ? "application/json" : "application/yaml"},
+          reading(then, [](const document& answer, const std::string&) {
+            const auto& about = member_of(member_of(answer, "workflow_definition"), "metadata");
+            return pushed{text_in(about, "workflow_id"), number_in(about, "workflow_version_id")};
+          }));
+}
+
+void perform(channel& by, const start& x, const reply_to<started>& then) {
+  if (const auto why = check_given("workflow", x.workflow))
+    return then(why);
+  if (const auto why = check_given("version", x.version))
+    return then(why);
+  boost::json::object body{{"initiator", boost::json::object{{"type", "manual"}}},
+                           {"request_id", request_uuid(x.request_id)}};
+  if (const auto why = put_values(body, "run_params", x.params, value_form::typed))
+    return then(why);
+  make_run(by, x.workflow,
+           path_of(x.workflow) + "/versions/" + percent_encode(x.version) + "/actions/start", body,
+           then);
+}
+
+void perform(channel& by, const restart& x, const reply_to<started>& then) {
+  if (const auto why = check_given("workflow", x.workflow))
+    return then(why);
+  boost::json::object body{{"restart_policy", x.from_beginning ? "RESTART_FROM_BEGINNING"
+                                                               : "RESTART_FROM_INCOMPLETE"},
+                           {"request_id", request_uuid(x.request_id)}};
+  if (const auto why = put_values(body, "run_params", x.params, value_form::typed))
+    return then(why);
+  make_run(by, x.workflow, path_of(x.workflow, x.instance) + "/actions/restart", body, then);
+}
+
+void perform(channel& by, const stop& x, const reply_to<accepted>& then) {
+  if (const auto why = check_given("run.workflow", x.run.workflow))
+    return then(why);
+  if (x.run.run <= 0)
+    return then(make_error(errc::bad_request, "a stop needs the number of its run, so that a "
+                                              "repeat cannot hit a later one; read_run tells it"));
+  by.call({0, "PUT", path_of(x.run) + (x.kill ? "/actions/kill" : "/actions/stop")},
+          reading(then, [](const document&, const std::string&) { return accepted{}; }));
+}
+
+void perform(channel& by, const send_signal& x, const reply_to<signal_sent>& then) {
+  if (const auto why = check_given("name", x.name))
+    return then(why);
+  boost::json::object body{{"name", x.name}, {"request_id", request_uuid(x.request_id)}};
+  auto why = put_values(body, "params", x.params, value_form::plain);
+  if (!why)
+    why = put_values(body, "payload", x.payload, value_form::plain);
+  if (why)
+    return then(why);
+  by.call({0, "POST", "/api/v3/signals?strict=true", serialize(body)},
+          reading(then, [](const document& answer, const std::string&) {
+            return signal_sent{number_in(answer, "seq_id")};
+          }));
+}
+
+void perform(channel& by, const read_run& x, const reply_to<run_info>& then) {
+  if (const auto why = check_given("run.workflow", x.run.workflow))
+    return then(why);
+  const auto wait = std::clamp(x.wait, milliseconds{0}, milliseconds{60'000});
+  const auto target = path_of(x.run) + (x.status_only ? "/status" : "")
+                      + "?wait_ms=" + std::to_string(wait.count());
+  const auto read = [](const document& answer, const std::string& text) {
+    return run_info{run_in(answer),
+                    text_in(answer, "status"),
+                    to_values(member_of(answer, "params"), value_form::typed),
+                    {text}};
+  };
+  by.call({0, "GET", target}, reading(then, read), wait);
+}
+
+void perform(channel& by, const read_step& x, const reply_to<step_info>& then) {
+  if (const auto why = check_given("run.workflow", x.run.workflow))
+    return then(why);
+  if (const auto why = check_given("step", x.step))
+    return then(why);
+  const auto step = "/steps/" + percent_encode(x.step);
+  const auto target = x.run.run == 0 ? path_of(x.run.workflow, x.run.instance) + step
+                                     : path_of(x.run) + step + "/attempts/latest";
+  const auto read = [](const document& answer, const std::string& text) {
+    return step_info{number_in(answer, "step_attempt_id"),
+                     text_in(member_of(answer, "runtime_state"), "status"),
+                     to_values(member_of(answer, "params"), value_form::typed),
+                     {text}};
+  };
+  by.call({0, "GET", target}, reading(then, read));
+}
+
+void perform(channel& by, const ask_why& x, const reply_to<reasons>& then) {
+  if (const auto why = check_given("run.workflow", x.run.workflow))
+    return then(why);
+  const auto step = x.step.empty() ? "" : "/steps/" + percent_encode(x.step);
+  by.call({0, "GET", path_of(x.run) + step + "/why"},
+          reading(then, [](const document& answer, const std::string& text) {
+            reasons out{{}, {text}};
+            for (const auto& reason : list_in(answer, "reasons"))
+              out.sentences.push_back(text_in(reason, "message"));
+            return out;
+          }));
+}
+
+} // namespace tutti::client
