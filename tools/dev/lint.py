@@ -3,7 +3,7 @@
 
 tools/dev/lint.py [BUILD_FOLDER]    needs what tools/dev/setup --tests installs
 
-Files of the first release are left as they are, until they are written anew."""
+Files of the first release are exempt. They are listed in tools/dev/lint_exempt.txt."""
 
 import hashlib
 import json
@@ -16,8 +16,8 @@ from collections import defaultdict
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-FIRST_RELEASE = "0456fe1"
-BUILD = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else "build/debug")
+EXEMPT = pathlib.Path("tools/dev/lint_exempt.txt")
+BUILD = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else "build/dev")
 TOOLS = pathlib.Path("build/lint/bin")
 # clang-tidy walks a syntax tree of gigabytes; huge pages save most of its page faults.
 HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}
@@ -29,9 +29,10 @@ def git(*words: str) -> str | None:
 
 
 def new_files() -> list[str] | None:
-    """Those that no file of the first release was renamed to; nothing where the history is missing."""
-    since = git("diff", "--name-only", "--diff-filter=A", "--find-renames=40%", "-l0", FIRST_RELEASE)
-    return None if since is None else [x for x in since.splitlines() if os.path.exists(x)]
+    """All files but those in the exempt list; None outside a git checkout."""
+    listed = git("ls-files", "--cached", "--others", "--exclude-standard")
+    exempt = set(EXEMPT.read_text().splitlines())
+    return None if listed is None else [x for x in listed.splitlines() if x not in exempt and os.path.isfile(x)]
 
 
 def defines() -> list[str]:
@@ -65,7 +66,7 @@ def tidy(folder: str, files: list[str], flags: list[str]) -> str:
     only = json.dumps([{"name": x} for x in files])
     done = subprocess.run(
         ["clang-tidy-14", "--quiet", f"--line-filter={only}", "--config-file=.clang-tidy", str(unit), "--",
-         "-std=c++20", "-I.", "-Iactors/client/include", "-Wno-everything", *flags],
+         "-std=c++20", "-I.", "-Isdk/cpp/include", "-Wno-everything", *flags],
         env=os.environ | HUGE_PAGES, capture_output=True, text=True, check=False)
     if done.returncode != 0 or "warning:" in done.stdout:
         return done.stdout or f"clang-tidy failed on {unit}: {done.stderr}"
@@ -124,7 +125,7 @@ def is_python(name: str) -> bool:
 def main() -> int:
     files = new_files()
     if files is None:
-        print(f"skipped: the history does not have {FIRST_RELEASE}, so nothing tells which files are new")
+        print("skipped: this is not a git checkout, so the source files cannot be listed")
         return 77
     os.nice(19)  # Tests that wait for real time run beside this one.
     cpp = [x for x in files if x.endswith((".cpp", ".hpp"))]
