@@ -1,37 +1,22 @@
 #include "actors/cluster/shard_words.hpp"
 
 #include "runtime/base/overload.hpp"
-
-#include <mutex>
-#include <set>
+#include "runtime/base/reason.hpp"
 
 namespace tutti::actors {
 
-namespace {
-
-/// A kind of error views a constant. There are as many as the program has; a peer that sends others
-/// without end gets none.
-std::string_view constant(const std::string& kind) {
-  constexpr std::size_t kinds_max = 256;
-  static std::mutex lock;
-  static std::set<std::string> known;
-  if (kind.empty())
-    return {};
-  const std::lock_guard guard{lock};
-  if (auto found = known.find(kind); found != known.end())
-    return *found;
-  return known.size() < kinds_max ? std::string_view{*known.insert(kind).first}
-                                  : std::string_view{};
-}
-
-} // namespace
-
 error_carried carried(const error& why) {
-  return {why.code, why.message, why.details, std::string{why.kind}};
+  return {why.code,  why.message, why.details, std::string{why.kind}, std::string{why.reason},
+          why.fields};
 }
 
 error error_of(error_carried what) {
-  return {what.code, std::move(what.message), std::move(what.details), constant(what.kind)};
+  return {what.code,
+          std::move(what.message),
+          std::move(what.details),
+          intern_reason(what.kind),
+          intern_reason(what.reason),
+          std::move(what.reason_fields)};
 }
 
 move_ordered ordered(const cluster::move& what) {

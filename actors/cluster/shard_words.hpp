@@ -144,13 +144,17 @@ struct error_carried {
   std::string message;
   std::vector<std::string> details;
   std::string kind;
+  std::string reason{};
+  std::string reason_fields{};
 
   template <class self = error_carried>
   static constexpr auto fields() {
     return field_list(model::field(1, "code", &self::code),
                       model::field(2, "message", &self::message),
                       model::field(3, "details", &self::details),
-                      model::field(4, "kind", &self::kind));
+                      model::field(4, "kind", &self::kind),
+                      model::field(180, "reason", &self::reason),
+                      model::field(181, "reason_fields", &self::reason_fields));
   }
 };
 

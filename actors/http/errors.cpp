@@ -1,7 +1,7 @@
 #include "actors/http/errors.hpp"
 
 #include "actors/http/utf8.hpp"
-#include "runtime/engine/messages/protocol.hpp"
+#include "runtime/base/error_reasons.hpp"
 #include "runtime/model/json.hpp"
 
 #include <boost/json/value.hpp>
@@ -53,6 +53,30 @@ void append_escaped(std::string& out, char c) {
   std::array<char, 8> code{};
   std::snprintf(code.data(), code.size(), "\\u%04X", static_cast<unsigned>(c));
   out += code.data();
+}
+
+std::string_view reason_of_status(unsigned http_status) {
+  static constexpr std::pair<unsigned, std::string_view> by_status[] = {
+    {401, error_reason::not_authenticated},
+    {403, error_reason::permission_denied},
+    {404, error_reason::not_found},
+    {405, error_reason::method_not_allowed},
+    {406, error_reason::unsupported_media_type},
+    {408, error_reason::request_timeout},
+    {409, error_reason::conflict},
+    {410, error_reason::not_found},
+    {412, error_reason::precondition_failed},
+    {413, error_reason::too_large},
+    {415, error_reason::unsupported_media_type},
+    {422, error_reason::unprocessable},
+    {429, error_reason::limit_reached},
+    {431, error_reason::too_large},
+    {503, error_reason::unavailable},
+  };
+  for (const auto& [code, reason] : by_status)
+    if (code == http_status)
+      return reason;
+  return http_status < 500 ? error_reason::bad_request : error_reason::internal_error;
 }
 
 } // namespace
@@ -187,10 +211,14 @@ response to_response(const error& why) {
     });
   auto answer = details(http_status(why.code), to_string(why.code), why.message, readable,
                         retryable);
+  answer.reason = why.reason.empty() && why.code == ec::disk_full ? error_reason::disk_full
+                                                                  : why.reason;
+  answer.reason_fields = why.fields;
   if (why.code == ec::overloaded)
     answer.retry_after_s = overloaded_retry_s;
   if (why.code == ec::unavailable || why.code == ec::disk_full)
-    answer.retry_after_s = why == engine::not_all_know() ? upgrade_retry_s : unavailable_retry_s;
+    answer.retry_after_s = why.reason == error_reason::upgrade_pending ? upgrade_retry_s
+                                                                       : unavailable_retry_s;
   return answer;
 }
 
@@ -231,6 +259,9 @@ response as_problem(response failure, std::string_view instance) {
       else if (name != "status" && name != "type" && name != "properties")
         out[name] = value;
     }
+  out["reason"] = failure.reason.empty() ? reason_of_status(failure.status) : failure.reason;
+  const auto fields = model::parse_text(failure.reason_fields);
+  out["fields"] = fields && fields->is_object() ? fields->get_object() : boost::json::object{};
   failure.content_type = "application/problem+json";
   failure.body = model::to_text(out);
   return failure;

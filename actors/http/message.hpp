@@ -96,6 +96,9 @@ struct response {
   std::optional<unsigned> retry_after_s;
   /// More headers, such as `Allow`. Line breaks in them are sent as blanks.
   name_values headers;
+  /// Of an error, as in `error`. Only the RFC 9457 form shows them.
+  std::string_view reason{};
+  std::string reason_fields{};
 };
 
 /// Whether the answer may have `Content-Encoding: gzip`.

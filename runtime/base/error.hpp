@@ -54,6 +54,10 @@ struct error {
   /// The name under which clients of the original know this kind of failure, for example
   /// `NumberFormatException`; empty where there is none. Views a constant; not stored.
   std::string_view kind{};
+  /// A stable code that says more than `code` (reason.hpp); may be empty. Views a constant.
+  std::string_view reason{};
+  /// The values that belong to `reason`, as the text of a JSON object; may be empty.
+  std::string fields{};
 
   bool operator==(const error&) const = default;
 };

@@ -48,12 +48,20 @@ struct mistake {
   std::size_t column = 1;
   std::string path; ///< `workflow.jobs[1].foreach.ranges.i.to`; empty for the document itself
   std::string message;
+  std::string suggestion{}; ///< replaces the word at the position; may be empty
+  std::string reason{};     ///< an `error_reason`; may be empty
 
   bool operator==(const mistake&) const = default;
 };
 
 /// `line 12, column 9: workflow.jobs[1].foreach.ranges.i.to: found text "ten", expected …`
 std::string to_string(const mistake& x);
+
+/// The `fields` of an `invalid_definition` error.
+std::string location_fields(const std::vector<mistake>& mistakes);
+
+/// The mistakes in the `fields` of an error; empty if it has none.
+std::vector<mistake> mistakes_of(const error& failure);
 
 /// The step type of a job template in a version; nothing where there is no such template.
 using template_lookup = std::function<std::optional<model::step_type>(std::string_view job_type,

@@ -1,5 +1,6 @@
 #include "runtime/dsl/report.hpp"
 
+#include "runtime/base/error_reasons.hpp"
 #include "runtime/base/text.hpp"
 
 #include <algorithm>
@@ -72,8 +73,11 @@ error report::to_error() const {
   error out{ec::bad_request, to_string(sorted.front())};
   if (count_ > 1)
     out.message += " (and " + std::to_string(count_ - 1) + " more)";
-  for (std::size_t i = 0; i < std::min(sorted.size(), mistake_limit); ++i)
-    out.details.push_back(to_string(sorted[i]));
+  sorted.resize(std::min(sorted.size(), mistake_limit));
+  for (const auto& found : sorted)
+    out.details.push_back(to_string(found));
+  out.reason = error_reason::invalid_definition;
+  out.fields = location_fields(sorted);
   return out;
 }
 

@@ -27,6 +27,7 @@ engine::job_update refused_job(const std::string& uuid, engine::time_ms now) {
 engine::job_update unfit_job(const std::string& uuid, const error& why, engine::time_ms now) {
   auto out = news_of(uuid, engine::job_update::phase_type::failed_to_start, now);
   out.message = why.message;
+  out.reason = why.reason;
   return out;
 }
 

@@ -84,6 +84,7 @@ std::int64_t duration_of_code(std::uint8_t code) {
 }
 
 std::string cause_line(std::string_view message) {
+  // Attempts that older versions stored have no separate cause.
   constexpr std::string_view exit_note = "The process ended with exit code ";
   if (message.starts_with(exit_note)) {
     const auto rest = message.substr(exit_note.size() + digits_at(message, exit_note.size()));

@@ -295,6 +295,8 @@ struct terminate_run {
   bool of_step = false;
   /// A run that never began is told to have begun when it ended.
   bool as_begun = false;
+  /// The timeout of the attempt itself, which may be retried.
+  bool own_timeout = false;
 
   bool operator==(const terminate_run&) const = default;
 
@@ -304,7 +306,8 @@ struct terminate_run {
     return field_list(field(1, "kind", &self::kind), field(2, "caller", &self::caller),
                       field(3, "from_ancestor", &self::from_ancestor),
                       field(4, "reason", &self::reason), field(5, "of_step", &self::of_step),
-                      field(6, "as_begun", &self::as_begun));
+                      field(6, "as_begun", &self::as_begun),
+                      field(180, "own_timeout", &self::own_timeout));
   }
 };
 
@@ -462,6 +465,7 @@ struct step_ended {
   std::shared_ptr<const model::param_map> params;
   std::string step_uuid;
   std::string failure; ///< why it is not complete
+  std::string cause{}; ///< the job's own error line, if `failure` contains one
 
   template <class self = step_ended>
   static constexpr auto fields() {
@@ -472,7 +476,7 @@ struct step_ended {
                       field(6, "conditions", &self::conditions), field(7, "leaves", &self::leaves),
                       field(8, "failure_mode", &self::failure_mode),
                       field(9, "ignore_failure_mode", &self::ignore_failure_mode),
-                      field(70, "failure", &self::failure));
+                      field(70, "failure", &self::failure), field(180, "cause", &self::cause));
   }
 };
 
@@ -676,6 +680,8 @@ struct job_update {
   std::int64_t start_time = 0;
   std::optional<model::process_usage> process{};
   params::masked_outputs masked_outputs{};
+  /// With `failed_to_start`: a `failure_reason`. Empty from nodes of older versions.
+  std::string reason{};
 
   template <class self = job_update>
   static constexpr auto fields() {
@@ -686,7 +692,7 @@ struct job_update {
       field(5, "signal", &self::signal), field(6, "outputs_json", &self::outputs_json),
       field(7, "message", &self::message), field(8, "outputs_error", &self::outputs_error),
       field(20, "start_time", &self::start_time), field(21, "process", &self::process),
-      field(120, "masked_outputs", &self::masked_outputs));
+      field(120, "masked_outputs", &self::masked_outputs), field(180, "reason", &self::reason));
   }
 };
 

@@ -1,5 +1,7 @@
 #include "runtime/engine/messages/protocol.hpp"
 
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/reason.hpp"
 #include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/messages/outcome.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
@@ -147,8 +149,10 @@ bool all_speak(std::uint64_t protocol, const surroundings& around) {
 }
 
 error not_all_know() {
-  return {ec::unavailable, "not all nodes of the cluster know this request yet; upgrade them, and "
-                           "try again"};
+  return with_reason({ec::unavailable,
+                      "not all nodes of the cluster know this request yet; upgrade them, and "
+                      "try again"},
+                     error_reason::upgrade_pending);
 }
 
 } // namespace tutti::engine

@@ -78,6 +78,8 @@ struct pod_update {
   /// With `refused`, a retry would be rejected too. With `deleted`, the pod may still be running.
   bool no_retry = false;
   params::masked_outputs masked_outputs{};
+  /// A `failure_reason`, where the phase does not imply one. Empty from nodes of older versions.
+  std::string reason{};
 
   template <class self = pod_update>
   static constexpr auto fields() {
@@ -87,7 +89,7 @@ struct pod_update {
                       field(5, "last_lines", &self::last_lines),
                       field(6, "outputs_json", &self::outputs_json),
                       field(7, "has_ended", &self::has_ended), field(8, "warning", &self::warning),
-                      field(145, "no_retry", &self::no_retry),
+                      field(145, "no_retry", &self::no_retry), field(180, "reason", &self::reason),
                       field(120, "masked_outputs", &self::masked_outputs));
   }
 };

@@ -31,7 +31,7 @@ void name_failed_job(const instance_memory& mem, run_ended& news) {
   if (has_runs_below(definition.type))
     return;
   news.failed_job = definition.id;
-  news.job_failure = first->failure;
+  news.job_failure = first->cause.empty() ? first->failure : first->cause;
 }
 
 } // namespace

@@ -72,6 +72,7 @@ status run_processor::on(const step_ended& x) {
     return unit{};
   }
   step.failure = x.failure;
+  step.cause = x.cause;
   mem_.leaves.add(x.leaves);
   remember_params(x);
   auto fatal = x.status == step_status::fatally_failed && !x.ignore_failure_mode;

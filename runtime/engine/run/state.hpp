@@ -87,6 +87,7 @@ struct step_progress {
   /// Complete in an earlier version, and now behind a step that runs: its successors wait for that.
   bool passed_through = false;
   std::string failure; ///< why it has ended and is not complete
+  std::string cause{}; ///< as in `step_ended`
 };
 
 struct instance_memory {

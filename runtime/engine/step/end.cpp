@@ -1,3 +1,4 @@
+#include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/step/action.hpp"
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/step/processor.hpp"
@@ -20,6 +21,7 @@ void step_processor::on_timeout() {
     return;
   drop_call();
   terminate_run how{stop_kind::time_out, "maestro", false, std::string{step_timeout_reason}};
+  how.own_timeout = true;
   if (mem_.state.external) {
     mem_.state.ending = std::move(how);
     end_outside();
@@ -27,7 +29,7 @@ void step_processor::on_timeout() {
     mem_.state.ending = std::move(how);
     end_children(*mem_.state.ending);
   } else {
-    fail(step_status::timeout_failed, {});
+    fail(step_status::timeout_failed, {}, failure_reason::step_timeout);
   }
 }
 
@@ -56,8 +58,12 @@ std::string pause_text(std::int64_t ms) {
 } // namespace
 
 /// A failure that the system may try again (spec 04b §5.2).
-void step_processor::fail(step_status kind, const std::string& why) {
+void step_processor::fail(step_status kind, const std::string& why, failure_info info) {
   mem_.state.default_retry = false;
+  if (info.reason.empty())
+    info.reason = kind == step_status::platform_failed ? failure_reason::platform_error
+                                                       : failure_reason::job_failed;
+  mem_.state.failure = std::move(info);
   if (!why.empty())
     note(model::log_level::error, why);
   const auto pause = next_retry_delay_ms(mem_.state.retry, kind);
@@ -79,8 +85,11 @@ void step_processor::fail(step_status kind, const std::string& why) {
 }
 
 /// A failure that another attempt would only repeat.
-void step_processor::fail_at_once(const std::string& why) {
+void step_processor::fail_at_once(const std::string& why, failure_info info) {
   mem_.state.default_retry = false;
+  if (info.reason.empty())
+    info.reason = failure_reason::invalid_step;
+  mem_.state.failure = std::move(info);
   note(model::log_level::error, why);
   fail_for_good(step_status::fatally_failed);
 }
@@ -195,6 +204,7 @@ void step_processor::tell_instance() {
   news.ignore_failure_mode = mem_.state.ignore_failure_mode;
   if (!model::is_complete(news.status) || news.status == step_status::completed_with_error)
     news.failure = failure_with_cause(mem_.state);
+  news.cause = job_error_line(mem_.state);
   news.params = mem_.params;
   news.step_uuid = mem_.state.step_uuid;
   send(run_of(mem_.id), std::move(news));
@@ -209,6 +219,8 @@ void step_processor::end_by(const terminate_run& how) {
     return;
   }
   if (how.kind == stop_kind::time_out) {
+    mem_.state.failure = is_own_timeout(how) ? failure_reason::step_timeout
+                                             : failure_reason::run_timeout;
     end(step_status::timed_out);
     return;
   }
@@ -216,6 +228,7 @@ void step_processor::end_by(const terminate_run& how) {
     end(step_status::skipped);
     return;
   }
+  mem_.state.failure = failure_reason::killed;
   if (how.of_step) {
     fail_for_good(step_status::fatally_failed);
     return;
@@ -232,7 +245,7 @@ void step_processor::end_as_asked() {
   if (!is_own_timeout(how))
     return end_by(how);
   mem_.state.ending.reset();
-  fail(step_status::timeout_failed, {});
+  fail(step_status::timeout_failed, {}, failure_reason::step_timeout);
 }
 
 /// Orders the end of what the attempt runs outside; news will say when that is over.

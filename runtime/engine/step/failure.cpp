@@ -1,5 +1,7 @@
 #include "runtime/engine/step/failure.hpp"
 
+#include "runtime/base/failure_reasons.hpp"
+
 #include <algorithm>
 
 namespace tutti::engine {
@@ -54,6 +56,13 @@ std::string failure_text(const step_state& attempt) {
   if (text.empty() && !attempt.timeline.empty())
     text = attempt.timeline.back().message;
   return shortened_failure(std::move(text));
+}
+
+std::string job_error_line(const step_state& attempt) {
+  const auto& failure = attempt.failure;
+  return failure && failure->reason != failure_reason::killed_by_signal
+           ? shortened_failure(failure->cause)
+           : std::string{};
 }
 
 std::string failure_with_cause(const step_state& attempt) {

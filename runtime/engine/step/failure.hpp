@@ -13,7 +13,10 @@ std::string last_error(const std::vector<model::timeline_event>& timeline);
 /// iterations.
 std::string failure_text(const step_state& attempt);
 
-/// The same, with the cause within its subworkflow or loop.
+/// The job's own error line where it explains the failure without further context; else empty.
+std::string job_error_line(const step_state& attempt);
+
+/// `failure_text`, with the cause within its subworkflow or loop.
 std::string failure_with_cause(const step_state& attempt);
 
 /// Whether `cause_below` is set, and its iteration has not been restarted since.

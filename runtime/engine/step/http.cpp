@@ -1,5 +1,6 @@
 #include "runtime/engine/job/http.hpp"
 
+#include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/job/mail.hpp"
 #include "runtime/engine/step/processor.hpp"
@@ -76,8 +77,11 @@ void step_processor::order_call() {
   if (!request)
     return fail_call(request.error());
   auto& http = *mem_.state.http;
-  if (http.calls == 1 && !mem_.state.external)
+  if (http.calls == 1 && !mem_.state.external) {
     note(model::log_level::info, call_note(*request));
+    if (!request->mail)
+      http.request = request->method + " " + without_login(request->url);
+  }
   end_call_wait();
   http.timeout_left_ms = std::max<std::int64_t>(1, mem_.state.timeout_due - ctx_.now);
   mem_.state.external = true;
@@ -135,7 +139,7 @@ void step_processor::on(const http_answered& x) {
       break;
     case http_answered::outcome_type::unreachable:
       detail({ec::unavailable, x.message, {}, "IOException"}, headline);
-      fail(step_status::platform_failed, {});
+      fail(step_status::platform_failed, {}, failure_reason::connection_failed);
       break;
     default:
       fail_call({ec::bad_request, x.message, {}, "MaestroValidationException"});
@@ -200,10 +204,10 @@ void step_processor::judge_answer(const http_answered& x) {
       succeed();
       break;
     case call_verdict::user_error:
-      fail(step_status::user_failed, {});
+      fail(step_status::user_failed, {}, failure_reason::http_status);
       break;
     case call_verdict::platform_error:
-      fail(step_status::platform_failed, {});
+      fail(step_status::platform_failed, {}, failure_reason::http_status);
       break;
     case call_verdict::fatal_error:
       fail_for_good(step_status::fatally_failed);

@@ -1,3 +1,4 @@
+#include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/job/process_spec.hpp"
@@ -21,18 +22,28 @@ constexpr std::int64_t refused_pause_max_ms = 600'000;
 /// By which a shell ends.
 constexpr std::int32_t command_not_found = 127;
 
-/// Whether a process could not start because of its definition, so that another attempt is futile.
-/// Supervisors of all releases tell the cause only as text.
-bool is_definition_mistake(std::string_view why) {
+/// Executors and supervisors of older versions report the cause only as text.
+std::string_view legacy_start_failure(std::string_view why) {
   const auto has = [&](std::string_view part) { return why.find(part) != std::string_view::npos; };
-  if (why.starts_with(secret_refusal) || why.starts_with(model::isolation_refusal)
-      || has("must be absolute") || has("NUL") || has("neither a script nor a program")
+  if (why.starts_with(secret_refusal))
+    return failure_reason::secret_unavailable;
+  if (why.starts_with(model::isolation_refusal))
+    return failure_reason::isolation_unavailable;
+  if (has("must be absolute") || has("NUL") || has("neither a script nor a program")
       || has("has no interpreter"))
-    return true;
+    return failure_reason::invalid_command;
   const auto causes = {"No such file", "Not a directory",   "Is a directory", "Permission denied",
                        "too long",     "Exec format error", "Too many levels"};
   return (has("cannot run the program") || has("cannot enter the working directory"))
-         && std::any_of(causes.begin(), causes.end(), has);
+             && std::any_of(causes.begin(), causes.end(), has)
+           ? failure_reason::invalid_command
+           : failure_reason::start_failed;
+}
+
+/// Whether a process could not start because of its definition, so that another attempt is futile.
+bool is_definition_mistake(std::string_view reason) {
+  return reason == failure_reason::invalid_command || reason == failure_reason::secret_unavailable
+         || reason == failure_reason::isolation_unavailable;
 }
 
 /// Whether the process ended by itself within its timeout, and only the news of it is late.
@@ -70,7 +81,8 @@ void step_processor::send_launch(bool again) {
   job->find_only = mem_.state.state.status != step_status::starting || mem_.state.ending;
   const auto warning = isolate(*job, mem_, ctx_.options->run_as.get());
   if (!warning && !job->find_only)
-    return fail_at_once(model::isolation_refusal + warning.error().message);
+    return fail_at_once(model::isolation_refusal + warning.error().message,
+                        failure_reason::isolation_unavailable);
   if (warning && !warning->empty() && !again)
     note(model::log_level::warn, *warning);
   out_.effects.emplace_back(std::move(*job));
@@ -152,17 +164,21 @@ void step_processor::on_job_ended(const job_update& x) {
     end_as_asked();
     return;
   }
-  if (x.phase == phase::failed_to_start && is_definition_mistake(x.message))
-    return fail_at_once(x.message);
   if (x.phase == phase::lost || x.phase == phase::failed_to_start) {
-    fail(step_status::platform_failed, x.message.empty() ? "The process was lost" : x.message);
-    return;
+    const auto reason = x.phase == phase::lost ? failure_reason::job_lost
+                        : x.reason.empty()     ? legacy_start_failure(x.message)
+                                               : std::string_view{x.reason};
+    if (is_definition_mistake(reason))
+      return fail_at_once(x.message, reason);
+    return fail(step_status::platform_failed,
+                x.message.empty() ? "The process was lost" : x.message, reason);
   }
   take_artifacts(x.outputs_json);
   if (!x.outputs_error.empty()) {
     fail_at_once(
       "The process ended well, but its outputs cannot be used: " + x.outputs_error
-      + (x.masked_outputs.empty() ? "" : "; " + params::describe_masked(x.masked_outputs.back())));
+        + (x.masked_outputs.empty() ? "" : "; " + params::describe_masked(x.masked_outputs.back())),
+      failure_reason::invalid_outputs);
     return;
   }
   if (x.exit_code != 0 || x.signal != 0) {
@@ -170,13 +186,18 @@ void step_processor::on_job_ended(const job_update& x) {
                              : "The process ended with exit code " + std::to_string(x.exit_code);
     if (!x.message.empty())
       how += ": " + x.message;
+    const auto info = x.signal != 0
+                        ? failure_info{failure_reason::killed_by_signal, x.signal, x.message}
+                        : failure_info{failure_reason::exit_code, x.exit_code, x.message};
     // The same node would not find it a minute later either.
     if (x.exit_code == command_not_found && mem_.definition().type == model::step_type::notebook)
-      fail_at_once(how
-                   + ". Is papermill there? 'pip install papermill ipykernel', or name it with the "
-                     "option 'papermill' of the server");
+      fail_at_once(
+        how
+          + ". Is papermill there? 'pip install papermill ipykernel', or name it with the "
+            "option 'papermill' of the server",
+        info);
     else
-      fail_by_job(how);
+      fail_by_job(how, info);
     return;
   }
   if (take_outputs(x.outputs_json, x.masked_outputs))

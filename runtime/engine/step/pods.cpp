@@ -1,3 +1,4 @@
+#include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/job/notebook.hpp"
@@ -44,7 +45,8 @@ void step_processor::order_pod() {
   if (const auto& rules = ctx_.options->run_as; rules && !mem_.state.pod->created) {
     auto chosen = pod_account(mem_, *rules);
     if (!chosen)
-      return fail_at_once(model::isolation_refusal + chosen.error().message);
+      return fail_at_once(model::isolation_refusal + chosen.error().message,
+                          failure_reason::isolation_unavailable);
     user = std::move(*chosen);
   }
   auto order = make_pod(mem_, user, ctx_.options->kubernetes_pod_rules.get());
@@ -143,9 +145,15 @@ void step_processor::on_pod_lost(const pod_update& x) {
     return end_by(terminate_run{*mem_.state.ending});
   if (mem_.state.ending)
     return end_as_asked();
-  if (x.no_retry || x.message.starts_with(secret_refusal))
-    return fail_at_once(x.message);
-  fail(step_status::platform_failed, x.message.empty() ? "Its pod was deleted" : x.message);
+  std::string_view reason = x.reason;
+  // Executors of older versions report a missing secret only as text.
+  if (reason.empty())
+    reason = x.message.starts_with(secret_refusal)        ? failure_reason::secret_unavailable
+             : x.phase == pod_update::phase_type::refused ? failure_reason::start_failed
+                                                          : failure_reason::job_lost;
+  if (x.no_retry || reason == failure_reason::secret_unavailable)
+    return fail_at_once(x.message, reason);
+  fail(step_status::platform_failed, x.message.empty() ? "Its pod was deleted" : x.message, reason);
 }
 
 /// With `forget` nobody wants to know.
@@ -171,7 +179,8 @@ void step_processor::on(const output_data_told& x) {
   for (auto* outputs : {&uploaded, &printed})
     take_artifacts(*outputs);
   if (!pod->succeeded)
-    return fail_by_job(pod->message.empty() ? "Its pod has failed" : pod->message);
+    return fail_by_job(pod->message.empty() ? "Its pod has failed" : pod->message,
+                       {failure_reason::job_failed, 0, pod->message});
   if (x.what.params && !x.what.params->empty() && !take_outputs(uploaded))
     return;
   if (take_outputs(printed, std::exchange(pod->masked_outputs, {})))
@@ -194,6 +203,7 @@ bool step_processor::take_outputs(const std::string& outputs_json,
     if (!masked.empty())
       why.message += "; " + params::describe_masked(masked.front()) + ", which was replaced by ***";
     move(step_status::finishing);
+    mem_.state.failure = failure_reason::invalid_outputs;
     internal_failure(why);
     return false;
   }
@@ -219,12 +229,12 @@ void step_processor::take_artifacts(const std::string& outputs_json) {
 }
 
 /// A failure of what the step ran. The job may have said that another try is no use.
-void step_processor::fail_by_job(const std::string& why) {
+void step_processor::fail_by_job(const std::string& why, failure_info info) {
   auto* artifact = mem_.state.artifacts ? mem_.state.artifacts->find("maestro_retry") : nullptr;
   auto* retry = artifact ? std::get_if<model::retry_artifact>(&artifact->v) : nullptr;
   if (!retry || retry->retryable)
-    return fail(step_status::user_failed, why);
-  fail_at_once(why + "; its job says that it must not be tried again");
+    return fail(step_status::user_failed, why, std::move(info));
+  fail_at_once(why + "; its job says that it must not be tried again", std::move(info));
 }
 
 } // namespace tutti::engine

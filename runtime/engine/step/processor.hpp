@@ -128,7 +128,7 @@ private:
   void ask_uploads(bool forget);
   bool take_outputs(const std::string& outputs_json, const params::masked_outputs& masked = {});
   void take_artifacts(const std::string& outputs_json);
-  void fail_by_job(const std::string& why);
+  void fail_by_job(const std::string& why, failure_info info);
 
   // -- outputs that contain a secret (masked_outputs.cpp) -----------------------------------------
 
@@ -208,9 +208,9 @@ private:
   // -- ends (end.cpp) -----------------------------------------------------------------------------
 
   void succeed();
-  void fail(model::step_status kind, const std::string& why);
+  void fail(model::step_status kind, const std::string& why, failure_info info = {});
   void fail_for_good(model::step_status kind);
-  void fail_at_once(const std::string& why);
+  void fail_at_once(const std::string& why, failure_info info = {});
   void internal_failure(const error& why);
   void end(model::step_status as);
   void end_by(const terminate_run& how);
@@ -254,7 +254,7 @@ bool is_own_timeout(const terminate_run& how);
 /// Whether an order to end an attempt takes the place of the one that is being carried out.
 bool outranks(const terminate_run& next, const terminate_run& now);
 
-/// Tells a step's own timeout, which may be tried again, from that of its run.
+/// Older versions recognize the timeout of a step by this text, so it must not change.
 inline constexpr std::string_view step_timeout_reason = "The step reached its timeout.";
 
 } // namespace tutti::engine

@@ -209,6 +209,7 @@ struct http_state {
   /// What was left of the step's timeout when the last call was ordered; 0 = not known.
   std::int64_t timeout_left_ms = 0;
   std::string wait_reason; ///< why the call that is ordered has not begun
+  std::string request{};   ///< method and URL without credentials, for people
 
   bool operator==(const http_state&) const = default;
 
@@ -219,7 +220,8 @@ struct http_state {
                       model::field(3, "succeeded", &self::succeeded),
                       model::field(4, "body", &self::body),
                       model::field(5, "timeout_left_ms", &self::timeout_left_ms),
-                      model::field(6, "wait_reason", &self::wait_reason));
+                      model::field(6, "wait_reason", &self::wait_reason),
+                      model::field(180, "request", &self::request));
   }
 };
 
@@ -247,6 +249,30 @@ struct pod_state {
                       field(7, "message", &self::message),
                       field(8, "outputs_json", &self::outputs_json),
                       field(120, "masked_outputs", &self::masked_outputs));
+  }
+};
+
+/// Why an attempt failed, for programs.
+struct failure_info {
+  std::string reason{};  ///< a `failure_reason`
+  std::int64_t code = 0; ///< the exit code or the signal, if `reason` names one
+  std::string cause{};   ///< the job's own error line; may be empty
+
+  failure_info() = default;
+
+  // NOLINTNEXTLINE(google-explicit-constructor): most failures are only a reason
+  failure_info(std::string_view why, std::int64_t number = 0, std::string line = {})
+    : reason(why),
+      code(number),
+      cause(std::move(line)) {}
+
+  bool operator==(const failure_info&) const = default;
+
+  template <class self = failure_info>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "reason", &self::reason), field(2, "code", &self::code),
+                      field(3, "cause", &self::cause));
   }
 };
 
@@ -301,6 +327,8 @@ struct step_state {
   /// Why its subworkflow, or the iteration of that number, has failed.
   std::string cause_below{};
   std::int64_t cause_iteration = 0;
+  /// Absent where the rest of the row implies it, and in rows of older versions.
+  std::optional<failure_info> failure{};
 
   bool operator==(const step_state&) const;
 
@@ -328,7 +356,7 @@ struct step_state {
       field(50, "artifacts", &self::artifacts), field(60, "process", &self::process),
       field(61, "counted", &self::counted), field(70, "hook_params", &self::hook_params),
       field(62, "worker", &self::worker), field(120, "cause_below", &self::cause_below),
-      field(121, "cause_iteration", &self::cause_iteration));
+      field(121, "cause_iteration", &self::cause_iteration), field(180, "failure", &self::failure));
   }
 };
 

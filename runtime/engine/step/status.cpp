@@ -8,7 +8,8 @@ namespace tutti::engine {
 using model::step_status;
 
 bool is_own_timeout(const terminate_run& how) {
-  return how.kind == stop_kind::time_out && !how.from_ancestor && how.reason == step_timeout_reason;
+  return how.kind == stop_kind::time_out && !how.from_ancestor
+         && (how.own_timeout || how.reason == step_timeout_reason);
 }
 
 /// The legal transitions of one attempt (spec 04b §3), in one place.

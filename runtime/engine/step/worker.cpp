@@ -1,6 +1,7 @@
 #include "runtime/engine/job/worker.hpp"
 
 #include "runtime/access/rules.hpp"
+#include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/step/processor.hpp"
@@ -214,11 +215,12 @@ void step_processor::settle_job(const worker_report& x) {
   } else if (x.status == report_status::released) {
     release_job(x);
   } else if (x.status == report_status::user_failed) {
-    fail_by_job(failure());
+    fail_by_job(failure(), {failure_reason::job_failed, 0, short_message(x)});
   } else if (x.status == report_status::platform_failed) {
-    fail(step_status::platform_failed, failure());
+    fail(step_status::platform_failed, failure(),
+         {failure_reason::platform_error, 0, short_message(x)});
   } else {
-    fail_at_once(failure());
+    fail_at_once(failure(), {failure_reason::job_failed, 0, short_message(x)});
   }
   mem_.state.worker->settled_fence = x.fence;
   mem_.state.worker->settled_as = x.status;
@@ -250,7 +252,8 @@ void step_processor::on_worker_timer() {
     offer_job();
   else
     fail(step_status::platform_failed,
-         "Its workers fell silent " + std::to_string(job.expired_count) + " times");
+         "Its workers fell silent " + std::to_string(job.expired_count) + " times",
+         failure_reason::job_lost);
 }
 
 /// A known holder has the rest of its lease to confirm.

@@ -107,7 +107,8 @@ private:
     if (leaf->attempt.process)
       out["node"] = leaf->attempt.process->node;
     if (has_failed(leaf->attempt) && loop_.statuses.of(number) >= code::retrying) {
-      out["message"] = cause_line(failure_text(leaf->attempt));
+      const auto line = job_error_line(leaf->attempt);
+      out["message"] = cause_line(line.empty() ? failure_text(leaf->attempt) : line);
       out["failed_step"] = json::object{{"workflow_id", leaf->step.workflow_id},
                                         {"workflow_instance_id", leaf->step.instance_id},
                                         {"workflow_run_id", leaf->step.run_id},

@@ -1,0 +1,31 @@
+#pragma once
+
+#include <string_view>
+
+/// What a run or a step that has not failed is doing or waiting for. See reason.hpp.
+/// Include this from source files only, so that a new code recompiles little.
+namespace tutti::wait_reason {
+
+inline constexpr std::string_view queued = "queued";
+inline constexpr std::string_view workflow_paused = "workflow_paused";
+inline constexpr std::string_view run_blocked = "run_blocked";
+inline constexpr std::string_view upstream_pending = "upstream_pending";
+inline constexpr std::string_view upstream_failed = "upstream_failed";
+inline constexpr std::string_view not_run = "not_run";
+inline constexpr std::string_view hook_pending = "hook_pending";
+inline constexpr std::string_view retry_backoff = "retry_backoff";
+inline constexpr std::string_view breakpoint = "breakpoint";
+inline constexpr std::string_view signal = "signal";
+inline constexpr std::string_view signal_outputs = "signal_outputs";
+inline constexpr std::string_view permit = "permit";
+inline constexpr std::string_view process_slot = "process_slot";
+inline constexpr std::string_view worker_unassigned = "worker_unassigned";
+inline constexpr std::string_view pod_pending = "pod_pending";
+inline constexpr std::string_view sleeping = "sleeping";
+inline constexpr std::string_view iterations = "iterations";
+inline constexpr std::string_view subworkflow = "subworkflow";
+inline constexpr std::string_view running = "running";
+inline constexpr std::string_view stopping = "stopping";
+inline constexpr std::string_view completed = "completed";
+
+} // namespace tutti::wait_reason
