@@ -240,6 +240,14 @@ lines process_lines() {
     duration("orphan-grace", &self::orphan_grace_ms, {0, hour},
              "Time that a step process keeps running while tuttid is down. After that, its "
              "supervisor terminates it."),
+    text("python", &self::python, 4096,
+         "Interpreter of Python steps that have no environment of their own. A plain name is "
+         "looked up in the step's PATH."),
+    integer("warm-processes", &self::warm_processes, {0, process_slots_bounds.max},
+            "Maximum number of idle Python processes that are kept for warm starts. The default is "
+            "two per CPU core. 0 disables warm starts."),
+    duration("warm-idle-timeout", &self::warm_idle_timeout_ms, {second, hour},
+             "Time that an idle Python process is kept for warm starts."),
     text("papermill", &self::papermill, 4096,
          "Program that runs notebooks when Kubernetes is not configured. A plain name is looked up "
          "in PATH."),

@@ -71,6 +71,9 @@ struct node_options : workflow_limits, isolation_options, login_options, mail_op
   /// started with. It changes its own, and jobs get these.
   std::int64_t job_umask = 077;
   std::int64_t job_open_files = 0;
+  std::string python = "python3";
+  std::int64_t warm_processes = process_slots_of_machine();
+  std::int64_t warm_idle_timeout_ms = 300'000;
   std::string papermill = "papermill";
   bool notebook_ignore_image = false;
 

@@ -8,6 +8,7 @@
 #include "runtime/engine/messages/steady_time.hpp"
 #include "runtime/engine/rows/row_reader.hpp"
 #include "runtime/model/job_needs.hpp"
+#include "runtime/model/python_launch.hpp"
 #include "runtime/model/responses.hpp"
 
 #include <cstdint>
@@ -68,6 +69,8 @@ struct launch_job {
   /// `all_params_json`.
   ordered_map<model::int_seq> long_ranges;
   model::job_isolation isolation{};
+  /// In place of `argv` and `script`.
+  std::optional<model::python_launch> python{};
   credential_order credentials{};
   /// When the attempt was first dispatched, if known. Not sent.
   steady_time dispatched_at{};
@@ -80,6 +83,7 @@ struct launch_job {
       model::field(5, "interpreter", &self::interpreter), model::field(6, "env", &self::env),
       model::field(7, "params_json", &self::params_json),
       model::field(8, "working_dir", &self::working_dir), model::field(9, "again", &self::again),
+      model::field(230, "python", &self::python),
       model::field(10, "needs", &self::needs), model::field(11, "isolation", &self::isolation),
       model::field(40, "credentials", &self::credentials));
   }
