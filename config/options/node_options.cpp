@@ -248,6 +248,13 @@ lines process_lines() {
             "two per CPU core. 0 disables warm starts."),
     duration("warm-idle-timeout", &self::warm_idle_timeout_ms, {second, hour},
              "Time that an idle Python process is kept for warm starts."),
+    text("uv", &self::uv, 4096,
+         "Program that builds Python environments. A plain name is looked up next to tuttid, and "
+         "then in PATH."),
+    bytes("environment-cache", &self::environment_cache_bytes, {0, 1024 * gb},
+          "Disk space for Python environments. The least recently used ones are removed first."),
+    bytes("bundle-cache", &self::bundle_cache_bytes, {0, 1024 * gb},
+          "Disk space for unpacked bundles. The least recently used ones are removed first."),
     text("papermill", &self::papermill, 4096,
          "Program that runs notebooks when Kubernetes is not configured. A plain name is looked up "
          "in PATH."),

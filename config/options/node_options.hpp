@@ -76,6 +76,9 @@ struct node_options : workflow_limits, isolation_options, login_options, mail_op
   std::int64_t warm_idle_timeout_ms = 300'000;
   std::string papermill = "papermill";
   bool notebook_ignore_image = false;
+  std::string uv = "uv";
+  std::int64_t environment_cache_bytes = std::int64_t{20} << 30U;
+  std::int64_t bundle_cache_bytes = std::int64_t{2} << 30U;
 
   /// URL; empty: that of the pod's own cluster, if there is one; `none`: none.
   std::string kubernetes_api;

@@ -77,6 +77,10 @@ struct job_spec {
   job_secrets secrets{};
   /// What the node keeps free for it. Only noted, for a daemon that finds the job running.
   std::int64_t reserved_memory_mb = 0;
+  /// A directory on the file system of the run folders that becomes the private working directory.
+  std::string staged_work_dir{};
+  /// What to store when the job has ended. Only noted, for whichever daemon sees the end.
+  std::string file_plan{};
 };
 
 struct job_result {

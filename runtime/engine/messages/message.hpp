@@ -21,6 +21,7 @@
 #include "runtime/model/definition.hpp"
 #include "runtime/model/process_usage.hpp"
 #include "runtime/model/requests.hpp"
+#include "runtime/model/step_files.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -664,6 +665,8 @@ struct job_update {
     lost = 3,
     /// It could not be started at all.
     failed_to_start = 4,
+    /// It has a slot, and waits until its Python environment is built.
+    preparing = 210,
   };
 
   std::string step_uuid;
@@ -682,6 +685,7 @@ struct job_update {
   params::masked_outputs masked_outputs{};
   /// With `failed_to_start`: a `failure_reason`. Empty from nodes of older versions.
   std::string reason{};
+  model::job_file_report files{};
 
   template <class self = job_update>
   static constexpr auto fields() {
@@ -692,6 +696,7 @@ struct job_update {
       field(5, "signal", &self::signal), field(6, "outputs_json", &self::outputs_json),
       field(7, "message", &self::message), field(8, "outputs_error", &self::outputs_error),
       field(20, "start_time", &self::start_time), field(21, "process", &self::process),
+      field(210, "files", &self::files),
       field(120, "masked_outputs", &self::masked_outputs), field(180, "reason", &self::reason));
   }
 };

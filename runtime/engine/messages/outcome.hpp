@@ -69,6 +69,7 @@ struct launch_job {
   /// `all_params_json`.
   ordered_map<model::int_seq> long_ranges;
   model::job_isolation isolation{};
+  model::job_files files{};
   /// In place of `argv` and `script`.
   std::optional<model::python_launch> python{};
   credential_order credentials{};
@@ -85,6 +86,7 @@ struct launch_job {
       model::field(8, "working_dir", &self::working_dir), model::field(9, "again", &self::again),
       model::field(230, "python", &self::python),
       model::field(10, "needs", &self::needs), model::field(11, "isolation", &self::isolation),
+      model::field(210, "files", &self::files),
       model::field(40, "credentials", &self::credentials));
   }
 };

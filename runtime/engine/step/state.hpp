@@ -320,6 +320,8 @@ struct step_state {
   std::optional<pod_state> pod;
   std::optional<model::artifact_map> artifacts; ///< that its job reported
   std::optional<model::process_usage> process;
+  std::vector<model::step_file> files{};
+  bool awaits_environment = false; ///< counts only while the attempt is STARTING
   std::string traceback{}; ///< of the failure that its job reported
   model::param_map hook_params; ///< as in `start_step`
   /// It is among the live steps of its shard (table 6).
@@ -355,6 +357,7 @@ struct step_state {
       field(44, "outputs", &self::outputs), field(45, "permits", &self::permits),
       field(46, "http", &self::http), field(47, "pod", &self::pod),
       field(50, "artifacts", &self::artifacts), field(60, "process", &self::process),
+      field(210, "files", &self::files), field(211, "awaits_environment", &self::awaits_environment),
       field(230, "traceback", &self::traceback),
       field(61, "counted", &self::counted), field(70, "hook_params", &self::hook_params),
       field(62, "worker", &self::worker), field(120, "cause_below", &self::cause_below),
