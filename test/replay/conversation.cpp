@@ -270,32 +270,6 @@ std::string body_of(const json::object& request, const id_map& ids) {
   return raw && raw->is_string() ? std::string{raw->get_string()} : std::string{};
 }
 
-/// A definition with something that this version cannot run yet: what follows has no meaning.
-bool is_not_supported(const live_answer& x) {
-  return x.status == 400 && model::to_text(x.body).find("which this version") != std::string::npos;
-}
-
-std::string workflow_of(const json::object& request) {
-  if (auto* yaml = request.if_contains("raw_body"); yaml && yaml->is_string()) {
-    static const std::regex line{"\\bid: *\"?([^\\s\"]+)"};
-    std::string text{yaml->get_string()};
-    std::smatch found;
-    return std::regex_search(text, found, line) ? std::string{found[1]} : std::string{};
-  }
-  auto* body = request.if_contains("body");
-  auto* workflow = body && body->is_object() ? body->get_object().if_contains("workflow") : nullptr;
-  auto* id = workflow && workflow->is_object() ? workflow->get_object().if_contains("id") : nullptr;
-  return id && id->is_string() ? std::string{id->get_string()} : std::string{};
-}
-
-/// Whether a request is about one of these workflows.
-bool mentions(const json::object& request, const std::set<std::string>& workflows) {
-  auto path = std::string{request.at("path").as_string()} + "/";
-  return std::any_of(workflows.begin(), workflows.end(), [&](auto& id) {
-    return !id.empty() && path.find("/" + id + "/") != std::string::npos;
-  });
-}
-
 // -- one exchange ---------------------------------------------------------------------------------
 
 live_answer ask(const json::object& request, const id_map& ids, const replay_rules& rules) {
@@ -366,7 +340,6 @@ std::vector<exchange> read_conversation(const std::string& folder) {
 replay_outcome replay(const std::vector<exchange>& conversation, const replay_rules& rules) {
   replay_outcome out;
   id_map ids;
-  std::set<std::string> not_supported;
   std::optional<clock::time_point> window_ends;
   // One true difference brings many more, and none of them is worth waiting for.
   auto has_failed = false;
@@ -374,8 +347,6 @@ replay_outcome replay(const std::vector<exchange>& conversation, const replay_ru
     return std::all_of(found.begin(), found.end(), rules.excused);
   };
   for (auto& x : conversation) {
-    if (mentions(x.request, not_supported))
-      continue;
     const auto seq = x.request.at("seq").to_number<std::int64_t>();
     if (auto* before = x.request.if_contains("wait_before")) {
       wait(before->as_object(), ids, rules.send);
@@ -389,10 +360,6 @@ replay_outcome replay(const std::vector<exchange>& conversation, const replay_ru
       break;
     if (rules.window && seq == rules.window->last_seq)
       window_ends.reset();
-    if (is_not_supported(got)) {
-      not_supported.insert(workflow_of(x.request));
-      continue;
-    }
     auto here = differences_of(x, got, ids);
     const auto deadline = clock::now() + patience;
     while (!has_failed && !is_excused(here) && may_be_repeated(x.request, got)
