@@ -2,7 +2,7 @@
 add_compile_options($<$<CONFIG:Dev>:-Og>)
 
 # What every test program has: doctest's main, and where sources and programs lie.
-add_library(tutti_test_main OBJECT main.cpp support/places.cpp)
+add_library(tutti_test_main OBJECT main.cpp support/places.cpp support/skip.cpp)
 target_link_libraries(tutti_test_main PUBLIC tutti_flags doctest::doctest)
 target_compile_definitions(tutti_test_main PRIVATE
   TUTTI_SOURCE_DIR="${PROJECT_SOURCE_DIR}"
@@ -26,7 +26,7 @@ function(tutti_test_folder name label folder)
   cmake_parse_arguments(arg "" "" "WITH" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*.cpp
     ${arg_WITH})
-  list(FILTER sources EXCLUDE REGEX "/(places|engine_world)\\.cpp$")
+  list(FILTER sources EXCLUDE REGEX "/(places|skip|engine_world)\\.cpp$")
   tutti_batch_tests(${name} sources)
   tutti_test(${name} ${label} SOURCES ${sources} ${arg_UNPARSED_ARGUMENTS})
 endfunction()

@@ -22,6 +22,7 @@ jobs:
       options: --privileged --init
     env:
       CCACHE_DIR: /var/cache/ccache
+      TUTTI_STRICT_SKIPS: "1"
     steps:
       - name: Install Git
         run: |
@@ -30,8 +31,6 @@ jobs:
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
         with:
-          # The linter compares the tree with the first release.
-          fetch-depth: 0
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:

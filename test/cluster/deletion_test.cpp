@@ -1,4 +1,5 @@
 #include "test/cluster/patience.hpp"
+#include "test/support/conclusive.hpp"
 #include "test/support/running_node.hpp"
 
 #include <doctest/doctest.h>
@@ -55,6 +56,28 @@ std::size_t folders_in(const std::string& data) {
 
 } // namespace
 
+TEST_CASE("for two seconds a deleted workflow can be read, and its id cannot be used") {
+  tutti::test::repeat_until_conclusive([] {
+    temporary_folder data;
+    running_node node{data.path()};
+    REQUIRE(push(node) == 200);
+    REQUIRE(start(node).status == 200);
+    REQUIRE(node.wait_for_end("gone", 1, 180s).status == 200);
+    std::chrono::steady_clock::time_point requested;
+    REQUIRE(comes_true([&] {
+      requested = std::chrono::steady_clock::now();
+      return is_deleted(node);
+    }));
+    const auto read = node.call("GET", base + "/gone/instances/1/runs/1").status;
+    const auto pushed = push(node);
+    if (std::chrono::steady_clock::now() - requested >= 2s)
+      return false;
+    CHECK(read == 200);
+    CHECK(pushed == 409);
+    return true;
+  });
+}
+
 TEST_CASE("a deletion that a crash interrupts goes on after the restart, and nothing is left") {
   temporary_folder data;
   {
@@ -64,16 +87,7 @@ TEST_CASE("a deletion that a crash interrupts goes on after the restart, and not
     auto ended = node.wait_for_end("gone", 1, 180s);
     REQUIRE(ended.status == 200);
     REQUIRE(ended.body.as_object()["status"] == "SUCCEEDED");
-    std::chrono::steady_clock::time_point asked;
-    REQUIRE(comes_true([&] {
-      asked = std::chrono::steady_clock::now();
-      return is_deleted(node);
-    }));
-    // For two seconds nothing is removed. A machine that stands still may miss them.
-    const auto read = node.call("GET", base + "/gone/instances/1/runs/1").status;
-    CHECK((read == 200 || std::chrono::steady_clock::now() - asked >= 2s));
-    const auto pushed = push(node);
-    CHECK((pushed == 409 || std::chrono::steady_clock::now() - asked >= 2s));
+    REQUIRE(comes_true([&] { return is_deleted(node); }));
     // In the midst of it: the rows of the run itself are gone.
     CHECK(comes_true(
       [&] { return node.call("GET", base + "/gone/instances/1/runs/1").status == 404; }));

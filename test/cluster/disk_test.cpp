@@ -1,5 +1,6 @@
 #include "actors/transport/http_client/http_client.hpp"
 #include "test/support/running_node.hpp"
+#include "test/support/skip.hpp"
 #include "test/support/small_disk.hpp"
 
 #include <doctest/doctest.h>
@@ -218,7 +219,7 @@ void check_full_disk(small_disk::kind what) {
   std::string why_not;
   auto disk = small_disk::make(what, disk_mb, why_not);
   if (!disk) {
-    MESSAGE("skipped: " << why_not);
+    tutti::test::skip_unsupported(why_not);
     return;
   }
   auto data = disk->path() + "/data";
@@ -283,7 +284,7 @@ void check_starts_meanwhile(small_disk::kind what) {
   std::string why_not;
   auto disk = small_disk::make(what, disk_mb, why_not);
   if (!disk) {
-    MESSAGE("skipped: " << why_not);
+    tutti::test::skip_unsupported(why_not);
     return;
   }
   auto data = disk->path() + "/data";
@@ -324,7 +325,7 @@ void check_process_end(std::uint64_t left) {
   std::string why_not;
   auto disk = small_disk::make(small_disk::kind::memory, disk_mb, why_not);
   if (!disk) {
-    MESSAGE("skipped: " << why_not);
+    tutti::test::skip_unsupported(why_not);
     return;
   }
   held_step held;
@@ -367,7 +368,7 @@ TEST_CASE("a job that gets its slot while the disk is full begins when there is 
   std::string why_not;
   auto disk = small_disk::make(small_disk::kind::memory, disk_mb, why_not);
   if (!disk) {
-    MESSAGE("skipped: " << why_not);
+    tutti::test::skip_unsupported(why_not);
     return;
   }
   const auto data = disk->path() + "/data";

@@ -1,10 +1,10 @@
 #include "test/support/places.hpp"
 #include "test/support/running_node.hpp"
+#include "test/support/skip.hpp"
 
 #include <doctest/doctest.h>
 
 #include <filesystem>
-#include <iostream>
 
 using namespace tutti::test;
 using namespace std::chrono_literals;
@@ -12,8 +12,7 @@ using namespace std::chrono_literals;
 TEST_CASE("the example with a notebook runs as a local process, with the real papermill") {
   const auto papermill = in_sources("build/notebooks/bin/papermill");
   if (!std::filesystem::exists(papermill)) {
-    std::cout << "skipped: there is no papermill in build/notebooks; 'tools/dev/setup --notebooks' "
-                 "installs it, which takes about a minute\n";
+    tutti::test::skip_not_installed("papermill is not in build/notebooks");
     return;
   }
   temporary_folder data;

@@ -2,6 +2,7 @@
 #include "runtime/dsl/write.hpp"
 #include "runtime/model/json.hpp"
 #include "test/support/places.hpp"
+#include "test/support/skip.hpp"
 
 #include <boost/json/value.hpp>
 #include <doctest/doctest.h>
@@ -26,7 +27,7 @@ std::vector<fs::path> files(const fs::path& ending) {
   for (auto folder : {"/examples", "/../shared/fixtures/maestro"}) {
     const fs::path place = test::in_sources(folder);
     if (!fs::exists(place)) {
-      MESSAGE("skipped: there is no " << folder);
+      tutti::test::skip_without_recording(folder);
       continue;
     }
     for (const auto& x : fs::recursive_directory_iterator{place})

@@ -2,6 +2,7 @@
 #include "runtime/cron/schedule.hpp"
 #include "runtime/model/json.hpp"
 #include "test/support/places.hpp"
+#include "test/support/skip.hpp"
 #include "tools/codec/instants.hpp"
 
 #include <boost/json/array.hpp>
@@ -27,7 +28,7 @@ const std::string derived = test::in_sources("../shared/fixtures/maestro/derived
 json::array cases_of(const std::string& name) {
   std::ifstream in{derived + name, std::ios::binary};
   if (!in) {
-    MESSAGE("skipped: there is no " << name);
+    tutti::test::skip_without_recording(name);
     return {};
   }
   std::ostringstream text;

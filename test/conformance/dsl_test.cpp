@@ -1,6 +1,7 @@
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/model/json.hpp"
 #include "test/support/places.hpp"
+#include "test/support/skip.hpp"
 
 #include <doctest/doctest.h>
 
@@ -19,7 +20,7 @@ const std::string fixtures = test::in_sources("../shared/fixtures/maestro/");
 std::optional<std::string> content_of(const std::string& name) {
   std::ifstream in{fixtures + name, std::ios::binary};
   if (!in) {
-    MESSAGE("skipped: there is no " << name);
+    tutti::test::skip_without_recording(name);
     return std::nullopt;
   }
   std::ostringstream text;

@@ -1,5 +1,6 @@
 #include "runtime/model/json/codec.hpp"
 #include "test/support/places.hpp"
+#include "test/support/skip.hpp"
 #include "tools/codec/models.hpp"
 #include "tools/codec/roundtrip.hpp"
 
@@ -232,7 +233,7 @@ void check_row(const row& x) {
 
 TEST_CASE("a fixture comes back as its row of the index says, and the same way once more") {
   if (!fs::exists(fixtures)) {
-    std::cout << "skipped: no conformance fixtures beside the sources\n";
+    tutti::test::skip_without_recording("the conformance fixtures");
     return;
   }
   for (const auto& x : rows())
@@ -243,7 +244,7 @@ TEST_CASE("a fixture comes back as its row of the index says, and the same way o
 
 TEST_CASE("all fixtures of the index are run") {
   if (!fs::exists(fixtures)) {
-    std::cout << "skipped: no conformance fixtures beside the sources\n";
+    tutti::test::skip_without_recording("the conformance fixtures");
     return;
   }
   std::size_t yaml = 0;

@@ -2,6 +2,7 @@
 #include "runtime/params/evaluate.hpp"
 #include "runtime/sel/evaluator.hpp"
 #include "test/support/places.hpp"
+#include "test/support/skip.hpp"
 
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -33,7 +34,7 @@ std::vector<fs::path> answer_files() {
       out.push_back(x.path() / "responses.jsonl");
   std::sort(out.begin(), out.end());
   if (out.empty())
-    MESSAGE("skipped: there are no recorded conversations");
+    tutti::test::skip_without_recording("the conversations");
   return out;
 }
 

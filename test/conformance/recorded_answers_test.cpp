@@ -1,5 +1,6 @@
 #include "runtime/model/json.hpp"
 #include "test/support/places.hpp"
+#include "test/support/skip.hpp"
 #include "tools/codec/roundtrip.hpp"
 
 #include <boost/json/array.hpp>
@@ -160,7 +161,7 @@ void check_answer(const json::object& request, const json::object& answer) {
 
 TEST_CASE("recorded answers come back byte by byte") {
   if (!fs::exists(recordings)) {
-    std::cout << "skipped: no recorded answers beside the sources\n";
+    tutti::test::skip_without_recording("the recorded answers");
     return;
   }
   for (const auto& folder : fs::directory_iterator{recordings}) {

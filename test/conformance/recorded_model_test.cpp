@@ -1,6 +1,7 @@
 #include "runtime/model/json/codec.hpp"
 #include "runtime/model/validate.hpp"
 #include "test/support/places.hpp"
+#include "test/support/skip.hpp"
 
 #include <doctest/doctest.h>
 
@@ -71,7 +72,7 @@ exchange make_exchange(const fs::path& folder, const json::value& request,
 std::vector<exchange> read_recordings() {
   std::vector<exchange> out;
   if (!fs::exists(recordings)) {
-    std::cout << "skipped: no recorded answers beside the sources\n";
+    tutti::test::skip_without_recording("the recorded answers");
     return out;
   }
   for (const auto& folder : fs::directory_iterator{recordings}) {

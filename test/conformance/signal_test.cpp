@@ -1,6 +1,7 @@
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/model/json.hpp"
 #include "test/support/places.hpp"
+#include "test/support/skip.hpp"
 
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -21,7 +22,7 @@ namespace json = boost::json;
 json::array cases_of(const std::string& name) {
   std::ifstream in{test::in_sources("../shared/fixtures/maestro/derived/") + name};
   if (!in) {
-    MESSAGE("skipped: there is no " << name);
+    tutti::test::skip_without_recording(name);
     return {};
   }
   std::ostringstream text;

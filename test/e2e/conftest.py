@@ -3,6 +3,7 @@
 import pytest
 from harness import Cluster, Node
 from service_harness import build_example
+from skips import pytest_make_collect_report, pytest_runtest_makereport  # noqa: F401
 
 
 @pytest.fixture(scope="module")

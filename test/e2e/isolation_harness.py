@@ -8,7 +8,7 @@ import os
 import pathlib
 import subprocess
 
-import pytest
+import skips
 from harness import eventually
 
 RULES = "ana=41001|41003:41004, bob=41002, boss=41005|root, eve=daemon, nobody={owner}, bin={owner}, ghost={owner}"
@@ -18,11 +18,11 @@ NUMBERS = itertools.count()
 def need_namespaces(*flags, **how):
     """Asks the kernel and not the server, so that a broken sandbox fails its tests."""
     if os.geteuid() != 0:
-        pytest.skip("switching users needs root")
+        skips.unsupported("switching users needs root")
     tried = subprocess.run(["unshare", *flags, "-mpifn", "--mount-proc", "true"], capture_output=True, text=True,
                            check=False, **how)
     if tried.returncode != 0:
-        pytest.skip(f"the kernel forbids namespaces: {tried.stderr}")
+        skips.unsupported(f"the kernel forbids namespaces: {tried.stderr}")
 
 
 def need_cgroup(controller):
@@ -34,7 +34,7 @@ def need_cgroup(controller):
             return own
     enabled = top / "cgroup.subtree_control"
     if not os.access(enabled, os.W_OK) or controller not in enabled.read_text().split():
-        pytest.skip(f"no cgroup with the controller {controller} may be made here")
+        skips.unsupported(f"no cgroup with the controller {controller} may be made here")
     return top / "tutti-steps"
 
 

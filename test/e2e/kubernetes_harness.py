@@ -10,7 +10,7 @@ import ssl
 import subprocess
 import threading
 
-import pytest
+import skips
 from harness import PATIENCE, ROOT, eventually, free_address
 
 PROGRAMS = ROOT / "build/kubernetes/bin"
@@ -154,6 +154,6 @@ class Namespace:
 @contextlib.contextmanager
 def running_kubernetes(folder):
     if not (PROGRAMS / "kube-apiserver").exists():
-        pytest.skip("kube-apiserver is not installed; tools/dev/setup --tests installs it if micromamba is on the path")
+        skips.missing_from_conda("kube-apiserver")
     with contextlib.ExitStack() as stack:
         yield Kubernetes(folder, stack)

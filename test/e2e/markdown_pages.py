@@ -38,7 +38,7 @@ def links(page):
 def anchors(page):
     """The anchors that GitHub generates for the page's headings."""
     found = set()
-    for opening, heading in zip(tokens(page), tokens(page)[1:]):
+    for opening, heading in zip(tokens(page), tokens(page)[1:], strict=False):
         if opening.type == "heading_open":
             title = "".join(child.content for child in heading.children)
             anchor = slug = re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-")

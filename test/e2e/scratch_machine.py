@@ -3,7 +3,7 @@
 import pathlib
 import subprocess
 
-import pytest
+import skips
 from harness import BIN, PATIENCE, ROOT
 
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/tmp", "LANG": "C.UTF-8", "USER": "ana"}
@@ -32,7 +32,7 @@ class ScratchMachine:
              BIN.parent, ROOT, "/tmp"], cwd="/", env=ENVIRONMENT, umask=0o022, text=True,
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         if self.init.stdout.readline() != "ready\n":
-            pytest.skip(f"installing needs root, namespaces and overlays: {self.init.communicate()[1]}")
+            skips.unsupported(f"installing needs root, namespaces and overlays: {self.init.communicate()[1]}")
         self.root = pathlib.Path(f"/proc/{self.init.pid}/root")
 
     def run(self, script, code=0):

@@ -9,6 +9,7 @@ import tarfile
 import tempfile
 
 import pytest
+import skips
 from harness import Node
 from isolation_harness import RULES, Step, definition, job, need_cgroup, need_namespaces
 
@@ -19,9 +20,9 @@ IMAGE = {"image": "localhost/tiny"}
 def podman():
     need_namespaces()
     if not shutil.which("podman"):
-        pytest.skip("podman is not installed")
+        skips.unsupported("podman is not installed")
     if pathlib.Path("/sys/fs/cgroup/unified").exists() and not shutil.which("runc"):
-        pytest.skip("crun does not support cgroups in hybrid mode, and runc is not installed")
+        skips.unsupported("crun does not support cgroups in hybrid mode, and runc is not installed")
     # Podman wants a short path.
     with tempfile.TemporaryDirectory() as name, pytest.MonkeyPatch.context() as patch:
         folder = pathlib.Path(name)

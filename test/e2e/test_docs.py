@@ -15,6 +15,7 @@ import time
 import urllib.parse
 
 import pytest
+import skips
 import yaml
 from harness import BIN, PATIENCE, ROOT
 from markdown_pages import all_pages, anchors, code_blocks, links
@@ -152,7 +153,7 @@ def test_the_site_builds_and_common_search_terms_are_in_its_headings(tmp_path):
 def test_the_hosted_ci_workflow_passes_actionlint():
     actionlint = ROOT / "build/actionlint/bin/actionlint"
     if not actionlint.exists():
-        pytest.skip("actionlint is not installed: tools/dev/setup --tests installs it if micromamba is available")
+        skips.missing_from_conda("actionlint")
     result = subprocess.run([actionlint, *(ROOT / ".github/workflows").glob("*.yml")], capture_output=True, text=True,
                             check=False)
     assert result.returncode == 0, result.stdout + result.stderr

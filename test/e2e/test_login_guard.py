@@ -4,6 +4,7 @@ import shutil
 import subprocess
 
 import pytest
+import skips
 from harness import BIN, PATIENCE, Node, eventually, free_address
 from login_harness import bearer, first_token
 
@@ -14,7 +15,7 @@ OWN_NETWORK = ["unshare", "--map-root-user", "--net"]
 def start(tmp_path):
     """Starts and stops a node in a network of its own; gives the word for how it went."""
     if not shutil.which("unshare") or subprocess.run([*OWN_NETWORK, "true"], check=False).returncode:
-        pytest.skip("the kernel allows no network namespace")
+        skips.unsupported("the kernel allows no network namespace")
 
     def once(*options, host="0.0.0.0"):
         line = [*OWN_NETWORK, "sh", "-c", 'ip link set lo up && exec "$@"', "-", BIN / "tuttid", "--data", tmp_path / "data",

@@ -6,6 +6,7 @@ import shutil
 import string
 
 import pytest
+import skips
 from harness import Node, eventually
 from secret_harness import Run, files_with, push_job, serving, set_secret
 
@@ -136,7 +137,7 @@ print(ascii(x), repr(os.fsencode(x)), shlex.quote(x), json.dumps(json.dumps(x)),
 """
 
 
-@pytest.mark.skipif(not (shutil.which("curl") and shutil.which("bash")), reason="needs curl and bash")
+@pytest.mark.skipif(not (shutil.which("curl") and shutil.which("bash")), reason=skips.FORCED + "needs curl and bash")
 @pytest.mark.parametrize("seed", range(8))
 def test_a_secret_is_masked_as_shells_and_curl_print_it(node, seed):
     middle = "".join(random.Random(seed).choices(string.punctuation + "'\"\\ \täß€😀ab7", k=24))

@@ -7,6 +7,7 @@ import shutil
 import subprocess
 
 import pytest
+import skips
 from harness import BIN, PATIENCE, ROOT, eventually
 from scratch_machine import ScratchMachine
 
@@ -16,7 +17,7 @@ PACKAGES = "tutti-server tutti-client libtutti-dev"
 CACHE = BIN.parent / "CMakeCache.txt"
 
 pytestmark = pytest.mark.skipif(not CACHE.exists() or "TUTTI_SANITIZE:STRING=\n" not in CACHE.read_text(),
-                                reason="needs a build tree without sanitizers")
+                                reason=skips.FORCED + "needs a build tree without sanitizers")
 
 
 def run(*words, **more):
@@ -56,7 +57,7 @@ def lintian(packages):
 @pytest.fixture
 def machine(packages):
     if any(map(os.path.exists, ("/etc/tutti", "/var/lib/tutti"))):
-        pytest.skip("Tutti is installed on this machine")
+        skips.unsupported("Tutti is installed on this machine")
     made = ScratchMachine()
     shutil.copytree(packages, made.root / "tmp/packages")
     yield made

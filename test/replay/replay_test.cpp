@@ -4,7 +4,9 @@
 #include "runtime/model/json.hpp"
 #include "test/replay/conversation.hpp"
 #include "test/replay/known_differences.hpp"
+#include "test/support/conclusive.hpp"
 #include "test/support/places.hpp"
+#include "test/support/skip.hpp"
 
 #include <doctest/doctest.h>
 
@@ -12,7 +14,6 @@
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
-#include <iostream>
 #include <memory>
 #include <optional>
 #include <thread>
@@ -160,29 +161,30 @@ std::optional<time_window> window_of(const std::string& name) {
 void check(const std::string& name, const std::vector<std::string>& samples = {}) {
   INFO("conversation " << name);
   if (!fs::exists(recordings)) {
-    std::cout << "skipped: no recorded conversations beside the sources\n";
+    tutti::test::skip_without_recording("the recorded conversations");
     return;
   }
   auto folder = recordings / name;
   auto conversation = read_conversation(folder.string());
   REQUIRE(!conversation.empty());
-  replay_node node;
-  replay_rules rules{.send = [&](auto&... x) { return node.send(x...); },
-                     .settle = [&] { node.settle(); },
-                     .excused = [&](const difference& x) { return is_known(name, x); }};
-  for (const auto& sample : samples) {
-    auto push = push_of(sample);
-    wait_for_silence(push.front());
-    CHECK(replay(push, rules).differences.empty());
-  }
-  rules.window = window_of(name);
-  const auto found = replay(conversation, rules);
-  if (found.too_late)
-    MESSAGE("compared in part only: the machine was too slow for a timer of the conversation");
-  for (auto& x : found.differences)
-    if (!is_known(name, x))
-      FAIL_CHECK("request " << x.seq << " " << x.place << ": recorded " << x.recorded << ", found "
-                            << x.live);
+  tutti::test::repeat_until_conclusive([&] {
+    replay_node node;
+    replay_rules rules{.send = [&](auto&... x) { return node.send(x...); },
+                       .settle = [&] { node.settle(); },
+                       .excused = [&](const difference& x) { return is_known(name, x); }};
+    for (const auto& sample : samples) {
+      auto push = push_of(sample);
+      wait_for_silence(push.front());
+      CHECK(replay(push, rules).differences.empty());
+    }
+    rules.window = window_of(name);
+    const auto found = replay(conversation, rules);
+    for (auto& x : found.differences)
+      if (!is_known(name, x))
+        FAIL_CHECK("request " << x.seq << " " << x.place << ": recorded " << x.recorded
+                              << ", found " << x.live);
+    return !found.too_late;
+  });
 }
 
 } // namespace

@@ -1,4 +1,5 @@
 #include "test/unit/ctl/fake_server.hpp"
+#include "test/support/skip.hpp"
 #include "test/unit/ctl/shell.hpp"
 #include "tools/ctl/completion.hpp"
 
@@ -175,7 +176,7 @@ TEST_CASE("the completion knows every verb and option") {
 
 TEST_CASE("bash reads the completion and completes with it") {
   if (std::system("command -v bash >/dev/null") != 0) {
-    MESSAGE("skipped: there is no bash");
+    tutti::test::skip_unsupported("bash is not installed");
     return;
   }
   scratch_file script{".bash", bash_completion()

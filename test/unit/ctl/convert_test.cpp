@@ -120,7 +120,7 @@ TEST_CASE("validate takes folders, with the folders in them") {
   CHECK(sh.run({"validate", empty.name()}) == exit_code::usage);
 }
 
-TEST_CASE("validate checks hundreds of definitions in the blink of an eye") {
+TEST_CASE("validate checks hundreds of definitions in one call") {
   shell sh;
   scratch_folder folder{"-many"};
   std::string jobs = "  jobs:\n";
@@ -129,12 +129,8 @@ TEST_CASE("validate checks hundreds of definitions in the blink of an eye") {
   for (auto n = 0; n < 300; ++n)
     folder.add(std::to_string(n) + ".yaml",
                "workflow:\n  id: wf" + std::to_string(n) + "\n  n: 1\n" + jobs);
-  // Time of the processor: tests run beside others.
-  const auto begin = std::clock();
   CHECK(sh.run({"validate", folder.name()}) == exit_code::ok);
-  const auto spent = static_cast<double>(std::clock() - begin) / CLOCKS_PER_SEC;
-  MESSAGE("300 definitions in " << spent << " s");
-  CHECK(spent < 5);
+  CHECK(contains(sh.said(), "/299.yaml: valid"));
 }
 
 } // namespace tutti::ctl

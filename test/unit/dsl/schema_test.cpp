@@ -2,6 +2,7 @@
 #include "runtime/dsl/yaml_json.hpp"
 #include "test/support/json_schema.hpp"
 #include "test/support/places.hpp"
+#include "test/support/skip.hpp"
 #include "test/unit/dsl/reading.hpp"
 
 #include <doctest/doctest.h>
@@ -101,7 +102,7 @@ TEST_CASE("all documents of the examples and the fixtures are valid by the schem
   for (auto folder : {"/examples", "/../shared/fixtures/maestro"}) {
     const fs::path place = test::in_sources(folder);
     if (!fs::exists(place)) {
-      MESSAGE("skipped: there is no " << folder);
+      tutti::test::skip_without_recording(folder);
       continue;
     }
     for (const auto& x : fs::recursive_directory_iterator{place}) {

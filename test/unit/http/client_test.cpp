@@ -1,6 +1,7 @@
 #include "actors/transport/http_client/event_reader.hpp"
 #include "actors/transport/http_client/http_client.hpp"
 #include "actors/http/server.hpp"
+#include "test/support/conclusive.hpp"
 #include "test/unit/http/parking_lot.hpp"
 
 #include <doctest/doctest.h>
@@ -230,15 +231,20 @@ TEST_CASE("a silent stream calls now and then") {
     const std::lock_guard guard{mutex};
     streams.push_back(answer.open_stream());
   });
-  auto client = client_of(*server);
-  int calls = 0;
-  const auto begin = std::chrono::steady_clock::now();
-  const auto ended = client.read_events(
-    "/", {}, [](std::string_view, std::string_view) { return true; }, 1500ms, [&] { ++calls; });
-  REQUIRE(!ended);
-  CHECK(ended.error().code == ec::timeout);
-  // A machine that stands still wakes up behind the call and the timeout alike.
-  CHECK((calls == 1 || std::chrono::steady_clock::now() - begin > 1550ms));
+  tutti::test::repeat_until_conclusive([&] {
+    auto client = client_of(*server);
+    int calls = 0;
+    const auto begin = std::chrono::steady_clock::now();
+    const auto ended = client.read_events(
+      "/", {}, [](std::string_view, std::string_view) { return true; }, 1500ms, [&] { ++calls; });
+    REQUIRE(!ended);
+    CHECK(ended.error().code == ec::timeout);
+    // A stall can last past both the call and the timeout.
+    if (calls != 1 && std::chrono::steady_clock::now() - begin > 1550ms)
+      return false;
+    CHECK(calls == 1);
+    return true;
+  });
 }
 
 TEST_CASE("an answer that is no stream is given as it is") {

@@ -3,6 +3,7 @@
 #include "actors/http/server.hpp"
 #include "actors/http/site_guard.hpp"
 #include "actors/node/threads/request_threads.hpp"
+#include "test/support/conclusive.hpp"
 #include "test/unit/http/parking_lot.hpp"
 #include "test/unit/http/raw_client.hpp"
 
@@ -420,9 +421,15 @@ TEST_CASE("a body that keeps coming may take longer than the timeout, unless it 
     note_gap();
     return status;
   };
-  // On a machine that stands still the body does not keep coming.
-  const auto steady = post(50, 200'000);
-  CHECK((steady == 200 || (steady == 408 && longest_gap > options.body_timeout / 2)));
+  tutti::test::repeat_until_conclusive([&] {
+    longest_gap = {};
+    const auto steady = post(50, 200'000);
+    // During a stall the body does not keep coming.
+    if (steady == 408 && longest_gap > options.body_timeout / 2)
+      return false;
+    CHECK(steady == 200);
+    return true;
+  });
   CHECK(post(500, 1) == 408);
 }
 

@@ -5,6 +5,7 @@
 #include "actors/executors/process/step_files.hpp"
 #include "actors/executors/process/tree_removal.hpp"
 #include "test/support/places.hpp"
+#include "test/support/skip.hpp"
 
 #include <doctest/doctest.h>
 
@@ -235,8 +236,9 @@ TEST_CASE("a job that died unseen with its supervisor leaves no secret files whe
   CHECK_FALSE(fs::remove(worker::secret_folder(order)));
 }
 
-TEST_CASE("files of another user are set aside and hold up nothing"
-          * doctest::skip(::geteuid() != 0)) {
+TEST_CASE("files of another user are set aside and hold up nothing") {
+  if (::geteuid() != 0)
+    return tutti::test::skip_unsupported("creating files of another user needs root");
   folder at;
   std::promise<void> ended;
   {
