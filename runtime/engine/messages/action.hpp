@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/messages/traits.hpp"
 #include "runtime/engine/run/spec.hpp"
 #include "runtime/model/restart.hpp"
 
@@ -13,6 +14,8 @@ namespace tutti::engine {
 /// A client's STOP, KILL or SKIP of a step: to the latest run of the instance, which passes it on
 /// to the step.
 struct act_on_step {
+  static constexpr message_traits traits{.name = "act_on_step", .protocol = 2};
+
   model::step_instance_action action = model::step_instance_action::stop;
   std::string step_id;
   std::string caller;
@@ -33,6 +36,8 @@ struct act_on_step {
 /// A run to its foreach step: an iteration that has ended begins again while the others go on. The
 /// last two nodes of the path are the step and the iteration.
 struct restart_iteration {
+  static constexpr message_traits traits{.name = "restart_iteration", .protocol = 2};
+
   model::restart_config restart;
   model::param_map run_params;
   std::string caller;
@@ -49,6 +54,8 @@ struct restart_iteration {
 
 /// A foreach step to the part of its loop that counts the iteration.
 struct run_iteration_again {
+  static constexpr message_traits traits{.name = "run_iteration_again", .protocol = 2};
+
   std::int64_t iteration = 0;
   /// As the iteration alone knows the loop: its run, and the restart that was asked for.
   loop_spec spec;

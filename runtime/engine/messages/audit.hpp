@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/traits.hpp"
 
 #include <cstdint>
 #include <string>
@@ -36,6 +37,8 @@ struct audit_entry {
 
 /// A node stores entries. It sends one batch at a time, and repeats it until it is confirmed.
 struct append_audit {
+  static constexpr message_traits traits{.name = "append_audit", .protocol = 3, .idempotent = true};
+
   std::uint64_t node = 0;
   std::string batch_id{};
   std::vector<audit_entry> entries{};

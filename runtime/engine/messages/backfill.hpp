@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/traits.hpp"
 #include "runtime/model/fields.hpp"
 
 #include <cstdint>
@@ -83,6 +84,9 @@ enum class backfill_action : std::uint8_t {
 
 /// A client's action on one backfill. Safe to repeat.
 struct change_backfill {
+  static constexpr message_traits traits{
+    .name = "change_backfill", .protocol = 4, .idempotent = true};
+
   std::int64_t id = 0;
   backfill_action action = backfill_action::update;
   std::string caller{};

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/traits.hpp"
 #include "runtime/model/definition.hpp"
 
 #include <cstdint>
@@ -31,6 +32,8 @@ struct breakpoint {
 /// A client's order to add or remove a breakpoint: to the workflow, which passes it on to the
 /// breakpoints of its own shard.
 struct change_breakpoint {
+  static constexpr message_traits traits{.name = "change_breakpoint", .protocol = 2};
+
   std::string step_id; ///< empty: the workflow is deleted, and all its breakpoints with it
   model::user author;
   bool remove = false;
@@ -48,6 +51,8 @@ struct change_breakpoint {
 
 /// The breakpoints of a workflow as they are now, to their copy in another shard.
 struct copy_breakpoints {
+  static constexpr message_traits traits{.name = "copy_breakpoints", .protocol = 2};
+
   std::int64_t change = 0; ///< names the change for the answer
   std::vector<breakpoint> all;
   std::string resumed_step; ///< what is held there goes on; may be empty
@@ -62,6 +67,8 @@ struct copy_breakpoints {
 
 /// To itself: more attempts that are held at a step go on.
 struct resume_held {
+  static constexpr message_traits traits{.name = "resume_held", .protocol = 2};
+
   std::int64_t change = 0;
   std::string step_id;
   std::int64_t resumed = 0; ///< so far
@@ -76,6 +83,8 @@ struct resume_held {
 
 /// The copy is on disk: steps that begin from now on see it.
 struct breakpoints_copied {
+  static constexpr message_traits traits{.name = "breakpoints_copied", .protocol = 2};
+
   std::int64_t change = 0;
   std::int64_t resumed = 0; ///< attempts that go on
 
@@ -89,6 +98,8 @@ struct breakpoints_copied {
 /// An attempt has met a breakpoint and asks whether it is held; or it is held no more, since it
 /// went on or has ended.
 struct attempt_at_breakpoint {
+  static constexpr message_traits traits{.name = "attempt_at_breakpoint", .protocol = 2};
+
   entity_id step;
   std::int64_t attempt = 0;
   std::int64_t version_id = 0;
@@ -104,6 +115,8 @@ struct attempt_at_breakpoint {
 
 /// The answer to the attempt: it is held, or goes on. A client may send the latter as well.
 struct hold_attempt {
+  static constexpr message_traits traits{.name = "hold_attempt", .protocol = 2};
+
   std::int64_t attempt = 0;
   bool held = false;
   std::string caller; ///< of a client

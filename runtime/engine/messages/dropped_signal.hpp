@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/messages/traits.hpp"
 #include "runtime/model/signal.hpp"
 
 #include <cstdint>
@@ -10,6 +11,8 @@ namespace tutti::engine {
 
 /// A signal tells a trigger that a step announced an event which existed already.
 struct signal_duplicated {
+  static constexpr message_traits traits{.name = "signal_duplicated", .protocol = 4};
+
   std::string trigger_uuid{};
   std::string name{};
   model::signal_values params{};
@@ -24,6 +27,8 @@ struct signal_duplicated {
 
 /// A trigger or a step tells its workflow, which records it for the timeline and for attention.
 struct signals_dropped {
+  static constexpr message_traits traits{.name = "signals_dropped", .protocol = 4};
+
   std::string message{};
   std::int64_t count = 1;
   /// The run and step that announced the events; 0 and empty for a trigger.

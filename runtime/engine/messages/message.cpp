@@ -1,7 +1,9 @@
 #include "runtime/engine/messages/message.hpp"
 
+#include <algorithm>
 #include <array>
 #include <tuple>
+#include <type_traits>
 
 namespace tutti::engine {
 
@@ -37,50 +39,51 @@ std::string_view to_string(stop_kind x) {
   return "STOP";
 }
 
+namespace {
+
+template <class... Ts>
+constexpr auto traits_by_index(std::type_identity<std::variant<Ts...>> /*variant*/) {
+  return std::array{Ts::traits...};
+}
+
+constexpr auto all_message_traits = traits_by_index(std::type_identity<message>{});
+
+/// A node that supports a protocol knows the variant up to some index, and nothing after it.
+constexpr bool is_ordered_by_protocol() {
+  return std::is_sorted(all_message_traits.begin(), all_message_traits.end(),
+                        [](const auto& a, const auto& b) { return a.protocol < b.protocol; });
+}
+
+constexpr bool has_unique_names() {
+  return std::all_of(all_message_traits.begin(), all_message_traits.end(), [](const auto& one) {
+    return std::count_if(all_message_traits.begin(), all_message_traits.end(),
+                         [&](const auto& other) { return other.name == one.name; })
+           == 1;
+  });
+}
+
+static_assert(is_ordered_by_protocol(), "append new messages, with the newest protocol");
+static_assert(has_unique_names(), "two messages declare the same name");
+
+} // namespace
+
+const message_traits& traits_of(const message& x) {
+  return all_message_traits[x.index()];
+}
+
 bool repeatable(const message& x) {
-  if (auto* order = std::get_if<push_definition>(&x))
-    return !order->request_id.empty();
-  if (auto* order = std::get_if<start_run>(&x))
-    return !order->uuid.empty();
-  if (std::holds_alternative<start_backfill>(x) || std::holds_alternative<change_backfill>(x))
-    return true;
-  if (auto* order = std::get_if<restart_instance>(&x))
-    return !order->uuid.empty();
-  if (auto* order = std::get_if<cluster_order>(&x))
-    return !std::holds_alternative<cluster::join_node>(order->what);
-  return std::holds_alternative<stop_workflow>(x) || std::holds_alternative<stop_instance>(x)
-         || std::holds_alternative<change_activation>(x) || std::holds_alternative<await_end>(x)
-         || std::holds_alternative<unblock_runs>(x) || std::holds_alternative<put_job_template>(x)
-         || std::holds_alternative<announce_signal>(x) || std::holds_alternative<await_triggers>(x)
-         || std::holds_alternative<change_tag_permit>(x) || std::holds_alternative<worker_report>(x)
-         || std::holds_alternative<pause_workflow>(x) || std::holds_alternative<append_audit>(x);
+  return std::visit(
+    [](const auto& request) {
+      if constexpr (requires { request.is_idempotent(); })
+        return request.is_idempotent();
+      else
+        return std::remove_cvref_t<decltype(request)>::traits.idempotent;
+    },
+    x);
 }
 
 std::string_view name_of(const message& x) {
-  static constexpr std::array<std::string_view, std::variant_size_v<message>> names{
-    "push_definition",      "start_run",         "restart_instance",    "admit_restart",
-    "change_activation",    "stop_workflow",     "stop_instance",       "create_run",
-    "launch_run",           "terminate_run",     "run_ended",           "start_step",
-    "terminate_step",       "step_ended",        "run_iterations",      "iterations_ended",
-    "terminate_iterations", "report_iterations", "timer_fired",         "job_update",
-    "resume_entity",        "await_end",         "change_properties",   "change_tag",
-    "unblock_runs",         "note_run",          "delete_workflow",     "purge_shard",
-    "shard_purged",         "put_job_template",  "remove_job_template", "copy_job_template",
-    "terminate_child",      "child_news",        "ask_values",          "values_told",
-    "cluster_order",        "act_on_step",       "restart_iteration",   "run_iteration_again",
-    "change_breakpoint",    "copy_breakpoints",  "breakpoints_copied",  "attempt_at_breakpoint",
-    "hold_attempt",         "resume_held",       "announce_signal",     "watch_signal",
-    "unwatch_signal",       "tell_signal",       "search_signal",       "signal_came",
-    "signal_watched",       "signal_announced",  "set_signal_triggers", "await_triggers",
-    "tidy_trigger",         "bypass_signals",    "hold_start",          "ask_permits",
-    "permits_given",        "return_permits",    "change_tag_permit",   "http_answered",
-    "pod_update",           "put_output_data",   "ask_output_data",     "output_data_told",
-    "pause_workflow",       "set_schedule",      "start_scheduled",     "scheduled_started",
-    "purge_runs",           "runs_purged",       "ask_parent",          "release_child",
-    "count_workflow",       "save_samples",      "open_change_log",     "append_audit",
-    "worker_report",        "change_records",    "signal_duplicated",   "signals_dropped",
-    "start_backfill",       "change_backfill"};
-  return names[x.index()];
+  return traits_of(x).name;
 }
 
 } // namespace tutti::engine

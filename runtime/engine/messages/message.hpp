@@ -15,6 +15,7 @@
 #include "runtime/engine/messages/schedule.hpp"
 #include "runtime/engine/messages/signal.hpp"
 #include "runtime/engine/messages/template.hpp"
+#include "runtime/engine/messages/traits.hpp"
 #include "runtime/engine/messages/worker.hpp"
 #include "runtime/engine/messages/workflow.hpp"
 #include "runtime/engine/run/spec.hpp"
@@ -37,9 +38,13 @@ namespace tutti::engine {
 // -- requests of clients to a workflow ------------------------------------------------------------
 
 struct push_definition {
+  static constexpr message_traits traits{.name = "push_definition", .protocol = 1};
+
   model::workflow_create_request request;
   model::user author;
   std::string request_id{}; ///< a push that repeats one changes nothing; may be empty
+
+  bool is_idempotent() const { return !request_id.empty(); }
 
   template <class self = push_definition>
   static constexpr auto fields() {
@@ -82,6 +87,8 @@ struct child_order {
 };
 
 struct start_run {
+  static constexpr message_traits traits{.name = "start_run", .protocol = 1};
+
   TUTTI_DECLARE_VALUE(start_run);
 
   std::string version; ///< active, latest, default, or a number
@@ -90,6 +97,8 @@ struct start_run {
   /// A step starts it, and is told in place of a client.
   std::optional<child_order> child;
   std::optional<run_signals> signals; ///< of a signal trigger
+
+  bool is_idempotent() const { return !uuid.empty(); }
 
   template <class self = start_run>
   static constexpr auto fields() {
@@ -102,6 +111,8 @@ struct start_run {
 
 /// A workflow to its signal triggers: its queue is full, so this must come again later.
 struct hold_start {
+  static constexpr message_traits traits{.name = "hold_start", .protocol = 2};
+
   start_run order;
 
   template <class self = hold_start>
@@ -112,6 +123,9 @@ struct hold_start {
 
 /// Creates a backfill for those of `times` that no other backfill has served.
 struct start_backfill {
+  static constexpr message_traits traits{
+    .name = "start_backfill", .protocol = 4, .idempotent = true};
+
   backfill_spec spec{};
   start_run start{}; ///< what all its runs share; its `uuid` makes this request safe to repeat
   std::vector<backfill_time> times{};
@@ -146,6 +160,8 @@ struct restart_version {
 /// knows what is incomplete, prepares the next one and passes it on to its workflow. In a run that
 /// goes on the step that the path names begins again.
 struct restart_instance {
+  static constexpr message_traits traits{.name = "restart_instance", .protocol = 1};
+
   model::run_policy policy = model::run_policy::restart_from_incomplete;
   model::param_map run_params;
   std::string caller;
@@ -157,6 +173,8 @@ struct restart_instance {
   /// Of a step, or of a run below: the path ends with this run.
   std::optional<model::restart_config> restart;
   std::optional<restart_version> version{}; ///< none: that of the run before
+
+  bool is_idempotent() const { return !uuid.empty(); }
 
   template <class self = restart_instance>
   static constexpr auto fields() {
@@ -171,6 +189,8 @@ struct restart_instance {
 
 /// The prepared next run of an instance; the workflow numbers it and answers the client.
 struct admit_restart {
+  static constexpr message_traits traits{.name = "admit_restart", .protocol = 1};
+
   run_spec spec;
   /// Who waits for the answer: a number of the gateway (0 = nobody).
   std::uint64_t client = 0;
@@ -186,6 +206,9 @@ struct admit_restart {
 
 /// Makes a version the active one, or none (`version` empty).
 struct change_activation {
+  static constexpr message_traits traits{
+    .name = "change_activation", .protocol = 1, .idempotent = true};
+
   std::string version;
   std::string caller;
 
@@ -198,6 +221,9 @@ struct change_activation {
 
 /// Queued runs of a workflow wait until it goes on; what runs does so anyway.
 struct pause_workflow {
+  static constexpr message_traits traits{
+    .name = "pause_workflow", .protocol = 2, .idempotent = true};
+
   bool paused = false;
   std::string caller;
 
@@ -220,6 +246,9 @@ std::string_view to_string(stop_kind x);
 
 /// Ends all queued and running runs of a workflow.
 struct stop_workflow {
+  static constexpr message_traits traits{
+    .name = "stop_workflow", .protocol = 1, .idempotent = true};
+
   stop_kind kind = stop_kind::stop;
   std::string caller;
 
@@ -232,6 +261,9 @@ struct stop_workflow {
 
 /// A client's stop of one run, addressed to the workflow, which knows whether it is queued.
 struct stop_instance {
+  static constexpr message_traits traits{
+    .name = "stop_instance", .protocol = 1, .idempotent = true};
+
   std::int64_t instance_id = 0;
   std::int64_t run_id = 0; ///< 0 = latest
   stop_kind kind = stop_kind::stop;
@@ -250,6 +282,8 @@ struct stop_instance {
 
 /// Makes a run; `launch` = it may begin at once, else it waits for `launch_run`.
 struct create_run {
+  static constexpr message_traits traits{.name = "create_run", .protocol = 1};
+
   run_spec spec;
   bool launch = false;
   /// Sent once per version and shard; the instance keeps it as a row of the shard.
@@ -273,6 +307,8 @@ struct create_run {
 };
 
 struct launch_run {
+  static constexpr message_traits traits{.name = "launch_run", .protocol = 1};
+
   std::int64_t dequeued_at = 0;
 
   template <class self = launch_run>
@@ -286,6 +322,8 @@ inline constexpr std::string_view strategy_caller = "maestro_run_strategy";
 
 /// Ends a run: STOP, KILL or TIME_OUT for all its steps that are not complete.
 struct terminate_run {
+  static constexpr message_traits traits{.name = "terminate_run", .protocol = 1};
+
   stop_kind kind = stop_kind::stop;
   std::string caller;
   /// Of an ancestor: its own steps end STOPPED whatever the kind (spec 04d §2.2).
@@ -316,6 +354,8 @@ struct terminate_run {
 
 /// A run is over. To the workflow, or to the loop part of an iteration.
 struct run_ended {
+  static constexpr message_traits traits{.name = "run_ended", .protocol = 1};
+
   std::int64_t instance_id = 0;
   std::int64_t run_id = 0;
   model::run_status status = model::run_status::succeeded;
@@ -351,6 +391,8 @@ struct run_ended {
 /// A step ends the child that it has ordered by this request; to the child's workflow, so that it
 /// cannot overtake the order.
 struct terminate_child {
+  static constexpr message_traits traits{.name = "terminate_child", .protocol = 1};
+
   std::string request;
   terminate_run how;
 
@@ -363,6 +405,8 @@ struct terminate_child {
 
 /// What became of a step's order of a child.
 struct child_news {
+  static constexpr message_traits traits{.name = "child_news", .protocol = 1};
+
   // Stored: append only.
   enum class phase_type : std::uint8_t {
     started = 0,
@@ -421,6 +465,8 @@ struct step_again {
 };
 
 struct start_step {
+  static constexpr message_traits traits{.name = "start_step", .protocol = 1};
+
   bool satisfied = true;
   /// The instance is ending already: the step ends at once with this kind (spec 04d §3).
   std::optional<terminate_run> ending;
@@ -441,6 +487,8 @@ struct start_step {
 };
 
 struct terminate_step {
+  static constexpr message_traits traits{.name = "terminate_step", .protocol = 1};
+
   terminate_run how;
 
   template <class self = terminate_step>
@@ -451,6 +499,8 @@ struct terminate_step {
 
 /// An attempt reached a terminal status.
 struct step_ended {
+  static constexpr message_traits traits{.name = "step_ended", .protocol = 1};
+
   std::string step_id;
   std::int64_t attempt = 0;
   model::step_status status = model::step_status::succeeded;
@@ -492,6 +542,8 @@ enum class iteration_retry : std::uint8_t {
 
 /// A loop step orders iterations `first..last` (one-based, of one chunk) to run.
 struct run_iterations {
+  static constexpr message_traits traits{.name = "run_iterations", .protocol = 1};
+
   std::int64_t first = 0;
   std::int64_t last = 0;
   /// Sent once per loop run and shard.
@@ -515,6 +567,8 @@ struct run_iterations {
 
 /// Iterations of one chunk that ended since the last report: a bit per iteration of the chunk.
 struct iterations_ended {
+  static constexpr message_traits traits{.name = "iterations_ended", .protocol = 1};
+
   std::int64_t chunk = 0;
   std::uint64_t succeeded = 0;
   std::uint64_t failed = 0;
@@ -545,6 +599,8 @@ struct iterations_ended {
 };
 
 struct terminate_iterations {
+  static constexpr message_traits traits{.name = "terminate_iterations", .protocol = 1};
+
   terminate_run how;
 
   template <class self = terminate_iterations>
@@ -555,6 +611,8 @@ struct terminate_iterations {
 
 /// A loop part to itself: send what has gathered. Queues behind what already waits.
 struct report_iterations {
+  static constexpr message_traits traits{.name = "report_iterations", .protocol = 1};
+
   std::uint64_t unused = 0;
 
   template <class self = report_iterations>
@@ -569,6 +627,8 @@ struct report_iterations {
 /// An expression of a step asks for values below another step of its instance (spec 02 §8). First
 /// that step is asked where they lie, then the parts of its loop, or its child.
 struct ask_values {
+  static constexpr message_traits traits{.name = "ask_values", .protocol = 1};
+
   entity_id asker;
   std::string step_uuid;     ///< of the asking attempt
   std::int64_t question = 0; ///< its number in the attempt
@@ -592,6 +652,8 @@ struct ask_values {
 
 /// The answer to one `ask_values`.
 struct values_told {
+  static constexpr message_traits traits{.name = "values_told", .protocol = 1};
+
   std::string step_uuid;
   std::int64_t question = 0;
   std::int64_t chunk = 0;
@@ -642,6 +704,8 @@ enum class timer_kind : std::uint8_t {
 
 /// Timers fire late, twice, or for attempts long gone. None of it is an error.
 struct timer_fired {
+  static constexpr message_traits traits{.name = "timer_fired", .protocol = 1};
+
   timer_kind kind = timer_kind::sleep;
   std::int64_t generation = 0; ///< attempt of a step; 0 for runs
   std::int64_t due = 0;
@@ -656,6 +720,8 @@ struct timer_fired {
 
 /// What an executor says about a job. Fenced by the uuid of the attempt.
 struct job_update {
+  static constexpr message_traits traits{.name = "job_update", .protocol = 1};
+
   enum class phase_type : std::uint8_t {
     started = 0,
     ended = 1,
@@ -704,6 +770,8 @@ struct job_update {
 /// A client waits for the end of a run; answered when it has ended. Nothing durable: who waits
 /// asks again after a pause.
 struct await_end {
+  static constexpr message_traits traits{.name = "await_end", .protocol = 1, .idempotent = true};
+
   std::uint64_t unused = 0;
 
   template <class self = await_end>
@@ -714,6 +782,8 @@ struct await_end {
 
 /// After a restart of the shard: put into force again what only memory held.
 struct resume_entity {
+  static constexpr message_traits traits{.name = "resume_entity", .protocol = 1};
+
   std::uint64_t unused = 0;
 
   template <class self = resume_entity>
@@ -724,7 +794,11 @@ struct resume_entity {
 
 /// A client's or a node's order to the members of the cluster.
 struct cluster_order {
+  static constexpr message_traits traits{.name = "cluster_order", .protocol = 1};
+
   cluster::membership_command what;
+
+  bool is_idempotent() const { return !std::holds_alternative<cluster::join_node>(what); }
 
   template <class self = cluster_order>
   static constexpr auto fields() {
@@ -734,6 +808,8 @@ struct cluster_order {
 
 /// Tells the census of a shard that the changes of runs have a subscriber from now on.
 struct open_change_log {
+  static constexpr message_traits traits{.name = "open_change_log", .protocol = 3};
+
   std::uint64_t unused = 0;
 
   template <class self = open_change_log>
@@ -781,6 +857,8 @@ struct envelope {
 
 std::string encode_envelope(const envelope& x);
 result<envelope> decode_envelope(std::string_view bytes);
+
+const message_traits& traits_of(const message& x);
 
 /// Whether a request may be sent again when nobody knows what became of it: a second one finds what
 /// the first one did, or does the same.

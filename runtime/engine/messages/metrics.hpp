@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/traits.hpp"
 
 #include <cstdint>
 #include <vector>
@@ -32,6 +33,8 @@ struct node_sample {
 
 /// A node stores its samples. Each replaces an earlier one of the same minute and process.
 struct save_samples {
+  static constexpr message_traits traits{.name = "save_samples", .protocol = 3};
+
   std::vector<node_sample> samples;
 
   template <class self = save_samples>

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/traits.hpp"
 #include "runtime/model/definition.hpp"
 #include "runtime/model/requests.hpp"
 
@@ -45,6 +46,8 @@ struct attempt_name {
 
 /// An attempt asks for all its tags at once. Safe to repeat.
 struct ask_permits {
+  static constexpr message_traits traits{.name = "ask_permits", .protocol = 2};
+
   attempt_name who;
   std::vector<wanted_tag> tags;
   /// The loops and subworkflow steps that wait for this one, from the outermost on.
@@ -59,6 +62,8 @@ struct ask_permits {
 
 /// The attempt has all its tags.
 struct permits_given {
+  static constexpr message_traits traits{.name = "permits_given", .protocol = 2};
+
   std::int64_t attempt = 0;
 
   template <class self = permits_given>
@@ -69,6 +74,8 @@ struct permits_given {
 
 /// The attempt has ended, or needs its tags no more: with or without having got them.
 struct return_permits {
+  static constexpr message_traits traits{.name = "return_permits", .protocol = 2};
+
   attempt_name who;
   /// It goes on, and needs only these no more.
   std::optional<std::vector<std::string>> only{};
@@ -81,6 +88,9 @@ struct return_permits {
 
 /// A client sets the limit of a tag, or removes it.
 struct change_tag_permit {
+  static constexpr message_traits traits{
+    .name = "change_tag_permit", .protocol = 2, .idempotent = true};
+
   model::tag_permit_request request;
   bool remove = false;
   model::user author;

@@ -7,8 +7,6 @@
 #include "runtime/model/hooks/message_hook.hpp"
 
 #include <algorithm>
-#include <cstddef>
-#include <type_traits>
 #include <variant>
 
 namespace tutti::engine {
@@ -95,32 +93,17 @@ bool runs_in_gaps(const message& x) {
   return std::any_of(all.begin(), all.end(), [](const auto& one) { return one.run_in_gap; });
 }
 
-} // namespace
-
-std::uint64_t protocol_of(const message& x) {
-  constexpr std::size_t known_to_first = 37;
-  static_assert(
-    std::is_same_v<std::variant_alternative_t<known_to_first - 1, message>, cluster_order>);
-  constexpr std::size_t known_to_second = 69;
-  static_assert(
-    std::is_same_v<std::variant_alternative_t<known_to_second - 1, message>, pause_workflow>);
-  constexpr std::size_t known_to_third = 82;
-  static_assert(
-    std::is_same_v<std::variant_alternative_t<known_to_third - 1, message>, change_records>);
+/// The protocol that newer fields of an older message require.
+std::uint64_t protocol_of_content(const message& x) {
   if (sets_allowed_params(x))
-    return protocol_4;
-  if (x.index() >= known_to_third)
     return protocol_4;
   if (const auto* push = std::get_if<push_definition>(&x);
       push
       && (has_newer_secrets(push->request.workflow.steps)
           || has_pod_fields(push->request.workflow.steps)))
     return protocol_4;
-  if (x.index() >= known_to_second || sets_newer_properties(x) || needs_newer_runs(x)
-      || runs_in_gaps(x))
+  if (sets_newer_properties(x) || needs_newer_runs(x) || runs_in_gaps(x))
     return 3;
-  if (x.index() >= known_to_first)
-    return 2;
   if (auto* order = std::get_if<cluster_order>(&x))
     return std::holds_alternative<cluster::set_cluster>(order->what) ? 2 : 1;
   // Older nodes would restart all failed iterations.
@@ -142,6 +125,12 @@ std::uint64_t protocol_of(const message& x) {
   return definition.time_triggers || definition.signal_triggers || has_newer_parts(definition.steps)
            ? 2
            : 1;
+}
+
+} // namespace
+
+std::uint64_t protocol_of(const message& x) {
+  return std::max(traits_of(x).protocol, protocol_of_content(x));
 }
 
 bool all_speak(std::uint64_t protocol, const surroundings& around) {

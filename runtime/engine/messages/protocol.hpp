@@ -8,8 +8,8 @@
 namespace tutti::engine {
 
 /// The protocol that whoever reads a message has to speak (runtime/cluster/protocol.hpp), and
-/// whoever hears what follows from it. Alternatives are appended only, so their number says which
-/// release knows them.
+/// whoever hears what follows from it. It is the newer of what the message declares and what its
+/// content requires.
 std::uint64_t protocol_of(const message& x);
 
 /// From this protocol on steps may ask for permits. Older nodes start them without.

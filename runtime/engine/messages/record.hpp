@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/messages/traits.hpp"
 #include "runtime/model/fields.hpp"
 
 #include <cstddef>
@@ -46,6 +47,8 @@ struct record_change {
 
 /// Makes all changes or none. The answer is a `workflow_acted` with the new version.
 struct change_records {
+  static constexpr message_traits traits{.name = "change_records", .protocol = 3};
+
   std::vector<record_change> changes{};
 
   template <class self = change_records>

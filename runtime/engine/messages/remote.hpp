@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/traits.hpp"
 #include "runtime/model/requests.hpp"
 #include "runtime/params/masked_output.hpp"
 
@@ -15,6 +16,8 @@ namespace tutti::engine {
 
 /// What became of one call of an HTTP step.
 struct http_answered {
+  static constexpr message_traits traits{.name = "http_answered", .protocol = 2};
+
   /// Stored: append only.
   enum class outcome_type : std::uint8_t {
     answered = 0,
@@ -51,6 +54,8 @@ struct http_answered {
 
 /// News of the pod of an attempt.
 struct pod_update {
+  static constexpr message_traits traits{.name = "pod_update", .protocol = 2};
+
   /// Stored: append only.
   enum class phase_type : std::uint8_t {
     created = 0,
@@ -96,6 +101,8 @@ struct pod_update {
 
 /// A job uploads its output data (spec 05 §10). Kept under its job type and id until the step asks.
 struct put_output_data {
+  static constexpr message_traits traits{.name = "put_output_data", .protocol = 2};
+
   std::string workflow_id;
   model::output_data what;
 
@@ -108,6 +115,8 @@ struct put_output_data {
 
 /// The job of a step has ended: what did it upload? With `forget` that is over.
 struct ask_output_data {
+  static constexpr message_traits traits{.name = "ask_output_data", .protocol = 2};
+
   entity_id step;
   std::string step_uuid;
   bool forget = false;
@@ -125,6 +134,8 @@ struct ask_output_data {
 
 /// The answer; empty if there was nothing.
 struct output_data_told {
+  static constexpr message_traits traits{.name = "output_data_told", .protocol = 2};
+
   std::string step_uuid;
   model::output_data what;
 

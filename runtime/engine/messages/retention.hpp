@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/traits.hpp"
 #include "runtime/model/retention.hpp"
 
 #include <cstdint>
@@ -67,6 +68,8 @@ struct instance_span {
 
 /// A workflow has one shard erase the rows of instances that have expired.
 struct purge_runs {
+  static constexpr message_traits traits{.name = "purge_runs", .protocol = 3};
+
   std::int64_t internal_id = 0;
   std::vector<instance_span> spans;
   /// Runs whose end the workflow may know before their own shard has stored it.
@@ -86,6 +89,8 @@ struct purge_runs {
 
 /// The response to `purge_runs`.
 struct runs_purged {
+  static constexpr message_traits traits{.name = "runs_purged", .protocol = 3};
+
   std::int64_t internal_id = 0;
 
   bool operator==(const runs_purged&) const = default;
@@ -100,6 +105,8 @@ struct runs_purged {
 /// Asks the workflow of a parent whether an expired child may go. A parent that still runs, or
 /// has failed and may be restarted, needs the child and gives no response.
 struct ask_parent {
+  static constexpr message_traits traits{.name = "ask_parent", .protocol = 3};
+
   std::int64_t parent_instance_id = 0;
   entity_id child;
 
@@ -115,6 +122,8 @@ struct ask_parent {
 
 /// The response to `ask_parent`.
 struct release_child {
+  static constexpr message_traits traits{.name = "release_child", .protocol = 3};
+
   entity_id child;
 
   bool operator==(const release_child&) const = default;
@@ -129,6 +138,8 @@ struct release_child {
 /// A workflow tells the census of its shard that it exists (+1) or was deleted (-1), or that it has
 /// removed runs.
 struct count_workflow {
+  static constexpr message_traits traits{.name = "count_workflow", .protocol = 3};
+
   std::int64_t change = 0;
   time_ms removed_end_time = 0; ///< none of the removed runs ended later
 

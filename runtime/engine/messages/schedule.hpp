@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/traits.hpp"
 #include "runtime/model/time_trigger.hpp"
 
 #include <cstdint>
@@ -52,6 +53,8 @@ struct schedule_state {
 
 /// Puts time triggers in force, or none. A schedule with the same triggers goes on where it was.
 struct set_schedule {
+  static constexpr message_traits traits{.name = "set_schedule", .protocol = 3};
+
   std::optional<schedule_state> next;
 
   bool operator==(const set_schedule&) const = default;
@@ -85,6 +88,8 @@ struct due_run {
 
 /// A schedule asks its workflow for runs, the earliest first. Request ids make it safe to repeat.
 struct start_scheduled {
+  static constexpr message_traits traits{.name = "start_scheduled", .protocol = 3};
+
   std::string trigger_uuid;
   time_ms due = 0; ///< the timer that fired
   std::vector<due_run> runs;
@@ -103,6 +108,8 @@ struct start_scheduled {
 
 /// The response to `start_scheduled`.
 struct scheduled_started {
+  static constexpr message_traits traits{.name = "scheduled_started", .protocol = 3};
+
   std::string trigger_uuid;
   time_ms due = 0;
   std::vector<due_run> runs; ///< those that exist now

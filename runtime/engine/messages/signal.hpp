@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/traits.hpp"
 #include "runtime/model/signal.hpp"
 
 #include <cstdint>
@@ -48,6 +49,9 @@ struct signal_search {
 
 /// A client or step announces an instance. Its number and time are made by the signal.
 struct announce_signal {
+  static constexpr message_traits traits{
+    .name = "announce_signal", .protocol = 2, .idempotent = true};
+
   model::signal_instance what;
   /// Names the request: if it comes twice, the second finds the instance of the first.
   std::string request;
@@ -64,6 +68,8 @@ struct announce_signal {
 /// Somebody wants to hear of instances for which all conditions hold: a step of one, whatever its
 /// age; triggers of all that are announced from now on.
 struct watch_signal {
+  static constexpr message_traits traits{.name = "watch_signal", .protocol = 2};
+
   signal_listener by;
   signal_conditions conditions;
 
@@ -76,6 +82,8 @@ struct watch_signal {
 
 /// The same words as of the `watch_signal` that it ends.
 struct unwatch_signal {
+  static constexpr message_traits traits{.name = "unwatch_signal", .protocol = 2};
+
   signal_listener by;
   signal_conditions conditions;
 
@@ -88,6 +96,8 @@ struct unwatch_signal {
 
 /// A signal to itself: go on telling the listeners of instances that are announced.
 struct tell_signal {
+  static constexpr message_traits traits{.name = "tell_signal", .protocol = 2};
+
   std::uint64_t unused = 0;
 
   template <class self = tell_signal>
@@ -98,6 +108,8 @@ struct tell_signal {
 
 /// A signal to itself: go on looking for an earlier instance.
 struct search_signal {
+  static constexpr message_traits traits{.name = "search_signal", .protocol = 2};
+
   watch_signal what;
   signal_search search;
 
@@ -112,6 +124,8 @@ struct search_signal {
 
 /// An instance for a listener.
 struct signal_came {
+  static constexpr message_traits traits{.name = "signal_came", .protocol = 2};
+
   std::string token;
   std::int64_t position = 0;
   std::string name;
@@ -129,6 +143,8 @@ struct signal_came {
 
 /// A trigger will hear of each instance behind `newest`.
 struct signal_watched {
+  static constexpr message_traits traits{.name = "signal_watched", .protocol = 2};
+
   std::string token;
   std::string name;
   std::int64_t newest = 0;
@@ -143,6 +159,8 @@ struct signal_watched {
 
 /// What became of a step's announcement.
 struct signal_announced {
+  static constexpr message_traits traits{.name = "signal_announced", .protocol = 2};
+
   std::string token;
   std::int64_t position = 0;
   std::int64_t seq_id = 0; ///< -1: there was such an instance already
@@ -160,6 +178,8 @@ struct signal_announced {
 
 /// A workflow to its triggers: these are in force now, and no others.
 struct set_signal_triggers {
+  static constexpr message_traits traits{.name = "set_signal_triggers", .protocol = 2};
+
   std::vector<model::signal_trigger> triggers;
 
   template <class self = set_signal_triggers>
@@ -170,6 +190,9 @@ struct set_signal_triggers {
 
 /// A client's question to the triggers of a workflow: answered when they hear of all their signals.
 struct await_triggers {
+  static constexpr message_traits traits{
+    .name = "await_triggers", .protocol = 2, .idempotent = true};
+
   std::uint64_t unused = 0;
 
   template <class self = await_triggers>
@@ -180,6 +203,8 @@ struct await_triggers {
 
 /// Triggers to themselves: go on erasing instances that can take part in no match any more.
 struct tidy_trigger {
+  static constexpr message_traits traits{.name = "tidy_trigger", .protocol = 2};
+
   std::string uuid;
 
   template <class self = tidy_trigger>
@@ -192,6 +217,8 @@ struct tidy_trigger {
 
 /// A client lets a step go on without the signals that it waits for.
 struct bypass_signals {
+  static constexpr message_traits traits{.name = "bypass_signals", .protocol = 2};
+
   std::string caller;
 
   template <class self = bypass_signals>

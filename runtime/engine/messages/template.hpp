@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/messages/traits.hpp"
 #include "runtime/model/job_template.hpp"
 
 #include <optional>
@@ -10,6 +11,9 @@ namespace tutti::engine {
 
 /// A client's new or changed version of a template.
 struct put_job_template {
+  static constexpr message_traits traits{
+    .name = "put_job_template", .protocol = 1, .idempotent = true};
+
   model::job_template what;
 
   template <class self = put_job_template>
@@ -20,6 +24,8 @@ struct put_job_template {
 
 /// A client's order to remove a version, or all of them.
 struct remove_job_template {
+  static constexpr message_traits traits{.name = "remove_job_template", .protocol = 1};
+
   std::optional<std::string> version;
 
   template <class self = remove_job_template>
@@ -30,6 +36,8 @@ struct remove_job_template {
 
 /// The home of a template to its copy in another shard.
 struct copy_job_template {
+  static constexpr message_traits traits{.name = "copy_job_template", .protocol = 1};
+
   std::string version;
   std::optional<model::job_template> what; ///< none: the version is gone
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/traits.hpp"
 #include "runtime/model/definition.hpp"
 #include "runtime/model/instance.hpp"
 #include "runtime/model/requests.hpp"
@@ -15,6 +16,8 @@ namespace tutti::engine {
 
 /// A client's change of properties (spec 05 §2.3).
 struct change_properties {
+  static constexpr message_traits traits{.name = "change_properties", .protocol = 1};
+
   model::workflow_properties_update_request request;
   model::user author;
   bool skip_retention_grace = false;
@@ -29,6 +32,8 @@ struct change_properties {
 
 /// Adds or replaces a tag of the properties, or removes one (spec 05 §2.4, §2.5).
 struct change_tag {
+  static constexpr message_traits traits{.name = "change_tag", .protocol = 1};
+
   std::optional<model::tag> tag; ///< none: the one called `name` goes
   std::string name;
   model::user author;
@@ -43,6 +48,8 @@ struct change_tag {
 
 /// Failed runs stand in nobody's way any more (spec 04d §7).
 struct unblock_runs {
+  static constexpr message_traits traits{.name = "unblock_runs", .protocol = 1, .idempotent = true};
+
   std::int64_t instance_id = 0; ///< 0 = all failed runs of the workflow
   std::int64_t run_id = 0;      ///< 0 = the latest
   std::string caller;
@@ -57,6 +64,8 @@ struct unblock_runs {
 
 /// To a run: an entry for its timeline.
 struct note_run {
+  static constexpr message_traits traits{.name = "note_run", .protocol = 1};
+
   model::timeline_event event;
 
   template <class self = note_run>
@@ -67,6 +76,8 @@ struct note_run {
 
 /// A client's order to delete a workflow with everything that belongs to it (spec 05 §2.6).
 struct delete_workflow {
+  static constexpr message_traits traits{.name = "delete_workflow", .protocol = 1};
+
   std::string caller;
 
   template <class self = delete_workflow>
@@ -77,6 +88,8 @@ struct delete_workflow {
 
 /// The workflow orders its rows in one shard to be deleted.
 struct purge_shard {
+  static constexpr message_traits traits{.name = "purge_shard", .protocol = 1};
+
   std::int64_t internal_id = 0; ///< of the workflow that is gone: part of its inline ids
 
   template <class self = purge_shard>
@@ -87,6 +100,8 @@ struct purge_shard {
 
 /// Nothing of the workflow is left in the shard.
 struct shard_purged {
+  static constexpr message_traits traits{.name = "shard_purged", .protocol = 1};
+
   std::int64_t internal_id = 0;
 
   template <class self = shard_purged>
