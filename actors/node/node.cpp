@@ -28,7 +28,7 @@
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/units.hpp"
-#include "runtime/engine/rows/write_once.hpp"
+#include "runtime/engine/rows/tables.hpp"
 #include "runtime/jobs/room.hpp"
 #include "storage/raft/membership.hpp"
 #include "storage/rocks/rocks_store.hpp"
@@ -192,8 +192,8 @@ status node::open_store(const data_folder& folder, const store_tuner& tune) {
   tuning.write_buffer_bytes = static_cast<std::uint64_t>(options_.write_buffer_bytes);
   tuning.block_cache_bytes = static_cast<std::uint64_t>(options_.block_cache_bytes);
   tuning.reserve_bytes = resources_->floor_bytes();
-  tuning.lasting_tables = history_tables;
-  tuning.write_once_tables = engine::rows::write_once_tables;
+  tuning.lasting_tables = engine::rows::prefixes_of(&engine::rows::table_info::history);
+  tuning.write_once_tables = engine::rows::prefixes_of(&engine::rows::table_info::write_once);
   tuning.scarce_bytes = 2 * static_cast<std::uint64_t>(options_.reserve_disk_bytes);
   tuning.open_files_max = static_cast<int>(files_.store_files);
   if (tune)

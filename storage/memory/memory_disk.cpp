@@ -121,7 +121,7 @@ memory_faults memory_disk::faults() const {
   return faults_;
 }
 
-void memory_disk::forbid_overwrites(std::string_view tables) {
+void memory_disk::forbid_overwrites(const key_prefixes& tables) {
   std::lock_guard guard{mutex_};
   write_once_tables_ = tables;
 }
@@ -176,7 +176,7 @@ void memory_disk::check_overwrites(const std::vector<shard_write>& parts) const 
   for (const auto& part : parts) {
     const auto shard = live_.find(part.shard);
     for (const auto& op : part.apply) {
-      if (op.what != row_op::kind::put || write_once_tables_.find(op.key[0]) == std::string::npos)
+      if (op.what != row_op::kind::put || !has_prefix(op.key, write_once_tables_))
         continue;
       const auto is_there = shard != live_.end() && shard->second->image.rows.contains(op.key);
       invariant(!is_there && written.emplace(part.shard, op.key).second,

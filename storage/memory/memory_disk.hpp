@@ -1,5 +1,6 @@
 #pragma once
 
+#include "storage/journal/key_prefixes.hpp"
 #include "storage/journal/node_store.hpp"
 
 #include <atomic>
@@ -59,7 +60,7 @@ public:
 
   /// From now on it breaks an invariant to write over a row whose key begins with one of these
   /// bytes.
-  void forbid_overwrites(std::string_view tables);
+  void forbid_overwrites(const key_prefixes& tables);
 
   std::uint64_t write_count() const;
 
@@ -130,7 +131,7 @@ private:
 
   mutable std::mutex mutex_;
   memory_faults faults_;
-  std::string write_once_tables_;
+  key_prefixes write_once_tables_;
   slots live_;
   slots durable_;
   std::vector<std::vector<shard_write>> unsynced_;

@@ -102,7 +102,7 @@ void rocks_batch::erase_row(shard_id shard, generation_no generation, std::strin
   const auto prefix = state_key(shard, generation);
   const std::array<rocksdb::Slice, 2> name{slice(prefix), slice(key)};
   const rocksdb::SliceParts whole{name.data(), 2};
-  const auto once = !key.empty() && at_.write_once_tables.find(key[0]) != std::string::npos;
+  const auto once = has_prefix(key, at_.write_once_tables);
   note(once ? batch_.SingleDelete(at_.state, whole) : batch_.Delete(at_.state, whole));
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/base/error.hpp"
+#include "storage/journal/key_prefixes.hpp"
 #include "storage/rocks/rocks_store.hpp"
 #include "storage/rocks/wal_chain.hpp"
 
@@ -55,7 +56,7 @@ public:
   ~rocks_db();
 
   std::string folder;
-  std::string write_once_tables;
+  key_prefixes write_once_tables;
   std::unique_ptr<rocksdb::Env> env;
   std::shared_ptr<rocks_health> health = std::make_shared<rocks_health>();
   wal_chain chain;

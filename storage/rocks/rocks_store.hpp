@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/base/error.hpp"
+#include "storage/journal/key_prefixes.hpp"
 #include "storage/journal/node_store.hpp"
 
 #include <cstddef>
@@ -29,12 +30,12 @@ struct rocks_options {
   /// Free space of the file system below which writes are refused.
   std::uint64_t reserve_bytes = 64 * mib;
   /// The first bytes of keys whose rows live long. Erasing many of them starts a compaction.
-  std::string lasting_tables{};
+  key_prefixes lasting_tables{};
   /// Free space below which erasing any of them does.
   std::uint64_t scarce_bytes = 0;
   /// The first bytes of keys that are never written twice, not even after they were erased. Such a
   /// row and its erasure vanish together, and leave nothing for scans to step over.
-  std::string write_once_tables{};
+  key_prefixes write_once_tables{};
 
   /// Called on the writing thread after each batch, when its rows can be read. Must not wait.
   std::function<void(const std::vector<shard_write>&)> after_write{};

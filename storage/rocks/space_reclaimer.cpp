@@ -33,8 +33,7 @@ void space_reclaimer::on_written(const std::vector<shard_write>& parts) {
   std::uint64_t count = 0;
   for (const auto& part : parts)
     for (const auto& op : part.apply)
-      if (op.what != row_op::kind::put
-          && options_.lasting_tables.find(op.key[0]) != std::string::npos)
+      if (op.what != row_op::kind::put && has_prefix(op.key, options_.lasting_tables))
         ++count;
   if (count != 0)
     add_erased(count);

@@ -10,7 +10,7 @@
 #include "runtime/engine/permit/entity.hpp"
 #include "runtime/engine/purge/entity.hpp"
 #include "runtime/engine/record/entity.hpp"
-#include "runtime/engine/rows/write_once.hpp"
+#include "runtime/engine/rows/tables.hpp"
 #include "runtime/engine/run/entity.hpp"
 #include "runtime/engine/schedule/entity.hpp"
 #include "runtime/engine/signal/entity.hpp"
@@ -191,9 +191,10 @@ void engine_world::apply(const engine::entity_id& by, engine::outcome out, std::
   for (auto& x : out.rows) {
     auto old = rows.find(x.key);
     on_row(x, old == rows.end() ? nullptr : &old->second);
-    if (x.value && old != rows.end()
-        && engine::rows::write_once_tables.find(x.key[0]) != std::string::npos)
-      FAIL("a row of the write-once table " << x.key[0] << " is written again");
+    if (x.value && old != rows.end())
+      for (const auto& table : engine::rows::all_tables)
+        if (table.write_once && table.id.owns(x.key))
+          FAIL("a row of the write-once table " << std::string{table.name} << " is written again");
     if (x.value)
       rows[x.key] = *x.value;
     else

@@ -4,7 +4,7 @@
 #include "actors/shard/entity/gateway.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
 #include "runtime/engine/job/worker.hpp"
-#include "runtime/engine/rows/write_once.hpp"
+#include "runtime/engine/rows/tables.hpp"
 #include "tools/sim/announcers.hpp"
 #include "tools/sim/flaky_rows.hpp"
 #include "tools/sim/machine.hpp"
@@ -20,7 +20,7 @@ namespace tutti::sim {
 namespace {
 
 std::shared_ptr<storage::node_store> open_store(const std::shared_ptr<storage::memory_disk>& disk) {
-  disk->forbid_overwrites(engine::rows::write_once_tables);
+  disk->forbid_overwrites(engine::rows::prefixes_of(&engine::rows::table_info::write_once));
   auto store = storage::open_memory_store(disk);
   if (!store)
     throw std::runtime_error("simulated disk: " + store.error().message);

@@ -2,6 +2,8 @@
 #include "actors/admin/shell/command.hpp"
 #include "actors/admin/shell/context.hpp"
 #include "actors/executors/workers/job_broker.hpp"
+#include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/rows/tables.hpp"
 #include "runtime/jobs/broker/counts.hpp"
 
 #include <algorithm>
@@ -132,6 +134,22 @@ status add_storage(context& ctx, row_list& out) {
   return unit{};
 }
 
+status add_shard_tables(context& ctx, row_list& out) {
+  const auto writer = ctx.node.inspect().log();
+  if (!writer)
+    return writer.error();
+  for (const auto& table : engine::rows::all_tables) {
+    const auto [from, to] = engine::rows::table(table.id);
+    std::uint64_t bytes = 0;
+    for (const auto& replica : writer->replicas)
+      bytes += ctx.node.store().estimate_bytes(replica.shard, from, to);
+    out.push_back(make_row(std::string{table.id.bytes()}, std::string{table.name},
+                           std::string{table.owner}, std::string{table.key},
+                           std::string{to_string(table.purge)}, bytes));
+  }
+  return unit{};
+}
+
 status add_config(context& ctx, row_list& out) {
   for (const auto& x : config::node_table()) {
     auto value = x.print(ctx.options);
@@ -178,6 +196,8 @@ std::vector<sql::table> live_tables(context& ctx) {
       {{"executor", text}, {"step_type", text}, {"running"}, {"capacity"}, {"waiting"}});
   add("processes", add_processes, {{"actor", text}, {"uuid", text}});
   add("storage", add_storage, {{"name", text}, {"value"}});
+  add("shard_tables", add_shard_tables,
+      {{"id", text}, {"name", text}, {"owner", text}, {"key", text}, {"purge", text}, {"bytes"}});
   add("config", add_config, {{"name", text}, {"value", text}});
   return all;
 }

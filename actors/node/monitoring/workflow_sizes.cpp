@@ -2,6 +2,7 @@
 
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/rows/tables.hpp"
 #include "runtime/model/ids.hpp"
 
 #include <algorithm>
@@ -12,7 +13,7 @@ namespace tutti::actors {
 
 namespace {
 
-/// What all keys of one owner begin with, behind the letter of the table: a workflow id with its
+/// What all keys of one owner begin with, after the ID of the table: a workflow id with its
 /// zero byte, or `maestro_foreach_<hash>_` for all loops of a workflow.
 std::string owner_prefix(std::string_view key) {
   const auto id = engine::rows::first_text(key);
@@ -151,8 +152,10 @@ std::vector<workflow_size> largest_workflows(const storage::node_store& store,
                                              std::chrono::steady_clock::time_point deadline) {
   size_search search{store};
   for (engine::shard_no shard = 0; shard < shards; ++shard)
-    for (const auto letter : history_tables) {
-      auto [from, to] = engine::rows::table(letter);
+    for (const auto& table : engine::rows::all_tables) {
+      if (!table.history)
+        continue;
+      auto [from, to] = engine::rows::table(table.id);
       search.add(shard, std::move(from), std::move(to));
     }
   auto steps_left = 5000;

@@ -9,10 +9,6 @@
 
 namespace tutti::actors {
 
-/// The tables that hold the bulk of a workflow's history. Their keys begin with a workflow id or
-/// with the inline id of a loop.
-inline constexpr std::string_view history_tables = "spkIiSUVDL";
-
 struct workflow_size {
   std::string workflow_id;
   std::uint64_t bytes = 0;

@@ -84,8 +84,9 @@ enum class backfill_action : std::uint8_t {
 
 /// A client's action on one backfill. Safe to repeat.
 struct change_backfill {
-  static constexpr message_traits traits{
-    .name = "change_backfill", .protocol = 4, .idempotent = true};
+  static constexpr message_traits traits{.name = "change_backfill",
+                                         .protocol = 4,
+                                         .idempotent = true};
 
   std::int64_t id = 0;
   backfill_action action = backfill_action::update;

@@ -67,8 +67,9 @@ enum class report_status : std::uint8_t {
 
 /// To a step, which answers with a `worker_receipt`. Safe to repeat.
 struct worker_report {
-  static constexpr message_traits traits{
-    .name = "worker_report", .protocol = 3, .idempotent = true};
+  static constexpr message_traits traits{.name = "worker_report",
+                                         .protocol = 3,
+                                         .idempotent = true};
 
   std::string type{};
   std::int64_t fence = 0;

@@ -4,6 +4,7 @@
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/rows/tables.hpp"
 
 namespace tutti::engine {
 
@@ -57,7 +58,8 @@ void purge_processor::continue_later() {
 
 status purge_processor::purge_workflow() {
   const auto internal_id = mem_.state->internal_id;
-  const auto done = erase_ranges(ranges_of_workflow(mem_.id.workflow_id, internal_id));
+  const auto done
+    = erase_ranges(ranges_of_workflow(rows::all_tables, mem_.id.workflow_id, internal_id));
   if (!done)
     return done.error();
   if (*done) {
@@ -109,22 +111,19 @@ result<bool> purge_processor::ends_are_stored() {
 
 /// Most shards have no iteration of a short loop, which two reads can tell.
 result<std::vector<key_range>> purge_processor::ranges_of(const instance_span& span) const {
-  auto out = ranges_of_runs(mem_.id.workflow_id, span);
-  if (!span.has_loops)
-    return out;
-  const auto below = ranges_of_iterations(mem_.state->internal_id, span);
+  const auto internal_id = mem_.state->internal_id;
   auto found = false;
-  for (auto i = below.size() - 2; i < below.size(); ++i) {
-    auto ok = ctx_.rows->scan(below[i].first, below[i].second, [&](auto, auto) {
-      found = true;
-      return false;
-    });
-    if (!ok)
-      return ok.error();
+  if (span.has_loops) {
+    for (const auto& [from, to] : ranges_of_loops(internal_id, span)) {
+      auto ok = ctx_.rows->scan(from, to, [&](auto, auto) {
+        found = true;
+        return false;
+      });
+      if (!ok)
+        return ok.error();
+    }
   }
-  if (found)
-    out.insert(out.end(), below.begin(), below.end());
-  return out;
+  return ranges_of_instances(rows::all_tables, mem_.id.workflow_id, internal_id, span, found);
 }
 
 /// Goes on at the stored position. True when nothing is left; the position is reset then.

@@ -1,6 +1,7 @@
 #include "runtime/engine/purge/tables.hpp"
 
 #include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/rows/tables.hpp"
 #include "runtime/model/ids.hpp"
 
 #include <array>
@@ -10,53 +11,92 @@ namespace tutti::engine {
 
 namespace {
 
-/// Tables whose keys begin with a workflow id and an instance. The state goes first, so that a run
-/// is either whole or absent to its readers.
-constexpr std::string_view tables_of_runs = "ispGkI";
-/// Tables whose keys begin with an inline id. Loops go last: they tell whose an iteration is.
-constexpr std::string_view tables_of_iterations = "ispGkICL";
+// The order in which 0.2.0 erases its tables. Purges in progress have stored positions in it, so
+// it never changes. All other tables follow in the order of the registry.
+constexpr std::string_view deletion_order_with_loops = "spGkiICDL";
+constexpr std::string_view deletion_order = "USVHEhFR2";
+/// The state goes first, so that a run is either whole or absent to its readers.
+constexpr std::string_view run_expiry_order = "ispGkI";
+/// Loops go last: they tell whose an iteration is.
+constexpr std::string_view iteration_expiry_order = "ispGkICL";
 
-std::array<std::string, 2> inline_prefixes(char table, std::int64_t internal_id) {
-  return {table + model::foreach_prefix(internal_id), table + model::while_prefix(internal_id)};
+bool is_in_order(const rows::table_info& table, std::string_view order) {
+  return order.find(table.id.bytes()) != std::string_view::npos;
+}
+
+bool has_inline_ids(const rows::table_info& table) {
+  return table.purge == rows::purge_scope::run || table.purge == rows::purge_scope::loop;
+}
+
+std::array<std::string, 2> inline_prefixes(rows::table_id table, std::int64_t internal_id) {
+  const std::string start{table.bytes()};
+  return {start + model::foreach_prefix(internal_id), start + model::while_prefix(internal_id)};
+}
+
+key_range range_of_runs(rows::table_id table, const std::string& workflow_id,
+                        const instance_span& span) {
+  return {rows::runs_prefix(table, workflow_id, span.first),
+          rows::runs_prefix(table, workflow_id, span.last + 1)};
+}
+
+void add_iteration_ranges(std::vector<key_range>& ranges, rows::table_id table,
+                          std::int64_t internal_id, const instance_span& span) {
+  for (const auto& prefix : inline_prefixes(table, internal_id))
+    ranges.emplace_back(prefix + model::range_key(span.first),
+                        prefix + model::range_key(span.last + 1));
 }
 
 } // namespace
 
-std::vector<key_range> ranges_of_workflow(const std::string& workflow_id,
+std::vector<key_range> ranges_of_workflow(std::span<const rows::table_info> tables,
+                                          const std::string& workflow_id,
                                           std::int64_t internal_id) {
-  std::vector<key_range> out;
-  auto by_workflow_id = [&](std::string_view tables) {
-    for (auto table : tables)
-      out.push_back(rows::range_of_prefix(rows::workflow_prefix(table, workflow_id)));
-  };
-  auto by_inline_id_too = [&](std::string_view tables) {
-    for (auto table : tables) {
-      by_workflow_id({&table, 1});
+  std::vector<key_range> ranges;
+  const auto add = [&](rows::table_id table, bool with_loops) {
+    ranges.push_back(rows::range_of_prefix(rows::workflow_prefix(table, workflow_id)));
+    if (with_loops)
       for (auto& prefix : inline_prefixes(table, internal_id))
-        out.push_back(rows::range_of_prefix(std::move(prefix)));
-    }
+        ranges.push_back(rows::range_of_prefix(std::move(prefix)));
   };
-  by_inline_id_too("spGkiICDL");
-  by_workflow_id("USVHEhFR2q");
-  return out;
+  for (const auto table : deletion_order_with_loops)
+    add(table, true);
+  for (const auto table : deletion_order)
+    add(table, false);
+  for (const auto& table : tables)
+    if (table.purge != rows::purge_scope::none && !is_in_order(table, deletion_order_with_loops)
+        && !is_in_order(table, deletion_order))
+      add(table.id, has_inline_ids(table));
+  return ranges;
 }
 
-std::vector<key_range> ranges_of_runs(const std::string& workflow_id, const instance_span& span) {
-  std::vector<key_range> out;
-  out.reserve(tables_of_runs.size());
-  for (auto table : tables_of_runs)
-    out.emplace_back(rows::runs_prefix(table, workflow_id, span.first),
-                     rows::runs_prefix(table, workflow_id, span.last + 1));
-  return out;
+std::vector<key_range> ranges_of_loops(std::int64_t internal_id, const instance_span& span) {
+  std::vector<key_range> ranges;
+  add_iteration_ranges(ranges, rows::table_named("loops"), internal_id, span);
+  return ranges;
 }
 
-std::vector<key_range> ranges_of_iterations(std::int64_t internal_id, const instance_span& span) {
-  std::vector<key_range> out;
-  for (auto table : tables_of_iterations)
-    for (const auto& prefix : inline_prefixes(table, internal_id))
-      out.emplace_back(prefix + model::range_key(span.first),
-                       prefix + model::range_key(span.last + 1));
-  return out;
+std::vector<key_range> ranges_of_instances(std::span<const rows::table_info> tables,
+                                           const std::string& workflow_id, std::int64_t internal_id,
+                                           const instance_span& span, bool has_iterations) {
+  std::vector<key_range> ranges;
+  for (const auto table : run_expiry_order)
+    ranges.push_back(range_of_runs(table, workflow_id, span));
+  if (span.has_loops && has_iterations) {
+    for (const auto table : iteration_expiry_order)
+      add_iteration_ranges(ranges, table, internal_id, span);
+  } else if (span.has_loops) {
+    ranges.resize(ranges.size() + 2 * iteration_expiry_order.size());
+  }
+  for (const auto& table : tables) {
+    if (!has_inline_ids(table) || is_in_order(table, iteration_expiry_order))
+      continue;
+    if (table.purge == rows::purge_scope::run)
+      ranges.push_back(range_of_runs(table.id, workflow_id, span));
+    // The loops are gone by now, so `has_iterations` says nothing about these ranges.
+    if (span.has_loops)
+      add_iteration_ranges(ranges, table.id, internal_id, span);
+  }
+  return ranges;
 }
 
 } // namespace tutti::engine

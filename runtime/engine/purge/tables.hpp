@@ -3,22 +3,32 @@
 #include "runtime/engine/messages/retention.hpp"
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
-/// Which rows belong to a workflow, and which to a run. A new table is listed in tables.cpp.
+namespace tutti::engine::rows {
+struct table_info;
+} // namespace tutti::engine::rows
+
+/// The key ranges that a purge erases, derived from the purge scopes of the table registry.
+/// A purge stores its index in these lists, so a new table only ever adds ranges at their end.
 namespace tutti::engine {
 
 using key_range = std::pair<std::string, std::string>; ///< [first, second)
 
-/// All rows of a deleted workflow. A purge stores its index in this list: append only.
-std::vector<key_range> ranges_of_workflow(const std::string& workflow_id, std::int64_t internal_id);
+/// All rows of a deleted workflow.
+std::vector<key_range> ranges_of_workflow(std::span<const rows::table_info> tables,
+                                          const std::string& workflow_id, std::int64_t internal_id);
 
-/// The rows of instances, without their iterations.
-std::vector<key_range> ranges_of_runs(const std::string& workflow_id, const instance_span& span);
+/// The loops below expired instances. A shard without such a row has none of their iterations.
+std::vector<key_range> ranges_of_loops(std::int64_t internal_id, const instance_span& span);
 
-/// The rows of all iterations below instances. The last two ranges hold the loops themselves.
-std::vector<key_range> ranges_of_iterations(std::int64_t internal_id, const instance_span& span);
+/// All rows of expired instances. Without `has_iterations`, ranges that cannot have rows are empty
+/// and keep their position.
+std::vector<key_range> ranges_of_instances(std::span<const rows::table_info> tables,
+                                           const std::string& workflow_id, std::int64_t internal_id,
+                                           const instance_span& span, bool has_iterations);
 
 } // namespace tutti::engine

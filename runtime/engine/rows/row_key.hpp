@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/rows/table_id.hpp"
 
 #include <cstdint>
 #include <string>
@@ -12,7 +13,7 @@ namespace tutti::engine::rows {
 struct key_builder {
   std::string key;
 
-  explicit key_builder(char letter) { key += letter; }
+  explicit key_builder(table_id id) : key(id.bytes()) {}
 
   key_builder& text(std::string_view x) {
     key += x;

@@ -6,13 +6,13 @@ namespace tutti::engine::rows {
 
 namespace {
 
-std::string run_key_of(char letter, std::string_view workflow_id, std::int64_t instance,
+std::string run_key_of(table_id id, std::string_view workflow_id, std::int64_t instance,
                        std::int64_t run) {
-  return key_builder{letter}.text(workflow_id).number(instance).number(run).key;
+  return key_builder{id}.text(workflow_id).number(instance).number(run).key;
 }
 
-std::string step_key(char letter, const entity_id& x) {
-  return key_builder{letter}
+std::string step_key(table_id id, const entity_id& x) {
+  return key_builder{id}
     .text(x.workflow_id)
     .number(x.instance_id)
     .number(x.run_id)
@@ -164,8 +164,8 @@ std::string external(const entity_id& entity) {
   return key_builder{'X'}.entity(entity).key;
 }
 
-std::pair<std::string, std::string> table(char letter) {
-  return {std::string(1, letter), std::string(1, static_cast<char>(letter + 1))};
+std::pair<std::string, std::string> table(table_id id) {
+  return range_of_prefix(std::string{id.bytes()});
 }
 
 std::pair<std::string, std::string> range_of_prefix(std::string prefix) {
@@ -177,12 +177,12 @@ std::pair<std::string, std::string> range_of_prefix(std::string prefix) {
   return {std::move(prefix), std::move(end)};
 }
 
-std::string workflow_prefix(char letter, std::string_view workflow_id) {
-  return key_builder{letter}.text(workflow_id).key;
+std::string workflow_prefix(table_id id, std::string_view workflow_id) {
+  return key_builder{id}.text(workflow_id).key;
 }
 
-std::string runs_prefix(char letter, std::string_view workflow_id, std::int64_t instance) {
-  return key_builder{letter}.text(workflow_id).number(instance).key;
+std::string runs_prefix(table_id id, std::string_view workflow_id, std::int64_t instance) {
+  return key_builder{id}.text(workflow_id).number(instance).key;
 }
 
 std::string steps_prefix(std::string_view workflow_id, std::int64_t instance, std::int64_t run) {
@@ -208,18 +208,17 @@ std::pair<std::int64_t, std::int64_t> answer_numbers(std::string_view key) {
 }
 
 std::optional<run_key> parse_run_key(std::string_view key) {
+  key = after_table(key);
   auto end = key.find('\0');
-  if (end == std::string_view::npos || end < 1 || key.size() < end + 17)
+  if (end == std::string_view::npos || key.size() < end + 17)
     return std::nullopt;
-  return run_key{std::string{key.substr(1, end - 1)},
+  return run_key{std::string{key.substr(0, end)},
                  static_cast<std::int64_t>(read_number(key, end + 1)),
                  static_cast<std::int64_t>(read_number(key, end + 9))};
 }
 
 std::string_view first_text(std::string_view key) {
-  if (key.empty())
-    return {};
-  key.remove_prefix(1);
+  key = after_table(key);
   return key.substr(0, key.find('\0'));
 }
 

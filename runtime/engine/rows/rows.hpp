@@ -2,6 +2,7 @@
 
 #include "runtime/engine/messages/address.hpp"
 #include "runtime/engine/messages/message.hpp"
+#include "runtime/engine/rows/table_id.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -9,8 +10,9 @@
 #include <string_view>
 #include <utility>
 
-/// The layout of a shard's applied state. On disk for ever: a table is one letter, text parts end
-/// with a zero byte, numbers are eight bytes big-endian, so that byte order is the natural order.
+/// The layout of a shard's applied state. On disk for ever: a key starts with the ID of its table
+/// (tables.hpp), text parts end with a zero byte, numbers are eight bytes big-endian, so that byte
+/// order is the natural order.
 namespace tutti::engine::rows {
 
 std::string workflow(std::string_view workflow_id);                      ///< W: workflow_state
@@ -49,12 +51,12 @@ std::string output_data(std::string_view job_type, std::string_view job_id);
 std::string external(const entity_id& entity); ///< X: has work outside; resumed after a restart
 
 /// All keys of a table, or of a prefix made by the functions below: [first, second).
-std::pair<std::string, std::string> table(char letter);
+std::pair<std::string, std::string> table(table_id id);
 std::pair<std::string, std::string> range_of_prefix(std::string prefix);
 
 /// Prefixes for scans.
-std::string workflow_prefix(char letter, std::string_view workflow_id); ///< V, H, E, S, Q, A
-std::string runs_prefix(char letter, std::string_view workflow_id,
+std::string workflow_prefix(table_id id, std::string_view workflow_id); ///< V, H, E, S, Q, A
+std::string runs_prefix(table_id id, std::string_view workflow_id,
                         std::int64_t instance); ///< S, I, i
 std::string steps_prefix(std::string_view workflow_id, std::int64_t instance, std::int64_t run);
 std::string job_template_prefix(std::string_view job_type);

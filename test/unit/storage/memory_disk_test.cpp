@@ -48,7 +48,7 @@ TEST_CASE("a power cut keeps what was synced and some of the rest, in order") {
 
 TEST_CASE("writing over a row of a write-once table is found") {
   memory_form sut;
-  sut.disk->forbid_overwrites("O");
+  sut.disk->forbid_overwrites({"O"});
   must_ok(sut.store->write({rows(1, {put_row("O1", "a"), put_row("T1", "a")})}, true));
   must_ok(sut.store->write({rows(1, {put_row("T1", "b")}), rows(2, {put_row("O1", "a")})}, true));
   CHECK_THROWS((void)sut.store->write({rows(1, {put_row("O1", "b")})}, true));

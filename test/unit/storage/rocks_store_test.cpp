@@ -536,7 +536,7 @@ TEST_CASE("the index of a large table can be loaded in parts") {
 
 TEST_CASE("rows of a write-once table leave no tombstones") {
   rocks_form sut;
-  sut.options.write_once_tables = "O";
+  sut.options.write_once_tables = {"O"};
   sut.reopen();
   for (const auto* key : {"O1", "O2", "O3", "T1"}) {
     must_ok(sut.store->write({rows(1, {put_row(key, "v")})}, false));
@@ -561,7 +561,7 @@ TEST_CASE("a row of a write-once table stays erased, whichever release erased it
     true));
   must_ok(sut.store->compact(cancelled));
   must_ok(sut.store->write({rows(1, {erase_row("O1")})}, true));
-  sut.options.write_once_tables = "O";
+  sut.options.write_once_tables = {"O"};
   sut.reopen();
   for (const auto* key : {"O1", "O2", "O2", "O3", "O5"})
     must_ok(sut.store->write({rows(1, {erase_row(key)})}, true));
@@ -623,7 +623,7 @@ TEST_CASE("rows that were replaced or dropped give their space back without furt
     sut.reopen();
   }
   SUBCASE("erased row by row") {
-    sut.options.lasting_tables = name_of(0).substr(0, 1);
+    sut.options.lasting_tables = {name_of(0).substr(0, 1)};
     sut.reopen();
     for (auto i = 0; i < 30; ++i)
       must_ok(sut.store->write({rows(1, {erase_row(name_of(i))})}, false));
