@@ -1,5 +1,28 @@
-file(GLOB ctl_sources CONFIGURE_DEPENDS *.cpp login/*.cpp verbs/*.cpp shell/*.cpp)
+file(GLOB_RECURSE ctl_sources CONFIGURE_DEPENDS *.cpp)
 list(REMOVE_ITEM ctl_sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
+
+# commands/NAME.cpp defines NAME_command(); all_commands() lists them.
+file(GLOB command_names CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/commands commands/*.cpp)
+list(TRANSFORM command_names REPLACE "\\.cpp$" "_command()")
+list(JOIN command_names ", " command_calls)
+file(CONFIGURE OUTPUT all_commands.cpp @ONLY CONTENT [[
+#include "tools/ctl/command.hpp"
+
+namespace tutti::ctl {
+
+command @command_calls@;
+
+const std::vector<command>& all_commands() {
+  static const std::vector<command> commands{@command_calls@};
+  return commands;
+}
+
+} // namespace tutti::ctl
+]])
+list(APPEND ctl_sources ${CMAKE_CURRENT_BINARY_DIR}/all_commands.cpp)
+
+# The files are small and their headers are not, so each directory is one unit.
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 64)
 
 # A library of its own, so that tests can call what the program calls.
 tutti_library(tutti_ctl

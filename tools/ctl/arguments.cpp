@@ -93,8 +93,8 @@ result<arguments> parse_arguments(const std::vector<flag>& flags,
   return found;
 }
 
-command split_command(const std::vector<flag>& common, const std::vector<std::string>& texts) {
-  command found;
+command_line split_command(const std::vector<flag>& common, const std::vector<std::string>& texts) {
+  command_line found;
   std::size_t i = 0;
   for (; i < texts.size() && looks_like_flag(texts[i]); ++i) {
     found.rest.push_back(texts[i]);

@@ -37,13 +37,13 @@ result<arguments> parse_arguments(const std::vector<flag>& flags,
                                   const std::vector<std::string>& texts);
 
 /// A command line cut into the verb and the rest. Flags before the verb are moved behind it.
-struct command {
+struct command_line {
   /// Empty when there is none.
   std::string verb;
   std::vector<std::string> rest;
 };
 
-command split_command(const std::vector<flag>& common, const std::vector<std::string>& texts);
+command_line split_command(const std::vector<flag>& common, const std::vector<std::string>& texts);
 
 /// Lines of the help page about flags.
 std::string flags_help(const std::vector<flag>& flags);

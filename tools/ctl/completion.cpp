@@ -1,12 +1,13 @@
 #include "tools/ctl/completion.hpp"
 
-#include "tools/ctl/verbs.hpp"
+#include "runtime/base/list_text.hpp"
+#include "tools/ctl/help.hpp"
 
 namespace tutti::ctl {
 
 namespace {
 
-constexpr std::string_view begin_text
+constexpr std::string_view completion_head
   = R"bash(# Completion of tutti for bash. Use it in this shell: source <(tutti completion bash)
 
 _tutti_ids() {
@@ -15,98 +16,122 @@ _tutti_ids() {
     awk 'NR > 1 && $1 != "Shown" && $1 ~ /^[A-Za-z0-9_.-]+$/ { print $1 }'
 }
 
+)bash";
+
+constexpr std::string_view completion_tail = R"bash(
 _tutti() {
   local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]}
-  local verb= words=0 i
+  local name= count=0 helping= i word
+  local subcommands= flags= valued= paths= operands=()
   COMPREPLY=()
+  _tutti_describe ''
   for ((i = 1; i < COMP_CWORD; ++i)); do
-    case ${COMP_WORDS[i]} in
-)bash";
-
-constexpr std::string_view middle_text = R"bash(      -*) ;;
-      *)
-        if [[ -z $verb ]]; then verb=${COMP_WORDS[i]}; else words=$((words + 1)); fi
-        ;;
+    word=${COMP_WORDS[i]}
+    if [[ $word == -* ]]; then
+      [[ " $valued " != *" $word "* ]] || i=$((i + 1))
+    elif [[ -z $name && $word == help ]]; then
+      helping=1
+    elif ((count == 0)) && [[ " $subcommands " == *" $word "* ]]; then
+      name=${name:+$name }$word
+      _tutti_describe "$name"
+    else
+      count=$((count + 1))
+    fi
+  done
+  local words= kinds=
+  if [[ $previous == -o || $previous == --output ]]; then
+    words='text json'
+  elif [[ " $paths " == *" $previous "* ]]; then
+    kinds=FILE
+  elif [[ " $valued " == *" $previous "* ]]; then
+    return
+  elif [[ $current == -* ]]; then
+    words=$flags
+  else
+    ((count > 0)) || words=$subcommands
+    [[ $helping ]] || kinds=${operands[count]-}
+    [[ $helping || ${operands[*]-} != *... ]] || kinds=${operands[-1]}
+  fi
+  for word in ${kinds//[|.]/ }; do
+    case $word in
+      FILE) compopt -o filenames; mapfile -t COMPREPLY < <(compgen -f -- "$current") ;;
+      ID) words+=" $(_tutti_ids "$1")" ;;
+      INSTANCE) words+=' latest' ;;
+      *[[:lower:]]*) words+=" $word" ;;
     esac
   done
-  case $previous in
-    -o | --output) COMPREPLY=($(compgen -W "text json" -- "$current")); return ;;
-    --data) compopt -o filenames; COMPREPLY=($(compgen -d -- "$current")); return ;;
-)bash";
-
-constexpr std::string_view end_text = R"bash(  if [[ $current == -* ]]; then
-    COMPREPLY=($(compgen -W "$flags" -- "$current"))
-    return
-  fi
-  case $verb in
-    '' | help) COMPREPLY=($(compgen -W "$verbs" -- "$current")) ;;
-    completion) COMPREPLY=($(compgen -W "bash" -- "$current")) ;;
-    push | validate | convert | run)
-      compopt -o filenames
-      COMPREPLY=($(compgen -f -- "$current"))
-      [[ $verb != run ]] || COMPREPLY+=($(compgen -W "$(_tutti_ids "$1")" -- "$current"))
-      ;;
-    get | watch | logs | why | stop | kill | restart | skip | break | pause | resume)
-      if ((words == 0)); then
-        COMPREPLY=($(compgen -W "$(_tutti_ids "$1")" -- "$current"))
-      elif ((words == 1)); then
-        COMPREPLY=($(compgen -W "latest" -- "$current"))
-      fi
-      ;;
-  esac
+  COMPREPLY+=($(compgen -W "$words" -- "$current"))
 }
 
 complete -F _tutti tutti
 )bash";
 
-std::string flag_words(const std::vector<flag>& flags, std::string_view separator,
-                       bool with_value) {
-  std::string out;
-  auto add = [&](const std::string& text) {
-    out += (out.empty() ? "" : std::string{separator}) + text;
-  };
-  for (const auto& x : flags) {
-    if (with_value && x.value.empty())
-      continue;
-    add("--" + std::string{x.name});
-    if (x.letter)
-      add(std::string{'-', x.letter});
+/// The shell variables that describe one command.
+struct completion_words {
+  std::string subcommands{};
+  std::string flags{};
+  std::string valued{}; ///< flags whose value is the next word
+  std::string paths{};  ///< flags whose value is a file or directory
+
+  void add(const std::vector<flag>& more) {
+    for (const auto& added : more) {
+      const auto forms = " --" + std::string{added.name}
+                         + (added.letter ? std::string{' ', '-', added.letter} : "");
+      flags += forms;
+      if (!added.value.empty())
+        valued += forms;
+      if (added.value == "FILE" || added.value == "DIR")
+        paths += forms;
+    }
   }
-  return out;
+
+  void add(const std::vector<command>& commands) {
+    for (const auto& added : commands)
+      subcommands.append(" ").append(added.name);
+  }
+};
+
+/// `[ID [INSTANCE]]` becomes the elements of an array: `'ID' 'INSTANCE'`.
+std::string operand_words(std::string_view usage) {
+  std::string plain{usage};
+  std::erase_if(plain, [](char c) { return c == '[' || c == ']' || c == '\''; });
+  std::string words;
+  for (const auto& word : split_list(plain, ' '))
+    words.append(" '").append(word == "DIR" ? "FILE" : word).append("'");
+  return words;
 }
 
-/// Flags of all verbs whose value is the next word.
-std::string valued_flags() {
-  auto out = flag_words(common_flags(), " | ", true);
-  for (const auto& x : verb_table())
-    if (auto more = flag_words(x.flags, " | ", true); !more.empty())
-      out += " | " + more;
-  return out;
+std::string completion_case(const std::string& name, const completion_words& words,
+                            std::string_view usage) {
+  return "    '" + name + "') subcommands='" + words.subcommands + "' flags+='" + words.flags
+         + "' valued+='" + words.valued + "' paths+='" + words.paths + "' operands=("
+         + operand_words(usage) + ") ;;\n";
+}
+
+std::string completion_case(const command& top, const command* subcommand) {
+  const auto& described = subcommand ? *subcommand : top;
+  completion_words words;
+  words.add(described.subcommands);
+  words.add(described.flags);
+  return completion_case(qualified_name(top, subcommand), words, described.arguments.usage);
 }
 
 } // namespace
 
 std::string bash_completion() {
-  std::string verbs = "help version";
-  std::string cases;
-  for (const auto& x : verb_table()) {
-    verbs += " " + std::string{x.name};
-    if (!x.flags.empty())
-      cases += "    " + std::string{x.name} + ") flags+=\" " + flag_words(x.flags, " ", false)
-               + "\" ;;\n";
+  completion_words program{.subcommands = "help version"};
+  program.add(all_commands());
+  program.add(common_flags());
+  std::string script{completion_head};
+  script
+    += "# A subcommand adds its flags to those of its command.\n_tutti_describe() {\n  case $1 in\n"
+       + completion_case("", program, "");
+  for (const auto& top : all_commands()) {
+    script += completion_case(top, nullptr);
+    for (const auto& subcommand : top.subcommands)
+      script += completion_case(top, &subcommand);
   }
-  const auto valued = valued_flags();
-  return std::string{begin_text} + "      " + valued + ") i=$((i + 1)) ;;\n"
-         + std::string{middle_text} + "    " + valued + ") return ;;\n  esac\n" + "  local verbs=\""
-         + verbs + "\"\n  local flags=\"" + flag_words(common_flags(), " ", false)
-         + "\"\n  case $verb in\n" + cases + "  esac\n" + std::string{end_text};
-}
-
-exit_code completion_verb(const invocation& call) {
-  if (const auto& asked = call.given.words.front(); asked != "bash")
-    return report_usage(call.err(), "completion", "'" + asked + "' is unknown; expected bash");
-  call.out() << bash_completion();
-  return exit_code::ok;
+  return script + "    *) subcommands= ;;\n  esac\n}\n" + std::string{completion_tail};
 }
 
 } // namespace tutti::ctl

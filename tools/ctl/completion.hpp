@@ -4,8 +4,8 @@
 
 namespace tutti::ctl {
 
-/// A bash script that completes verbs, options, files and ids of workflows; made from the table
-/// of verbs, so that it knows what the program knows.
+/// A bash script that completes commands, subcommands, options, files and workflow ids. It is
+/// generated from `all_commands()`.
 std::string bash_completion();
 
 } // namespace tutti::ctl

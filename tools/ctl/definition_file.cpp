@@ -7,7 +7,7 @@
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/dsl/script_files.hpp"
 #include "runtime/model/json.hpp"
-#include "tools/ctl/verb.hpp"
+#include "tools/ctl/invocation.hpp"
 
 #include <algorithm>
 #include <filesystem>

@@ -1,7 +1,7 @@
 #include "tools/ctl/embedded_node.hpp"
 
 #include "actors/transport/peer/durable_file.hpp"
-#include "tools/ctl/text.hpp"
+#include "tools/ctl/output/text.hpp"
 
 #include <fcntl.h>
 #include <poll.h>

@@ -1,4 +1,4 @@
-#include "tools/ctl/verbs.hpp"
+#include "tools/ctl/dispatch.hpp"
 
 #include <sys/ioctl.h>
 #include <unistd.h>

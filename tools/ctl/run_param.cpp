@@ -5,8 +5,8 @@
 #include "runtime/model/decimals.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/params/defaults.hpp"
-#include "tools/ctl/address.hpp"
-#include "tools/ctl/json_view.hpp"
+#include "tools/ctl/api/address.hpp"
+#include "tools/ctl/output/json_view.hpp"
 
 #include <algorithm>
 #include <charconv>

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "runtime/base/error.hpp"
-#include "tools/ctl/server_link.hpp"
+#include "tools/ctl/api/server_link.hpp"
 
 #include <boost/json.hpp>
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/address.hpp"
+#include "tools/ctl/api/address.hpp"
 
 #include <doctest/doctest.h>
 

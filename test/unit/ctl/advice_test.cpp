@@ -2,6 +2,7 @@
 #include "test/support/skip.hpp"
 #include "test/unit/ctl/shell.hpp"
 #include "tools/ctl/completion.hpp"
+#include "tools/ctl/help.hpp"
 
 #include <cstdlib>
 
@@ -30,10 +31,10 @@ TEST_CASE("help of help and of version is the page of the program") {
 }
 
 TEST_CASE("every verb has examples that call it") {
-  for (const auto& x : verb_table()) {
+  for (const auto& x : all_commands()) {
     CAPTURE(x.name);
     CHECK(contains(x.examples.data(), "tutti " + std::string{x.name}));
-    CHECK(contains(verb_help(x), "Examples:"));
+    CHECK(contains(command_help(x), "Examples:"));
   }
 }
 
@@ -163,7 +164,7 @@ TEST_CASE("logs -f waits for a step that has not begun, and for a server that we
 
 TEST_CASE("the completion knows every verb and option") {
   const auto script = bash_completion();
-  for (const auto& x : verb_table()) {
+  for (const auto& x : all_commands()) {
     CHECK(contains(script, " " + std::string{x.name}));
     for (const auto& f : x.flags)
       CHECK(contains(script, "--" + std::string{f.name}));
@@ -192,4 +193,11 @@ TEST_CASE("bash reads the completion and completes with it") {
   CHECK(completes("ps -o js", "json"));
   CHECK(completes("help pus", "push"));
   CHECK_FALSE(completes("ps --fo", "--follow"));
+  CHECK(completes("secret de", "delete"));
+  CHECK(completes("help node dr", "drain"));
+  CHECK(completes("token create --pu", "--purpose"));
+  CHECK(completes("token --data d create --da", "--data"));
+  CHECK_FALSE(completes("token list --pu", "--purpose"));
+  CHECK(completes("get wf la", "latest"));
+  CHECK(completes("completion b", "bash"));
 }

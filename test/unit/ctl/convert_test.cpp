@@ -1,5 +1,5 @@
 #include "test/unit/ctl/shell.hpp"
-#include "tools/ctl/json_view.hpp"
+#include "tools/ctl/output/json_view.hpp"
 
 #include <ctime>
 #include <filesystem>

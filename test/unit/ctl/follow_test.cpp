@@ -1,4 +1,4 @@
-#include "tools/ctl/follow.hpp"
+#include "tools/ctl/api/follow.hpp"
 
 #include <doctest/doctest.h>
 

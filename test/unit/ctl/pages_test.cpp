@@ -1,5 +1,5 @@
-#include "tools/ctl/answer.hpp"
-#include "tools/ctl/pages.hpp"
+#include "tools/ctl/api/answer.hpp"
+#include "tools/ctl/output/pages.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/progress_view.hpp"
+#include "tools/ctl/output/progress_view.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "tools/ctl/verbs.hpp"
+#include "tools/ctl/dispatch.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 #include "tools/ctl/exit_code.hpp"
-#include "tools/ctl/statuses.hpp"
-#include "tools/ctl/text.hpp"
+#include "tools/ctl/output/statuses.hpp"
+#include "tools/ctl/output/text.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,7 @@
 #include "test/unit/ctl/fake_server.hpp"
 #include "test/unit/ctl/shell.hpp"
-#include "tools/ctl/start_run.hpp"
+#include "tools/ctl/api/start_run.hpp"
+#include "tools/ctl/help.hpp"
 
 #include <filesystem>
 
@@ -48,14 +49,14 @@ void answer_run(fake_server& server, std::string_view status, std::string_view s
 TEST_CASE("help is a success and lists every verb") {
   shell sh;
   CHECK(sh.run({"help"}) == exit_code::ok);
-  for (const auto& x : verb_table())
+  for (const auto& x : all_commands())
     CHECK(contains(sh.said(), "  " + std::string{x.name}));
   CHECK(contains(sh.said(), "130"));
   CHECK(sh.run({"--help"}) == exit_code::ok);
 }
 
 TEST_CASE("every verb has a help page, by both ways") {
-  for (const auto& x : verb_table()) {
+  for (const auto& x : all_commands()) {
     CAPTURE(x.name);
     shell sh;
     CHECK(sh.run({"help", std::string{x.name}}) == exit_code::ok);

@@ -1,7 +1,7 @@
 #include "tools/ctl/shell/answer_printer.hpp"
 
 #include "runtime/base/text.hpp"
-#include "tools/ctl/text.hpp"
+#include "tools/ctl/output/text.hpp"
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "tools/ctl/json_view.hpp"
+#include "tools/ctl/output/json_view.hpp"
 
 #include <ostream>
 #include <vector>

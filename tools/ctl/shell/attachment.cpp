@@ -1,7 +1,7 @@
 #include "tools/ctl/shell/attachment.hpp"
 
 #include "runtime/base/text.hpp"
-#include "tools/ctl/verbs.hpp"
+#include "tools/ctl/command.hpp"
 
 namespace tutti::ctl {
 
@@ -75,7 +75,7 @@ std::vector<std::string> attachment::first_words() const {
     out.push_back(text_of(x, "name"));
   for (const auto& [usage, summary] : session_commands)
     out.emplace_back(usage.substr(0, usage.find(' ')));
-  for (const auto& x : verb_table())
+  for (const auto& x : all_commands())
     if (x.name != "shell")
       out.emplace_back(x.name);
   return out;

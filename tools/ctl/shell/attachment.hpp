@@ -1,7 +1,7 @@
 #pragma once
 
+#include "tools/ctl/api/server_link.hpp"
 #include "tools/ctl/arguments.hpp"
-#include "tools/ctl/server_link.hpp"
 
 #include <array>
 

@@ -1,7 +1,7 @@
 #include "runtime/base/text.hpp"
+#include "tools/ctl/command.hpp"
 #include "tools/ctl/shell/attachment.hpp"
 #include "tools/ctl/shell/words.hpp"
-#include "tools/ctl/verbs.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -99,9 +99,23 @@ std::optional<candidates> option_candidates(const attachment& to, const std::vec
   return word.starts_with('-') ? std::optional{names} : std::nullopt;
 }
 
-candidates verb_candidates(const attachment& to, const verb& of, const std::string& word) {
-  auto out = of.words.find("FILE") != std::string::npos ? file_candidates(word) : candidates{};
-  if (of.words.find("ID") != std::string::npos)
+std::vector<flag> flags_with_subcommands(const command& top) {
+  auto flags = top.flags;
+  for (const auto& subcommand : top.subcommands)
+    flags.insert(flags.end(), subcommand.flags.begin(), subcommand.flags.end());
+  return flags;
+}
+
+candidates verb_candidates(const attachment& to, const command& of, const std::string& word) {
+  if (!of.subcommands.empty()) {
+    candidates names;
+    for (const auto& subcommand : of.subcommands)
+      names.emplace_back(subcommand.name);
+    return names;
+  }
+  auto out = of.arguments.usage.find("FILE") != std::string::npos ? file_candidates(word)
+                                                                  : candidates{};
+  if (of.arguments.usage.find("ID") != std::string::npos)
     for (auto& id : values_in(to, "workflow", "workflows", word))
       out.push_back(std::move(id));
   return out;
@@ -121,13 +135,11 @@ candidates attachment::complete(const std::string& before, const std::string& wo
   if (first == "format")
     return {"text", "json", "expanded"};
   const auto* known = find(first);
-  const auto& verbs = verb_table();
-  const auto as_verb = std::find_if(verbs.begin(), verbs.end(),
-                                    [&](const verb& x) { return x.name == first; });
-  if (!known && as_verb == verbs.end())
+  const auto* as_verb = find_command(all_commands(), first);
+  if (!known && !as_verb)
     return {};
-  if (auto found = option_candidates(*this, known ? flags_of(*known) : as_verb->flags, before,
-                                     word))
+  if (auto found = option_candidates(
+        *this, known ? flags_of(*known) : flags_with_subcommands(*as_verb), before, word))
     return std::move(*found);
   if (!known)
     return verb_candidates(*this, *as_verb, word);

@@ -1,7 +1,7 @@
 #include "tools/ctl/shell/line_editor.hpp"
 
 #include "runtime/base/text.hpp"
-#include "tools/ctl/text.hpp"
+#include "tools/ctl/output/text.hpp"
 
 #include <histedit.h>
 #include <termios.h>

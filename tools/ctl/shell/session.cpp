@@ -3,8 +3,8 @@
 #include "config/options/nearest.hpp"
 #include "config/options/values.hpp"
 #include "runtime/base/text.hpp"
+#include "tools/ctl/command.hpp"
 #include "tools/ctl/shell/words.hpp"
-#include "tools/ctl/verbs.hpp"
 
 #include <fcntl.h>
 #include <sys/prctl.h>

@@ -1,8 +1,8 @@
 #pragma once
 
+#include "tools/ctl/invocation.hpp"
 #include "tools/ctl/shell/answer_printer.hpp"
 #include "tools/ctl/shell/attachment.hpp"
-#include "tools/ctl/verb.hpp"
 
 #include <condition_variable>
 #include <memory>

@@ -17,13 +17,6 @@ namespace tutti::ctl {
 
 namespace {
 
-constexpr std::string_view shell_help
-  = "  NODE is the number of a node, reached through the server; else it is the server itself.\n"
-    "  With --data the shell uses the socket in that folder, and needs no login. If no server is\n"
-    "  named, it tries the socket in TUTTI_DATA, else in /var/lib/tutti. Without -e it reads\n"
-    "  commands from standard input. A script ends at its first error. 'help' lists the "
-    "commands.\n";
-
 /// The socket to use in place of the server, if any.
 std::optional<std::string> socket_for(const invocation& call) {
   const auto in = [](const std::filesystem::path& folder) {
@@ -140,7 +133,9 @@ exit_code run_script(const invocation& call, attachment& to, bool attended) {
   return exit_code::ok;
 }
 
-exit_code shell_verb(const invocation& asked) {
+} // namespace
+
+exit_code run_admin_shell(const invocation& asked) {
   if (asked.given.has("data") && (asked.given.has("server") || asked.given.has("context")))
     return report_usage(asked.err(), "shell", "--data excludes --server and --context");
   auto call = asked;
@@ -156,24 +151,6 @@ exit_code shell_verb(const invocation& asked) {
   const auto attended = ::isatty(STDIN_FILENO) == 1;
   return attended && !call.given.has("execute") ? converse(call, to)
                                                 : run_script(call, to, attended);
-}
-
-} // namespace
-
-verb shell_entry() {
-  return {"shell",
-          "[NODE]",
-          0,
-          1,
-          {{"data", 0, "DIR", "connect through the socket in this data directory"},
-           {"execute", 'e', "COMMAND", "run this command and exit; can be repeated"},
-           {"yes", 'y', "", "confirm all actions"}},
-          "inspect and maintain a node in the admin shell",
-          shell_help,
-          "  tutti shell --data /var/lib/tutti\n"
-          "  tutti shell 2 -e shards -e 'actors --top mailbox'\n"
-          "  echo \"sql select status, count(*) from steps group by 1\" | tutti shell\n",
-          shell_verb};
 }
 
 } // namespace tutti::ctl

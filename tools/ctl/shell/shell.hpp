@@ -1,10 +1,10 @@
 #pragma once
 
-#include "tools/ctl/verb.hpp"
+#include "tools/ctl/invocation.hpp"
 
 namespace tutti::ctl {
 
-/// `tutti shell`, for the table of verbs.
-verb shell_entry();
+/// Runs an interactive session, or the commands of `--execute` or of standard input.
+exit_code run_admin_shell(const invocation& asked);
 
 } // namespace tutti::ctl

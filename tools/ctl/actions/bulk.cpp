@@ -1,0 +1,126 @@
+#include "tools/ctl/actions/bulk.hpp"
+
+#include "tools/ctl/api/address.hpp"
+
+#include <algorithm>
+
+namespace tutti::ctl {
+
+namespace {
+
+std::string bulk_pause_page(const json_value& sum, bool paused, bool dry_run) {
+  std::string page;
+  for (const auto& id : elements_of(sum, "changed"))
+    page += (id.is_string() ? one_line(id.get_string()) : compact(id)) + "\n";
+  for (const auto& x : elements_of(sum, "failed"))
+    page += one_line(text_of(x, "workflow_id") + " failed: " + text_of(x, "message")) + "\n";
+  page += dry_run ? (paused ? "Would pause " : "Would resume ") : (paused ? "Paused " : "Resumed ");
+  page += counted(std::ssize(elements_of(sum, "changed")), "workflow");
+  if (const auto same = elements_of(sum, "unchanged").size(); same > 0)
+    page += "; " + std::to_string(same) + (paused ? " paused already" : " not paused");
+  return page + ".\n";
+}
+
+} // namespace
+
+std::vector<flag> with_filter_flags(std::vector<flag> flags) {
+  flags.push_back({"owner", 0, "NAME", "only workflows of this owner"});
+  flags.push_back({"tag", 0, "TAG", "only workflows with this tag"});
+  flags.push_back({"match", 0, "TEXT", "only workflows whose id or name contains TEXT"});
+  return flags;
+}
+
+std::vector<flag> bulk_pause_flags() {
+  return with_filter_flags({{"all", 'a', "", "all workflows"},
+                            {"dry-run", 0, "", "list the workflows and change nothing"},
+                            {"status", 0, "LIST", "only workflows that are failed, running, ..."}});
+}
+
+std::string with_filters(const invocation& call, std::string target) {
+  for (const std::string_view name :
+       {"owner", "tag", "match", "status", "since", "until", "by", "hops", "event"})
+    for (const auto& value : call.given.all(name))
+      target.append(target.find('?') == std::string::npos ? "?" : "&")
+        .append(name == "match" ? "q" : name)
+        .append("=")
+        .append(client::percent_encode(value));
+  return target;
+}
+
+bool is_bulk_pause(const invocation& call) {
+  return call.given.words.empty() || std::ranges::any_of(bulk_pause_flags(), [&](const flag& x) {
+           return call.given.has(x.name);
+         });
+}
+
+exit_code pause_matching(const invocation& call, bool paused) {
+  const std::string action = paused ? "pause" : "resume";
+  if (!call.given.words.empty())
+    return report_usage(call.err(), action, "give either an ID or filters, not both");
+  if (!call.given.has("all") && with_filters(call, {}).empty())
+    return report_usage(call.err(), action,
+                        "ID is missing; or select by --owner, --tag, --match, --status or --all");
+  const auto dry_run = call.given.has("dry-run");
+  const auto target = with_filters(call, "/api/v3/workflows/actions/" + action
+                                           + "?all=true&dry_run=" + (dry_run ? "true" : "false"));
+  const auto link = call.link();
+  const auto lists = {"changed", "unchanged", "failed"};
+  json_value sum = boost::json::object{{"dry_run", dry_run}};
+  for (const auto* name : lists)
+    sum.as_object()[name].emplace_array();
+  std::string cursor;
+  do {
+    const auto page = link.send("PUT", target + "&cursor=" + client::percent_encode(cursor));
+    if (!page)
+      return report(call, page.error(), "tutti ps --all --status paused");
+    for (const auto* name : lists)
+      for (const auto& x : elements_of(*page, name))
+        sum.at(name).as_array().push_back(x);
+    const auto& info = member(*page, "page_info");
+    cursor = text_of(info, "has_next_page") == "true" ? text_of(info, "end_cursor") : "";
+  } while (!cursor.empty());
+  print(call, sum, bulk_pause_page(sum, paused, dry_run));
+  if (const auto failed = std::ssize(elements_of(sum, "failed")); failed > 0)
+    return report(call, {ec::conflict, counted(failed, "workflow") + " did not change; try again"});
+  return exit_code::ok;
+}
+
+exit_code pause_workflow(const invocation& call, bool paused) {
+  const auto& id = call.given.words.front();
+  auto answer
+    = call.link().send("PUT", workflow_path(id) + (paused ? "/actions/pause" : "/actions/resume"));
+  if (!answer)
+    return report(call, answer.error(), "tutti ps --all");
+  print(call, *answer, one_line(text_of(*answer, "message")) + "\n");
+  return exit_code::ok;
+}
+
+exit_code act_on_all_runs(const invocation& call, std::string_view action) {
+  const auto& id = call.given.words.front();
+  if (call.given.words.size() > 1 || id.find('/') != std::string::npos)
+    return report_usage(call.err(), action, "all runs are meant, so give the ID alone");
+  const auto link = call.link();
+  // The actions themselves also succeed for a workflow that does not exist.
+  auto answer = link.get(workflow_path(id) + "/overview");
+  if (answer)
+    answer = link.send("PUT", workflow_path(id) + "/actions/" + std::string{action});
+  if (!answer)
+    return report(call, answer.error(), "tutti ps --all");
+  const auto& event = member(*answer, "timeline_event");
+  print(call, *answer, one_line(text_of(event.is_null() ? *answer : event, "message")) + "\n");
+  return exit_code::ok;
+}
+
+void mention_other_runs(const invocation& call, const std::string& workflow_id,
+                        std::int64_t instance_id) {
+  const auto others = call.link().get("/api/v3/runs?status=running,queued&first=2&workflow="
+                                      + client::percent_encode(workflow_id));
+  const auto is_other = [&](const json_value& x) {
+    return number_of(x, "workflow_instance_id") != instance_id;
+  };
+  if (others && std::ranges::any_of(elements_of(*others, "elements"), is_other))
+    call.err() << "tutti: other runs of " << workflow_id << " go on; to end them all: tutti stop "
+               << workflow_id << " --all\n";
+}
+
+} // namespace tutti::ctl

@@ -1,0 +1,64 @@
+#include "tools/ctl/actions/instance_action.hpp"
+
+#include "tools/ctl/actions/bulk.hpp"
+#include "tools/ctl/actions/step_action.hpp"
+#include "tools/ctl/api/locate.hpp"
+
+namespace tutti::ctl {
+
+std::string instance_words(const address& x) {
+  return x.workflow_id + " " + std::to_string(x.instance_id);
+}
+
+std::string next_after_instance_action(const error& why, const address& asked) {
+  return why.code == ec::not_found ? "tutti ps --all" : "tutti get " + instance_words(asked);
+}
+
+result<address> read_target(const invocation& call, bool instance_needed) {
+  auto asked = read_address(call.given.words);
+  if (!asked || !asked->step_id.empty())
+    return asked;
+  const auto& last = call.given.words.back();
+  const bool latest_named = last == "latest" || last.find("/latest") != std::string::npos;
+  if (instance_needed && asked->instance_id == 0 && !latest_named)
+    return error{ec::bad_request, "INSTANCE is missing; it is a number, or 'latest'"};
+  return asked;
+}
+
+std::string instance_action_page(const json_value& answer) {
+  auto text = text_of(answer, "workflow_instance_status");
+  if (text.empty())
+    text = text_of(answer, "status");
+  text += "  " + text_of(answer, "workflow_id") + "/" + text_of(answer, "workflow_instance_id")
+          + " run " + text_of(answer, "workflow_run_id");
+  const auto info = text_of(answer, "info");
+  const auto said = info.empty() ? text_of(member(answer, "timeline_event"), "message") : info;
+  return text + (said.empty() ? "" : "  " + one_line(said)) + "\n";
+}
+
+exit_code end_instance(const invocation& call, std::string_view action, bool instance_needed) {
+  if (call.given.has("all"))
+    return act_on_all_runs(call, action);
+  auto asked = read_target(call, instance_needed);
+  if (!asked)
+    return report_usage(call.err(), action, asked.error().message);
+  if (!asked->step_id.empty())
+    return end_step(call, action, *asked);
+  auto known = with_instance(call.link(), *asked);
+  if (!known)
+    return report(call, known.error(), "tutti ps");
+  const auto target = instance_path(known->workflow_id, known->instance_id) + "/actions/"
+                      + std::string{action};
+  auto answer = call.link().send("PUT", target);
+  if (!answer)
+    return report(call, answer.error(), next_after_instance_action(answer.error(), *known));
+  auto page = instance_action_page(*answer);
+  if (member(*answer, "completed") == json_value(false))
+    page += "Next: tutti watch " + instance_words(*known) + "\n";
+  print(call, *answer, page);
+  if (asked->instance_id == 0)
+    mention_other_runs(call, known->workflow_id, known->instance_id);
+  return exit_code::ok;
+}
+
+} // namespace tutti::ctl

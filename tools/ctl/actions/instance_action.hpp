@@ -1,0 +1,23 @@
+#pragma once
+
+#include "tools/ctl/api/address.hpp"
+#include "tools/ctl/invocation.hpp"
+
+/// Actions on one instance of a workflow.
+namespace tutti::ctl {
+
+/// `ID INSTANCE`, as a command line takes it.
+std::string instance_words(const address& x);
+
+/// The command to suggest after an error.
+std::string next_after_instance_action(const error& why, const address& asked);
+
+/// Reads `ID [INSTANCE [STEP]]` from the arguments.
+result<address> read_target(const invocation& call, bool instance_needed);
+
+std::string instance_action_page(const json_value& answer);
+
+/// `stop` or `kill`, of an instance, a step or all runs.
+exit_code end_instance(const invocation& call, std::string_view action, bool instance_needed);
+
+} // namespace tutti::ctl

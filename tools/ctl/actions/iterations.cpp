@@ -1,0 +1,279 @@
+#include "tools/ctl/actions/iterations.hpp"
+
+#include "config/options/values.hpp"
+#include "tools/ctl/actions/restart_request.hpp"
+#include "tools/ctl/actions/step_log.hpp"
+#include "tools/ctl/api/failed_steps.hpp"
+#include "tools/ctl/api/paging.hpp"
+
+#include <algorithm>
+
+namespace tutti::ctl {
+
+namespace {
+
+bool takes_many_iterations(const command& x) {
+  return x.name == "get" || x.name == "logs" || x.name == "restart";
+}
+
+bool has_iteration_flag(const command& x, const arguments& given) {
+  const auto names = {"failed", "cause", "where", "status", "sort", "iterations"};
+  return takes_many_iterations(x)
+         && std::any_of(names.begin(), names.end(), [&](auto name) { return given.has(name); });
+}
+
+/// The flags under the names that the API has for them.
+boost::json::object iteration_filters(const arguments& given) {
+  boost::json::object out;
+  for (const std::string name : {"where", "status", "cause", "sort"}) {
+    auto values = given.all(name);
+    if (name == "status" && given.has("failed"))
+      values.emplace_back("failed");
+    std::string joined;
+    for (const auto& x : values)
+      joined += (joined.empty() ? "" : ",") + x;
+    if (!values.empty())
+      out[name] = joined;
+  }
+  return out;
+}
+
+std::string iterations_target(const step_place& loop, const arguments& given) {
+  std::string query;
+  for (const auto& x : iteration_filters(given))
+    query.append(query.empty() ? "?" : "&")
+      .append(x.key())
+      .append("=")
+      .append(client::percent_encode(x.value().as_string()));
+  return loop.path() + "/iterations" + query;
+}
+
+// -- get ------------------------------------------------------------------------------------------
+
+exit_code list_iterations(const invocation& call, const step_place& loop) {
+  const auto number
+    = config::read_integer(call.given.has("number") ? call.given.text("number") : "50", {1, 200});
+  if (!number)
+    return report_usage(call.err(), "get", "-n: " + number.error().message);
+  const auto page = get_list(call.link(), iterations_target(loop, call.given), *number,
+                             call.given.text("after"));
+  if (!page)
+    return report(call, page.error());
+  table rows{.head = {"ITERATION", "PARAMS", "STATUS", "TRIES", "TOOK", "MESSAGE"},
+             .rows = {},
+             .status_column = 2};
+  for (const auto& x : elements_of(*page, "elements"))
+    rows.rows.push_back(
+      {text_of(x, "iteration"), cut(loop_params_text(member(x, "loop_params")), 80),
+       text_of(x, "status"), text_of(x, "tries"),
+       member(x, "duration_ms").is_null() ? "" : duration_text(number_of(x, "duration_ms")),
+       one_line(text_of(x, "message"))});
+  auto text = rows.rows.empty() ? "no iteration of " + loop.shown + " fits\n"
+                                : render(rows, call.how);
+  if (const auto& info = member(*page, "page_info"); text_of(info, "has_next_page") == "true")
+    text += text_of(*page, "total_count") + " fit; for more add --after "
+            + text_of(info, "end_cursor") + "\n";
+  print(call, *page, text);
+  return exit_code::ok;
+}
+
+// -- logs -----------------------------------------------------------------------------------------
+
+/// Of the job that failed, however deep it lies, unless a step is named.
+status print_iteration_log(const invocation& call, const server_link& link, const step_place& loop,
+                           const json_value& iteration, const std::string& named_step) {
+  const auto& failed = member(iteration, "failed_step");
+  const auto& source = named_step.empty() && failed.is_object() ? failed : iteration;
+  const auto step_id = named_step.empty() ? text_of(source, "step_id") : named_step;
+  const run_name run{text_of(source, "workflow_id"), number_of(source, "workflow_instance_id"),
+                     number_of(source, "workflow_run_id")};
+  if (run.run_id == 0)
+    return unit{};
+  call.out() << "==> " << loop.below(iteration, "").shown << " " << step_id << " <==\n"
+             << std::flush;
+  const auto end = print_step_log(call, link, run_with_step(link, run, step_id), step_id);
+  if (!end && exit_code_of_error(end.error().code) != exit_code::refused)
+    return end.error();
+  if (!end)
+    call.out() << one_line(failed.is_object() ? text_of(iteration, "message") : end.error().message)
+               << " (no log)\n";
+  return unit{};
+}
+
+exit_code print_iteration_logs(const invocation& call, const step_place& loop,
+                               const std::string& named_step) {
+  const auto link = call.link();
+  for (std::string cursor; call.out().good();) {
+    const auto page = get_list(link, iterations_target(loop, call.given), 100, cursor);
+    if (!page)
+      return report(call, page.error());
+    if (number_of(*page, "total_count") == 0)
+      call.err() << "tutti: no iteration of " << loop.shown << " fits\n";
+    for (const auto& x : elements_of(*page, "elements"))
+      if (auto printed = print_iteration_log(call, link, loop, x, named_step); !printed)
+        return report(call, printed.error());
+    if (text_of(member(*page, "page_info"), "has_next_page") != "true")
+      break;
+    cursor = text_of(member(*page, "page_info"), "end_cursor");
+  }
+  return exit_code::ok;
+}
+
+// -- restart --------------------------------------------------------------------------------------
+
+exit_code restart_chosen_iterations(const invocation& call, const step_place& loop) {
+  if (call.given.has("param"))
+    return report_usage(call.err(), "restart", "-p goes with one iteration, not with a set");
+  auto body = iteration_filters(call.given);
+  if (call.given.has("from-beginning"))
+    body["restart_policy"] = "RESTART_FROM_BEGINNING";
+  if (call.given.has("version"))
+    body["version"] = call.given.text("version");
+  const auto answer = call.link().send("POST", loop.path() + "/actions/restart", compact(body),
+                                       "application/json");
+  if (!answer)
+    return report(call, answer.error(), "tutti errors '" + loop.shown + "'");
+  const auto count = number_of(*answer, "restarted");
+  const auto instance = loop.shown.substr(0, loop.shown.find('/', loop.shown.find('/') + 1));
+  if (!call.given.has("version"))
+    tell_newer_version(call, *answer);
+  print(call, *answer,
+        count == 0 ? "nothing restarted: no failed or stopped iteration of " + loop.shown
+                       + " fits; --from-beginning also takes those that succeeded\n"
+                   : "restarted " + counted(count, "iteration") + " of " + loop.shown
+                       + "\nNext: tutti watch " + instance + "\n");
+  return exit_code::ok;
+}
+
+// -- which form is meant --------------------------------------------------------------------------
+
+/// Where the words name no loop: the only one of the run, or the only one with failures.
+result<step_place> implied_loop(const server_link& link, step_place in) {
+  const auto progress
+    = link.get(instance_path(in.step.workflow_id, in.step.instance_id) + "/runs/latest/progress");
+  const auto failed = find_failed_steps(link, in);
+  if (!progress || !failed)
+    return progress ? failed.error() : progress.error();
+  std::vector<std::string> loops;
+  for (const auto& x : *failed)
+    if (x.failures.is_object())
+      loops.push_back(x.place.step.step_id);
+  if (loops.empty())
+    for (const auto& x : elements_of(*progress, "steps"))
+      if (is_loop_step(x))
+        loops.push_back(text_of(x, "step_id"));
+  if (loops.size() != 1)
+    return error{ec::bad_request,
+                 in.shown + (loops.empty() ? " has no loop" : " has several loops; name one"),
+                 loops};
+  in.step.step_id = loops.front();
+  in.shown += "/" + loops.front();
+  return in;
+}
+
+bool ends_in_loop(const server_link& link, const nested_address& asked) {
+  const auto place = find_step_place(link, asked);
+  return place && link.get(place->path() + "/iterations?first=1");
+}
+
+exit_code act_on_many(const command& x, const invocation& call, const step_place& named,
+                      const std::string& inner_step) {
+  const auto loop = named.step.step_id.empty() ? implied_loop(call.link(), named) : named;
+  if (!loop)
+    return report(call, loop.error());
+  if (x.name == "logs")
+    return print_iteration_logs(call, *loop, inner_step);
+  return x.name == "get" ? list_iterations(call, *loop) : restart_chosen_iterations(call, *loop);
+}
+
+/// An iteration is an instance like any other, so the verb gets its address.
+exit_code act_on_one(const command& x, invocation& call, const step_place& place) {
+  call.given.words = {place.step.workflow_id, std::to_string(place.step.instance_id)};
+  if (!place.step.step_id.empty())
+    call.given.words.push_back(place.step.step_id);
+  if (!call.json && (x.name == "get" || x.name == "why"))
+    call.out() << place.shown << "\n";
+  return x.run(call);
+}
+
+/// The words end in `loop[where]`, or for `logs` in `loop[where]/step`.
+exit_code act_on_match(const command& x, invocation& call, const step_place& loop,
+                       const std::string& where, const std::string& inner_step) {
+  const auto page = find_iterations(call.link(), loop, where);
+  if (!page)
+    return report(call, page.error(), "tutti get '" + loop.shown + "' --iterations");
+  const auto iteration = only_iteration(loop, *page);
+  const auto as_set = number_of(*page, "total_count") > 1 || has_iteration_flag(x, call.given)
+                      || (x.name == "restart" && !call.given.has("param"))
+                      || (x.name == "get" && !iteration);
+  if (as_set && takes_many_iterations(x)) {
+    call.given.flags["where"].push_back(where);
+    return act_on_many(x, call, loop, inner_step);
+  }
+  if (!iteration)
+    return report(call, iteration.error());
+  auto place = loop.below(*iteration, inner_step);
+  if (x.name == "logs" && inner_step.empty()) {
+    const auto& failed = member(*iteration, "failed_step");
+    const auto& source = failed.is_object() ? failed : *iteration;
+    place.step = {text_of(source, "workflow_id"), number_of(source, "workflow_instance_id"),
+                  text_of(source, "step_id")};
+  }
+  return act_on_one(x, call, place);
+}
+
+} // namespace
+
+std::vector<flag> with_iteration_flags(std::vector<flag> flags) {
+  flags.insert(flags.end(),
+               {{"failed", 0, "", "the failed iterations of a loop"},
+                {"cause", 0, "N", "those with this cause, as 'tutti errors' numbers it"},
+                {"where", 0, "NAME=VALUE",
+                 "those with this loop param; short: 'LOOP[NAME=VALUE]' [STEP]"},
+                {"status", 0, "LIST", "those that are failed, running, stopped, succeeded, ..."}});
+  return flags;
+}
+
+std::vector<flag> with_iteration_list_flags(std::vector<flag> flags) {
+  flags = with_iteration_flags(std::move(flags));
+  flags.insert(flags.end(),
+               {{"iterations", 0, "", "list all iterations of a loop"},
+                {"sort", 0, "KEY", "iteration or duration; --sort=-duration: the slowest first"},
+                {"number", 'n', "N", "list so many iterations; 50 unless told, 200 at most"},
+                {"after", 0, "CURSOR", "show the next page of iterations"}});
+  return flags;
+}
+
+bool names_iterations(const command& x, const arguments& given) {
+  const auto has_bracket = [](const std::string& word) {
+    return word.find('[') != std::string::npos;
+  };
+  return x.arguments.usage.find("INSTANCE") != std::string_view::npos && !given.words.empty()
+         && (has_iteration_flag(x, given)
+             || std::any_of(given.words.begin(), given.words.end(), has_bracket));
+}
+
+exit_code act_on_iterations(const command& x, invocation call) {
+  if (x.name == "errors")
+    return x.run(call);
+  auto asked = read_nested_address(call.given.words);
+  if (!asked)
+    return report_usage(call.err(), x.name, asked.error().message);
+  auto& parts = asked->parts;
+  const auto by_flags = has_iteration_flag(x, call.given);
+  std::string inner_step;
+  if (x.name == "logs" && parts.size() > 1 && !parts.back().where
+      && !(by_flags && ends_in_loop(call.link(), *asked))) {
+    inner_step = parts.back().step_id;
+    parts.pop_back();
+  }
+  const auto place = find_step_place(call.link(), *asked);
+  if (!place)
+    return report(call, place.error(), "tutti get " + asked->root.workflow_id);
+  if (!parts.empty() && parts.back().where)
+    return act_on_match(x, call, *place, *parts.back().where, inner_step);
+  return by_flags || !inner_step.empty() ? act_on_many(x, call, *place, inner_step)
+                                         : act_on_one(x, call, *place);
+}
+
+} // namespace tutti::ctl

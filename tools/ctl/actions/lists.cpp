@@ -1,0 +1,129 @@
+#include "tools/ctl/actions/lists.hpp"
+
+#include "config/options/values.hpp"
+#include "tools/ctl/actions/bulk.hpp"
+#include "tools/ctl/api/paging.hpp"
+#include "tools/ctl/output/pages.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+list_row failed_row(const json_value& x) {
+  return {text_of(x, "status"), run_label(x), time_cell(x, "end_time"), text_of(x, "owner"),
+          with_failed_hooks(cause_cell(x), x)};
+}
+
+/// A line for each workflow whose `on_success` hook has failed; their runs are in no list of
+/// failures.
+std::string failed_success_hooks(const invocation& call) {
+  if (call.given.has("until") || call.given.has("after"))
+    return {};
+  std::string target = "/api/v3/attention?first=200";
+  if (!call.given.words.empty())
+    target += "&workflow=" + client::percent_encode(call.given.words.front());
+  const auto answer = call.link().get(with_filters(call, target));
+  std::string out;
+  if (answer)
+    for (const auto& x : elements_of(*answer, "elements"))
+      if (text_of(x, "kind") == "hook_failed" && text_of(x, "status") == "SUCCEEDED")
+        out += one_line(with_failed_hooks(run_label(x) + " succeeded", x)) + "\n";
+  return out;
+}
+
+} // namespace
+
+std::vector<flag> run_list_flags(std::vector<flag> flags) {
+  flags.push_back({"since", 0, "TIME", "finished since: 12h, 2026-12-03, 2026-12-03T18:00 (UTC)"});
+  flags.push_back({"until", 0, "TIME", "finished before"});
+  flags.push_back(list_size_flag);
+  flags.push_back(list_after_flag);
+  return with_filter_flags(std::move(flags));
+}
+
+exit_code show_list(const invocation& call, std::string_view verb_name, std::string target,
+                    list_form form) {
+  const auto given = call.given.has("number") ? call.given.text("number") : "50";
+  const auto count = config::read_integer(given, {1, 200});
+  if (!count)
+    return report_usage(call.err(), verb_name, "-n " + given + ": " + count.error().message);
+  if (!call.given.words.empty())
+    target += (target.find('?') == std::string::npos ? "?workflow=" : "&workflow=")
+              + client::percent_encode(call.given.words.front());
+  const auto answer = get_list(call.link(), with_filters(call, "/api/v3/" + target), *count,
+                               call.given.text("after"));
+  if (!answer)
+    return report(call, answer.error(), "tutti help " + std::string{verb_name});
+  const auto footer = list_footer(*answer);
+  if (!footer.empty())
+    form.when_empty = "Nothing was found so far.";
+  print(call, *answer,
+        list_text(elements_of(*answer, "elements"), form, call.how) + footer + form.remarks);
+  return exit_code::ok;
+}
+
+exit_code list_failed_runs(const invocation& call) {
+  const auto timed = call.given.has("since") || call.given.has("until");
+  return show_list(call, "failed",
+                   std::string{"runs?status=failed,timed_out"} + (timed ? "" : "&since=24h"),
+                   {{"STATUS", "RUN", "ENDED", "OWNER", "WHY"},
+                    failed_row,
+                    timed ? "No run failed in that time." : "No run failed in the last 24 hours.",
+                    failed_success_hooks(call)});
+}
+
+std::string list_text(const boost::json::array& elements, const list_form& form, const look& how) {
+  if (elements.empty())
+    return std::string{form.when_empty} + "\n";
+  table all{.head = form.head, .rows = {}, .status_column = 0};
+  for (const auto& x : elements)
+    for (auto& cell : all.rows.emplace_back(form.row(x)))
+      cell = one_line(cell);
+  wrap_last_column(all, how);
+  return render(all, how);
+}
+
+std::string list_footer(const json_value& answer) {
+  const auto total = number_of(answer, "count") + number_of(member(answer, "counts"), "attention");
+  const auto shown = std::ssize(elements_of(answer, "elements"));
+  auto out = more_text(answer);
+  if (total > shown)
+    out += "Shown are " + std::to_string(shown) + " of " + std::to_string(total) + ".\n";
+  if (text_of(answer, "incomplete") == "true")
+    out += "There may be more: the server has read as much as one answer allows.\n";
+  return out;
+}
+
+std::string run_label(const json_value& x) {
+  const auto instance = text_of(x, "workflow_instance_id");
+  const auto run = number_of(x, "workflow_run_id");
+  return text_of(x, "workflow_id") + (instance.empty() ? "" : "/" + instance)
+         + (run > 1 ? " run " + std::to_string(run) : "");
+}
+
+std::string run_labels(const json_value& x, std::string_view name) {
+  std::string out;
+  for (const auto& run : elements_of(x, name))
+    out += (out.empty() ? "" : ", ") + run_label(run);
+  return out.empty() ? "-" : out;
+}
+
+std::string cause_cell(const json_value& x) {
+  const auto step = text_of(x, "step_id");
+  return (text_of(x, "restarted") == "true" ? "(restarted) " : "")
+         + (step.empty() ? "" : step + ": ") + text_of(x, "message");
+}
+
+std::string time_cell(const json_value& x, std::string_view name) {
+  return time_text(number_of(x, name));
+}
+
+std::string with_failed_hooks(std::string cause, const json_value& run) {
+  for (const auto& hook : elements_of(run, "failed_hooks"))
+    cause.append(cause.empty() ? "" : "; ")
+      .append("hook " + text_of(hook, "step_id") + " failed, so nobody may have been notified: ")
+      .append(text_of(hook, "message"));
+  return cause;
+}
+
+} // namespace tutti::ctl

@@ -1,0 +1,55 @@
+#include "tools/ctl/actions/restart_request.hpp"
+
+#include "tools/ctl/run_param.hpp"
+
+#include <ostream>
+
+namespace tutti::ctl {
+
+void tell_newer_version(const invocation& call, const json_value& restarted) {
+  const auto id = text_of(restarted, "workflow_id");
+  const auto latest = call.link().get(workflow_path(id) + "/versions/latest");
+  const auto runs = number_of(restarted, "workflow_version_id");
+  const auto newest = latest ? number_of(member(*latest, "metadata"), "workflow_version_id") : 0;
+  if (runs == 0 || newest <= runs)
+    return;
+  call.err() << "The restart runs version " << runs << "; version " << newest << " is newer"
+             << (member(*latest, "is_active") == json_value(true) ? " and active" : "")
+             << ". To use it when this run has ended: tutti restart " << one_line(id) << " "
+             << number_of(restarted, "workflow_instance_id") << " --version latest\n";
+}
+
+result<json_value> send_restart(const invocation& call, const address& target) {
+  const auto instance = instance_path(target.workflow_id, target.instance_id);
+  const auto of_step = !target.step_id.empty();
+  boost::json::object body{{"restart_policy", call.given.has("from-beginning")
+                                                ? "RESTART_FROM_BEGINNING"
+                                                : "RESTART_FROM_INCOMPLETE"}};
+  if (call.given.has("version"))
+    body["version"] = call.given.text("version");
+  if (call.given.has("param")) {
+    const auto run = call.link().get(instance + "?enriched=false");
+    if (!run)
+      return run.error();
+    const auto version = call.given.has("version") ? call.given.text("version")
+                                                   : text_of(*run, "workflow_version_id");
+    auto params
+      = read_params(call.given.all("param"),
+                    declared_params(call.link(), target.workflow_id, version, target.step_id));
+    if (!params)
+      return params.error();
+    body[of_step ? "step_run_params" : "run_params"] = std::move(*params);
+  }
+  auto answer = call.link().send("POST",
+                                 (of_step ? step_path(target) : instance) + "/actions/restart"
+                                   + (call.given.has("param") ? "?validate=true" : ""),
+                                 boost::json::serialize(body), "application/json");
+  if (answer)
+    for (const auto& warning : elements_of(*answer, "warnings"))
+      call.err() << "Warning: " << one_line(std::string{warning.as_string()}) << "\n";
+  if (answer && !call.given.has("version"))
+    tell_newer_version(call, *answer);
+  return answer;
+}
+
+} // namespace tutti::ctl

@@ -1,0 +1,24 @@
+#include "tools/ctl/actions/show.hpp"
+
+#include "tools/ctl/api/address.hpp"
+#include "tools/ctl/output/pages.hpp"
+
+namespace tutti::ctl {
+
+exit_code show(const invocation& call, const result<json_value>& answer,
+               const std::function<std::string(const json_value&)>& page, std::string_view next) {
+  if (!answer)
+    return report(call, answer.error(), next);
+  print(call, *answer, call.json ? std::string{} : page(*answer));
+  return exit_code::ok;
+}
+
+std::string triggers_text(const invocation& call, const std::string& workflow_id) {
+  if (call.json)
+    return {};
+  const auto answer = call.link().get(workflow_path(workflow_id) + "/why");
+  const auto page = answer ? triggers_page(*answer, wall_clock_ms(), call.how) : std::string{};
+  return page.empty() ? page : "\n" + page;
+}
+
+} // namespace tutti::ctl

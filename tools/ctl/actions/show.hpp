@@ -1,0 +1,17 @@
+#pragma once
+
+#include "tools/ctl/invocation.hpp"
+
+#include <functional>
+
+/// What `ps`, `get` and `why` share.
+namespace tutti::ctl {
+
+/// Prints the response as JSON or through `page`, or reports the error with the command `next`.
+exit_code show(const invocation& call, const result<json_value>& answer,
+               const std::function<std::string(const json_value&)>& page, std::string_view next);
+
+/// The next scheduled runs of a workflow; empty if it has no schedule or the request fails.
+std::string triggers_text(const invocation& call, const std::string& workflow_id);
+
+} // namespace tutti::ctl

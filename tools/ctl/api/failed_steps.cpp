@@ -1,0 +1,68 @@
+#include "tools/ctl/api/failed_steps.hpp"
+
+#include "runtime/base/text.hpp"
+#include "tools/ctl/output/text.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+/// Null for a step that is no loop, has not begun its loop, or has no failed iteration.
+result<json_value> failures_of_step(const server_link& link, const failed_step& x) {
+  if (!is_loop_step(x.progress))
+    return json_value{};
+  auto failures = link.get(x.place.path() + "/failures");
+  if (failures ? number_of(*failures, "failed") == 0 : failures.error().code == ec::not_found)
+    return json_value{};
+  return failures;
+}
+
+} // namespace
+
+bool is_loop_step(const json_value& progress) {
+  const auto type = lower(text_of(progress, "type"));
+  return type == "foreach" || type == "while";
+}
+
+std::string loop_params_text(const json_value& values) {
+  std::string out;
+  if (values.is_object())
+    for (const auto& x : values.as_object())
+      out.append(out.empty() ? "" : ",")
+        .append(x.key())
+        .append("=")
+        .append(text_of(values, x.key()));
+  return one_line(out);
+}
+
+result<std::vector<failed_step>> find_failed_steps(const server_link& link, const step_place& in) {
+  const auto progress
+    = link.get(instance_path(in.step.workflow_id, in.step.instance_id) + "/runs/latest/progress");
+  if (!progress)
+    return progress.error();
+  const auto all = in.step.step_id.empty();
+  auto known = all;
+  std::vector<failed_step> out;
+  for (const auto& step : elements_of(*progress, "steps")) {
+    failed_step x{.place = in, .progress = step, .failures = nullptr};
+    x.place.step.step_id = text_of(step, "step_id");
+    if (all)
+      x.place.shown += "/" + x.place.step.step_id;
+    else if (x.place.step != in.step)
+      continue;
+    known = true;
+    auto failures = failures_of_step(link, x);
+    if (!failures)
+      return failures.error();
+    x.failures = std::move(*failures);
+    const auto state = text_of(step, "status");
+    if (x.failures.is_object() || state.ends_with("FAILED") || state == "TIMED_OUT"
+        || state == "COMPLETED_WITH_ERROR")
+      out.push_back(std::move(x));
+  }
+  if (!known)
+    return error{ec::not_found, "there is no step " + in.shown};
+  return out;
+}
+
+} // namespace tutti::ctl

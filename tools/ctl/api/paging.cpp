@@ -1,0 +1,36 @@
+#include "tools/ctl/api/paging.hpp"
+
+#include <utility>
+
+namespace tutti::ctl {
+
+result<json_value> get_list(const server_link& link, const std::string& target, std::int64_t count,
+                            std::string cursor) {
+  const auto get_page = [&](std::int64_t size) {
+    return link.get(target + (target.find('?') == std::string::npos ? "?first=" : "&first=")
+                    + std::to_string(size)
+                    + (cursor.empty() ? "" : "&cursor=" + client::percent_encode(cursor)));
+  };
+  auto all = get_page(count);
+  if (!all || !member(*all, "elements").is_array() || !member(*all, "page_info").is_object())
+    return all;
+  auto& elements = all->as_object().at("elements").as_array();
+  auto& info = all->as_object().at("page_info");
+  constexpr std::int64_t pages_max = 200;
+  for (std::int64_t pages = 1; pages < pages_max && std::ssize(elements) < count; ++pages) {
+    auto next = text_of(info, "end_cursor");
+    if (text_of(info, "has_next_page") != "true" || next == cursor)
+      break;
+    cursor = std::move(next);
+    auto page = get_page(count - std::ssize(elements));
+    if (!page)
+      return page;
+    for (const auto& x : elements_of(*page, "elements"))
+      elements.push_back(x);
+    for (const auto* name : {"end_cursor", "has_next_page"})
+      info.as_object()[name] = member(member(*page, "page_info"), name);
+  }
+  return all;
+}
+
+} // namespace tutti::ctl

@@ -1,0 +1,121 @@
+#include "tools/ctl/api/start_run.hpp"
+
+#include "actors/api/workflows/definition_advice.hpp"
+
+#include <cstdio>
+#include <random>
+
+namespace tutti::ctl {
+
+namespace json = boost::json;
+
+namespace {
+
+/// For servers of releases that cannot look up a request id. Their pages have no limit in bytes,
+/// so these are small.
+result<json_value> search_instances(const server_link& link, const std::string& workflow_id,
+                                    const std::string& uuid) {
+  constexpr int pages_max = 200;
+  const auto target = workflow_path(workflow_id) + "/instances?first=5&aggregated=false&cursor=";
+  std::string cursor;
+  for (int i = 0; i < pages_max; ++i) {
+    auto page = link.get(target + client::percent_encode(cursor));
+    if (!page)
+      return page;
+    for (const auto& x : elements_of(*page, "elements"))
+      if (text_of(x, "workflow_uuid") == uuid)
+        return x;
+    const auto& info = member(*page, "page_info");
+    if (text_of(info, "has_next_page") != "true")
+      break;
+    cursor = text_of(info, "end_cursor");
+  }
+  return error{ec::not_found, "the run of workflow '" + workflow_id + "' with the request id "
+                                + uuid + " was started, but is not among its latest instances"};
+}
+
+/// The answer to a repeated start does not name the run that the first one made.
+result<json_value> find_started(const server_link& link, const std::string& workflow_id,
+                                const std::string& uuid) {
+  auto run = link.send_again("GET", workflow_path(workflow_id) + "/requests/" + uuid, {}, {});
+  if (!run && run.error().code == ec::not_found)
+    run = search_instances(link, workflow_id, uuid);
+  if (!run)
+    return run;
+  return json_value(json::object{{"workflow_id", workflow_id},
+                                 {"workflow_version_id", member(*run, "workflow_version_id")},
+                                 {"workflow_instance_id", member(*run, "workflow_instance_id")},
+                                 {"workflow_run_id", member(*run, "workflow_run_id")},
+                                 {"workflow_uuid", uuid},
+                                 {"status", "DUPLICATED"}});
+}
+
+} // namespace
+
+result<json_value> push_definition(const server_link& link, const definition_file& file,
+                                   bool if_changed) {
+  if (file.incomplete)
+    return *file.incomplete;
+  const std::string target = file.json ? "/api/v3/workflows" : "/api/v3/workflows/yaml";
+  auto answer = link.send("POST", target + (if_changed ? "?if_changed=true" : ""), file.text,
+                          file.content_type());
+  if (answer)
+    return answer;
+  auto why = answer.error();
+  if (!why.details.empty())
+    why.details = mistakes_of(file, why);
+  else if (auto size = size_mistake_of(file, why))
+    why.details.push_back(std::move(*size));
+  // The first thing that a newcomer's definition lacks.
+  if (why.message.find("owner must be set") != std::string::npos)
+    why.details.emplace_back(file.json ? R"(add "properties": {"owner": "NAME"} beside "workflow")"
+                                       : "add the line 'owner: NAME' below 'workflow:'");
+  return why;
+}
+
+version_name pushed_version(const json_value& answer) {
+  const auto& metadata = member(member(answer, "workflow_definition"), "metadata");
+  return {text_of(metadata, "workflow_id"), text_of(metadata, "workflow_version_id")};
+}
+
+result<json_value> start_run(const server_link& link, const version_name& what,
+                             const json::object& params, const std::string& request_id) {
+  json::object body{{"initiator", {{"type", "manual"}}}, {"request_id", request_id}};
+  if (!params.empty())
+    body["run_params"] = params;
+  auto answer = link.send_again("POST",
+                                workflow_path(what.workflow_id) + "/versions/"
+                                  + client::percent_encode(what.version) + "/actions/start"
+                                  + (params.empty() ? "" : "?validate=true"),
+                                json::serialize(body), "application/json");
+  if (!answer) {
+    auto why = answer.error();
+    why.message += http::dollar_advice(why.message);
+    for (auto& x : why.details)
+      x += why.message.find(x) == std::string::npos ? http::dollar_advice(x) : "";
+    return why;
+  }
+  if (number_of(*answer, "workflow_instance_id") == 0)
+    return find_started(link, what.workflow_id, request_id);
+  return answer;
+}
+
+run_name started_run(const json_value& answer) {
+  return {text_of(answer, "workflow_id"), number_of(answer, "workflow_instance_id"),
+          number_of(answer, "workflow_run_id")};
+}
+
+std::string new_uuid() {
+  std::random_device source;
+  std::uint32_t words[4];
+  for (auto& x : words)
+    x = source();
+  words[1] = (words[1] & 0xffff0fffU) | 0x00004000U;
+  words[2] = (words[2] & 0x3fffffffU) | 0x80000000U;
+  char text[40];
+  std::snprintf(text, sizeof text, "%08x-%04x-%04x-%04x-%04x%08x", words[0], words[1] >> 16,
+                words[1] & 0xffffU, words[2] >> 16, words[2] & 0xffffU, words[3]);
+  return text;
+}
+
+} // namespace tutti::ctl

@@ -1,0 +1,41 @@
+#include "tools/ctl/actions/bulk.hpp"
+#include "tools/ctl/actions/lists.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+list_row attention_row(const json_value& x) {
+  auto why = cause_cell(x);
+  if (text_of(x, "kind") == "failed" && number_of(x, "count") > 1)
+    why += " (and " + counted(number_of(x, "count") - 1, "more failed run") + ")";
+  if (text_of(x, "kind") == "dropped_signal" && number_of(x, "count") > 1)
+    why += " (" + counted(number_of(x, "count"), "event") + " in all)";
+  if (const auto next = text_of(x, "command"); why.find(next) == std::string::npos)
+    why += "; next: " + next;
+  return {text_of(x, "kind"), run_label(x), time_cell(x, "since"), why};
+}
+
+exit_code handle_attention(const invocation& call) {
+  return show_list(call, "attention", "attention",
+                   {{"WHAT", "WHERE", "SINCE", "WHY"}, attention_row, "Nothing needs you."});
+}
+
+} // namespace
+
+command attention_command() {
+  return {
+    .name = "attention",
+    .group = command_group::monitor,
+    .summary = "list failed, late, held and paused work",
+    .flags = with_filter_flags({list_size_flag}),
+    .help = "  A failure leaves the list when its run is restarted or unblocked.\n"
+            "  Dropped signals leave it after seven days, or with 'tutti unblock'.\n",
+    .examples = "  tutti attention --owner ana\n",
+    .run = handle_attention,
+  };
+}
+
+} // namespace tutti::ctl

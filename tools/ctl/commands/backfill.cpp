@@ -1,0 +1,319 @@
+#include "config/options/values.hpp"
+#include "tools/ctl/actions/backfill_progress.hpp"
+#include "tools/ctl/actions/iterations.hpp"
+#include "tools/ctl/api/follow.hpp"
+#include "tools/ctl/api/paging.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+#include "tools/ctl/output/backfill_pages.hpp"
+#include "tools/ctl/run_param.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <limits>
+#include <set>
+#include <thread>
+
+namespace tutti::ctl {
+
+namespace {
+
+std::vector<flag> backfill_flags() {
+  return {{"from", 0, "TIME", "the first day, 2026-01-01, or time, 2026-01-01T06:00"},
+          {"to", 0, "TIME", "the last day or time; it is included"},
+          {"timezone", 0, "ZONE", "of both; else that of the schedule, else UTC"},
+          {"daily", 0, "", "one run a day, whatever the schedule says"},
+          {"param", 'p', "NAME=VALUE", "a param for all runs; may be repeated"},
+          {"name", 0, "TEXT", "a backfill of its own, to run times again that are done"},
+          {"concurrency", 0, "N", "run at most N times at once, within the run strategy's limit"},
+          {"dry-run", 0, "", "only show what is done, running and missing"},
+          {"restart-failed", 0, "",
+           "also restart failed and stopped runs, with the active version"},
+          {"wait", 'w', "", "wait until all runs have finished; exit with 1 unless all succeeded"},
+          {"list", 0, "", "list the backfills of the workflow"},
+          {"show", 0, "NUMBER", "show one backfill with the result of each time"},
+          {"stop", 0, "NUMBER", "stop the runs of one backfill, and no others"},
+          {"resume", 0, "NUMBER", "continue the stopped times of one backfill"}};
+}
+
+using backfill_reader = std::function<result<json_value>()>;
+
+// -- waiting --------------------------------------------------------------------------------------
+
+/// Polls a backfill until nothing more will happen without a person.
+class backfill_wait {
+public:
+  backfill_wait(const invocation& call, backfill_reader read)
+    : call_(call),
+      read_(std::move(read)) {}
+
+  result<json_value> until_finished(json_value now) {
+    call_.around.interrupts.set(
+      [&err = call_.err()] { err << "\ntutti: the backfill continues on the server\n"; });
+    for (observe(now); is_moving(now); observe(now)) {
+      report_progress(now);
+      std::this_thread::sleep_for(std::chrono::milliseconds{250 + number_of(now, "total")});
+      auto next = read_patiently();
+      if (!next)
+        return next;
+      now = std::move(*next);
+    }
+    call_.around.interrupts.clear();
+    return now;
+  }
+
+  /// Times whose runs were removed before they were seen to succeed. No stored backfill has their
+  /// results: the schedule started them, or a cluster that is being upgraded.
+  std::int64_t lost() const { return lost_; }
+
+private:
+  using clock = std::chrono::steady_clock;
+
+  static bool is_moving(const json_value& now) {
+    return backfill_count(now, "running") + backfill_count(now, "queued") > 0
+           && text_of(now, "blocked") != "true";
+  }
+
+  /// Outlasts a restart of the server.
+  result<json_value> read_patiently() const {
+    const auto deadline = clock::now() + std::chrono::minutes{1};
+    for (;; std::this_thread::sleep_for(std::chrono::seconds{1}))
+      if (auto out = read_(); out || exit_code_of_error(out.error().code) == exit_code::refused
+                              || clock::now() >= deadline)
+        return out;
+  }
+
+  void observe(const json_value& now) {
+    for (const auto& x : elements_of(now, "runs")) {
+      const auto state = text_of(x, "state");
+      const auto time = number_of(x, "run_ts");
+      if (state == "missing")
+        lost_ += static_cast<std::int64_t>(unconfirmed_.erase(time));
+      else if (state == "done")
+        unconfirmed_.erase(time);
+      else if (state != "future")
+        unconfirmed_.insert(time);
+    }
+  }
+
+  void report_progress(const json_value& now) {
+    constexpr std::chrono::seconds quiet{3};
+    if (auto counts = backfill_counts(now); counts != counts_) {
+      counts_ = std::move(counts);
+      call_.err() << counts_ << "\n";
+      last_report_ = clock::now();
+    }
+    if (clock::now() - last_report_ < quiet)
+      return;
+    last_report_ = clock::now();
+    if (auto reason = reason_of(now); std::exchange(reason_, reason) != reason && !reason.empty())
+      call_.err() << "waiting: " << reason << "\n";
+  }
+
+  std::string reason_of(const json_value& now) const {
+    if (const auto message = text_of(now, "message"); !message.empty())
+      return one_line(message);
+    const auto* state = backfill_count(now, "running") > 0 ? "running" : "queued";
+    for (const auto& x : elements_of(now, "runs"))
+      if (const auto instance = number_of(x, "workflow_instance_id");
+          instance != 0 && text_of(x, "state") == state) {
+        const auto link = call_.link();
+        const auto run = latest_run(link, {.workflow_id = text_of(now, "workflow_id"),
+                                           .instance_id = instance,
+                                           .step_id = {}});
+        return run ? first_reason(link, *run) : std::string{};
+      }
+    return {};
+  }
+
+  const invocation& call_;
+  backfill_reader read_;
+  std::set<std::int64_t> unconfirmed_;
+  std::int64_t lost_ = 0;
+  std::string counts_;
+  std::string reason_;
+  clock::time_point last_report_ = clock::now();
+};
+
+/// Prints the response, after the wait if there is one.
+exit_code finish_backfill(const invocation& call, result<json_value> response,
+                          backfill_reader read) {
+  if (!response)
+    return report(call, response.error());
+  for (const auto& warning : elements_of(*response, "warnings"))
+    if (warning.is_string())
+      call.err() << "warning: " << one_line(warning.get_string()) << "\n";
+  if (!call.given.has("wait")) {
+    print(call, *response, backfill_page(*response, call.how));
+    return exit_code::ok;
+  }
+  backfill_wait wait{call, std::move(read)};
+  auto last = wait.until_finished(*response);
+  if (!last)
+    return report(call, last.error());
+  for (const auto* name : {"started", "warnings"})
+    if (last->is_object() && !member(*response, name).is_null())
+      last->as_object()[name] = member(*response, name);
+  print(call, *last, backfill_page(*last, call.how));
+  if (wait.lost() > 0)
+    call.err() << "tutti: retention removed " << counted(wait.lost(), "run")
+               << " that had failed or whose result is unknown\n";
+  const auto unsuccessful = backfill_count(*last, "failed") + backfill_count(*last, "stopped")
+                            + backfill_count(*last, "queued") + wait.lost();
+  return unsuccessful > 0 ? exit_code::run_failed : exit_code::ok;
+}
+
+// -- requests -------------------------------------------------------------------------------------
+
+/// Rejects flags that mean nothing beside `mode`.
+status check_backfill_flags(const arguments& given, std::string_view mode,
+                            std::initializer_list<std::string_view> allowed) {
+  for (const auto& x : backfill_flags())
+    if (x.name != mode && given.has(x.name) && std::ranges::count(allowed, x.name) == 0)
+      return error{ec::bad_request,
+                   "--" + std::string{mode} + " cannot be combined with --" + std::string{x.name}};
+  return unit{};
+}
+
+result<std::int64_t> backfill_number(const arguments& given, const std::string& flag_name,
+                                     std::int64_t max) {
+  auto out = config::read_integer(given.text(flag_name), {1, max});
+  if (!out)
+    return error{ec::bad_request,
+                 "--" + flag_name + " " + given.text(flag_name) + ": " + out.error().message};
+  return out;
+}
+
+/// What a start and a resume share.
+result<boost::json::object> backfill_options_body(const arguments& given) {
+  boost::json::object body;
+  if (given.has("restart-failed"))
+    body["restart_failed"] = true;
+  if (given.has("concurrency")) {
+    const auto concurrency = backfill_number(given, "concurrency", 10'000);
+    if (!concurrency)
+      return concurrency.error();
+    body["concurrency"] = *concurrency;
+  }
+  return body;
+}
+
+result<boost::json::object> backfill_body(const invocation& call) {
+  const auto& given = call.given;
+  if (!given.has("from") || !given.has("to"))
+    return error{ec::bad_request,
+                 "--from and --to are needed, such as --from 2026-01-01 --to 2026-01-31"};
+  if (given.has("dry-run") && given.has("restart-failed"))
+    return error{ec::bad_request, "--dry-run starts nothing, so it excludes --restart-failed"};
+  auto body = backfill_options_body(given);
+  if (!body)
+    return body;
+  (*body)["daily"] = given.has("daily");
+  (*body)["dry_run"] = given.has("dry-run");
+  for (const auto* name : {"from", "to", "timezone", "name"})
+    if (given.has(name))
+      (*body)[name] = given.text(name);
+  if (given.has("param")) {
+    const auto workflow = stored_workflow(call.link(), given.words.front(), "default");
+    auto values = read_params(given.all("param"), object_of(workflow, "params"));
+    if (!values)
+      return values.error();
+    for (const auto& x : param_hints(workflow, *values))
+      call.err() << printable(given.words.front() + ": hint: " + x) << "\n";
+    (*body)["run_params"] = std::move(*values);
+  }
+  return body;
+}
+
+exit_code backfill_range(const invocation& call) {
+  auto body = backfill_body(call);
+  if (!body)
+    return report_usage(call, body.error().message);
+  const auto link = call.link();
+  const auto send = [&] {
+    return link.send_again("POST", workflow_path(call.given.words.front()) + "/actions/backfill",
+                           compact(*body), "application/json");
+  };
+  auto response = send();
+  (*body)["dry_run"] = true;
+  auto last = response ? *response : json_value{};
+  const auto read = [&] {
+    auto plan = send();
+    if (plan && !has_all_served_times(*plan, last))
+      plan = refresh_backfill_times(call, last);
+    if (plan)
+      last = *plan;
+    return plan;
+  };
+  return finish_backfill(call, std::move(response), read);
+}
+
+exit_code list_backfills(const invocation& call) {
+  constexpr std::int64_t all = 1000;
+  if (auto ok = check_backfill_flags(call.given, "list", {}); !ok)
+    return report_usage(call, ok.error().message);
+  const auto list = get_list(call.link(), workflow_path(call.given.words.front()) + "/backfills",
+                             all);
+  if (!list)
+    return report(call, list.error());
+  print(call, *list, backfill_list_page(*list, call.how));
+  return exit_code::ok;
+}
+
+/// `action` is `show`, `stop` or `resume`.
+exit_code act_on_backfill(const invocation& call, const std::string& action) {
+  const auto& given = call.given;
+  const auto flags = action == "resume"
+                       ? check_backfill_flags(given, action,
+                                              {"restart-failed", "concurrency", "wait"})
+                     : action == "show" ? check_backfill_flags(given, action, {"wait"})
+                                        : check_backfill_flags(given, action, {});
+  if (!flags)
+    return report_usage(call, flags.error().message);
+  const auto id = backfill_number(given, action, std::numeric_limits<std::int64_t>::max());
+  const auto body = backfill_options_body(given);
+  if (!id || !body)
+    return report_usage(call, (id ? body.error() : id.error()).message);
+  const auto link = call.link();
+  const auto path = workflow_path(given.words.front()) + "/backfills/" + std::to_string(*id);
+  const auto read = [&] { return link.get(path); };
+  if (action == "show")
+    return finish_backfill(call, read(), read);
+  return finish_backfill(
+    call, link.send_again("POST", path + "/actions/" + action, compact(*body), "application/json"),
+    read);
+}
+
+exit_code handle_backfill(const invocation& call) {
+  if (call.given.has("list"))
+    return list_backfills(call);
+  for (const auto* action : {"show", "stop", "resume"})
+    if (call.given.has(action))
+      return act_on_backfill(call, action);
+  return backfill_range(call);
+}
+
+} // namespace
+
+command backfill_command() {
+  return {
+    .name = "backfill",
+    .group = command_group::define,
+    .summary = "run a workflow for past days or times of its schedule",
+    .arguments = {"ID", 1, 1},
+    .flags = backfill_flags(),
+    .help
+    = "  Starts one run for each time that has none, with RUN_TS and RUN_DATE of that time. The\n"
+      "  server stores the backfill and starts scheduled and manual runs first. Repeating the "
+      "command\n"
+      "  shows the progress and starts no time twice, unless the params or the name differ.\n",
+    .examples = "  tutti backfill orders --from 2026-01-01 --to 2026-03-31\n"
+                "  tutti backfill orders --from 2026-01-01 --to 2026-03-31 -p region=eu --wait\n"
+                "  tutti backfill orders --list\n"
+                "  tutti backfill orders --stop 3\n",
+    .run = handle_backfill,
+  };
+}
+
+} // namespace tutti::ctl

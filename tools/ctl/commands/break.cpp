@@ -1,0 +1,52 @@
+#include "tools/ctl/api/address.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+exit_code handle_break(const invocation& call) {
+  const auto& words = call.given.words;
+  const auto name = "step '" + words[1] + "' of '" + words[0] + "'";
+  const auto next = "tutti get " + words[0] + " --definition";
+  if (call.given.has("remove")) {
+    const auto target = std::string{breakpoints_path}
+                        + "?workflowId=" + client::percent_encode(words[0])
+                        + "&stepId=" + client::percent_encode(words[1]);
+    auto answer = call.link().send("DELETE", target);
+    if (!answer)
+      return report(call, answer.error(), next);
+    print(call, *answer, one_line(text_of(member(*answer, "timeline_event"), "message")) + "\n");
+    return exit_code::ok;
+  }
+  const boost::json::object body{{"workflow_id", words[0]}, {"step_id", words[1]}};
+  auto answer = call.link().send("POST", std::string{breakpoints_path},
+                                 boost::json::serialize(body), "application/json");
+  if (!answer)
+    return report(call, answer.error(), next);
+  print(call, *answer,
+        "Each new attempt of " + name + " waits now.\n" + "Next: tutti resume " + words[0]
+          + " INSTANCE " + words[1] + "\n");
+  return exit_code::ok;
+}
+
+} // namespace
+
+command break_command() {
+  return {
+    .name = "break",
+    .group = command_group::control,
+    .summary = "set a breakpoint before a step",
+    .arguments = {"ID STEP", 2, 2},
+    .flags = {{"remove", 0, "", "remove the breakpoint and resume the waiting steps"}},
+    .help
+    = "  Each new attempt of STEP, in all instances and loop iterations, waits before it starts\n"
+      "  until you run 'tutti resume' or pass --remove. Running attempts are not affected.\n",
+    .examples = "  tutti break backfill load\n"
+                "  tutti break backfill load --remove\n",
+    .run = handle_break,
+  };
+}
+
+} // namespace tutti::ctl

@@ -1,0 +1,169 @@
+#include "config/options/values.hpp"
+#include "runtime/base/units.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+
+#include <algorithm>
+#include <cctype>
+
+namespace tutti::ctl {
+
+namespace {
+
+constexpr std::int64_t dead_after_max_ms = ms_per_s * 3600 * 24 * 30;
+
+std::string list_of(const boost::json::array& numbers, std::size_t most) {
+  std::string out;
+  for (std::size_t i = 0; i < numbers.size() && i < most; ++i)
+    out += (out.empty() ? "" : ", ") + compact(numbers[i]);
+  return numbers.size() > most ? out + ", …" : out;
+}
+
+std::string counted_copies(std::int64_t n) {
+  return std::to_string(n) + (n == 1 ? " copy" : " copies");
+}
+
+std::string state_of(const json_value& node) {
+  if (text_of(node, "up") != "true")
+    return "UNREACHABLE";
+  if (text_of(node, "read_only") == "true")
+    return "READ-ONLY";
+  auto mode = text_of(node, "mode");
+  std::transform(mode.begin(), mode.end(), mode.begin(),
+                 [](unsigned char c) { return static_cast<char>(std::toupper(c)); });
+  return mode;
+}
+
+std::string health_of(const json_value& answer) {
+  const auto& shards = member(answer, "shards");
+  const auto total = number_of(shards, "total");
+  const auto whole = number_of(shards, "whole");
+  const auto& without = elements_of(shards, "without_leader");
+  constexpr std::size_t shown = 12;
+  std::string out = std::to_string(whole) + " of " + counted(total, "shard") + " whole, with "
+                    + counted_copies(number_of(answer, "replicas_wanted")) + " wanted";
+  if (whole < total)
+    out += (without.empty() ? "; all " : "; ")
+           + std::to_string(total - static_cast<std::int64_t>(without.size())) + " serve";
+  if (auto moving = number_of(shards, "moving"); moving > 0)
+    out += "; " + std::to_string(moving) + " on the move";
+  out += "\n";
+  if (!without.empty())
+    out += "No leader: shards " + list_of(without, shown)
+           + ". They serve again when a majority of their nodes answers.\n";
+  return out;
+}
+
+std::string labels_of(const json_value& node) {
+  std::string out;
+  for (const auto& x : elements_of(node, "labels"))
+    out += (out.empty() ? "" : ", ") + one_line(compact(x));
+  out.erase(std::remove(out.begin(), out.end(), '"'), out.end());
+  return out;
+}
+
+/// The day on which the certificate of a node ends; it renews itself long before.
+std::string certificate_of(const json_value& node) {
+  constexpr std::size_t date_size = 10;
+  const auto end = number_of(node, "certificate_until_ms");
+  return end > 0 ? "until " + time_text(end).substr(0, date_size) : "";
+}
+
+std::string cluster_page(const json_value& answer, const look& how) {
+  std::string out = "cluster " + one_line(text_of(answer, "name")) + ", seen from node "
+                    + text_of(answer, "node")
+                    + (text_of(answer, "encrypted") == "true" ? "" : ", links in the clear") + "\n"
+                    + health_of(answer) + "\n";
+  table nodes;
+  nodes.head = {"NODE", "STATE", "LEADS",       "COPIES", "JOBS",
+                "API",  "LINKS", "CERTIFICATE", "LABELS"};
+  nodes.status_column = 1;
+  for (const auto& x : elements_of(answer, "nodes")) {
+    auto copies = text_of(x, "replicas");
+    if (auto filling = number_of(x, "learners"); filling > 0)
+      copies += "+" + std::to_string(filling);
+    nodes.rows.push_back({text_of(x, "node"), state_of(x), text_of(x, "leads"), copies,
+                          text_of(x, "jobs") + "/" + text_of(x, "job_slots"),
+                          one_line(text_of(x, "http")), one_line(text_of(x, "address")),
+                          certificate_of(x), labels_of(x)});
+  }
+  out += render(nodes, how);
+  for (const auto& x : elements_of(answer, "nodes"))
+    if (auto why = text_of(x, "why"); !why.empty())
+      out += "node " + text_of(x, "node") + ": " + one_line(why) + "\n";
+  for (const auto& x : elements_of(answer, "warnings"))
+    if (const auto* text = x.if_string())
+      out += "Warning: " + one_line(std::string{*text}) + "\n";
+  return out;
+}
+
+exit_code set_cluster(const invocation& call) {
+  if (!call.given.has("replicas") && !call.given.has("dead-after"))
+    return report_usage(call, "--replicas, --dead-after or both are required");
+  std::string target = "/api/v3/cluster/settings?";
+  if (call.given.has("replicas")) {
+    auto replicas = config::read_integer(call.given.text("replicas"), {1, 7});
+    if (!replicas)
+      return report_usage(call, "--replicas: " + replicas.error().message);
+    target += "replicas=" + std::to_string(*replicas) + "&";
+  }
+  if (call.given.has("dead-after")) {
+    auto time = config::read_duration(call.given.text("dead-after"), {ms_per_s, dead_after_max_ms});
+    if (!time)
+      return report_usage(call, "--dead-after: " + time.error().message);
+    target += "dead_after_s=" + std::to_string(*time / ms_per_s);
+  }
+  auto answer = call.link().send("POST", target);
+  if (!answer)
+    return report(call, answer.error(), "tutti cluster status");
+  print(call, *answer,
+        "replicas " + text_of(*answer, "replicas") + ", dead-after "
+          + duration_text(number_of(*answer, "dead_after_ms"))
+          + ". How far the copies are: tutti cluster status\n");
+  return exit_code::ok;
+}
+
+exit_code show_cluster(const invocation& call) {
+  auto answer = call.link().get("/api/v3/cluster");
+  if (!answer)
+    return report(call, answer.error(), "tutti node");
+  print(call, *answer, call.json ? std::string{} : cluster_page(*answer, call.how));
+  return exit_code::ok;
+}
+
+std::vector<command> cluster_subcommands() {
+  return {
+    {
+      .name = "status",
+      .summary = "show the nodes and the replication of the shards",
+      .run = show_cluster,
+    },
+    {
+      .name = "set",
+      .summary = "change cluster settings",
+      .flags = {{"replicas", 0, "N", "replicas of each shard: 1, 3, 5 or 7"},
+                {"dead-after", 0, "TIME", "time until an unreachable node's replicas move"}},
+      .run = set_cluster,
+    },
+  };
+}
+
+} // namespace
+
+command cluster_command() {
+  return {
+    .name = "cluster",
+    .group = command_group::administration,
+    .summary = "show the cluster status, or change cluster settings",
+    .help
+    = "  Any node can respond. A shard is fully replicated (shown as whole) when the configured\n"
+      "  number of reachable nodes have a replica.\n",
+    .examples = "  tutti cluster status\n"
+                "  tutti cluster status -o json | jq .shards\n"
+                "  tutti cluster set --replicas 5 --dead-after 30m\n",
+    .subcommands = cluster_subcommands(),
+    .default_subcommand = "status",
+  };
+}
+
+} // namespace tutti::ctl

@@ -1,0 +1,92 @@
+#include "tools/ctl/actions/iterations.hpp"
+#include "tools/ctl/actions/show.hpp"
+#include "tools/ctl/api/locate.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+#include "tools/ctl/output/pages.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+exit_code get_definition(const invocation& call, const address& asked) {
+  const auto version = call.given.has("version") ? call.given.text("version") : "default";
+  return show(
+    call,
+    call.link().get(workflow_path(asked.workflow_id) + "/versions/"
+                    + client::percent_encode(version)),
+    [&](const json_value& x) {
+      return definition_page(x, call.how) + triggers_text(call, asked.workflow_id);
+    },
+    "tutti ps --all");
+}
+
+/// The API shows a step as an earlier run left it until the latest run begins it.
+std::string earlier_run_note(const invocation& call, const address& asked, const json_value& step) {
+  const auto progress = call.link().get(instance_path(asked.workflow_id, asked.instance_id)
+                                        + "/runs/latest/progress");
+  if (!progress || !has_not_begun(*progress, asked.step_id))
+    return {};
+  return "not begun in run " + text_of(*progress, "workflow_run_id") + "; shown is run "
+         + text_of(step, "workflow_run_id") + "\n";
+}
+
+exit_code get_step(const invocation& call, const address& asked) {
+  const auto step = call.link().get(step_path(asked));
+  const auto note = step ? earlier_run_note(call, asked, *step) : std::string{};
+  if (call.json && !note.empty())
+    call.err() << "tutti: " << note;
+  return show(
+    call, step, [&](const json_value& x) { return note + step_page(x, wall_clock_ms(), call.how); },
+    "tutti get " + asked.workflow_id + " " + std::to_string(asked.instance_id));
+}
+
+exit_code get_instance(const invocation& call, const address& asked) {
+  return show(
+    call, call.link().get(instance_path(asked.workflow_id, asked.instance_id)),
+    [&](const json_value& x) { return instance_page(x, wall_clock_ms(), call.how); },
+    "tutti runs " + asked.workflow_id);
+}
+
+exit_code handle_get(const invocation& call) {
+  auto asked = read_address(call.given.words);
+  if (!asked)
+    return report_usage(call, asked.error().message);
+  if (call.given.has("definition") || call.given.has("version"))
+    return get_definition(call, *asked);
+  const bool whole_workflow = asked->instance_id == 0 && asked->step_id.empty();
+  auto known = with_instance(call.link(), *asked);
+  if (!known && known.error().code == ec::not_found && whole_workflow)
+    // There is the workflow, but no instance; or not even that, and the answer says so.
+    return show(
+      call, call.link().get(workflow_path(asked->workflow_id) + "/overview"),
+      [&](const json_value& x) {
+        return overview_page(x, call.how) + triggers_text(call, asked->workflow_id);
+      },
+      "tutti ps --all");
+  if (!known)
+    return report(call, known.error(), "tutti ps --all");
+  return known->step_id.empty() ? get_instance(call, *known) : get_step(call, *known);
+}
+
+} // namespace
+
+command get_command() {
+  return {
+    .name = "get",
+    .group = command_group::inspect,
+    .summary = "show an instance, a step or a definition",
+    .arguments = {"ID [INSTANCE [STEP]]", 1, 3},
+    .flags = with_iteration_list_flags(
+      {{"definition", 0, "", "show the definition instead of an instance"},
+       {"version", 0, "V", "show this version: a number, active, latest or default"}}),
+    .help = "  INSTANCE defaults to 'latest'. You can also write ID INSTANCE STEP as\n"
+            "  ID/INSTANCE/STEP.\n",
+    .examples = "  tutti get backfill\n"
+                "  tutti get backfill 3 load\n"
+                "  tutti get backfill --definition --version latest -o json\n",
+    .run = handle_get,
+  };
+}
+
+} // namespace tutti::ctl

@@ -1,0 +1,29 @@
+#include "tools/ctl/actions/instance_action.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+exit_code handle_kill(const invocation& call) {
+  return end_instance(call, "kill", true);
+}
+
+} // namespace
+
+command kill_command() {
+  return {
+    .name = "kill",
+    .group = command_group::control,
+    .summary = "terminate an instance or a step and mark it as failed",
+    .arguments = {"ID INSTANCE [STEP]", 1, 3},
+    .flags = {{"all", 'a', "", "all runs of the workflow, including queued ones"}},
+    .help = "  INSTANCE can be 'latest'. Works like stop, but the instance finishes as FAILED, or\n"
+            "  STEP as FATALLY_FAILED.\n",
+    .examples = "  tutti kill backfill 3\n",
+    .run = handle_kill,
+  };
+}
+
+} // namespace tutti::ctl

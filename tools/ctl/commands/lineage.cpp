@@ -1,0 +1,68 @@
+#include "tools/ctl/actions/bulk.hpp"
+#include "tools/ctl/actions/lists.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+list_row edge_row(const json_value& x) {
+  const auto missing = text_of(member(x, "missing"), "message");
+  const std::string off = text_of(x, "disabled") == "true" ? "the trigger is off" : "";
+  return {text_of(x, "from"), text_of(x, "kind") == "awaited" ? "awaited by" : text_of(x, "kind"),
+          text_of(x, "to"), time_cell(x, "last_time"),
+          missing.empty() ? off : "missing: " + missing};
+}
+
+list_row event_row(const json_value& x) {
+  const auto& source = member(x, "source");
+  return {text_of(x, "seq_id"), time_cell(x, "time"), cut(text_of(x, "params"), 60),
+          source.is_null() ? "a client" : run_label(source), run_labels(x, "started")};
+}
+
+list_row signal_name_row(const json_value& x) {
+  const auto& last = member(x, "last_event");
+  return {text_of(x, "name"), text_of(x, "kept"), time_cell(last, "time"), text_of(last, "params")};
+}
+
+exit_code handle_lineage(const invocation& call) {
+  if (call.given.words.empty())
+    return show_list(call, "lineage", "signal-names",
+                     {{"SIGNAL", "KEPT", "LAST", "PARAMS"}, signal_name_row, "No signal matches."});
+  const auto answer = call.link().get(
+    with_filters(call, "/api/v3/lineage?focus=" + client::percent_encode(call.given.words[0])));
+  if (!answer)
+    return report(call, answer.error(), "tutti help lineage");
+  auto page = list_text(elements_of(*answer, "edges"),
+                        {{"FROM", "", "TO", "LAST", "NOTE"}, edge_row, "Nothing is linked to it."},
+                        call.how);
+  if (const auto& events = elements_of(*answer, "events"); !events.empty())
+    page += "\n"
+            + list_text(events, {{"EVENT", "TIME", "PARAMS", "BY", "STARTED"}, event_row, ""},
+                        call.how);
+  print(call, *answer, page + list_footer(*answer));
+  return exit_code::ok;
+}
+
+} // namespace
+
+command lineage_command() {
+  return {
+    .name = "lineage",
+    .group = command_group::monitor,
+    .summary = "show the producers and consumers of a signal",
+    .arguments = {"[NAME]", 0, 1},
+    .flags = {{"hops", 0, "N", "lineage depth, 1 to 6; 2 by default"},
+              {"event", 0, "N", "show the events up to this number"},
+              {"match", 0, "TEXT", "without NAME: only signals that contain TEXT"},
+              list_size_flag,
+              list_after_flag},
+    .help = "  NAME is a signal or a workflow; signal:NAME and workflow:ID tell them apart.\n"
+            "  Without NAME it lists the signals.\n",
+    .examples = "  tutti lineage sales/daily\n",
+    .run = handle_lineage,
+  };
+}
+
+} // namespace tutti::ctl

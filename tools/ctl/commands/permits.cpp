@@ -1,0 +1,91 @@
+#include "config/options/values.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+#include "tools/ctl/output/pages.hpp"
+
+#include <cstdint>
+#include <limits>
+
+namespace tutti::ctl {
+
+namespace {
+
+const std::string permits_path = "/api/v3/tag-permits";
+
+exit_code list_tags(const invocation& call) {
+  const auto number = call.given.has("number") ? call.given.text("number") : std::string{"50"};
+  auto target = permits_path + "?first=" + client::percent_encode(number);
+  if (call.given.has("after"))
+    target += "&cursor=" + client::percent_encode(call.given.text("after"));
+  const auto answer = call.link().get(target);
+  if (!answer)
+    return report(call, answer.error());
+  print(call, *answer, permits_page(*answer, call.how));
+  return exit_code::ok;
+}
+
+exit_code show_tag(const invocation& call, const std::string& path) {
+  const auto answer = call.link().get(path);
+  if (!answer)
+    return report(call, answer.error(), "tutti permits");
+  print(call, *answer, permit_page(*answer, call.how));
+  return exit_code::ok;
+}
+
+/// The server says nothing: what is shown is how it is now.
+exit_code set_limit(const invocation& call, const std::string& tag, const std::string& path) {
+  const auto limit = config::read_integer(call.given.words[1],
+                                          {0, std::numeric_limits<std::int32_t>::max()});
+  if (!limit)
+    return report_usage(call, call.given.words[1] + ": " + limit.error().message);
+  const boost::json::object body{{"tag", boost::json::string_view{tag}}, {"max_allowed", *limit}};
+  const auto done = call.link().send("POST", permits_path, boost::json::serialize(body),
+                                     "application/json");
+  return done ? show_tag(call, path) : report(call, done.error(), "tutti permits");
+}
+
+exit_code remove_limit(const invocation& call, const std::string& tag, const std::string& path) {
+  const auto done = call.link().send("DELETE", path);
+  if (!done)
+    return report(call, done.error(), "tutti permits");
+  print(call, *done, "Tag " + one_line(tag) + " has no limit of its own any more\n");
+  return exit_code::ok;
+}
+
+exit_code handle_permits(const invocation& call) {
+  const auto& words = call.given.words;
+  const bool removes = call.given.has("remove");
+  if (removes && words.size() != 1)
+    return report_usage(call, "--remove needs TAG, and nothing else");
+  if (words.empty())
+    return list_tags(call);
+  const auto path = permits_path + "?tag=" + client::percent_encode(words.front());
+  if (removes)
+    return remove_limit(call, words.front(), path);
+  return words.size() == 1 ? show_tag(call, path) : set_limit(call, words.front(), path);
+}
+
+} // namespace
+
+command permits_command() {
+  return {
+    .name = "permits",
+    .group = command_group::control,
+    .summary = "show or set the concurrency limit of a tag",
+    .arguments = {"[TAG [N]]", 0, 2},
+    .flags = {{"remove", 0, "", "remove the limit of TAG"},
+              {"number", 'n', "N", "list at most N, 1 to 200; 50 by default"},
+              {"after", 0, "TAG", "list the tags after TAG"}},
+    .help
+    = "  At most N steps with TAG run concurrently across all workflows; others wait. 0\n"
+      "  prevents all of them from starting. A new limit does not affect running steps. Without\n"
+      "  arguments, lists the tags that have a limit or are in use. Tags that start with\n"
+      "  maestro_ implement step_concurrency and instance_step_concurrency.\n",
+    .examples = "  tutti permits\n"
+                "  tutti permits gpu 2\n"
+                "  tutti permits gpu --remove\n",
+    .run = handle_permits,
+  };
+}
+
+} // namespace tutti::ctl

@@ -1,0 +1,48 @@
+#include "tools/ctl/api/start_run.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+exit_code handle_push(const invocation& call) {
+  auto file = read_definition(call.given.words.front());
+  if (!file)
+    return report_usage(call, file.error().message);
+  say_hints(call, *file);
+  auto answer = push_definition(call.link(), *file);
+  if (!answer) {
+    auto why = answer.error();
+    why.message = file->name + ": " + why.message;
+    return report(call, why, next_after_push("push", *file, why));
+  }
+  say_push_warnings(call, *file, *answer);
+  const auto made = pushed_version(*answer);
+  const bool active = member(member(*answer, "workflow_definition"), "is_active")
+                      == json_value(true);
+  print(call, *answer,
+        "pushed " + made.workflow_id + " version " + made.version + (active ? ", active" : "")
+          + "\nNext: tutti run " + made.workflow_id + "\n");
+  return exit_code::ok;
+}
+
+} // namespace
+
+command push_command() {
+  return {
+    .name = "push",
+    .group = command_group::define,
+    .summary = "store a definition as a new workflow version",
+    .arguments = {"FILE", 1, 1},
+    .help
+    = "  FILE is YAML or JSON; - is standard input. A definition with an error is rejected, and\n"
+      "  nothing changes. Files in script: {file: NAME} are read relative to FILE. Triggers\n"
+      "  that the new version removes are reported on standard error.\n",
+    .examples = "  tutti push backfill.yaml\n"
+                "  generate | tutti push -\n",
+    .run = handle_push,
+  };
+}
+
+} // namespace tutti::ctl

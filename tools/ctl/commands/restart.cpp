@@ -1,0 +1,64 @@
+#include "tools/ctl/actions/instance_action.hpp"
+#include "tools/ctl/actions/iterations.hpp"
+#include "tools/ctl/actions/restart_request.hpp"
+#include "tools/ctl/actions/step_action.hpp"
+#include "tools/ctl/api/locate.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+exit_code restart_step(const invocation& call, const address& step) {
+  auto known = with_instance(call.link(), step);
+  if (!known)
+    return report(call, known.error(), "tutti ps --all");
+  return print_step_action(call, *known, send_restart(call, *known));
+}
+
+exit_code handle_restart(const invocation& call) {
+  auto asked = read_target(call, true);
+  if (!asked)
+    return report_usage(call, asked.error().message);
+  if (!asked->step_id.empty())
+    return restart_step(call, *asked);
+  auto known = with_instance(call.link(), *asked);
+  if (!known)
+    return report(call, known.error(), "tutti ps --all");
+  auto answer = send_restart(call, *known);
+  if (!answer)
+    return report(call, answer.error(), next_after_instance_action(answer.error(), *known));
+  print(call, *answer,
+        instance_action_page(*answer) + "It runs version " + text_of(*answer, "workflow_version_id")
+          + ".\nNext: tutti watch " + instance_words(*known) + "\n");
+  return exit_code::ok;
+}
+
+} // namespace
+
+command restart_command() {
+  return {
+    .name = "restart",
+    .group = command_group::control,
+    .summary = "restart a finished instance or step",
+    .arguments = {"ID INSTANCE [STEP]", 1, 3},
+    .flags = with_iteration_flags(
+      {{"from-beginning", 0, "", "run all steps again, including completed ones"},
+       {"version", 0, "V", "restart with this version: a number, latest, active or default"},
+       {"param", 'p', "NAME=VALUE", "override a param; can be repeated"}}),
+    .help
+    = "  INSTANCE can be 'latest'. The restart creates the next run of the instance, and keeps\n"
+      "  completed steps unless you pass --from-beginning. With STEP, that step and its\n"
+      "  downstream steps run again; while the instance is running, STEP must have failed.\n"
+      "  The restart uses the same version of the definition. To apply a fix, push the file and\n"
+      "  restart with --version latest.\n",
+    .examples = "  tutti restart backfill 3\n"
+                "  tutti restart backfill 3 load\n"
+                "  tutti restart backfill 3 --version latest\n"
+                "  tutti restart backfill latest --from-beginning\n",
+    .run = handle_restart,
+  };
+}
+
+} // namespace tutti::ctl

@@ -1,0 +1,53 @@
+#include "tools/ctl/actions/bulk.hpp"
+#include "tools/ctl/actions/step_action.hpp"
+#include "tools/ctl/api/locate.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+exit_code handle_resume(const invocation& call) {
+  if (is_bulk_pause(call))
+    return pause_matching(call, false);
+  auto asked = read_step(call);
+  if (!asked && call.given.words.size() == 1
+      && call.given.words.front().find('/') == std::string::npos)
+    return pause_workflow(call, false);
+  if (!asked)
+    return report_usage(call, asked.error().message);
+  auto known = with_instance(call.link(), *asked);
+  if (!known)
+    return report(call, known.error(), "tutti ps --all");
+  auto step = call.link().get(step_path(*known) + "?enriched=false");
+  if (!step)
+    return report(call, step.error(), next_after_step_action(step.error(), *known));
+  const auto target
+    = std::string{breakpoints_path} + "/" + client::percent_encode(known->workflow_id)
+      + "/instances/" + std::to_string(known->instance_id) + "/runs/"
+      + text_of(*step, "workflow_run_id") + "/steps/" + client::percent_encode(known->step_id)
+      + "/attempts/" + text_of(*step, "step_attempt_id") + "/actions/resume";
+  return print_step_action(call, *known, call.link().send("PUT", target, "{}", "application/json"));
+}
+
+} // namespace
+
+command resume_command() {
+  return {
+    .name = "resume",
+    .group = command_group::control,
+    .summary = "resume a paused workflow or a step at a breakpoint",
+    .arguments = {"[ID [INSTANCE STEP]]", 0, 3},
+    .flags = bulk_pause_flags(),
+    .help
+    = "  With only ID, starts the runs that 'tutti pause' has queued. With INSTANCE and STEP,\n"
+      "  continues a step at a breakpoint; 'tutti why' lists these steps. INSTANCE can be\n"
+      "  'latest'.\n",
+    .examples = "  tutti resume backfill\n"
+                "  tutti resume backfill 3 load\n",
+    .run = handle_resume,
+  };
+}
+
+} // namespace tutti::ctl

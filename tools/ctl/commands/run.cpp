@@ -1,0 +1,308 @@
+#include "tools/ctl/actions/step_log.hpp"
+#include "tools/ctl/api/follow.hpp"
+#include "tools/ctl/api/start_run.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/embedded_node.hpp"
+#include "tools/ctl/invocation.hpp"
+#include "tools/ctl/kept_folders.hpp"
+#include "tools/ctl/output/statuses.hpp"
+#include "tools/ctl/run_param.hpp"
+
+#include <optional>
+
+namespace tutti::ctl {
+
+namespace {
+
+constexpr std::int64_t node_start_timeout_ms = 60'000;
+constexpr std::size_t log_lines_shown = 10;
+constexpr std::size_t failed_folders_max = 10;
+
+/// What the command line asks for, checked before anything is started.
+struct run_order {
+  std::optional<definition_file> file;
+  std::string workflow_id;
+  std::string version;
+  boost::json::object params;
+  std::string data_folder;
+};
+
+result<run_order> read_order(const invocation& call) {
+  run_order order;
+  const auto& word = call.given.words.front();
+  if (names_file(word)) {
+    auto file = read_definition(word);
+    if (!file)
+      return file.error();
+    order.file = std::move(*file);
+  } else {
+    order.workflow_id = word;
+  }
+  order.version = call.given.text("version");
+  order.data_folder = call.given.text("data");
+  const auto given = call.given.all("param");
+  if (auto ok = check_param_texts(given); !ok)
+    return ok.error();
+  auto wrong = [](const char* why) { return error{ec::bad_request, why}; };
+  if (call.given.has("data") && call.given.has("server"))
+    return wrong("--data starts a node, --server names one: only one of them");
+  if (call.given.has("data") && order.data_folder.empty())
+    return wrong("--data: must be a folder");
+  if (call.given.has("data") && call.given.has("detach"))
+    return wrong("--detach cannot leave a run to a node that ends with this command");
+  if (call.given.has("watch") + call.given.has("wait") + call.given.has("detach") > 1)
+    return wrong("--watch, --wait and --detach: only one of them");
+  return order;
+}
+
+/// Reads `-p` with the types of the workflow, and hints at names that it does not know.
+status take_params(const invocation& call, run_order& order, const json_value& workflow) {
+  auto params = read_params(call.given.all("param"), object_of(workflow, "params"));
+  if (!params)
+    return params.error();
+  order.params = *std::move(params);
+  for (const auto& x : param_hints(workflow, order.params))
+    call.err() << printable(call.given.words.front() + ": hint: " + x) << "\n";
+  return unit{};
+}
+
+/// Whether this run gets a node of its own.
+result<bool> needs_node(const invocation& call, const run_order& order) {
+  if (!order.data_folder.empty())
+    return true;
+  if (call.server_named || call.link().answers())
+    return false;
+  if (call.given.has("detach"))
+    return error{ec::unavailable,
+                 "no server answers at " + call.server + ", and --detach needs one"};
+  if (!order.file)
+    return error{ec::unavailable, "'" + order.workflow_id
+                                    + "' is no file, and no server that may know a workflow of "
+                                      "that name answers at "
+                                    + call.server};
+  return true;
+}
+
+status start_node(const invocation& call, const run_order& order, embedded_node& node) {
+  call.around.interrupts.set([&node] {
+    node.stop();
+    node.remove_temporary_folder();
+  });
+  auto ok = node.start(call.around.program_folder + "/tuttid", order.data_folder,
+                       node_start_timeout_ms);
+  if (!ok)
+    return ok;
+  call.err() << "tutti: started a node for this run: " << node.url() << ", data in "
+             << node.data_folder() << "\n";
+  return server_link{node.url(), call.user}.wait_until_ready(
+    std::chrono::milliseconds{node_start_timeout_ms});
+}
+
+/// Running a file pushes it. That matters beyond the run if it replaces a version or has triggers.
+void say_activation(const invocation& call, const definition_file& file, const json_value& answer) {
+  const auto& definition = member(answer, "workflow_definition");
+  const auto& workflow = member(definition, "workflow");
+  const auto has_triggers = !elements_of(workflow, "time_triggers").empty()
+                            || !elements_of(workflow, "signal_triggers").empty();
+  const auto made = pushed_version(answer);
+  if (text_of(answer, "unchanged") != "true" && text_of(definition, "is_active") == "true"
+      && (made.version != "1" || (has_triggers && !call.json)))
+    call.err() << printable("tutti: " + file.name + " is now the active version " + made.version
+                            + " of " + made.workflow_id
+                            + (has_triggers ? ", with its triggers" : ""))
+               << "\n";
+}
+
+/// Pushes if there is a file, and says which version to start.
+result<version_name> version_to_start(const invocation& call, const server_link& link,
+                                      const run_order& order) {
+  if (!order.file)
+    return version_name{order.workflow_id, order.version.empty() ? "default" : order.version};
+  auto answer = push_definition(link, *order.file, true);
+  if (!answer) {
+    auto why = answer.error();
+    why.message = order.file->name + ": " + why.message;
+    return why;
+  }
+  say_push_warnings(call, *order.file, *answer);
+  auto made = pushed_version(*answer);
+  say_activation(call, *order.file, *answer);
+  if (!order.version.empty())
+    made.version = order.version;
+  return made;
+}
+
+std::string name_of(const run_name& run) {
+  return run.workflow_id + " " + std::to_string(run.instance_id);
+}
+
+void say_last_output(const invocation& call, const server_link& link, const run_name& run,
+                     const run_progress& last) {
+  for (const auto& x : last.steps) {
+    if (mood_of(x.status) != mood::bad || x.loop)
+      continue;
+    for (const auto* stream : {"stderr", "stdout"}) {
+      const auto lines = last_log_lines(link, run, {x.id, "latest", stream}, log_lines_shown);
+      if (lines.empty())
+        continue;
+      call.out() << "Last lines of " << stream << " of " << one_line(x.id) << ":\n";
+      for (const auto& line : lines)
+        call.out() << "  | " << line << "\n";
+    }
+    return; // The first failure explains the most.
+  }
+}
+
+exit_code wait_for_end(const invocation& call, const server_link& link, const run_name& run,
+                       const embedded_node* node) {
+  const bool lines_asked = call.given.has("watch");
+  const bool quiet = call.given.has("wait") || (!call.how.terminal && !lines_asked);
+  const bool json = call.form_named ? call.json : !call.how.terminal && !lines_asked;
+  live_view view{call.out(), call.how};
+  audience tell;
+  tell.see = [&](const run_progress& now, const json_value&) {
+    if (!quiet && !json)
+      view.show(now);
+  };
+  if (!quiet && !json) {
+    tell.tick = [&](std::chrono::milliseconds since) { view.tick(since); };
+    tell.explain = [&](const std::string& why) { view.explain(why); };
+    tell.miss = [&](const error& why) { view.miss(why); };
+  }
+  auto last = follow(link, run, tell);
+  if (!last)
+    return report(call, last.error(), "tutti watch " + name_of(run));
+  if (json) {
+    call.out() << compact(summary_json(*last)) << "\n";
+    return exit_code_of_run(last->status);
+  }
+  view.close();
+  for (const auto& x : summary_lines(*last, call.how))
+    call.out() << x << "\n";
+  if (last->status != "SUCCEEDED") {
+    say_last_output(call, link, run, *last);
+    if (node)
+      call.out() << "The node of this run is stopped now. First: tuttid --data "
+                 << node->data_folder()
+                 << "\nProcesses of its steps wait for that, and end after ten minutes.\n";
+  }
+  return exit_code_of_run(last->status);
+}
+
+/// Sets `may_have_run` unless it is certain that no run was made.
+exit_code start_and_wait(const invocation& call, run_order& order, const server_link& link,
+                         embedded_node* node, bool& may_have_run) {
+  auto what = version_to_start(call, link, order);
+  if (!what) {
+    call.around.interrupts.clear();
+    return report(call, what.error(), next_after_push("run", *order.file, what.error()));
+  }
+  if (call.given.has("param") && (!order.file || !order.version.empty()))
+    if (auto ok = take_params(call, order, stored_workflow(link, what->workflow_id, what->version));
+        !ok)
+      return report_usage(call, ok.error().message);
+  if (node)
+    call.around.interrupts.set([node] { node->stop(); });
+  auto answer = start_run(link, *what, order.params, new_uuid());
+  may_have_run = answer.has_value() || answer.error().code == ec::timeout
+                 || exit_code_of_error(answer.error().code) != exit_code::refused;
+  if (!answer)
+    return report(call, answer.error(),
+                  answer.error().code == ec::not_found
+                    ? "tutti ps --all"
+                    : "tutti get " + what->workflow_id + " --definition");
+  const auto run = started_run(*answer);
+  if (call.given.has("detach")) {
+    print(call, *answer,
+          "started " + run.workflow_id + "/" + std::to_string(run.instance_id) + " run "
+            + std::to_string(run.run_id) + "\nNext: tutti watch " + name_of(run) + "\n");
+    return exit_code::ok;
+  }
+  auto& err = call.err();
+  call.around.interrupts.set([&err, run, node] {
+    if (node) {
+      node->stop();
+      err << "\ntutti: interrupted; the run goes on when a node starts again: tuttid --data "
+          << node->data_folder() << "\n";
+    } else {
+      err << "\ntutti: interrupted; the run goes on. Next: tutti watch " << name_of(run)
+          << ", or tutti stop " << name_of(run) << "\n";
+    }
+    err << std::flush;
+  });
+  return wait_for_end(call, link, run, node);
+}
+
+exit_code handle_run(const invocation& call) {
+  auto order = read_order(call);
+  if (!order)
+    return report_usage(call, order.error().message);
+  if (order->file) {
+    say_hints(call, *order->file);
+    if (call.given.has("param") && order->version.empty())
+      if (auto ok = take_params(call, *order, workflow_of(*order->file)); !ok)
+        return report_usage(call, ok.error().message);
+  }
+  auto own_node = needs_node(call, *order);
+  if (!own_node)
+    return report(call, own_node.error());
+  auto may_have_run = false;
+  if (!*own_node) {
+    const auto code = start_and_wait(call, *order, call.link(), nullptr, may_have_run);
+    call.around.interrupts.clear();
+    return code;
+  }
+  embedded_node node;
+  auto code = exit_code::server_error;
+  const auto started = start_node(call, *order, node);
+  if (!started) {
+    call.around.interrupts.clear();
+    report(call, started.error(), "tuttid --data DIR");
+  } else
+    code = start_and_wait(call, *order, server_link{node.url(), call.user}, &node, may_have_run);
+  call.around.interrupts.clear();
+  node.stop();
+  // Without a run there is nothing to look at. A run that has not ended can go on, so its folder
+  // stays.
+  if (!started || code == exit_code::ok || (code == exit_code::refused && !may_have_run))
+    node.remove_temporary_folder();
+  else if (code == exit_code::run_failed && node.temporary())
+    keep_failed_folder(node.data_folder(), failed_folders_max);
+  return code;
+}
+
+} // namespace
+
+command run_command() {
+  return {
+    .name = "run",
+    .group = command_group::define,
+    .summary = "push a definition, run it and wait for the result",
+    .arguments = {"FILE|ID", 1, 1},
+    .flags = {{"param", 'p', "NAME=VALUE", "set a param of the run; can be repeated"},
+              {"watch", 'w', "", "show progress even if standard output is not a terminal"},
+              {"wait", 0, "", "wait without showing progress"},
+              {"detach", 'd', "", "start the run and return immediately"},
+              {"version", 0, "V", "start this version: a number, active, latest or default"},
+              {"data", 0, "DIR", "start a node with this data directory for the run"}},
+    .help
+    = "  Pushes FILE (YAML or JSON; - is standard input), starts that version, and waits for\n"
+      "  the run to finish. On a terminal it shows live progress. An argument that is not a\n"
+      "  file is the id of a workflow on the server. An unchanged FILE creates no new version.\n"
+      "  A VALUE takes the type of its param in the definition; write lists and maps as JSON.\n"
+      "  For other names, an integer is LONG, a decimal is DOUBLE, and true and false are\n"
+      "  BOOLEAN. Everything else is STRING, including 007, 3.10 and values in \"quotes\". $name\n"
+      "  refers to a param, and $$ is a dollar sign.\n"
+      "  If no server is specified and none responds at the default address, a node is started\n"
+      "  for this run only. It stores its data in the --data directory, or in a temporary\n"
+      "  directory that is removed unless the run fails. The ten newest directories of failed\n"
+      "  runs are kept, as are those that a node has opened since.\n"
+      "  Ctrl-C stops waiting; the run continues.\n",
+    .examples = "  tutti run backfill.yaml\n"
+                "  tutti run backfill.yaml -p from=20210101 -p 'tables=[\"a\",\"b\"]'\n"
+                "  tutti run backfill --version active --detach\n",
+    .run = handle_run,
+  };
+}
+
+} // namespace tutti::ctl

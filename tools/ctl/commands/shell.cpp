@@ -1,0 +1,31 @@
+#include "tools/ctl/shell/shell.hpp"
+
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+
+namespace tutti::ctl {
+
+command shell_command() {
+  return {
+    .name = "shell",
+    .group = command_group::administration,
+    .summary = "inspect and maintain a node in the admin shell",
+    .arguments = {"[NODE]", 0, 1},
+    .flags = {{"data", 0, "DIR", "connect through the socket in this data directory"},
+              {"execute", 'e', "COMMAND", "run this command and exit; can be repeated"},
+              {"yes", 'y', "", "confirm all actions"}},
+    .help
+    = "  NODE is the number of a node, reached through the server; else it is the server itself.\n"
+      "  With --data the shell uses the socket in that folder, and needs no login. If no server "
+      "is\n"
+      "  named, it tries the socket in TUTTI_DATA, else in /var/lib/tutti. Without -e it reads\n"
+      "  commands from standard input. A script ends at its first error. 'help' lists the "
+      "commands.\n",
+    .examples = "  tutti shell --data /var/lib/tutti\n"
+                "  tutti shell 2 -e shards -e 'actors --top mailbox'\n"
+                "  echo \"sql select status, count(*) from steps group by 1\" | tutti shell\n",
+    .run = run_admin_shell,
+  };
+}
+
+} // namespace tutti::ctl

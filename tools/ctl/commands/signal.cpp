@@ -1,0 +1,109 @@
+#include "config/options/values.hpp"
+#include "runtime/base/shell_word.hpp"
+#include "tools/ctl/api/paging.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+#include "tools/ctl/run_param.hpp"
+
+#include <algorithm>
+
+namespace tutti::ctl {
+
+namespace {
+
+namespace json = boost::json;
+
+const std::string signals_path = "/api/v3/signals";
+
+/// A signal has whole numbers and texts, nothing else.
+result<json::object> signal_params(const std::vector<std::string>& texts) {
+  auto all = read_params(texts);
+  if (!all)
+    return all;
+  json::object out;
+  for (auto& x : *all) {
+    const auto type = text_of(x.value(), "type");
+    if (type != "LONG" && type != "STRING")
+      return error{ec::bad_request, "param '" + std::string{x.key()} + "' is a " + type
+                                      + "; a signal has whole numbers and texts. To pass it as a "
+                                        "text, quote it: '\"...\"'"};
+    out[x.key()] = x.value().at("value");
+  }
+  return out;
+}
+
+/// `#3  day=20260101 table="t1"`.
+std::string line_of(const json_value& x) {
+  auto out = "#" + text_of(x, "seq_id");
+  for (auto& param : object_of(x, "params"))
+    out += "  " + one_line(param.key()) + "=" + printable(compact(param.value()));
+  return out;
+}
+
+std::string list_command(const std::string& name) {
+  return "tutti signal " + shell_operand(name, " --list");
+}
+
+exit_code list_signals(const invocation& call, const std::string& name) {
+  const auto number = call.given.has("number") ? call.given.text("number") : std::string{"20"};
+  const auto count = config::read_integer(number, {1, 200});
+  if (!count)
+    return report(call, {ec::bad_request, "-n " + number + ": " + count.error().message},
+                  list_command(name));
+  auto answer = get_list(call.link(), signals_path + "?name=" + client::percent_encode(name),
+                         *count);
+  if (!answer)
+    return report(call, answer.error(), "tutti signal " + shell_operand(name));
+  std::string page;
+  const auto* elements = member(*answer, "elements").if_array();
+  for (std::size_t i = 0; elements && i < elements->size(); ++i)
+    page += line_of((*elements)[i]) + "\n";
+  if (!call.json && text_of(member(*answer, "page_info"), "has_next_page") == "true")
+    call.err() << "tutti: the newest " << *count << " of " << number_of(*answer, "total_count")
+               << "; up to 200 with -n N\n";
+  print(call, *answer,
+        page.empty() ? "No signal '" + one_line(name) + "' was announced yet.\n" : page);
+  return exit_code::ok;
+}
+
+exit_code handle_signal(const invocation& call) {
+  const auto& name = call.given.words.front();
+  if (call.given.has("list"))
+    return list_signals(call, name);
+  auto params = signal_params(call.given.all("param"));
+  if (!params)
+    return report_usage(call, params.error().message);
+  json::object body{{"name", json::string_view{name}}, {"params", std::move(*params)}};
+  if (call.given.has("id"))
+    body["request_id"] = json::string_view{call.given.text("id")};
+  auto answer = call.link().send("POST", signals_path, json::serialize(body), "application/json");
+  if (!answer)
+    return report(call, answer.error(), list_command(name));
+  print(call, *answer, "Announced " + one_line(name) + "  " + line_of(*answer) + "\n");
+  return exit_code::ok;
+}
+
+} // namespace
+
+command signal_command() {
+  return {
+    .name = "signal",
+    .group = command_group::define,
+    .summary = "send a signal, or list its events",
+    .arguments = {"NAME", 1, 1},
+    .flags = {{"param", 'p', "NAME=VALUE", "set a param of the signal; can be repeated"},
+              {"id", 0, "TEXT", "deduplication id; defaults to the params"},
+              {"list", 'l', "", "list signal events, newest first, instead of sending one"},
+              {"number", 'n', "N", "list at most N, 1 to 200; 20 by default"}},
+    .help
+    = "  Starts the workflows whose triggers match the signal, and continues the steps that\n"
+      "  wait for it. A VALUE of digits is an integer; everything else, including values in\n"
+      "  \"quotes\", is a string. A signal with the same NAME and params as an earlier one is a\n"
+      "  duplicate, unless it has a different --id.\n",
+    .examples = "  tutti signal db/events -p day=20260101 -p table=clicks\n"
+                "  tutti signal db/events --list -n 5\n",
+    .run = handle_signal,
+  };
+}
+
+} // namespace tutti::ctl

@@ -1,0 +1,29 @@
+#include "tools/ctl/actions/step_action.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+exit_code handle_skip(const invocation& call) {
+  auto asked = read_step(call);
+  return asked ? end_step(call, "skip", *asked) : report_usage(call, asked.error().message);
+}
+
+} // namespace
+
+command skip_command() {
+  return {
+    .name = "skip",
+    .group = command_group::control,
+    .summary = "skip a step",
+    .arguments = {"ID INSTANCE STEP", 1, 3},
+    .help = "  INSTANCE can be 'latest'. A running step is terminated first. Downstream steps\n"
+            "  continue as if the step had succeeded.\n",
+    .examples = "  tutti skip backfill 3 load\n",
+    .run = handle_skip,
+  };
+}
+
+} // namespace tutti::ctl

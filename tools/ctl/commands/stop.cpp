@@ -1,0 +1,32 @@
+#include "tools/ctl/actions/instance_action.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+exit_code handle_stop(const invocation& call) {
+  return end_instance(call, "stop", false);
+}
+
+} // namespace
+
+command stop_command() {
+  return {
+    .name = "stop",
+    .group = command_group::control,
+    .summary = "stop an instance or a step gracefully",
+    .arguments = {"ID [INSTANCE [STEP]]", 1, 3},
+    .flags = {{"all", 'a', "", "all runs of the workflow, including queued ones"}},
+    .help
+    = "  INSTANCE defaults to 'latest'. Processes receive SIGTERM and a grace period, and the\n"
+      "  instance finishes as STOPPED. With STEP, only that step is stopped.\n",
+    .examples = "  tutti stop backfill\n"
+                "  tutti stop backfill --all\n"
+                "  tutti stop backfill 3 load\n",
+    .run = handle_stop,
+  };
+}
+
+} // namespace tutti::ctl

@@ -1,0 +1,163 @@
+#include "actors/admin/shell/admin_socket.hpp"
+#include "actors/security/authentication/names.hpp"
+#include "config/options/values.hpp"
+#include "runtime/base/api_limits.hpp"
+#include "runtime/base/list_text.hpp"
+#include "runtime/base/text.hpp"
+#include "tools/ctl/actions/credentials.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+constexpr const char* login_tokens_path = "/api/v3/tokens";
+
+server_link login_token_link(const invocation& call) {
+  if (!call.given.has("data"))
+    return call.link();
+  return {"unix:" + call.given.text("data") + "/" + shell::admin_socket_name, call.user};
+}
+
+/// Who has just granted a role to `user:bob` writes the same here.
+std::string without_kind(const std::string& name, std::string_view kind) {
+  return lower(name).starts_with(kind) ? name.substr(kind.size()) : name;
+}
+
+exit_code create_login_token(const invocation& call) {
+  const auto link = login_token_link(call);
+  const auto& given = call.given;
+  if (!given.has("purpose"))
+    return report_usage(call, "--purpose is missing: say what the token is for");
+  if (given.has("data") && !given.has("for"))
+    return report_usage(call, "--for is missing: name the user of the token");
+  boost::json::object body{{"purpose", given.text("purpose")},
+                           {"admin", given.has("admin")},
+                           {"speaks_for_others", given.has("speaks-for-others")}};
+  if (given.has("for"))
+    body["user"] = without_kind(given.text("for"), "user:");
+  boost::json::array groups;
+  for (const auto& group : given.all("group"))
+    groups.emplace_back(without_kind(group, "group:"));
+  if (!groups.empty())
+    body["groups"] = std::move(groups);
+  if (given.has("valid")) {
+    const auto valid_ms = config::read_duration(given.text("valid"),
+                                                {1000, policy::token_max_s * 1000});
+    if (!valid_ms)
+      return report_usage(call, "--valid " + given.text("valid") + ": " + valid_ms.error().message);
+    body["valid_seconds"] = *valid_ms / 1000;
+  }
+  const auto made = link.send("POST", login_tokens_path, compact(body), "application/json");
+  if (!made)
+    return report(call, made.error());
+  // Bare in a pipe too, so that it can go into a variable or a file for 'tutti login'.
+  const auto bare = !call.json || !call.form_named;
+  if (bare)
+    call.err() << one_line("Token " + text_of(*made, "id") + " of " + text_of(*made, "user"))
+               << ", good until " << time_text(number_of(*made, "expires_at"))
+               << " UTC. It is shown only now.\n";
+  call.out() << (bare ? one_line(text_of(*made, "token")) + "\n" : pretty(*made));
+  return exit_code::ok;
+}
+
+std::string login_token_kind(const json_value& token) {
+  std::string kind = member(token, "session") == true ? "session" : "token";
+  if (member(token, "admin") == true)
+    kind += ",admin";
+  if (member(token, "speaks_for_others") == true)
+    kind += ",speaks-for-others";
+  return kind;
+}
+
+exit_code list_login_tokens(const invocation& call) {
+  const auto link = login_token_link(call);
+  const auto user = without_kind(call.given.text("for"), "user:");
+  const auto filter = call.given.has("for") ? "?for=" + client::percent_encode(user) + "&" : "?";
+  const auto target = login_tokens_path + filter + "cursor=";
+  table page{{"ID", "USER", "GROUPS", "KIND", "ENDS (UTC)", "PURPOSE"}, {}};
+  boost::json::array all;
+  std::string cursor;
+  do {
+    const auto part = link.get(target + client::percent_encode(cursor));
+    if (!part)
+      return report(call, part.error());
+    for (const auto& x : elements_of(*part, "tokens")) {
+      all.push_back(x);
+      page.rows.push_back({one_line(text_of(x, "id")), one_line(text_of(x, "user")),
+                           one_line(login_groups_text(x)), login_token_kind(x),
+                           time_text(number_of(x, "expires_at")), one_line(text_of(x, "purpose"))});
+    }
+    cursor = text_of(*part, "next_cursor");
+  } while (!cursor.empty());
+  print(call, boost::json::object{{"tokens", all}},
+        all.empty() ? "There are no tokens.\n" : render(page, call.how));
+  return exit_code::ok;
+}
+
+exit_code revoke_login_token(const invocation& call) {
+  const auto link = login_token_link(call);
+  auto id = call.given.words[0];
+  // Of a whole token only the id goes into the path, which is logged.
+  if (const auto parts = split_list(id, '_');
+      id.starts_with(auth::token_prefix) && parts.size() > 1)
+    id = parts[1];
+  const auto gone = link.send("DELETE", login_tokens_path + ("/" + client::percent_encode(id)));
+  if (!gone)
+    return report(call, gone.error(), "tutti token list");
+  print(call, *gone, one_line("Revoked token " + id + " of " + text_of(*gone, "user")) + ".\n");
+  return exit_code::ok;
+}
+
+std::vector<command> token_subcommands() {
+  return {
+    {
+      .name = "create",
+      .summary = "create a token and print it",
+      .flags = {{"purpose", 0, "TEXT", "what the token is for; required"},
+                {"for", 0, "USER", "owner of the token; yourself by default"},
+                {"group", 0, "NAME", "a group of the user; can be repeated"},
+                {"valid", 0, "TIME", "how long the token is valid, 30d by default"},
+                {"admin", 0, "", "give the token all permissions"},
+                {"speaks-for-others", 0, "", "allow impersonation with the 'user' header"}},
+      .run = create_login_token,
+    },
+    {
+      .name = "list",
+      .summary = "list tokens and sessions",
+      .flags = {{"for", 0, "USER", "only the tokens of this user"}},
+      .run = list_login_tokens,
+    },
+    {
+      .name = "revoke",
+      .summary = "revoke a token",
+      .arguments = {"TOKEN_ID", 1, 1},
+      .run = revoke_login_token,
+    },
+  };
+}
+
+} // namespace
+
+command token_command() {
+  return {
+    .name = "token",
+    .group = command_group::security,
+    .summary = "create, list or revoke API tokens",
+    .flags = {{"data", 0, "DIR", "connect to the node that uses this data directory"}},
+    .help
+    = "  A token is shown once; the server keeps its hash. All users manage their own tokens, "
+      "admins\n"
+      "  of the cluster those of all. With --data, root or the user of the server needs no login:\n"
+      "  use this to create the first token.\n",
+    .examples = "  tutti token create --data /var/lib/tutti --for ana --admin --purpose setup\n"
+                "  tutti token create --for deploy --valid 90d --purpose 'CI pushes'\n"
+                "  tutti token revoke 3fa85f6457174562\n",
+    .subcommands = token_subcommands(),
+    .default_subcommand = "list",
+    .tolerates_sibling_flags = true,
+  };
+}
+
+} // namespace tutti::ctl

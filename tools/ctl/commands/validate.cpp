@@ -1,0 +1,161 @@
+#include "runtime/base/shell_word.hpp"
+#include "tools/ctl/api/start_run.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <map>
+#include <system_error>
+
+namespace tutti::ctl {
+
+namespace {
+
+struct check_result {
+  std::string file;
+  std::vector<std::string> mistakes;
+  std::vector<std::string> hints;
+  std::string workflow_id{};
+};
+
+result<check_result> check_here(const std::string& name) {
+  auto file = read_definition(name);
+  if (!file)
+    return file.error();
+  auto found = examine(*file);
+  return check_result{name, std::move(found.mistakes), std::move(found.hints),
+                      text_of(workflow_of(*file), "id")};
+}
+
+/// @returns an error when the server could not be asked
+result<check_result> check_there(const server_link& link, const std::string& name) {
+  auto file = read_definition(name);
+  if (!file)
+    return file.error();
+  if (file->incomplete)
+    return check_result{name, file->incomplete->details, {}};
+  auto answer = link.send("PUT",
+                          file->json ? "/api/v3/workflows/actions/validate"
+                                     : "/api/v3/workflows/actions/validate/yaml",
+                          file->text, file->content_type());
+  if (answer) {
+    auto hints = hints_of(*file);
+    for (const auto& warning : elements_of(*answer, "warnings"))
+      if (warning.is_string())
+        hints.emplace_back(warning.get_string().c_str());
+    return check_result{name, {}, std::move(hints), text_of(workflow_of(*file), "id")};
+  }
+  if (exit_code_of_error(answer.error().code) != exit_code::refused)
+    return answer.error();
+  return check_result{name, mistakes_of(*file, answer.error()), hints_of(*file)};
+}
+
+boost::json::array as_json(const std::vector<std::string>& texts) {
+  boost::json::array made;
+  for (const auto& one : texts)
+    made.push_back(boost::json::value(one));
+  return made;
+}
+
+boost::json::object as_json(const check_result& x) {
+  boost::json::object made{{"file", x.file}, {"valid", x.mistakes.empty()}};
+  made["errors"] = as_json(x.mistakes);
+  made["hints"] = as_json(x.hints);
+  return made;
+}
+
+bool needs_templates(const check_result& x) {
+  return std::any_of(x.mistakes.begin(), x.mistakes.end(), [](const std::string& one) {
+    return one.find("job template") != std::string::npos;
+  });
+}
+
+/// `first_files` has the first file of each workflow id that was checked.
+void hint_at_same_id(check_result& x, std::map<std::string, std::string>& first_files) {
+  if (x.workflow_id.empty())
+    return;
+  const auto [first, is_new] = first_files.emplace(x.workflow_id, x.file);
+  std::error_code unknown;
+  if (!is_new && !std::filesystem::equivalent(first->second, x.file, unknown))
+    x.hints.push_back(first->second + " has the workflow id \"" + x.workflow_id
+                      + "\" too; the file that is pushed last replaces the other");
+}
+
+/// The files that the words name; a folder stands for all definitions in it.
+result<std::vector<std::string>> files_of(const std::vector<std::string>& words) {
+  std::vector<std::string> names;
+  for (const auto& word : words) {
+    if (!is_folder(word)) {
+      names.push_back(word);
+      continue;
+    }
+    auto inside = definitions_in(word);
+    if (!inside)
+      return inside.error();
+    names.insert(names.end(), inside->begin(), inside->end());
+  }
+  return names;
+}
+
+/// Mistakes are text wherever they go, as the errors of all verbs are.
+void say(const invocation& call, const check_result& x, bool remote) {
+  if (x.mistakes.empty() && !call.json)
+    call.out() << printable(x.file) << ": valid\n";
+  for (const auto& one : x.mistakes)
+    call.err() << printable(x.file + ": " + one) << "\n";
+  for (const auto& one : x.hints)
+    call.err() << printable(x.file + ": hint: " + one) << "\n";
+  if (!remote && needs_templates(x))
+    call.err() << "Next: tutti validate --remote " << printable(shell_operand(x.file))
+               << ", which knows the server's job templates\n";
+}
+
+exit_code handle_validate(const invocation& call) {
+  const bool remote = call.given.has("remote") || call.given.has("server");
+  const auto link = call.link();
+  boost::json::array all;
+  bool valid = true;
+  const auto names = files_of(call.given.words);
+  if (!names)
+    return report_usage(call, names.error().message);
+  std::map<std::string, std::string> first_files;
+  for (const auto& name : *names) {
+    auto checked = remote ? check_there(link, name) : check_here(name);
+    // A file that cannot be read is a mistake on the command line; a silent server is not.
+    if (!checked && checked.error().code == ec::bad_request)
+      return report_usage(call, checked.error().message);
+    if (!checked)
+      return report(call, checked.error());
+    hint_at_same_id(*checked, first_files);
+    valid = valid && checked->mistakes.empty();
+    if (call.json)
+      all.push_back(as_json(*checked));
+    say(call, *checked, remote);
+  }
+  if (call.json)
+    call.out() << pretty(all);
+  return valid ? exit_code::ok : exit_code::refused;
+}
+
+} // namespace
+
+command validate_command() {
+  return {
+    .name = "validate",
+    .group = command_group::define,
+    .summary = "validate definitions without storing them",
+    .arguments = {"FILE|FOLDER...", 1, SIZE_MAX},
+    .flags = {{"remote", 0, "", "validate on the server"}},
+    .help
+    = "  A FOLDER stands for all .yaml, .yml and .json files in that directory and its\n"
+      "  subdirectories. Validation runs locally. With --remote or --server it runs on the\n"
+      "  server, which also applies its own limits and job templates. Warnings point out what\n"
+      "  is valid but probably unintended, such as a misspelled key that becomes a param.\n",
+    .examples = "  tutti validate workflows/\n"
+                "  tutti validate --remote backfill.yaml\n",
+    .run = handle_validate,
+  };
+}
+
+} // namespace tutti::ctl

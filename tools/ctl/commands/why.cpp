@@ -1,0 +1,58 @@
+#include "tools/ctl/actions/show.hpp"
+#include "tools/ctl/api/locate.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+#include "tools/ctl/output/pages.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+exit_code handle_why(const invocation& call) {
+  auto asked = read_address(call.given.words);
+  if (!asked)
+    return report_usage(call, asked.error().message);
+  const bool whole_workflow = asked->instance_id == 0 && asked->step_id.empty();
+  auto run = latest_run(call.link(), *asked);
+  if (!run && run.error().code == ec::not_found && whole_workflow)
+    // Without runs there is the question when the first one begins.
+    return show(
+      call, call.link().get(workflow_path(asked->workflow_id) + "/why"),
+      [&](const json_value& x) {
+        auto page = triggers_page(x, wall_clock_ms(), call.how);
+        if (run.error().message.find("removed by retention") != std::string::npos)
+          return one_line(run.error().message) + "\n" + page;
+        return page.empty() ? asked->workflow_id + " has never run and has no time triggers\n"
+                            : page;
+      },
+      "tutti ps --all");
+  if (!run)
+    return report(call, run.error(), "tutti ps --all");
+  return show(
+    call, call.link().get(run->path() + "/why"),
+    [&](const json_value& x) {
+      return why_page(x, asked->step_id, wall_clock_ms(), call.how)
+             + (whole_workflow ? triggers_text(call, asked->workflow_id) : std::string{});
+    },
+    "tutti get " + asked->workflow_id);
+}
+
+} // namespace
+
+command why_command() {
+  return {
+    .name = "why",
+    .group = command_group::inspect,
+    .summary = "explain why a run or step is waiting or has failed",
+    .arguments = {"ID [INSTANCE [STEP]]", 1, 3},
+    .help
+    = "  INSTANCE defaults to 'latest'. You can also write ID INSTANCE STEP as\n"
+      "  ID/INSTANCE/STEP. For a finished run, the command shows the result and its cause. For\n"
+      "  a scheduled workflow, it also shows the next run, or what prevents it.\n",
+    .examples = "  tutti why backfill\n"
+                "  tutti why backfill 3 load\n",
+    .run = handle_why,
+  };
+}
+
+} // namespace tutti::ctl

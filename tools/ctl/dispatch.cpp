@@ -1,0 +1,151 @@
+#include "tools/ctl/dispatch.hpp"
+
+#include "config/options/nearest.hpp"
+#include "tools/ctl/actions/iterations.hpp"
+#include "tools/ctl/contexts.hpp"
+#include "tools/ctl/help.hpp"
+#include "tools/ctl/selection.hpp"
+
+#include <algorithm>
+
+#ifndef TUTTI_VERSION
+#  define TUTTI_VERSION "unknown"
+#endif
+
+namespace tutti::ctl {
+
+namespace {
+
+constexpr std::string_view default_server = "http://127.0.0.1:8080";
+
+exit_code unknown_command(const std::string& name, surroundings& around) {
+  std::vector<std::string> known{"help", "version"};
+  for (const auto& x : all_commands())
+    known.emplace_back(x.name);
+  // What other tools call them; by its letters `top` would be `stop`.
+  constexpr std::pair<std::string_view, std::string_view> synonyms[]
+    = {{" top ls list status ", "ps"},         {" show describe info inspect ", "get"},
+       {" start trigger submit exec ", "run"}, {" apply deploy create ", "push"},
+       {" lint check ", "validate"},           {" cancel abort terminate ", "stop"},
+       {" retry rerun ", "restart"},           {" tail ", "logs"},
+       {" unpause continue ", "resume"}};
+  std::string_view meant = name;
+  for (const auto& [words, ours] : synonyms)
+    if (words.find(" " + name + " ") != std::string_view::npos)
+      meant = ours;
+  return report_usage(around.err, "",
+                      "unknown command '" + name + "'" + config::did_you_mean(meant, known));
+}
+
+exit_code print_help(const std::vector<std::string>& texts, surroundings& around) {
+  const auto line = split_command(common_flags(), texts);
+  // Those two have nothing to tell beyond the page of the program.
+  if (line.verb.empty() || line.verb == "help" || line.verb == "version") {
+    around.out << program_help();
+    return exit_code::ok;
+  }
+  const auto* top = find_command(all_commands(), line.verb);
+  if (!top)
+    return unknown_command(line.verb, around);
+  const auto name = split_command(common_flags(), line.rest).verb;
+  around.out << command_help(*top, find_command(top->subcommands, name));
+  return exit_code::ok;
+}
+
+/// The flag, else the first variable that is set, else the default.
+std::string chosen(const arguments& given, std::string_view name, const surroundings& around,
+                   std::initializer_list<const char*> variables, std::string_view otherwise) {
+  if (given.has(name))
+    return given.text(name);
+  for (const auto* x : variables)
+    if (auto value = around.variables(x); value && !value->empty())
+      return *value;
+  return std::string{otherwise};
+}
+
+/// Takes `HOST:PORT` and the URL of the API, too.
+std::string server_url(std::string url) {
+  while (!url.empty() && url.back() == '/')
+    url.pop_back();
+  if (constexpr std::string_view api = "/api/v3"; url.ends_with(api))
+    url.resize(url.size() - api.size());
+  return url.find(":/") == std::string::npos && !url.starts_with("unix:") ? "http://" + url : url;
+}
+
+invocation invocation_of(arguments given, surroundings& around) {
+  auto named = chosen(given, "server", around, {"TUTTI_SERVER"}, "");
+  const auto form = given.text("output");
+  const auto no_colour = around.variables("NO_COLOR");
+  invocation call{around, std::move(given), {}, !named.empty(), {}, false, !form.empty(), {}};
+  call.server = server_url(named.empty() ? std::string{default_server} : named);
+  call.user = chosen(call.given, "user", around, {"TUTTI_USER", "USER"}, "anonymous");
+  call.json = form.empty() ? !around.terminal : form == "json";
+  call.how.terminal = around.terminal;
+  call.how.colour = around.terminal && !(no_colour && !no_colour->empty());
+  call.how.width = around.terminal ? around.width : 0;
+  call.how.height = around.terminal ? around.height : 0;
+  return call;
+}
+
+status check_arguments(const command& selected, const arguments& given) {
+  const auto& [usage, min, max] = selected.arguments;
+  if (given.words.size() < min)
+    return bad_request("missing argument; expected " + std::string{usage});
+  if (given.words.size() > max && !names_iterations(selected, given))
+    return bad_request("unexpected argument '" + given.words[max] + "'"
+                       + (usage.empty() ? "" : "; expected " + std::string{usage}));
+  if (auto form = given.text("output"); given.has("output") && form != "text" && form != "json")
+    return bad_request("-o " + form + ": must be text or json");
+  return unit{};
+}
+
+exit_code run_command_line(const command& top, const std::vector<std::string>& texts,
+                           surroundings& around) {
+  auto selected = select_command(top, texts);
+  if (!selected)
+    return report_usage(around.err, top.name, selected.error().message);
+  if (selected->given.has("help")) {
+    around.out << command_help(top, selected->subcommand);
+    return exit_code::ok;
+  }
+  const auto& target = selected->subcommand ? *selected->subcommand : top;
+  const auto name = qualified_name(top, selected->subcommand);
+  if (auto ok = check_arguments(target, selected->given); !ok)
+    return report_usage(around.err, name, ok.error().message);
+  for (const auto& warning : selected->warnings)
+    around.err << "tutti " << name << ": warning: " << warning << "\n";
+  if (top.name == "login" && !selected->given.words.empty())
+    selected->given.flags["server"] = selected->given.words;
+  auto call = invocation_of(std::move(selected->given), around);
+  call.command_name = name;
+  if (auto ok = apply_context(call, top.name == "login" || top.name == "context"); !ok)
+    return report_usage(call, ok.error().message);
+  if (auto ok = client::http_client::to(call.server); !ok)
+    return report_usage(call, ok.error().message);
+  return names_iterations(target, call.given) ? act_on_iterations(target, call) : target.run(call);
+}
+
+} // namespace
+
+exit_code run_tutti(const std::vector<std::string>& texts, surroundings& around) {
+  auto flags = common_flags();
+  flags.push_back({"version"});
+  const auto asked = split_command(flags, texts);
+  auto before = [&](std::string_view x) {
+    return std::find(asked.rest.begin(), asked.rest.end(), x) != asked.rest.end();
+  };
+  if (asked.verb == "version" || (asked.verb.empty() && before("--version"))) {
+    around.out << "tutti " << TUTTI_VERSION << "\n";
+    return exit_code::ok;
+  }
+  if (asked.verb == "help" || (asked.verb.empty() && (before("--help") || before("-h"))))
+    return print_help(asked.rest, around);
+  if (asked.verb.empty()) {
+    around.err << program_help();
+    return exit_code::usage;
+  }
+  const auto* x = find_command(all_commands(), asked.verb);
+  return x ? run_command_line(*x, asked.rest, around) : unknown_command(asked.verb, around);
+}
+
+} // namespace tutti::ctl

@@ -1,0 +1,92 @@
+#pragma once
+
+#include "config/load/environment.hpp"
+#include "tools/ctl/api/server_link.hpp"
+#include "tools/ctl/arguments.hpp"
+#include "tools/ctl/definition_file.hpp"
+#include "tools/ctl/exit_code.hpp"
+#include "tools/ctl/interrupt.hpp"
+#include "tools/ctl/output/text.hpp"
+
+#include <ostream>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace tutti::ctl {
+
+/// What a command finds around itself. An argument, so that tests can stand in for the shell.
+struct surroundings {
+  std::ostream& out;
+  std::ostream& err;
+  config::environment variables;
+  /// Of standard output.
+  bool terminal = false;
+  std::size_t width = 0;
+  std::size_t height = 0;
+  /// Where the program `tuttid` is.
+  std::string program_folder;
+  interrupt_plan& interrupts;
+};
+
+/// One call of a command, with what all commands have in common worked out.
+struct invocation {
+  surroundings& around;
+  arguments given;
+  std::string server;
+  /// By a flag or a variable; else the server is the default one.
+  bool server_named = false;
+  std::string user;
+  /// Answers are JSON, not text.
+  bool json = false;
+  /// The user said which.
+  bool form_named = false;
+  look how;
+  /// Empty where no context applies.
+  std::string context_name{};
+  client::credentials login{};
+  /// By a flag or TUTTI_USER. Only such a name is sent beside a login.
+  bool user_named = false;
+  /// With the subcommand: `secret set`.
+  std::string command_name{};
+
+  std::ostream& out() const { return around.out; }
+
+  std::ostream& err() const { return around.err; }
+
+  server_link link() const {
+    const auto logs_in = !login.token.empty() || !login.cert_file.empty();
+    return server_link{server, logs_in && !user_named ? "" : user,
+                       [to = &err()](const error& why) {
+                         *to << "tutti: " << why.message << "; trying again\n";
+                       },
+                       login};
+  }
+};
+
+/// Says what happened, the findings one by one, and the command to try next.
+/// @returns the exit code for the error
+exit_code report(const invocation& call, const error& why, std::string_view next = {});
+
+/// The same for a mistake on the command line.
+exit_code report_usage(std::ostream& err, std::string_view verb_name, const std::string& why);
+exit_code report_usage(const invocation& call, const std::string& why);
+
+/// Says which keys of a definition become params, though they look like others.
+void say_hints(const invocation& call, const definition_file& file);
+
+/// Says what the server warns of in its answer to a push.
+void say_push_warnings(const invocation& call, const definition_file& file,
+                       const json_value& answer);
+
+/// What to do after a push has failed: correct the file only if that is at fault.
+std::string next_after_push(std::string_view verb_name, const definition_file& file,
+                            const error& why);
+
+/// Prints the answer as JSON, or the page made of it.
+void print(const invocation& call, const json_value& answer, const std::string& page);
+
+/// Milliseconds since 1970, for ages on pages.
+std::int64_t wall_clock_ms();
+
+} // namespace tutti::ctl

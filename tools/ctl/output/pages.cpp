@@ -1,0 +1,423 @@
+#include "tools/ctl/output/pages.hpp"
+
+#include "tools/ctl/output/statuses.hpp"
+
+#include <algorithm>
+#include <functional>
+#include <tuple>
+
+namespace tutti::ctl {
+
+namespace json = boost::json;
+
+namespace {
+
+constexpr std::size_t events_shown_max = 8;
+
+/// Lines of "key   value".
+class fact_sheet {
+public:
+  explicit fact_sheet(const look& how) : how_(how) {}
+
+  void say(std::string_view key, const std::string& value, std::string_view status = {}) {
+    if (value.empty())
+      return;
+    const auto room = how_.width > key_width + 2 ? how_.width - key_width - 2 : 0;
+    page_ += "  " + pad(key, key_width) + coloured(cut(one_line(value), room), status, how_) + "\n";
+  }
+
+  void title(const std::string& text, std::string_view status) {
+    page_ += coloured(status, status, how_) + (status.empty() ? "" : "  ")
+             + cut(printable(text), how_.width) + "\n";
+  }
+
+  void section(const std::string& text) { page_ += "\n" + printable(text) + "\n"; }
+
+  void line(const std::string& text) {
+    page_ += "  " + cut(printable(text), how_.width > 2 ? how_.width - 2 : 0) + "\n";
+  }
+
+  void raw(const std::string& text) { page_ += text; }
+
+  std::string page() const { return page_; }
+
+private:
+  static constexpr std::size_t key_width = 12;
+
+  look how_;
+  std::string page_;
+};
+
+std::string span_text(std::int64_t begin_ms, std::int64_t end_ms, std::int64_t now_ms) {
+  if (begin_ms <= 0)
+    return "";
+  return duration_text((end_ms > 0 ? end_ms : now_ms) - begin_ms);
+}
+
+std::string instance_name(const json_value& x) {
+  auto name = text_of(x, "workflow_id") + "/" + text_of(x, "workflow_instance_id");
+  if (const auto run = number_of(x, "workflow_run_id"); run > 0)
+    name += " run " + std::to_string(run);
+  return name;
+}
+
+std::string user_text(const json_value& user) {
+  return user.is_object() ? text_of(user, "name") : std::string{};
+}
+
+std::string named(const json_value& object, std::string_view name) {
+  const auto& x = member(object, name);
+  return x.is_object() ? user_text(x) : text_of(object, name);
+}
+
+void say_params(fact_sheet& sheet, const json_value& owner) {
+  const auto& params = object_of(owner, "params");
+  if (params.empty())
+    return;
+  sheet.section("Params");
+  for (const auto& x : params)
+    sheet.line(one_line(x.key()) + " = " + param_text(x.value()));
+}
+
+std::string event_text(const json_value& event) {
+  auto text = time_text(number_of(event, "timestamp"));
+  for (auto key : {"level", "status", "action", "message"})
+    if (auto word = one_line(text_of(event, key)); !word.empty() && word != "INFO")
+      text += "  " + word;
+  for (const auto& x : elements_of(event, "errors"))
+    if (x.is_string())
+      text += "; " + one_line({x.get_string().data(), x.get_string().size()});
+  return text;
+}
+
+void say_timeline(fact_sheet& sheet, const json_value& owner) {
+  const auto& events = elements_of(owner, "timeline");
+  if (events.empty())
+    return;
+  sheet.section("Timeline");
+  const auto skipped = events.size() > events_shown_max ? events.size() - events_shown_max : 0;
+  if (skipped > 0)
+    sheet.line(counted(static_cast<std::int64_t>(skipped), "earlier event") + ": -o json");
+  for (auto i = skipped; i < events.size(); ++i)
+    sheet.line(event_text(events[i]));
+}
+
+void say_times(fact_sheet& sheet, const json_value& times, std::int64_t now_ms) {
+  const auto start = number_of(times, "start_time");
+  const auto end = number_of(times, "end_time");
+  sheet.say("created", time_text(number_of(times, "create_time")));
+  sheet.say("started", time_text(start));
+  sheet.say("ended", time_text(end));
+  sheet.say("took", span_text(start, end, now_ms));
+}
+
+std::string steps_table(const json::object& views, std::int64_t now_ms, const look& how) {
+  table steps{{"STATUS", "STEP", "TIME", "RUN"}, {}, 0};
+  // In the order in which they began; those that have not come last.
+  const auto order = [](const json::key_value_pair& x) {
+    const auto start = number_of(x.value(), "start_time");
+    return std::tuple{start == 0, start, number_of(x.value(), "end_time"),
+                      std::string_view{x.key()}};
+  };
+  std::vector<std::reference_wrapper<const json::key_value_pair>> sorted{views.begin(),
+                                                                         views.end()};
+  std::sort(sorted.begin(), sorted.end(), [&](auto a, auto b) { return order(a) < order(b); });
+  for (const json::key_value_pair& x : sorted)
+    steps.rows.push_back(
+      {text_of(x.value(), "status"), one_line(std::string{x.key()}),
+       span_text(number_of(x.value(), "start_time"), number_of(x.value(), "end_time"), now_ms),
+       text_of(x.value(), "workflow_run_id")});
+  return render(steps, how);
+}
+
+/// The id and type of a wrapped step, `{"foreach": {"id": …}}`.
+std::string wrapped_step_text(const json_value& wrapped) {
+  const auto* object = wrapped.if_object();
+  if (!object || object->empty())
+    return "?";
+  const auto& [kind, step] = *object->begin();
+  const auto type = text_of(step, "type");
+  return one_line(text_of(step, "id")) + "  "
+         + (type.empty() || std::string_view{kind} == "foreach" ? std::string{kind} : type);
+}
+
+bool concerns(const json_value& reason, const std::string& step_id) {
+  // What keeps the run in its queue keeps each of its steps waiting.
+  return step_id.empty() || text_of(reason, "step_id") == step_id
+         || text_of(reason, "waits_for") == "queue";
+}
+
+std::string size_text(std::int64_t bytes) {
+  for (const auto* measure : {" B", " KB", " MB"}) {
+    if (bytes < 10'240)
+      return std::to_string(bytes) + measure;
+    bytes /= 1024;
+  }
+  return std::to_string(bytes) + " GB";
+}
+
+void append_facts(fact_sheet& sheet, const json_value& facts, const std::string& prefix) {
+  if (!facts.is_object())
+    return;
+  for (const auto& x : facts.get_object()) {
+    const auto name = prefix + std::string{x.key()};
+    if (x.value().is_object()) {
+      append_facts(sheet, x.value(), name + ".");
+      continue;
+    }
+    if (name == "disk.largest_workflows" && x.value().is_array()) {
+      for (const auto& one : x.value().get_array())
+        sheet.line("disk.workflow " + one_line(text_of(one, "workflow_id")) + " = about "
+                   + size_text(number_of(one, "bytes")));
+      continue;
+    }
+    // These two are in the title.
+    if (name == "version" || name == "uptime_ms")
+      continue;
+    auto value = text_of(facts, x.key());
+    if (name.size() > 3 && name.substr(name.size() - 3) == "_ms")
+      value += " (" + duration_text(number_of(facts, x.key())) + ")";
+    if (name.starts_with("disk.") && name.ends_with("_bytes"))
+      value += " (" + size_text(number_of(facts, x.key())) + ")";
+    sheet.line(name + " = " + one_line(value));
+  }
+}
+
+/// Empty if there are none.
+std::string reasons_table(const json_value& answer, const std::string& step_id, std::int64_t now_ms,
+                          const look& how) {
+  table reasons{{"SUBJECT", "WAITS FOR", "SINCE", "UNTIL", "MESSAGE"}, {}};
+  for (const auto& x : elements_of(answer, "reasons")) {
+    if (!concerns(x, step_id))
+      continue;
+    auto subject = text_of(x, "subject");
+    if (auto step = text_of(x, "step_id"); !step.empty() && !subject.ends_with(" " + step))
+      subject += (subject.empty() ? "" : " ") + step;
+    const auto until = number_of(x, "until");
+    reasons.rows.push_back(
+      {one_line(subject), one_line(text_of(x, "waits_for")),
+       span_text(number_of(x, "since"), 0, now_ms),
+       until > now_ms ? "in " + duration_text(until - now_ms) : (until > 0 ? "now" : ""),
+       one_line(text_of(x, "message"))});
+  }
+  if (reasons.rows.empty())
+    return {};
+  wrap_last_column(reasons, how);
+  return render(reasons, how);
+}
+
+/// How to see the next page of a list; empty on the last one.
+} // namespace
+
+void wrap_last_column(table& x, const look& how) {
+  constexpr std::size_t readable = 30;
+  std::size_t used = 0;
+  for (std::size_t i = 0; i + 1 < x.head.size(); ++i) {
+    auto widest = width_of(x.head[i]);
+    for (const auto& row : x.rows)
+      widest = std::max(widest, width_of(row[i]));
+    used += widest + 2;
+  }
+  if (how.width < used + readable)
+    return;
+  std::vector<std::vector<std::string>> wrapped;
+  for (auto& row : x.rows) {
+    const auto lines = wrap(row.back(), how.width - used);
+    row.back() = lines.front();
+    wrapped.push_back(row);
+    for (std::size_t i = 1; i < lines.size(); ++i) {
+      wrapped.emplace_back(x.head.size());
+      wrapped.back().back() = lines[i];
+    }
+  }
+  x.rows = std::move(wrapped);
+}
+
+std::string more_text(const json_value& answer) {
+  const auto& info = member(answer, "page_info");
+  if (text_of(info, "has_next_page") != "true")
+    return {};
+  return "There are more; with -n N, or --after " + one_line(text_of(info, "end_cursor")) + ".\n";
+}
+
+std::string param_text(const json_value& param) {
+  for (auto key : {"evaluated_result", "value"})
+    if (const auto& x = member(param, key); !x.is_null())
+      return one_line(compact(x));
+  if (const auto bytes = number_of(param, "omitted_bytes"); bytes > 0)
+    return "(too large to show: " + counted(bytes, "byte") + ")";
+  if (auto code = text_of(param, "expression"); !code.empty())
+    return "`" + one_line(code) + "`";
+  return "-";
+}
+
+std::string active_runs_page(const json_value& answer, std::int64_t now_ms, const look& how) {
+  table runs{{"STATUS", "WORKFLOW", "INSTANCE", "RUN", "CREATED", "TIME", "MESSAGE"}, {}, 0};
+  for (const auto& x : elements_of(answer, "elements"))
+    runs.rows.push_back({text_of(x, "status"), one_line(text_of(x, "workflow_id")),
+                         text_of(x, "workflow_instance_id"), text_of(x, "workflow_run_id"),
+                         time_text(number_of(x, "create_time")),
+                         span_text(number_of(x, "start_time"), number_of(x, "end_time"), now_ms),
+                         one_line(text_of(x, "message") == "runs" && !text_of(x, "step_id").empty()
+                                    ? "runs " + text_of(x, "step_id")
+                                    : text_of(x, "message"))});
+  if (runs.rows.empty())
+    return "No run is active. All workflows: tutti ps --all\n";
+  return render(runs, how) + more_text(answer);
+}
+
+std::string workflows_page(const json_value& answer, const look& how) {
+  table workflows{{"WORKFLOW", "OWNER", "ACTIVE", "LATEST", "INSTANCES", "UNFINISHED"}, {}};
+  const auto& all = elements_of(answer, "elements");
+  const auto timed = std::any_of(all.begin(), all.end(), [](const json_value& x) {
+    return number_of(x, "next_execution_time") > 0;
+  });
+  if (timed)
+    workflows.head.emplace_back("NEXT RUN");
+  workflows.head.emplace_back("NAME");
+  for (const auto& x : all) {
+    workflows.rows.push_back({one_line(text_of(x, "workflow_id")), one_line(named(x, "owner")),
+                              text_of(x, "active_version_id"), text_of(x, "latest_version_id"),
+                              text_of(x, "latest_instance_id"),
+                              text_of(x, "nonterminal_instances")});
+    auto& row = workflows.rows.back();
+    if (timed)
+      row.push_back(time_text(number_of(x, "next_execution_time")));
+    row.push_back(one_line(text_of(x, "name")));
+  }
+  if (workflows.rows.empty() && number_of(answer, "total_count") == 0)
+    return "There is no workflow yet. Push one: tutti push FILE\n";
+  auto page = render(workflows, how);
+  const auto total = number_of(answer, "total_count");
+  const auto shown = static_cast<std::int64_t>(workflows.rows.size());
+  if (total > shown)
+    page += "Shown are " + std::to_string(shown) + " of " + std::to_string(total) + ".\n";
+  return page + more_text(answer);
+}
+
+std::string instance_page(const json_value& instance, std::int64_t now_ms, const look& how) {
+  fact_sheet sheet{how};
+  const auto& aggregate = member(instance, "aggregated_info");
+  auto status = text_of(aggregate, "workflow_instance_status");
+  if (status.empty())
+    status = text_of(instance, "status");
+  sheet.title(instance_name(instance), status);
+  sheet.say("version", text_of(instance, "workflow_version_id"));
+  sheet.say("owner", named(member(instance, "run_properties"), "owner"));
+  const auto& initiator = member(instance, "initiator");
+  const auto user = named(initiator, "user");
+  sheet.say("started by", text_of(initiator, "type") + (user.empty() ? "" : " of " + user));
+  if (const auto backfill = text_of(instance, "backfill_id"); !backfill.empty())
+    sheet.say("backfill", backfill);
+  say_times(sheet, instance, now_ms);
+  say_params(sheet, instance);
+  if (const auto& views = object_of(aggregate, "step_aggregated_views"); !views.empty()) {
+    sheet.section("Steps");
+    sheet.raw(steps_table(views, now_ms, how));
+  }
+  say_timeline(sheet, instance);
+  return sheet.page();
+}
+
+std::string step_page(const json_value& step, std::int64_t now_ms, const look& how) {
+  fact_sheet sheet{how};
+  const auto& state = member(step, "runtime_state");
+  const auto status = text_of(state, "status");
+  sheet.title(instance_name(step) + " step " + one_line(text_of(step, "step_id")) + " attempt "
+                + text_of(step, "step_attempt_id"),
+              status);
+  sheet.say("definition", wrapped_step_text(member(step, "definition")));
+  say_times(sheet, state, now_ms);
+  const auto& retry = member(step, "step_retry");
+  if (retry.is_object())
+    sheet.say("retries", "user errors " + text_of(retry, "error_retries") + " of "
+                           + text_of(retry, "error_retry_limit") + ", platform errors "
+                           + text_of(retry, "platform_retries") + " of "
+                           + text_of(retry, "platform_retry_limit"));
+  say_params(sheet, step);
+  for (const auto& x : object_of(step, "artifacts")) {
+    sheet.section("Artifact " + one_line(std::string{x.key()}));
+    sheet.line(one_line(compact(x.value())));
+  }
+  say_timeline(sheet, step);
+  return sheet.page();
+}
+
+std::string definition_page(const json_value& definition, const look& how) {
+  fact_sheet sheet{how};
+  const auto& metadata = member(definition, "metadata");
+  const auto& workflow = member(definition, "workflow");
+  sheet.title(text_of(workflow, "id") + " version " + text_of(metadata, "workflow_version_id"), "");
+  sheet.say("name", text_of(workflow, "name"));
+  sheet.say("owner", named(member(definition, "properties_snapshot"), "owner"));
+  sheet.say("author", named(metadata, "version_author"));
+  sheet.say("created", time_text(number_of(metadata, "create_time")));
+  sheet.say("active", text_of(definition, "is_active"));
+  say_params(sheet, workflow);
+  sheet.section("Steps");
+  for (const auto& x : elements_of(workflow, "steps"))
+    sheet.line(wrapped_step_text(x));
+  return sheet.page();
+}
+
+std::string overview_page(const json_value& overview, const look& how) {
+  fact_sheet sheet{how};
+  const auto id = text_of(overview, "workflow_id");
+  sheet.title(id + " has never run", "");
+  sheet.say("owner", named(member(overview, "properties_snapshot"), "owner"));
+  sheet.say("active", text_of(overview, "active_version_id"));
+  sheet.say("latest", text_of(overview, "latest_version_id"));
+  sheet.say("next", "tutti run " + id);
+  return sheet.page();
+}
+
+std::string why_page(const json_value& answer, const std::string& step_id, std::int64_t now_ms,
+                     const look& how) {
+  const auto status = text_of(answer, "status");
+  fact_sheet sheet{how};
+  sheet.title(instance_name(answer) + (step_id.empty() ? "" : " step " + step_id), status);
+  const auto reasons = reasons_table(answer, step_id, now_ms, how);
+  sheet.raw(reasons.empty() ? "  Nothing keeps it waiting.\n" : reasons);
+  return sheet.page();
+}
+
+std::string triggers_page(const json_value& answer, std::int64_t now_ms, const look& how) {
+  const auto reasons = reasons_table(answer, "", now_ms, how);
+  const auto& all = elements_of(answer, "reasons");
+  const auto has_signals = std::any_of(all.begin(), all.end(), [](const json_value& x) {
+    return text_of(x, "subject") == "signal trigger" || text_of(x, "subject") == "output signal";
+  });
+  const std::string title = has_signals ? "Triggers and signals of " : "Time triggers of ";
+  return reasons.empty() ? reasons : title + text_of(answer, "workflow_id") + "\n" + reasons;
+}
+
+std::string permits_page(const json_value& answer, const look& how) {
+  table tags{{"LIMIT", "RUNNING", "WAITING", "TAG"}, {}};
+  for (const auto& x : elements_of(answer, "elements")) {
+    const auto limit = text_of(x, "max_allowed");
+    tags.rows.push_back({limit.empty() ? "-" : limit, text_of(x, "running"), text_of(x, "waiting"),
+                         one_line(text_of(x, "tag"))});
+  }
+  if (tags.rows.empty())
+    return "No tag has a limit, and no step with a tag runs. Set a limit: tutti permits TAG N\n";
+  return render(tags, how) + more_text(answer);
+}
+
+std::string permit_page(const json_value& permit, const look& how) {
+  fact_sheet sheet{how};
+  sheet.title("tag " + one_line(text_of(permit, "tag")), "");
+  sheet.say("limit", text_of(permit, "max_allowed"));
+  say_timeline(sheet, permit);
+  return sheet.page();
+}
+
+std::string node_page(const json_value& answer, const look& how) {
+  fact_sheet sheet{how};
+  sheet.title("node, version " + text_of(answer, "version") + ", up for "
+                + duration_text(number_of(answer, "uptime_ms")),
+              "");
+  append_facts(sheet, answer, "");
+  return sheet.page();
+}
+
+} // namespace tutti::ctl

@@ -1,0 +1,90 @@
+#include "tools/ctl/selection.hpp"
+
+#include "config/options/nearest.hpp"
+#include "tools/ctl/help.hpp"
+
+#include <algorithm>
+
+namespace tutti::ctl {
+
+namespace {
+
+/// Adds the flags of `more` whose names are new.
+void merge_flags(std::vector<flag>& flags, const std::vector<flag>& more) {
+  for (auto added : more) {
+    if (std::ranges::count(flags, added.name, &flag::name) > 0)
+      continue;
+    if (std::ranges::count(flags, added.letter, &flag::letter) > 0)
+      added.letter = 0;
+    flags.push_back(added);
+  }
+}
+
+/// The flags that `subcommand` accepts; with `siblings`, also those of the other subcommands.
+std::vector<flag> accepted_flags(const command& top, const command* subcommand, bool siblings) {
+  auto flags = common_flags();
+  merge_flags(flags, top.flags);
+  if (subcommand)
+    merge_flags(flags, subcommand->flags);
+  if (siblings)
+    for (const auto& sibling : top.subcommands)
+      merge_flags(flags, sibling.flags);
+  return flags;
+}
+
+error unknown_subcommand(const command& top, const std::string& name) {
+  std::vector<std::string> known;
+  std::string list;
+  for (const auto& subcommand : top.subcommands) {
+    known.emplace_back(subcommand.name);
+    list.append(list.empty() ? "" : ", ").append(subcommand.name);
+  }
+  if (name.empty())
+    return bad_request("missing subcommand; expected one of: " + list);
+  const auto guess = config::did_you_mean(name, known);
+  return bad_request("unknown subcommand '" + name + "'"
+                     + (guess.empty() ? "; expected one of: " + list : guess));
+}
+
+/// Rejects, or warns of, the flags that belong to other subcommands.
+status check_sibling_flags(const command& top, selection& selected) {
+  const auto own = accepted_flags(top, selected.subcommand, false);
+  for (const auto& sibling : top.subcommands)
+    for (const auto& other : sibling.flags) {
+      if (!selected.given.has(other.name) || std::ranges::count(own, other.name, &flag::name) > 0)
+        continue;
+      auto text = "--" + std::string{other.name} + " is an option of 'tutti "
+                  + qualified_name(top, &sibling) + "'";
+      if (!top.tolerates_sibling_flags)
+        return bad_request(std::move(text));
+      selected.warnings.push_back(text + " and has no effect here");
+      selected.given.flags.erase(std::string{other.name});
+    }
+  return unit{};
+}
+
+} // namespace
+
+result<selection> select_command(const command& top, const std::vector<std::string>& texts) {
+  const auto line = split_command(accepted_flags(top, nullptr, true), texts);
+  const auto* named = find_command(top.subcommands, line.verb);
+  selection selected{.subcommand = line.verb.empty()
+                                     ? find_command(top.subcommands, top.default_subcommand)
+                                     : named};
+  auto given = parse_arguments(accepted_flags(top, selected.subcommand, true),
+                               named ? line.rest : texts);
+  if (!given)
+    return given.error();
+  selected.given = std::move(*given);
+  if (selected.given.has("help")) {
+    selected.subcommand = named;
+    return selected;
+  }
+  if (!selected.subcommand && !top.run)
+    return unknown_subcommand(top, line.verb);
+  if (auto ok = check_sibling_flags(top, selected); !ok)
+    return ok.error();
+  return selected;
+}
+
+} // namespace tutti::ctl

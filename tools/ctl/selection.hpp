@@ -1,0 +1,22 @@
+#pragma once
+
+#include "tools/ctl/command.hpp"
+
+#include <string>
+#include <vector>
+
+/// Finds the subcommand that a command line names, and parses the rest for it.
+namespace tutti::ctl {
+
+struct selection {
+  /// Null selects the command itself.
+  const command* subcommand = nullptr;
+  /// Without the name of the subcommand.
+  arguments given{};
+  std::vector<std::string> warnings{};
+};
+
+/// `texts` follow the name of `top`. Flags may stand before the subcommand.
+result<selection> select_command(const command& top, const std::vector<std::string>& texts);
+
+} // namespace tutti::ctl
