@@ -1,9 +1,12 @@
 """Fixtures that start real nodes. TUTTI_BIN names the folder of the programs."""
 
+import shutil
+import subprocess
+
 import pytest
-from harness import Cluster, Node
+from harness import BIN, ROOT, Cluster, Node
 from service_harness import build_example
-from skips import pytest_make_collect_report, pytest_runtest_makereport  # noqa: F401
+from skips import pytest_make_collect_report, pytest_runtest_makereport, unsupported  # noqa: F401
 
 
 @pytest.fixture(scope="module")
@@ -54,3 +57,15 @@ def start_cluster(tmp_path_factory):
 def example_service(tmp_path_factory):
     """The program of examples/service, built against the installed library."""
     return build_example(tmp_path_factory.mktemp("example"))
+
+
+@pytest.fixture(scope="session")
+def packages(tmp_path_factory):
+    """The directory in which tools/package has packed the build tree."""
+    cache = BIN.parent / "CMakeCache.txt"
+    if not cache.exists() or "TUTTI_SANITIZE:STRING=\n" not in cache.read_text():
+        unsupported("needs a build tree without sanitizers")
+    directory = tmp_path_factory.mktemp("packages")
+    subprocess.run([ROOT / "tools/package", "--from", BIN.parent, "--out", directory], check=True)
+    yield directory
+    shutil.rmtree(directory)

@@ -38,14 +38,6 @@ def prefix(tmp_path_factory):
     shutil.rmtree(folder)
 
 
-@pytest.fixture(scope="module")
-def packages(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("packages")
-    run(ROOT / "tools/package", "--from", BIN.parent, "--out", folder)
-    yield folder
-    shutil.rmtree(folder)
-
-
 @pytest.fixture(scope="module", autouse=True)
 def lintian(packages):
     """It is slow, so it works beside the other tests."""

@@ -61,6 +61,8 @@ result<host_view> host_view::make(const config::node_options& options,
   std::vector<std::string> system{worker::system_folders.begin(), worker::system_folders.end()};
   system.emplace_back("/etc/resolv.conf"); // often a link into /run
   system.push_back(std::filesystem::path{step_binary}.replace_filename("tutti"));
+  // Where the tutti-server wheel keeps the shared libraries of that program.
+  system.push_back(std::filesystem::path{step_binary}.parent_path() / "../../tutti_server.libs");
   for (const auto& path : system) {
     const auto real = real_path_of(path);
     const auto holds_it = [&](const auto& x) { return path_is_within(real, x.source); };
