@@ -8,8 +8,8 @@
 #include "runtime/engine/messages/steady_time.hpp"
 #include "runtime/engine/rows/row_reader.hpp"
 #include "runtime/model/job_needs.hpp"
-#include "runtime/model/python_launch.hpp"
 #include "runtime/model/responses.hpp"
+#include "runtime/model/step_types/python/python_launch.hpp"
 
 #include <cstdint>
 #include <functional>
