@@ -2,6 +2,7 @@
 #include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/job/process_spec.hpp"
+#include "runtime/engine/job/reported_failure.hpp"
 #include "runtime/engine/job/variables.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/params/masked.hpp"
@@ -184,11 +185,14 @@ void step_processor::on_job_ended(const job_update& x) {
   if (x.exit_code != 0 || x.signal != 0) {
     auto how = x.signal != 0 ? "The process was ended by signal " + std::to_string(x.signal)
                              : "The process ended with exit code " + std::to_string(x.exit_code);
-    if (!x.message.empty())
-      how += ": " + x.message;
+    auto reported = read_reported_failure(x.outputs_json);
+    mem_.state.traceback = std::move(reported.traceback);
+    const auto& cause = reported.cause.empty() || x.signal != 0 ? x.message : reported.cause;
+    if (!cause.empty())
+      how += ": " + cause;
     const auto info = x.signal != 0
-                        ? failure_info{failure_reason::killed_by_signal, x.signal, x.message}
-                        : failure_info{failure_reason::exit_code, x.exit_code, x.message};
+                        ? failure_info{failure_reason::killed_by_signal, x.signal, cause}
+                        : failure_info{failure_reason::exit_code, x.exit_code, cause};
     // The same node would not find it a minute later either.
     if (x.exit_code == command_not_found && mem_.definition().type == model::step_type::notebook)
       fail_at_once(

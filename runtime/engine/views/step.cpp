@@ -272,6 +272,8 @@ result<json::object> step_json(const shard_reader& from, const run_view& view, s
     out["worker"] = worker_json(*attempt.worker);
   if (attempt.process)
     out["process"] = process_json(*attempt.process);
+  if (!attempt.traceback.empty())
+    out["traceback"] = attempt.traceback;
   if (attempt.dependencies)
     out["signal_dependencies"] = model::to_json(*attempt.dependencies);
   if (attempt.outputs)

@@ -27,5 +27,6 @@ export interface Attempt extends RunRef {
   timeline?: { timestamp: number; level?: string; message?: string; status?: string }[];
   artifacts?: { maestro_kubernetes?: { execution_output?: string } };
   worker?: { name?: string; progress?: number; message?: string; external_id?: string };
+  traceback?: string;
   process?: { node: number; cpu_ms?: number; peak_memory_bytes?: number };
 }

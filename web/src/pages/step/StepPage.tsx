@@ -16,7 +16,7 @@ import { useAtState, useDetails } from '../run/queries';
 import type { StepView } from '../run/resolve';
 import type { Attempt } from '../run/types';
 import { Why } from '../run/Why';
-import { Attempts, Events, Facts } from './attempt';
+import { Attempts, Events, Facts, Traceback } from './attempt';
 import { Failure } from './Failure';
 import { Log } from './Log';
 import { StepActions } from './StepActions';
@@ -88,6 +88,7 @@ export default function StepPage(view: StepView) {
         <StepActions {...view} params={params} />
       </div>
       {kind === 'fail' && <Failure {...view} />}
+      <Traceback attempt={shown.data} />
       {why.data?.reasons.map((reason, i) => (
         <Why key={i} reason={reason} place={{ ...place, path: place.path.slice(0, -1) }} />
       ))}

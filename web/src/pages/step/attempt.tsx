@@ -58,6 +58,15 @@ export function Events({ attempt }: { attempt: Attempt }) {
   );
 }
 
+export function Traceback({ attempt }: { attempt?: Attempt }) {
+  if (!attempt?.traceback) return null;
+  return (
+    <Panel title="Traceback">
+      <pre className="source">{attempt.traceback}</pre>
+    </Panel>
+  );
+}
+
 export function Facts({
   attempt,
   params,
