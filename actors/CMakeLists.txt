@@ -6,11 +6,17 @@ list(REMOVE_ITEM actors_sources ${link_sources})
 tutti_library(tutti_link SOURCES ${link_sources} USES tutti_base Boost::headers OpenSSL::SSL Threads::Threads)
 
 tutti_embed(openapi_files ${CMAKE_CURRENT_SOURCE_DIR}/api/openapi)
+set(python_package ${PROJECT_SOURCE_DIR}/sdk/python/src/tutti)
+# By extension, so that the bytecode that Python writes there does not cause a rebuild.
+file(GLOB_RECURSE python_sources CONFIGURE_DEPENDS
+  ${python_package}/*.py ${python_package}/*.toml ${python_package}/*.json)
+tutti_embed(python_files ${python_package} DEPENDS ${python_sources})
 tutti_library(tutti_actors
   SOURCES ${actors_sources}
   USES tutti_link tutti_engine tutti_storage tutti_config CAF::core Boost::url spdlog::spdlog
     PkgConfig::cjose SQLite::SQLite3 ${PROMETHEUS_CORE}
     OpenSSL::SSL OpenSSL::Crypto CURL::libcurl ZLIB::ZLIB tutti_web_files tutti_openapi_files
+    tutti_python_files
   # A third of the time of a file that knows actors.
   PRECOMPILE <actors/shard/messages/shard_messages.hpp> <caf/actor_system.hpp> <caf/send.hpp>
     <caf/typed_event_based_actor.hpp>)

@@ -23,6 +23,7 @@ endfunction()
 
 if(CMAKE_SCRIPT_MODE_FILE)
   file(GLOB_RECURSE files RELATIVE ${folder} ${folder}/*)
+  list(FILTER files EXCLUDE REGEX "__pycache__/")
   set(count 0)
   foreach(file ${files})
     set(symbol tutti_${name}_${count})

@@ -3,6 +3,7 @@
 #include "actors/security/authorization/checks.hpp"
 #include "actors/security/authorization/grants.hpp"
 #include "actors/executors/workers/job_broker.hpp"
+#include "actors/executors/process/python/python_files.hpp"
 #include "actors/executors/process/isolation/node_isolation.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/security/credential_part.hpp"
@@ -215,6 +216,11 @@ status node::open_runner(const data_folder& folder) {
     return isolation.error();
   isolation_ = std::move(*isolation);
   runs.running_max = static_cast<std::size_t>(options_.process_slots) + jobs::hook_slots;
+  runs.python = {.interpreter = options_.python,
+                 .package = python_files(),
+                 .directory = (folder.runs.parent_path() / "python").string(),
+                 .warm_max = static_cast<std::size_t>(options_.warm_processes),
+                 .warm_idle_ms = options_.warm_idle_timeout_ms};
   // The executor is spawned later; news before that cannot come, since nothing was launched.
   auto runner = worker::process_runner::open(
     std::move(runs), [this](const std::string& uuid, const worker::job_event& event) {

@@ -12,6 +12,8 @@ add_executable(tutti-step
   sandbox_root.cpp
   secret_files.cpp
   supervisor.cpp
+  warm_parent.cpp
+  warm_sandbox.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/attempt_files.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/job_cgroups.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/job_traces.cpp
@@ -21,6 +23,7 @@ add_executable(tutti-step
   ${PROJECT_SOURCE_DIR}/actors/executors/process/output_scanner.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/outputs.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/process_tree.cpp
+  ${PROJECT_SOURCE_DIR}/actors/executors/process/python/parent_order.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/run_folder.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/step_files.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/tree_removal.cpp

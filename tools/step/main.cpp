@@ -77,7 +77,7 @@ result<job_secrets> take_secrets(const step_order& order, step::daemon_words& sa
 }
 
 result<step::supervisor::ending> supervise(step::daemon_words& said, step::daemon_link& link,
-                                           int signals) {
+                                           step::warm_parent& warm, int signals) {
   const auto folder = run_folder::open(said.folder);
   if (!folder)
     return folder.error();
@@ -89,8 +89,8 @@ result<step::supervisor::ending> supervise(step::daemon_words& said, step::daemo
   auto order = take_order(*folder);
   auto secrets = order ? take_secrets(*order, said, link) : order.error();
   if (secrets)
-    return step::supervisor{*folder, std::move(*lock), std::move(*order), std::move(*secrets),
-                            link,    signals}
+    return step::supervisor{*folder, std::move(*lock), std::move(*order), std::move(*secrets), link,
+                            warm,    signals}
       .run(said);
   // Standard error leads to the folder of the first job only.
   if (secrets.error().code != ec::conflict)
@@ -141,12 +141,13 @@ int main(int argc, char** argv) {
   const auto signals = open_signals();
   if (!signals || ::prctl(PR_SET_CHILD_SUBREAPER, 1) != 0)
     return complain(io_error("cannot watch child processes", errno));
+  step::warm_parent warm;
   const auto shown_bytes = std::strlen(argv[1]);
   for (step::daemon_words said{.folder = argv[1]}; !said.folder.empty();
        said = await_job(link, signals.get())) {
     // `ps` shows the folder of the present job.
     std::snprintf(argv[1], shown_bytes + 1, "%s", said.folder.c_str());
-    const auto ended = supervise(said, link, signals.get());
+    const auto ended = supervise(said, link, warm, signals.get());
     if (!ended)
       return complain(ended.error());
     if (*ended != step::supervisor::ending::idle)

@@ -33,19 +33,6 @@ namespace tutti::step {
 
 namespace {
 
-/// The run folder itself stays the server's, so these are all that a job can write to in it.
-status hand_over_folders(const worker::sandbox_plan& plan) {
-  namespace file_name = worker::file_name;
-  if (::rename(file_name::spare_tmp, file_name::tmp) != 0 && ::mkdir(file_name::tmp, 0700) != 0
-      && errno != EEXIST)
-    return worker::io_error("cannot make the job's /tmp", errno);
-  for (const auto* name : {file_name::work, file_name::out, file_name::tmp})
-    if (plan.uid >= 0
-        && ::lchown(name, static_cast<uid_t>(plan.uid), static_cast<gid_t>(plan.gid)) != 0)
-      return worker::io_error("cannot give the job's folders to its user", errno);
-  return unit{};
-}
-
 status map_own_user(uid_t uid, gid_t gid, bool has_limits) {
   const auto same = [](unsigned id) {
     return std::to_string(id) + " " + std::to_string(id) + " 1";
@@ -149,6 +136,18 @@ status probe_container(const worker::step_order& order) {
 }
 
 } // namespace
+
+status hand_over_folders(const worker::sandbox_plan& plan) {
+  namespace file_name = worker::file_name;
+  if (::rename(file_name::spare_tmp, file_name::tmp) != 0 && ::mkdir(file_name::tmp, 0700) != 0
+      && errno != EEXIST)
+    return worker::io_error("cannot make the job's /tmp", errno);
+  for (const auto* name : {file_name::work, file_name::out, file_name::tmp})
+    if (plan.uid >= 0
+        && ::lchown(name, static_cast<uid_t>(plan.uid), static_cast<gid_t>(plan.gid)) != 0)
+      return worker::io_error("cannot give the job's folders to its user", errno);
+  return unit{};
+}
 
 result<running_job> start_sandboxed_job(const worker::step_order& order,
                                         const worker::job_secrets& secrets, bool has_folder) {

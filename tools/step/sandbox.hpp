@@ -11,6 +11,10 @@ namespace tutti::step {
 result<running_job> start_sandboxed_job(const worker::step_order& order,
                                         const worker::job_secrets& secrets, bool has_folder = true);
 
+/// Gives `work`, `out` and `tmp` to the job's user. The run folder itself stays the server's, so
+/// these are all that a job can write to in it. @pre the working directory is the run folder
+status hand_over_folders(const worker::sandbox_plan& plan);
+
 /// Runs an order without a run folder, to find out whether this machine allows it. Waits for it.
 status probe(const worker::step_order& order);
 

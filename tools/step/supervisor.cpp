@@ -40,6 +40,8 @@ constexpr auto kill_interval = 20ms;
 /// For podman to remove a container whose processes are gone.
 constexpr auto container_patience = 10s;
 constexpr auto memory_kill_patience = 5s;
+/// For a warm parent to kill and reap what a job has left. After that it is killed with them.
+constexpr auto warm_cleanup_timeout = 500ms;
 constexpr std::int64_t result_writes_min = 60;
 constexpr std::size_t read_bytes = 64 << 10;
 constexpr auto start_report_delay = 20ms;
@@ -69,7 +71,7 @@ void log_piece(std::string_view piece, worker::segment_writer& into, Hear& hear)
 
 supervisor::supervisor(const worker::run_folder& folder, worker::unique_fd lock,
                        worker::step_order order, worker::job_secrets secrets, daemon_link& link,
-                       int signals)
+                       warm_parent& warm, int signals)
   : folder_(folder),
     lock_(std::move(lock)),
     order_(std::move(order)),
@@ -77,6 +79,7 @@ supervisor::supervisor(const worker::run_folder& folder, worker::unique_fd lock,
     out_mask_(secrets_.masked, secrets_.masked_names),
     err_mask_(out_mask_),
     link_(link),
+    warm_(warm),
     signals_(signals),
     out_log_(folder.fd(), "stdout", order_.limits.segment_bytes, order_.limits.log_max_bytes),
     err_log_(folder.fd(), "stderr", order_.limits.segment_bytes, order_.limits.log_max_bytes),
@@ -97,6 +100,8 @@ supervisor::ending supervisor::run(const daemon_words& said) {
     watch_deadlines();
   }
   complete_result();
+  if (order_.warm)
+    warm_.finish(job_, result_.terminated || killing_since_.has_value());
   return deliver();
 }
 
@@ -120,7 +125,11 @@ status supervisor::start() {
   add_secret_variables(order_, secrets_);
   if (auto written = order_.sandbox ? unit{} : write_secret_files(order_, secrets_); !written)
     return written;
-  auto job = order_.sandbox ? start_sandboxed_job(order_, secrets_) : start_job(order_);
+  if (!order_.warm)
+    warm_.stop();
+  auto job = order_.warm      ? warm_.start(order_, secrets_)
+             : order_.sandbox ? start_sandboxed_job(order_, secrets_)
+                              : start_job(order_);
   if (!job)
     return job.error();
   job_ = std::move(*job);
@@ -160,12 +169,13 @@ void supervisor::read_log(worker::unique_fd& from, masker& mask, worker::segment
 // -- while the job runs ---------------------------------------------------------------------------
 
 void supervisor::wait_for_something() {
-  std::array<pollfd, 6> ready{{{signals_, POLLIN, 0},
+  std::array<pollfd, 7> ready{{{signals_, POLLIN, 0},
                                {link_.listener(), POLLIN, 0},
                                {link_.peer(), POLLIN, 0},
                                {job_.out.get(), POLLIN, 0},
                                {job_.err.get(), POLLIN, 0},
-                               {job_.memory_alarm.get(), POLLIN, 0}}};
+                               {job_.memory_alarm.get(), POLLIN, 0},
+                               {warm_.channel(), POLLIN, 0}}};
   if (::poll(ready.data(), ready.size(), wait_ms()) <= 0)
     return;
   if (ready[3].revents)
@@ -178,6 +188,8 @@ void supervisor::wait_for_something() {
     obey(link_.receive());
   if (ready[5].revents)
     take_memory_alarm();
+  if (ready[6].revents)
+    take_warm_report();
   if (ready[0].revents)
     take_signals();
 }
@@ -240,6 +252,25 @@ void supervisor::take_wait_status(int how) {
   result_.signal = WIFSIGNALED(how) ? WTERMSIG(how) : 0;
 }
 
+void supervisor::take_warm_report() {
+  warm_.receive();
+  const auto& report = warm_.report();
+  if (!report.failure.empty())
+    kill_at_ = clock::now();
+  if (report.wait_status && !first_ended_) {
+    first_ended_ = true;
+    result_.end_time = now_ms();
+    if (!kill_at_)
+      kill_at_ = clock::now() + warm_cleanup_timeout;
+  }
+  if (report.idle && !killing_since_)
+    nothing_left_ = true;
+}
+
+worker::job_cgroups supervisor::cgroups() const {
+  return {order_.sandbox->limits, order_.warm ? warm_.cgroup_name() : order_.step_uuid};
+}
+
 void supervisor::on_first_process_ended() {
   first_ended_ = true;
   result_.end_time = now_ms();
@@ -297,8 +328,7 @@ void supervisor::take_memory_alarm() {
 
 /// The rest of the job might wait for ever for the process that the kernel has killed.
 void supervisor::watch_memory() {
-  if (clock::now() < memory_kill_by_ && !result_.terminated
-      && worker::job_cgroups{order_.sandbox->limits, order_.step_uuid}.has_memory_kill())
+  if (clock::now() < memory_kill_by_ && !result_.terminated && cgroups().has_memory_kill())
     kill_at_ = clock::now();
 }
 
@@ -360,13 +390,15 @@ void supervisor::complete_result() {
   read_log(job_.err, err_mask_, err_log_, err_end_, rounds_max);
   log_piece(out_mask_.finish(), out_log_, scanner_);
   log_piece(err_mask_.finish(), err_log_, err_end_);
-  if (order_.sandbox)
+  if (order_.warm)
+    complete_warm_result();
+  else if (order_.sandbox)
     take_init_report();
   const bool failed = result_.exit_code != 0 || result_.signal != 0;
   if (failed && !result_.terminated && result_.message.empty())
     result_.message = err_end_.text();
   if (order_.sandbox && !result_.terminated)
-    worker::job_cgroups{order_.sandbox->limits, order_.step_uuid}.explain(result_);
+    cgroups().explain(result_);
   result_.cpu_ms = cpu_us_ / 1000;
   result_.stdout_bytes = out_log_.size();
   result_.stdout_dropped = out_log_.dropped();
@@ -389,6 +421,28 @@ void supervisor::take_init_report() {
       + err_end_.text());
   else
     take_wait_status(told.wait_status.value_or(W_EXITCODE(0, SIGKILL)));
+}
+
+/// A parent that ends before it has got the job, for example in an import, ends as the job would.
+void supervisor::complete_warm_result() {
+  // A parent that has just become ready must not get the job any more.
+  if (warm_.report().started)
+    warm_.receive();
+  const auto& report = warm_.report();
+  cpu_us_ = report.idle ? report.cpu_us
+                        : std::max<std::int64_t>(0, cpu_us_ - warm_.earlier_cpu_us());
+  if (report.idle)
+    result_.max_rss_bytes = report.max_rss_bytes;
+  if (!report.failure.empty() && !result_.terminated) {
+    refuse(report.failure);
+  } else if (report.wait_status) {
+    take_wait_status(*report.wait_status);
+  } else if (report.started && !result_.terminated) {
+    result_.how = job_result::outcome::lost;
+    result_.message = "the warm parent of the step's process has died";
+  } else if (order_.sandbox) {
+    take_init_report();
+  }
 }
 
 /// The outputs are part of the report, so a power cut cannot leave a success without them.
@@ -445,7 +499,9 @@ supervisor::ending supervisor::deliver() {
   link_.close_listener();
   lock_.reset();
   const auto idle = safe && !spent_ && text.size() <= idle_report_bytes_max;
-  link_.send(idle ? R"({"event":"ended","idle":true})" : R"({"event":"ended"})");
+  link_.send(!idle                ? R"({"event":"ended"})"
+             : warm_.is_running() ? R"({"event":"ended","idle":true,"warm":true})"
+                                  : R"({"event":"ended","idle":true})");
   link_.flush(5000);
   if (!safe)
     return ending::failed;

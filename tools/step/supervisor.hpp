@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/executors/process/job_cgroups.hpp"
 #include "actors/executors/process/last_line.hpp"
 #include "actors/executors/process/log_segments.hpp"
 #include "actors/executors/process/output_scanner.hpp"
@@ -8,6 +9,7 @@
 #include "runtime/base/masker.hpp"
 #include "tools/step/daemon_link.hpp"
 #include "tools/step/job_start.hpp"
+#include "tools/step/warm_parent.hpp"
 
 #include <chrono>
 #include <optional>
@@ -30,7 +32,7 @@ public:
 
   /// `lock` is that of the folder; `signals` is a signalfd for SIGCHLD, SIGTERM and SIGINT.
   supervisor(const worker::run_folder& folder, worker::unique_fd lock, worker::step_order order,
-             worker::job_secrets secrets, daemon_link& link, int signals);
+             worker::job_secrets secrets, daemon_link& link, warm_parent& warm, int signals);
 
   /// Returns when nothing of the job runs. `said` came together with the order to run it.
   ending run(const daemon_words& said);
@@ -50,6 +52,8 @@ private:
   void reap();
   void on_first_process_ended();
   void take_wait_status(int how);
+  void take_warm_report();
+  worker::job_cgroups cgroups() const;
   template <class Hear>
   void read_log(worker::unique_fd& from, masker& mask, worker::segment_writer& into, Hear& hear,
                 int rounds);
@@ -65,6 +69,7 @@ private:
   // -- at the end -----------------------------------------------------------------------
   void complete_result();
   void take_init_report();
+  void complete_warm_result();
   std::string report() const;
   ending deliver();
 
@@ -75,6 +80,7 @@ private:
   masker out_mask_;
   masker err_mask_;
   daemon_link& link_;
+  warm_parent& warm_;
   int signals_;
   running_job job_;
   worker::segment_writer out_log_;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/executors/process/python/python_job.hpp"
 #include "actors/executors/process/sandbox_plan.hpp"
 #include "runtime/base/masker.hpp"
 
@@ -77,6 +78,9 @@ struct job_spec {
   job_secrets secrets{};
   /// What the node keeps free for it. Only noted, for a daemon that finds the job running.
   std::int64_t reserved_memory_mb = 0;
+  /// In place of `argv` and `script`. The runner turns it into `argv` and `warm`.
+  std::optional<python_job> python{};
+  std::optional<warm_start> warm{};
   /// A directory on the file system of the run folders that becomes the private working directory.
   std::string staged_work_dir{};
   /// What to store when the job has ended. Only noted, for whichever daemon sees the end.

@@ -171,7 +171,7 @@ status check_uuid(const std::string& step_uuid) {
 status check_job(const job_spec& spec) {
   if (auto named = check_uuid(spec.step_uuid); !named)
     return named;
-  if (spec.script.empty() && (spec.argv.empty() || spec.argv.front().empty()))
+  if (!spec.python && spec.script.empty() && (spec.argv.empty() || spec.argv.front().empty()))
     return refusal(spec, "neither a script nor a program is given");
   if (has_nul(spec.interpreter))
     return refusal(spec, "the interpreter must not hold NUL");
@@ -220,7 +220,8 @@ status write_job(const job_spec& spec, const runner_options& options, const run_
                                                 .reused_folder = use == folder_use::reused,
                                                 .sandbox = plan_with_defaults(spec, options, path),
                                                 .has_secrets = !spec.secrets.empty(),
-                                                .reserved_memory_mb = spec.reserved_memory_mb}));
+                                                .reserved_memory_mb = spec.reserved_memory_mb,
+                                                .warm = spec.warm}));
 }
 
 result<bool> is_unstarted(const run_folder& folder, const std::string& step_uuid,

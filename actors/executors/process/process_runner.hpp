@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/executors/process/job_runner.hpp"
+#include "actors/executors/process/python/python_launcher.hpp"
 #include "runtime/base/error.hpp"
 
 #include <cstdint>
@@ -32,6 +33,7 @@ struct runner_options {
     {"TZ", "UTC"}};
   /// Changes with each boot of the machine; empty is the kernel's.
   std::string boot_id{};
+  python_options python{};
 };
 
 /// Called on the runner's thread, one call at a time; must not throw and not wait. Must not

@@ -96,7 +96,9 @@ result<bool> runner_loop::prepare_folder(const job_spec& spec) {
   return true;
 }
 
-status runner_loop::begin(job& one, const job_spec& spec) {
+status runner_loop::begin(job& one, job_spec& spec) {
+  if (auto applied = python_.apply(spec); !applied)
+    return applied;
   const auto prepared = prepare_folder(spec);
   if (!prepared)
     return prepared.error();
@@ -105,7 +107,8 @@ status runner_loop::begin(job& one, const job_spec& spec) {
     one.launched = false;
     return unit{};
   }
-  auto started = supervisors_.assign(path_of(one.step_uuid));
+  one.warm_key = warm_key(spec);
+  auto started = supervisors_.assign(path_of(one.step_uuid), one.warm_key);
   if (!started)
     return started.error();
   if (auto sent = spec.secrets.empty() ? unit{} : send_secrets(started->link, spec.secrets);

@@ -97,7 +97,7 @@ void runner_loop::take_line(job& one, std::string_view line) {
     // A result comes with the message only if it could not be stored.
     if (const auto* unstored = event.if_contains("result"))
       keep_unstored(one.step_uuid, boost::json::serialize(*unstored));
-    take_end(one, event.contains("idle"));
+    take_end(one, event.contains("idle"), event.contains("warm"));
   }
 }
 
@@ -110,10 +110,11 @@ void runner_loop::keep_unstored(const std::string& step_uuid, std::string text) 
   }
 }
 
-void runner_loop::take_end(job& one, bool idle) {
+void runner_loop::take_end(job& one, bool idle, bool warm) {
   if (idle && one.supervisor > 0
       && ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, one.link.get(), nullptr) == 0)
-    supervisors_.keep({.pid = std::exchange(one.supervisor, -1), .link = std::move(one.link)});
+    supervisors_.keep({.pid = std::exchange(one.supervisor, -1), .link = std::move(one.link)},
+                      warm ? std::move(one.warm_key) : std::string{});
   const auto folder = run_folder::open(path_of(one.step_uuid));
   const auto report = folder ? stored_report(one, *folder) : folder.error();
   // A job without a link gets a closer look.

@@ -18,7 +18,9 @@ runner_loop::runner_loop(const runner_options& options, runner_queue& queue, eve
   : options_(options),
     queue_(queue),
     on_event_(std::move(on_event)),
-    supervisors_(options.step_binary) {}
+    supervisors_(options.step_binary, options.python.warm_max,
+                 std::chrono::milliseconds{options.python.warm_idle_ms}),
+    python_(options.python) {}
 
 status runner_loop::open() {
   epoll_.reset(::epoll_create1(EPOLL_CLOEXEC));

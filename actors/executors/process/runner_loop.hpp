@@ -51,6 +51,8 @@ private:
     /// Why this runner could not start it.
     std::string refusal{};
     bool told_to_end = false;
+    /// See `warm_key`.
+    std::string warm_key{};
     /// Since when each look has failed.
     std::optional<time_point> unreadable_since{};
     time_point look_at{};
@@ -81,7 +83,7 @@ private:
   bool try_to_begin(job& one);
   status publish_folder(const job_spec& spec);
   result<bool> prepare_folder(const job_spec& spec);
-  status begin(job& one, const job_spec& spec);
+  status begin(job& one, job_spec& spec);
 
   // runner_links.cpp
   void adopt_link(job& one, unique_fd link);
@@ -90,7 +92,7 @@ private:
   void hear(job& one);
   void take_line(job& one, std::string_view line);
   void keep_unstored(const std::string& step_uuid, std::string text);
-  void take_end(job& one, bool idle);
+  void take_end(job& one, bool idle, bool warm);
   void lose_link(job& one);
 
   // runner_verdicts.cpp
@@ -111,6 +113,7 @@ private:
   event_sink on_event_;
   unique_fd epoll_;
   supervisor_pool supervisors_;
+  python_launcher python_;
   std::unordered_map<std::string, std::uint64_t> ids_;
   std::unordered_map<std::uint64_t, job> jobs_;
   std::uint64_t next_id_ = 1;

@@ -230,6 +230,9 @@ std::string encode(const step_order& order) {
     object["has_secrets"] = true;
   if (order.reserved_memory_mb != 0)
     object["reserved_memory_mb"] = order.reserved_memory_mb;
+  if (order.warm)
+    object["warm"] = json::object{{"scope", order.warm->scope},
+                                  {"job_variables", array_of(order.warm->job_variables)}};
   return json::serialize(object);
 }
 
@@ -250,6 +253,9 @@ result<step_order> decode_order(std::string_view text) {
   order.reserved_memory_mb = int_of(*object, "reserved_memory_mb", 0);
   if (const auto* plan = object->if_contains("sandbox"); plan && plan->is_object())
     order.sandbox = decode_plan(plan->get_object());
+  if (const auto* warm = object->if_contains("warm"); warm && warm->is_object())
+    order.warm = warm_start{text_of(warm->get_object(), "scope"),
+                            texts_of(warm->get_object(), "job_variables")};
   if (const auto* limits = object->if_contains("limits"); limits && limits->is_object())
     for (const auto& field : limit_fields)
       order.limits.*field.member = int_of(limits->get_object(), field.name,

@@ -30,6 +30,8 @@ struct step_order {
   bool has_secrets = false;
   /// For a later daemon; see `job_spec`.
   std::int64_t reserved_memory_mb = 0;
+  /// If set, `argv` starts a warm parent, which forks the job.
+  std::optional<warm_start> warm{};
 };
 
 /// Where the job finds its secret files. It is in memory.

@@ -64,6 +64,12 @@ worker::job_spec spec_of(const engine::launch_job& job, const worker::job_limits
   spec.grace_ms = grace_ms;
   spec.repeated = job.again;
   spec.reserved_memory_mb = job.needs.memory_mb;
+  if (const auto& python = job.python)
+    spec.python
+      = worker::python_job{python->entry,
+                           python->preload,
+                           python->warm,
+                           {job.isolation.owner + "\n" + python->scope, python->job_variables}};
   spec.limits = limits;
   // Two segments of a log always stay, so they must be small beside its bound.
   spec.limits.segment_bytes = std::min(limits.segment_bytes,

@@ -1,0 +1,45 @@
+#include "actors/executors/process/python/parent_order.hpp"
+
+#include <algorithm>
+
+namespace tutti::worker {
+
+namespace {
+
+bool belongs_to_one_job(std::string_view name, const warm_start& warm, const job_secrets& secrets) {
+  const auto has_name = [&](const auto& secret) { return secret.first == name; };
+  return (name.starts_with("TUTTI_") && name != "TUTTI_BUNDLE")
+         || std::ranges::count(warm.job_variables, name) != 0
+         || std::ranges::any_of(secrets.variables, has_name)
+         || std::ranges::any_of(secrets.files, has_name);
+}
+
+} // namespace
+
+step_order parent_order(const step_order& job, const job_secrets& secrets) {
+  step_order parent{.step_uuid = {},
+                    .argv = job.argv,
+                    .env = {},
+                    .working_dir = job.working_dir,
+                    .limits = job.limits,
+                    .sandbox = job.sandbox,
+                    .warm = warm_start{.scope = job.warm->scope}};
+  parent.limits.lease_ms = 0;
+  for (const auto& variable : job.env) {
+    // The default home is the working directory, which each job has its own of.
+    if (!job.sandbox && variable == "HOME=" + job.working_dir)
+      parent.env.emplace_back("HOME=/proc/self/cwd");
+    else if (!belongs_to_one_job(std::string_view{variable}.substr(0, variable.find('=')),
+                                 *job.warm, secrets))
+      parent.env.push_back(variable);
+  }
+  return parent;
+}
+
+std::string parent_key(step_order parent) {
+  // A working directory that the step has chosen is part of the scope.
+  parent.working_dir.clear();
+  return encode(parent);
+}
+
+} // namespace tutti::worker

@@ -1,0 +1,135 @@
+#include "actors/executors/process/python/python_launcher.hpp"
+
+#include "actors/executors/process/python/parent_order.hpp"
+#include "actors/executors/process/run_folder.hpp"
+#include "actors/executors/process/tree_removal.hpp"
+#include "runtime/base/md5.hpp"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <cerrno>
+#include <chrono>
+#include <filesystem>
+
+namespace tutti::worker {
+
+namespace {
+
+constexpr char launcher_script[] = "/tutti/_launcher/start.py";
+/// A job of an earlier release may still import from its copy.
+constexpr std::chrono::days unused_package_age_max{30};
+
+std::string package_digest(std::span<const embedded_file> package) {
+  std::string all;
+  for (const auto& file : package)
+    all.append(file.name).append(file.digest);
+  return md5_hex(all).substr(0, 16);
+}
+
+/// The user of a sandbox must be able to read it, whatever the server's umask is.
+status make_public_directories(std::filesystem::path path, const std::filesystem::path& below) {
+  for (const auto& part : below) {
+    path /= part;
+    if ((::mkdir(path.c_str(), 0755) != 0 && errno != EEXIST) || ::chmod(path.c_str(), 0755) != 0)
+      return io_error("cannot create " + path.string(), errno);
+  }
+  return unit{};
+}
+
+/// Comparing instead of syncing also repairs what a power failure has left.
+status unpack_package_file(const std::filesystem::path& root, const std::filesystem::path& relative,
+                           std::string_view bytes) {
+  if (auto made = make_public_directories(root, relative.parent_path()); !made)
+    return made;
+  const auto directory = run_folder::open(root / relative.parent_path());
+  if (!directory)
+    return directory.error();
+  const auto name = relative.filename().string();
+  if (const auto existing = directory->read(name.c_str(), bytes.size());
+      !existing || *existing != bytes)
+    if (auto written = directory->write(name.c_str(), bytes, run_folder::durable::no); !written)
+      return written;
+  if (::fchmodat(directory->fd(), name.c_str(), 0644, 0) != 0)
+    return io_error("cannot set the mode of " + (root / relative).string(), errno);
+  return unit{};
+}
+
+std::string interpreter_of_environment(const job_spec& spec, std::string interpreter) {
+  for (const auto& [name, value] : spec.env)
+    if (name == "VIRTUAL_ENV" && !value.empty())
+      interpreter = value + "/bin/python";
+  return interpreter;
+}
+
+void remove_unused_packages(const std::filesystem::path& root) {
+  const auto oldest = std::filesystem::file_time_type::clock::now() - unused_package_age_max;
+  std::error_code failure;
+  for (std::filesystem::directory_iterator entry{root, failure}, end; !failure && entry != end;
+       entry.increment(failure)) {
+    std::error_code unreadable;
+    if (const auto used = entry->last_write_time(unreadable); !unreadable && used < oldest)
+      (void)remove_tree(entry->path());
+  }
+}
+
+} // namespace
+
+status python_launcher::unpack() {
+  // The time of the directory records its last use. Setting it fails if it has been removed.
+  if (!unpacked_.empty() && ::utimensat(AT_FDCWD, unpacked_.c_str(), nullptr, 0) == 0)
+    return unit{};
+  if (::mkdir(options_.directory.c_str(), 0700) != 0 && errno != EEXIST)
+    return io_error("cannot create " + options_.directory, errno);
+  std::error_code failure;
+  const auto root = std::filesystem::canonical(options_.directory, failure);
+  if (failure)
+    return io_error("cannot resolve " + options_.directory, failure.value());
+  remove_unused_packages(root);
+  const std::filesystem::path version = package_digest(options_.package);
+  for (const auto& file : options_.package)
+    if (auto done = unpack_package_file(root, version / "tutti" / file.name, file.bytes); !done)
+      return done;
+  unpacked_ = root / version;
+  return unit{};
+}
+
+status python_launcher::apply(job_spec& spec) {
+  if (!spec.python)
+    return unit{};
+  if (auto done = unpack(); !done)
+    return done;
+  auto job = std::move(*spec.python);
+  spec.python.reset();
+  const auto has_image = spec.sandbox && !spec.sandbox->image.empty();
+  const auto is_warm = job.allows_warm_start && options_.warm_max > 0 && !has_image;
+  const auto root = spec.sandbox ? std::string{sandbox_folder} + "/python" : unpacked_;
+  if (spec.sandbox)
+    spec.sandbox->mounts.push_back({.source = unpacked_, .target = root});
+  if (spec.interpreter.empty())
+    spec.interpreter = interpreter_of_environment(spec,
+                                                  has_image ? "python3" : options_.interpreter);
+  spec.argv = {spec.interpreter, root + launcher_script, is_warm ? "warm" : "cold", job.entry};
+  if (!is_warm)
+    return unit{};
+  spec.argv.insert(spec.argv.end(), job.preload.begin(), job.preload.end());
+  job.warm.scope.append("\n").append(spec.working_dir);
+  spec.warm = std::move(job.warm);
+  return unit{};
+}
+
+std::string warm_key(const job_spec& spec) {
+  if (!spec.warm)
+    return {};
+  step_order order{.step_uuid = {},
+                   .argv = spec.argv,
+                   .env = {},
+                   .working_dir = {},
+                   .sandbox = spec.sandbox,
+                   .warm = spec.warm};
+  for (const auto& [name, value] : spec.env)
+    order.env.emplace_back(name).append("=").append(value);
+  return md5_hex(parent_key(parent_order(order, spec.secrets)));
+}
+
+} // namespace tutti::worker

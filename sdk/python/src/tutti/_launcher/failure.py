@@ -1,0 +1,73 @@
+"""Reports an exception of a job: on standard error, and in the output file for the step's failure."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import sys
+import traceback
+from collections.abc import Iterator
+from typing import Any
+
+# The server shortens a report after it has masked secrets. Cutting one here could leave a part of a secret unmasked.
+_REPORT_CHARACTERS_MAX = 200_000
+
+
+def report(error: BaseException) -> None:
+    if getattr(error, "tutti_plain", False):
+        failure = {"message": str(error)}
+        text = f"{error}\n"
+    else:
+        summary = _without_own_frames(error)
+        text = "".join(summary.format())
+        message = ": ".join(filter(None, (type(error).__name__, str(summary).strip())))
+        failure = {"message": message, "location": _location(summary), "traceback": text}
+    if len(text) > _REPORT_CHARACTERS_MAX:
+        failure = {"message": f"{type(error).__name__}, with a message that is too long to show; see the log"}
+    with contextlib.suppress(OSError, ValueError):  # The job may have closed the stream.
+        sys.stderr.write(text)
+    with contextlib.suppress(OSError, KeyError):  # The exit code and the log still report the failure.
+        _add_to_output(failure, retryable=getattr(error, "tutti_retryable", True))
+
+
+def _without_own_frames(error: BaseException) -> traceback.TracebackException:
+    own_directories = (os.path.dirname(os.path.dirname(__file__)), *getattr(sys.modules.get("tutti"), "__path__", ()))
+    prefixes = ("<frozen importlib", os.path.join(os.path.dirname(os.__file__), "importlib", ""),
+                *(os.path.join(directory, "") for directory in own_directories))
+    summary = traceback.TracebackException.from_exception(error)
+    for part in _chain(summary):
+        frames = [frame for frame in part.stack if not frame.filename.startswith(prefixes)]
+        # An error that no code of the user is involved in may be a bug of ours, which needs its frames.
+        if frames or part is not summary or isinstance(error, (ImportError, SyntaxError)):
+            part.stack[:] = frames
+    return summary
+
+
+def _chain(summary: traceback.TracebackException) -> Iterator[traceback.TracebackException]:
+    pending = [summary]
+    while pending:
+        part = pending.pop()
+        yield part
+        pending.extend(other for other in (part.__cause__, part.__context__, *(getattr(part, "exceptions", None) or ())) if other)
+
+
+def _location(summary: traceback.TracebackException) -> str:
+    """`etl.py:12 in load`: the innermost frame that is not in a library."""
+    standard_library = os.path.join(os.path.dirname(os.__file__), "")
+    for frame in reversed(summary.stack):
+        if not frame.filename.startswith((standard_library, "<")) and "-packages/" not in frame.filename and frame.line:
+            return f"{os.path.basename(frame.filename)}:{frame.lineno} in {frame.name}"
+    return ""
+
+
+def _add_to_output(failure: dict[str, str], *, retryable: bool) -> None:
+    path = os.environ["TUTTI_OUTPUT"]
+    output: dict[str, Any] = {}
+    with contextlib.suppress(OSError, ValueError, TypeError), open(path, "rb") as existing:
+        output = dict(json.load(existing))
+    output["failure"] = failure
+    if not retryable:
+        output.setdefault("artifacts", {})["maestro_retry"] = {"type": "RETRY", "retryable": False}
+    with open(path, "w", encoding="utf-8", errors="replace") as file:
+        json.dump(output, file, ensure_ascii=False)

@@ -1,0 +1,240 @@
+#include "tools/step/warm_parent.hpp"
+
+#include "actors/executors/process/job_cgroups.hpp"
+#include "actors/executors/process/kernel_files.hpp"
+#include "actors/executors/process/process_tree.hpp"
+#include "actors/executors/process/python/parent_order.hpp"
+#include "actors/executors/process/run_folder.hpp"
+#include "tools/step/sandbox.hpp"
+#include "tools/step/warm_sandbox.hpp"
+
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+
+#include <array>
+#include <cerrno>
+#include <charconv>
+#include <climits>
+#include <csignal>
+#include <cstring>
+#include <filesystem>
+#include <sstream>
+
+namespace tutti::step {
+
+namespace {
+
+/// Bounds how long jobs keep using a library that has been upgraded on disk.
+constexpr std::chrono::hours parent_age_max{1};
+constexpr int parent_kill_rounds_max = 1000;
+constexpr std::size_t job_descriptors_max = 3;
+
+/// Only the child reads this: the working directory, the number of `keyctl` if the job needs a
+/// session keyring of its own, and the variables.
+std::string describe_job(const worker::step_order& order) {
+  auto text = order.working_dir + '\0' + (order.sandbox ? std::to_string(SYS_keyctl) : "");
+  for (const auto& variable : order.env)
+    text.append(1, '\0').append(variable);
+  return text;
+}
+
+bool send_with_descriptors(int socket, std::string packet, const std::vector<int>& descriptors) {
+  const auto size = descriptors.size() * sizeof(int);
+  iovec bytes{packet.data(), packet.size()};
+  alignas(cmsghdr) std::array<char, CMSG_SPACE(job_descriptors_max * sizeof(int))> control{};
+  msghdr message{nullptr, 0, &bytes, 1, control.data(), CMSG_SPACE(size), 0};
+  auto* header = CMSG_FIRSTHDR(&message);
+  header->cmsg_len = CMSG_LEN(size);
+  header->cmsg_level = SOL_SOCKET;
+  header->cmsg_type = SCM_RIGHTS;
+  std::memcpy(CMSG_DATA(header), descriptors.data(), size);
+  return ::sendmsg(socket, &message, MSG_DONTWAIT | MSG_NOSIGNAL) > 0;
+}
+
+/// A sandbox keeps showing a file that has been replaced on the host, and does not hide a new one.
+std::string mounted_inodes(const worker::step_order& order) {
+  std::string inodes;
+  const auto add = [&](const std::string& path) {
+    struct stat info = {};
+    ::stat(path.c_str(), &info);
+    inodes.append(" ").append(std::to_string(info.st_ino));
+  };
+  if (!order.sandbox)
+    return inodes;
+  for (const auto& mount : order.sandbox->mounts)
+    add(mount.source);
+  for (const auto& path : order.sandbox->hidden)
+    add(path);
+  return inodes;
+}
+
+/// A supervisor that was killed could not remove the cgroups of its parent.
+void remove_abandoned_cgroups(const std::string& directory) {
+  constexpr std::string_view prefix = "tutti-warm-";
+  std::error_code failure;
+  for (std::filesystem::directory_iterator entry{directory, failure}, end; !failure && entry != end;
+       entry.increment(failure)) {
+    const auto name = entry->path().filename().string();
+    pid_t owner = 0;
+    if (name.starts_with(prefix))
+      std::from_chars(name.data() + prefix.size(), name.data() + name.size(), owner);
+    if (owner > 0 && ::kill(owner, 0) != 0 && errno == ESRCH)
+      ::rmdir(entry->path().c_str());
+  }
+}
+
+} // namespace
+
+result<running_job> warm_parent::start(const worker::step_order& order,
+                                       const worker::job_secrets& secrets) {
+  order_ = &order;
+  secrets_ = &secrets;
+  report_ = {};
+  auto parent = worker::parent_order(order, secrets);
+  auto key = worker::parent_key(parent) + mounted_inodes(parent);
+  if (key == key_ && is_running()
+      && std::chrono::steady_clock::now() - created_at_ < parent_age_max)
+    if (auto job = reuse())
+      return job;
+  stop();
+  auto job = spawn(std::move(parent));
+  if (job)
+    key_ = std::move(key);
+  else
+    stop();
+  return job;
+}
+
+result<running_job> warm_parent::spawn(worker::step_order parent) {
+  std::array<int, 2> ends{};
+  if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0)
+    return worker::io_error("cannot create a socket pair", errno);
+  channel_.reset(ends[0]);
+  const worker::unique_fd theirs{ends[1]};
+  cgroup_name_ = parent.step_uuid = "warm-" + std::to_string(::getpid()) + "-" + order_->step_uuid;
+  if (parent.sandbox)
+    limits_ = parent.sandbox->limits;
+  for (const auto& limit : limits_)
+    remove_abandoned_cgroups(limit.parent);
+  // Each child overwrites this space with its own value; see `environment_mark`.
+  parent.env.push_back("TUTTI_PARAMS=" + std::string(PATH_MAX, '-'));
+  // Standard input is the one descriptor that is inherited all the way into a sandbox.
+  const worker::unique_fd own_input{::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1)};
+  if (!own_input || ::dup2(theirs.get(), STDIN_FILENO) < 0)
+    return worker::io_error("cannot connect the warm parent", errno);
+  auto job = parent.sandbox ? start_sandboxed_job(parent, {}) : start_job(parent);
+  ::dup2(own_input.get(), STDIN_FILENO);
+  pid_ = job ? job->pid : -1;
+  created_at_ = std::chrono::steady_clock::now();
+  return job;
+}
+
+result<running_job> warm_parent::reuse() {
+  auto job = start_with_pipes([&](int out, int err) -> result<pid_t> {
+    if (order_->sandbox)
+      if (auto attached = attach_job_files(pid_, *order_, *secrets_, {out, err}); !attached)
+        return attached.error();
+    if (auto passed = pass_job({out, err}); !passed)
+      return passed.error();
+    return pid_;
+  });
+  if (job) {
+    job->channel = std::move(init_channel_);
+    job->memory_alarm = std::move(memory_alarm_);
+  }
+  return job;
+}
+
+status warm_parent::pass_job(const std::vector<int>& streams) {
+  const auto description = worker::make_memory_file(describe_job(*order_));
+  if (!description)
+    return description.error();
+  std::vector<int> descriptors{description->get()};
+  descriptors.insert(descriptors.end(), streams.begin(), streams.end());
+  if (!send_with_descriptors(channel_.get(), "job", descriptors))
+    return worker::io_error("cannot pass the job to its warm parent", errno);
+  report_.started = true;
+  return unit{};
+}
+
+void warm_parent::receive() {
+  std::array<char, 128> packet{};
+  while (channel_) {
+    const auto size = ::recv(channel_.get(), packet.data(), packet.size(), MSG_DONTWAIT);
+    if (size < 0 && errno == EAGAIN)
+      return;
+    if (size > 0)
+      take_packet({packet.data(), packet.data() + size});
+    else if (size == 0 || (errno != EINTR && errno != ECONNRESET))
+      channel_.reset();
+  }
+}
+
+void warm_parent::take_packet(const std::string& packet) {
+  std::istringstream words{packet};
+  std::string kind;
+  words >> kind;
+  if (kind == "ready" && !report_.started) {
+    // The parent was started with the directories and the streams of this job.
+    auto passed = order_->sandbox ? add_secret_files(pid_, *order_, *secrets_) : unit{};
+    if (passed)
+      passed = pass_job({});
+    if (!passed)
+      report_.failure = passed.error().message;
+  }
+  if (kind == "ended" || kind == "idle")
+    words >> report_.wait_status.emplace();
+  if (std::int32_t rss_kb = 0; kind == "idle" && words >> report_.cpu_us >> rss_kb) {
+    report_.max_rss_bytes = std::int64_t{rss_kb} * 1024;
+    report_.idle = true;
+  }
+}
+
+/// The counters of a cgroup cannot be reset, so the next job would be blamed.
+bool warm_parent::has_hit_limit() const {
+  worker::job_result failed{.exit_code = 1};
+  worker::job_cgroups{limits_, cgroup_name_}.explain(failed);
+  return !failed.message.empty();
+}
+
+void warm_parent::finish(running_job& job, bool was_interrupted) {
+  init_channel_ = std::move(job.channel);
+  memory_alarm_ = std::move(job.memory_alarm);
+  earlier_cpu_us_ += report_.cpu_us;
+  if (was_interrupted || !report_.idle || !is_running() || has_hit_limit()
+      || (order_->sandbox && !detach_job_files(pid_, *order_)))
+    stop();
+  order_ = nullptr;
+  secrets_ = nullptr;
+}
+
+bool warm_parent::is_running() const {
+  siginfo_t info{};
+  return pid_ > 0
+         && ::waitid(P_PID, static_cast<id_t>(pid_), &info, WEXITED | WNOHANG | WNOWAIT) == 0
+         && info.si_pid == 0;
+}
+
+void warm_parent::stop() {
+  channel_.reset();
+  init_channel_.reset();
+  memory_alarm_.reset();
+  for (int round = 0; pid_ > 0 && round < parent_kill_rounds_max; ++round) {
+    const auto reaped = ::waitpid(-1, nullptr, WNOHANG);
+    if (reaped < 0)
+      break;
+    if (reaped == 0) {
+      worker::signal_descendants(SIGKILL);
+      ::usleep(5000);
+    }
+  }
+  worker::job_cgroups{std::exchange(limits_, {}), cgroup_name_}.remove();
+  pid_ = -1;
+  key_.clear();
+  earlier_cpu_us_ = 0;
+}
+
+} // namespace tutti::step

@@ -1,0 +1,85 @@
+#pragma once
+
+#include "tools/step/job_start.hpp"
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+namespace tutti::step {
+
+/// What a warm parent has reported about its current job.
+struct warm_report {
+  /// The job was passed to the parent.
+  bool started = false;
+  /// Why it could not be passed.
+  std::string failure{};
+  /// Of the job's main process, as `wait` gives it.
+  std::optional<int> wait_status{};
+  /// No process of the job is left, and the two values below are set.
+  bool idle = false;
+  std::int64_t cpu_us = 0;
+  std::int64_t max_rss_bytes = 0;
+};
+
+/// A Python process that has imported the libraries of a step and forks the jobs of this
+/// supervisor. It is started like the main process of a cold job, in a sandbox if the job has one,
+/// and stays between jobs. sdk/python/src/tutti/_launcher/parent.py describes the packets.
+class warm_parent {
+public:
+  warm_parent() = default;
+  warm_parent(const warm_parent&) = delete;
+  warm_parent& operator=(const warm_parent&) = delete;
+
+  ~warm_parent() { stop(); }
+
+  /// As `start_job`, but the process that is returned is the parent or its sandbox. A parent that
+  /// does not fit the job is replaced. The secret files of a sandbox are written here.
+  /// @pre `order.warm`; both arguments live until `finish`
+  result<running_job> start(const worker::step_order& order, const worker::job_secrets& secrets);
+
+  /// Readable when `receive` has something to do; -1 without a parent.
+  int channel() const { return channel_.get(); }
+
+  /// Does not wait.
+  void receive();
+
+  const warm_report& report() const { return report_; }
+
+  /// The CPU time of earlier jobs. It is included in that of the parent when the parent is reaped.
+  std::int64_t earlier_cpu_us() const { return earlier_cpu_us_; }
+
+  /// The parent and its jobs share their cgroups, so a limit includes the imported libraries.
+  const std::string& cgroup_name() const { return cgroup_name_; }
+
+  /// Keeps the parent only if nothing of the job is left that the next one could see.
+  void finish(running_job& job, bool was_interrupted);
+
+  bool is_running() const;
+
+  /// Kills the parent, if there is one, with all other descendants of this process.
+  void stop();
+
+private:
+  result<running_job> spawn(worker::step_order parent);
+  result<running_job> reuse();
+  status pass_job(const std::vector<int>& streams);
+  void take_packet(const std::string& packet);
+  bool has_hit_limit() const;
+
+  const worker::step_order* order_ = nullptr;
+  const worker::job_secrets* secrets_ = nullptr;
+  warm_report report_;
+  std::int64_t earlier_cpu_us_ = 0;
+  std::string key_;
+  std::chrono::steady_clock::time_point created_at_;
+  pid_t pid_ = -1;
+  worker::unique_fd channel_;
+  /// While a job runs, its `running_job` has these two.
+  worker::unique_fd init_channel_;
+  worker::unique_fd memory_alarm_;
+  std::vector<worker::cgroup_limit> limits_;
+  std::string cgroup_name_;
+};
+
+} // namespace tutti::step
