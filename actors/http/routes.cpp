@@ -1,6 +1,7 @@
 #include "actors/http/routes.hpp"
 
 #include "actors/http/errors.hpp"
+#include "runtime/base/error_reasons.hpp"
 #include "runtime/base/text.hpp"
 
 #include <algorithm>
@@ -92,8 +93,10 @@ bool body_fits(const route& what, const request& asked) {
 
 response no_route(const request& asked) {
   const auto path = std::string_view{asked.path}.substr(asked.path.starts_with('/') ? 1 : 0);
-  return problem(404, status_title(404), "No static resource " + std::string{path} + ".",
-                 asked.path);
+  auto failure = problem(404, status_title(404), "No static resource " + std::string{path} + ".",
+                         asked.path);
+  failure.reason = error_reason::route_not_found;
+  return failure;
 }
 
 response wrong_method(const request& asked, std::vector<std::string> allowed) {

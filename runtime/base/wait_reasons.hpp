@@ -28,4 +28,10 @@ inline constexpr std::string_view running = "running";
 inline constexpr std::string_view stopping = "stopping";
 inline constexpr std::string_view completed = "completed";
 
+// Of triggers.
+inline constexpr std::string_view scheduled = "scheduled";
+inline constexpr std::string_view trigger_inactive = "trigger_inactive";
+inline constexpr std::string_view trigger_delayed = "trigger_delayed";
+inline constexpr std::string_view signal_dropped = "signal_dropped";
+
 } // namespace tutti::wait_reason

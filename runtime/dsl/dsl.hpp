@@ -42,7 +42,7 @@ inline constexpr std::size_t node_limit = 100'000;     ///< keys, values, maps a
 inline constexpr std::size_t mistake_limit = 20; ///< of the mistakes found, the first are told
 inline constexpr std::size_t hint_limit = 100;
 
-/// Lines and columns are one-based; columns count characters.
+/// Lines and columns are one-based, or 0 if unknown; columns count characters.
 struct mistake {
   std::size_t line = 1;
   std::size_t column = 1;

@@ -1,5 +1,6 @@
 #include "runtime/dsl/job_keys.hpp"
 
+#include "runtime/base/error_reasons.hpp"
 #include "runtime/dsl/hints/ignored_keys.hpp"
 #include "runtime/dsl/inference/util_calls.hpp"
 #include "runtime/dsl/json_members.hpp"
@@ -277,11 +278,10 @@ private:
     if (found)
       x_.step.type = *found;
     else
-      in_.out.add(type_->at(), here,
-                  "found " + describe(type_->value)
-                    + ", which is no step type, and there is no job template of "
-                      "that name in version "
-                    + quoted(version) + hint_for(*type, job_type_words));
+      in_.out.add_unknown(type_->at(), here,
+                          "unknown step type or job template " + quoted(*type)
+                            + (version == "default" ? "" : " in version " + quoted(version)),
+                          *type, job_type_words, error_reason::unknown_step_type);
   }
 
   void finish_subworkflow() {
@@ -350,9 +350,9 @@ private:
                    : key == "increment" ? &increment
                                         : nullptr;
       if (!part) {
-        in_.out.add(item.key.at, here,
-                    "unknown key of a range, expected one of " + listed(range_words)
-                      + hint_for(key, range_words));
+        in_.out.add_unknown(item.key.at, here,
+                            "unknown key of a range, expected one of " + listed(range_words), key,
+                            range_words);
         continue;
       }
       if (auto number = member_reader{item, here, in_.out}.integer())

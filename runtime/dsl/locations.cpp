@@ -17,7 +17,7 @@ std::size_t location_number(const boost::json::object& location, std::string_vie
   const auto* value = location.if_contains(name);
   return value && value->is_int64() && value->get_int64() > 0
            ? static_cast<std::size_t>(value->get_int64())
-           : 1;
+           : 0;
 }
 
 } // namespace
@@ -29,6 +29,8 @@ boost::json::array locations_json(const std::vector<mistake>& mistakes) {
                                  {"column", found.column},
                                  {"path", found.path},
                                  {"message", found.message}};
+    if (found.line == 0)
+      location["line"] = location["column"] = nullptr;
     if (!found.suggestion.empty())
       location["suggestion"] = found.suggestion;
     if (!found.reason.empty())

@@ -198,24 +198,33 @@ place place_in(const node& x, word json_path) {
   return out;
 }
 
-std::vector<std::string> with_places(std::string_view yaml, std::vector<std::string> sentences) {
+std::vector<mistake> locate(std::string_view yaml, std::vector<std::string> sentences) {
+  std::vector<mistake> out;
+  out.reserve(sentences.size());
+  for (auto& sentence : sentences)
+    out.push_back({0, 0, {}, std::move(sentence)});
   try {
     report unused;
     const auto document = load_tree(yaml, unused);
     if (!document || document->entries.empty())
-      return sentences;
+      return out;
     const auto* root = document->find("workflow");
     const finder all{(root ? *root : document->entries.front()).value};
     // Each place is a search through the document, and nobody reads more than these.
     constexpr std::size_t placed_max = 200;
-    for (auto& x : std::span{sentences}.first(std::min(sentences.size(), placed_max)))
-      if (const auto at = all.find_place(x))
-        x = "line " + std::to_string(at->line) + ", column " + std::to_string(at->column) + ": "
-            + x;
+    for (auto& x : std::span{out}.first(std::min(out.size(), placed_max)))
+      if (const auto at = all.find_place(x.message)) {
+        x.line = at->line;
+        x.column = at->column;
+      }
   } catch (const std::exception&) {
     // A place is a kindness; the sentences are what counts.
   }
-  return sentences;
+  return out;
+}
+
+std::vector<std::string> with_places(std::string_view yaml, std::vector<std::string> sentences) {
+  return to_strings(locate(yaml, std::move(sentences)));
 }
 
 } // namespace tutti::dsl

@@ -14,6 +14,9 @@ namespace tutti::dsl {
 /// the document cannot be read.
 std::vector<std::string> with_places(std::string_view yaml, std::vector<std::string> sentences);
 
+/// The same as structures, in which an unknown position is 0.
+std::vector<mistake> locate(std::string_view yaml, std::vector<std::string> sentences);
+
 /// Where a path such as `backoff.type` or `[1].cron` leads from `x`, as far as it exists.
 place place_in(const node& x, std::string_view json_path);
 

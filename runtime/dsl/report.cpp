@@ -23,13 +23,27 @@ std::vector<mistake> in_order(std::vector<mistake> x) {
   return x;
 }
 
+std::string did_you_mean(std::string_view word) {
+  return word.empty() ? std::string{} : "; did you mean " + quoted(word) + "?";
+}
+
 } // namespace
 
 std::string to_string(const mistake& x) {
-  auto out = "line " + std::to_string(x.line) + ", column " + std::to_string(x.column) + ": ";
+  std::string out;
+  if (x.line != 0)
+    out = "line " + std::to_string(x.line) + ", column " + std::to_string(x.column) + ": ";
   if (!x.path.empty())
     out += x.path + ": ";
   return out + x.message;
+}
+
+std::vector<std::string> to_strings(const std::vector<mistake>& mistakes) {
+  std::vector<std::string> out;
+  out.reserve(mistakes.size());
+  for (const auto& found : mistakes)
+    out.push_back(to_string(found));
+  return out;
 }
 
 std::string path::text() const {
@@ -59,9 +73,19 @@ void report::add(place at, std::string message) {
     mistakes_.push_back({at.line, at.column, {}, std::move(message)});
 }
 
-void report::hint(place at, const path& where, std::string message) {
+void report::add_unknown(place at, const path& where, const std::string& message,
+                         std::string_view word, std::span<const std::string_view> known,
+                         std::string_view reason) {
+  // Errors that will not be shown are not worth the search.
+  const auto nearest = full() ? std::string_view{} : nearest_word(word, known);
+  if (++count_ <= kept_max)
+    mistakes_.push_back({at.line, at.column, where.text(), message + did_you_mean(nearest),
+                         std::string{nearest}, std::string{reason}});
+}
+
+void report::hint(place at, const path& where, std::string message, std::string suggestion) {
   if (!hints_full())
-    hints_.push_back({at.line, at.column, where.text(), std::move(message)});
+    hints_.push_back({at.line, at.column, where.text(), std::move(message), std::move(suggestion)});
 }
 
 std::vector<mistake> report::hints() const {
@@ -74,8 +98,7 @@ error report::to_error() const {
   if (count_ > 1)
     out.message += " (and " + std::to_string(count_ - 1) + " more)";
   sorted.resize(std::min(sorted.size(), mistake_limit));
-  for (const auto& found : sorted)
-    out.details.push_back(to_string(found));
+  out.details = to_strings(sorted);
   out.reason = error_reason::invalid_definition;
   out.fields = location_fields(sorted);
   return out;
@@ -96,7 +119,7 @@ std::size_t letters_apart(std::string_view a, std::string_view b) {
   return row[b.size()];
 }
 
-std::string hint_for(std::string_view word, std::span<const std::string_view> known) {
+std::string_view nearest_word(std::string_view word, std::span<const std::string_view> known) {
   if (word.empty() || word.size() > hint_word_max)
     return {};
   auto distance_max = word.size() < 2 ? 0 : word.size() < 4 ? std::size_t{1} : std::size_t{2};
@@ -114,7 +137,11 @@ std::string hint_for(std::string_view word, std::span<const std::string_view> kn
       found = x;
     }
   }
-  return found.empty() ? std::string{} : "; did you mean " + quoted(found) + "?";
+  return found;
+}
+
+std::string hint_for(std::string_view word, std::span<const std::string_view> known) {
+  return did_you_mean(nearest_word(word, known));
 }
 
 std::string listed(std::span<const std::string_view> words) {

@@ -45,6 +45,10 @@ public:
   /// A mistake of the document as a whole.
   void add(place at, std::string message);
 
+  /// `word` stands at `at` and is not one of `known`. Suggests the nearest one, if any is near.
+  void add_unknown(place at, const path& where, const std::string& message, std::string_view word,
+                   std::span<const std::string_view> known, std::string_view reason = {});
+
   bool empty() const { return count_ == 0; }
 
   std::size_t count() const { return count_; }
@@ -53,7 +57,7 @@ public:
   bool full() const { return count_ > mistake_limit; }
 
   /// Says something about a place that is no mistake. The first `hint_limit` are kept.
-  void hint(place at, const path& where, std::string message);
+  void hint(place at, const path& where, std::string message, std::string suggestion = {});
 
   bool hints_full() const { return hints_.size() >= hint_limit; }
 
@@ -69,8 +73,13 @@ private:
   std::size_t count_ = 0;
 };
 
+std::vector<std::string> to_strings(const std::vector<mistake>& mistakes);
+
 /// How many single letters have to change to turn one word into the other, ignoring case.
 std::size_t letters_apart(std::string_view a, std::string_view b);
+
+/// The known word that is nearly `word`; empty if there is none.
+std::string_view nearest_word(std::string_view word, std::span<const std::string_view> known);
 
 /// `; did you mean "x"?` for the known word that is nearly `word`, else nothing.
 std::string hint_for(std::string_view word, std::span<const std::string_view> known);

@@ -200,7 +200,8 @@ bool hint_at_spelling(const node& x, const path& where, report& out) {
   out.hint(x.at, where,
            shortened(x.text) + " is read as " + read
              + (octal ? ", since a leading zero makes an octal number" : "")
-             + "; put a text in quotes: " + quoted(x.text));
+             + "; put a text in quotes: " + quoted(x.text),
+           '"' + x.text + '"');
   return true;
 }
 
@@ -263,9 +264,9 @@ std::optional<bool> member_reader::boolean() const {
 
 void member_reader::wrong_word(std::string_view given,
                                std::span<const std::string_view> known) const {
-  out_.add(item_.at(), where_,
-           "found " + describe(item_.value) + ", expected one of " + listed(known)
-             + hint_for(given, known));
+  out_.add_unknown(item_.at(), where_,
+                   "found " + describe(item_.value) + ", expected one of " + listed(known), given,
+                   known);
 }
 
 } // namespace tutti::dsl

@@ -364,8 +364,8 @@ bool has_only_keys(const node& x, std::span<const word> known) {
 void refuse_other_keys(const node& x, std::span<const word> known, const path& where, report& out) {
   for (const auto& item : x.entries)
     if (std::find(known.begin(), known.end(), item.key.text) == known.end())
-      out.add(item.key.at, path{where, item.key.text},
-              "unknown key, expected one of " + listed(known) + hint_for(item.key.text, known));
+      out.add_unknown(item.key.at, path{where, item.key.text},
+                      "unknown key, expected one of " + listed(known), item.key.text, known);
 }
 
 json::value time_member(const entry& item, const path& where, report& out) {

@@ -126,6 +126,8 @@ private:
   }
 
   void lead_to(word target, std::string condition, position at) {
+    // The position of a conditional transition is that of its IF, not that of its target.
+    const auto condition_is_plain = condition == "true";
     successors_.set(std::string{target}, std::move(condition));
     if (!ids_ || out_.hints_full() || ids_->all.contains(target))
       return;
@@ -134,7 +136,8 @@ private:
     out_.hint(at.at, path{where_, at.index},
               "there is no job " + quoted(target) + " at this level, expected one of "
                 + listed(known.first(std::min(known.size(), listed_max)))
-                + (known.size() > listed_max ? ", ..." : "") + hint_for(target, known));
+                + (known.size() > listed_max ? ", ..." : "") + hint_for(target, known),
+              std::string{condition_is_plain ? nearest_word(target, known) : word{}});
   }
 
   const path& where_;
@@ -161,9 +164,10 @@ void apply_dag_text(const entry& dag, std::vector<job>& jobs, const path& where,
   if (model::equal_any_case(text, "sequential"))
     link_in_sequence(jobs);
   else if (!model::equal_any_case(text, "parallel"))
-    out.add(dag.at(), where,
-            "found " + describe(dag.value) + ", expected sequential, parallel, or a map of job ids"
-              + hint_for(text, dag_words));
+    out.add_unknown(dag.at(), where,
+                    "found " + describe(dag.value)
+                      + ", expected sequential, parallel, or a map of job ids",
+                    text, dag_words);
 }
 
 void apply_dag_map(const node& map, std::vector<job>& jobs, const path& where,
@@ -179,11 +183,10 @@ void apply_dag_map(const node& map, std::vector<job>& jobs, const path& where,
       continue;
     path here{where, item.key.text};
     auto found = index_of.find(item.key.text);
-    if (found == index_of.end()) {
-      auto hint = out.full() ? std::string{} : hint_for(item.key.text, ids);
-      out.add(item.key.at, here,
-              "there is no job " + quoted(item.key.text) + " among the jobs of this dag" + hint);
-    }
+    if (found == index_of.end())
+      out.add_unknown(item.key.at, here,
+                      "there is no job " + quoted(item.key.text) + " among the jobs of this dag",
+                      item.key.text, ids);
     if (item.value.kind != node_kind::list) {
       out.add(item.at(), here,
               "found " + describe(item.value)

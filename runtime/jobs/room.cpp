@@ -1,5 +1,6 @@
 #include "runtime/jobs/room.hpp"
 
+#include "runtime/base/failure_reasons.hpp"
 #include "runtime/model/job_needs.hpp"
 
 #include <algorithm>
@@ -69,7 +70,7 @@ node_no choose_node(const needs& what, const node_room& self,
 }
 
 std::string why_nowhere(const needs& what, const node_room& self,
-                        const std::vector<node_room>& others) {
+                        const std::vector<node_room>& others, std::string_view* reason) {
   auto labels = has_labels(what, self);
   auto largest = labels ? self.memory_mb : 0;
   auto fits = could_run(what, self);
@@ -82,9 +83,12 @@ std::string why_nowhere(const needs& what, const node_room& self,
   }
   if (fits)
     return {};
-  if (const auto feature = lacking_feature(what, self, others); !feature.empty())
+  if (const auto feature = lacking_feature(what, self, others); !feature.empty()) {
+    if (reason)
+      *reason = failure_reason::isolation_unavailable;
     return model::isolation_refusal + ("no node supports " + feature)
            + "; each node logs why as isolation-unavailable when it starts";
+  }
   const auto wanted = what.labels.empty() ? std::string{} : " with [" + joined(what.labels) + "]";
   if (!labels && others.empty())
     return "this node does not have all of the labels [" + joined(what.labels)

@@ -44,6 +44,6 @@ node_no choose_node(const needs& what, const node_room& self, const std::vector<
 
 /// Why no node could run it even if all were empty; empty if one could.
 std::string why_nowhere(const needs& what, const node_room& self,
-                        const std::vector<node_room>& others);
+                        const std::vector<node_room>& others, std::string_view* reason = nullptr);
 
 } // namespace tutti::jobs

@@ -1,6 +1,7 @@
 #include "tools/step/job_start.hpp"
 
 #include "actors/executors/process/run_folder.hpp"
+#include "runtime/base/failure_reasons.hpp"
 
 #include <fcntl.h>
 #include <sys/prctl.h>
@@ -47,11 +48,19 @@ std::vector<char*> pointers(const std::vector<std::string>& texts) {
   return all;
 }
 
-/// Reports why the program cannot be run, and is gone.
-[[noreturn]] void fail(const char* what) {
+/// Whether the job's program or working directory is wrong, so that a retry would fail too.
+bool is_path_error(int code) {
+  return code == ENOENT || code == ENOTDIR || code == EISDIR || code == EACCES
+         || code == ENAMETOOLONG || code == E2BIG || code == ENOEXEC || code == ELOOP;
+}
+
+/// Reports why the program cannot be run, and is gone. The first byte tells whether that is the
+/// fault of the job's definition.
+[[noreturn]] void fail(const char* what, bool is_permanent = false) {
   const auto* why = ::strerrordesc_np(errno);
   char text[256];
   std::size_t size = 0;
+  text[size++] = static_cast<char>(is_permanent);
   for (const char* part : {what, ": ", why ? why : "unknown error"})
     while (*part && size < sizeof text)
       text[size++] = *part++;
@@ -112,7 +121,7 @@ void unblock_signals() {
   if (const auto* failed = prepare())
     fail(failed);
   if (::chdir(order.working_dir.c_str()) != 0)
-    fail("cannot enter the working directory");
+    fail("cannot enter the working directory", is_path_error(errno));
   const rlimit no_core{0, 0};
   ::setrlimit(RLIMIT_CORE, &no_core);
   limit(RLIMIT_CPU, order.limits.cpu_max_seconds);
@@ -124,7 +133,7 @@ void unblock_signals() {
   // The program is looked up with the job's PATH.
   ::environ = env;
   ::execvp(argv[0], argv);
-  fail("cannot run the program");
+  fail("cannot run the program", is_path_error(errno));
 }
 
 /// The child borrows the memory of this process until it runs the program, which spares copying the
@@ -193,10 +202,11 @@ result<pid_t> start_program(const worker::step_order& order, const start_hook& p
   failure->write.reset();
   if (auto text = await_exec(failure->read.get()); !text.empty()) {
     ::waitpid(pid, nullptr, 0);
-    return error{ec::unprocessable,
-                 text + " (program " + order.argv.front() + ", working directory "
-                   + order.working_dir + ")",
-                 {}};
+    return error{.code = ec::unprocessable,
+                 .message = text.substr(1) + " (program " + order.argv.front()
+                            + ", working directory " + order.working_dir + ")",
+                 .reason = text.front() != 0 ? failure_reason::invalid_command
+                                             : failure_reason::start_failed};
   }
   return pid;
 }

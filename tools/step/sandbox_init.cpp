@@ -1,5 +1,7 @@
 #include "tools/step/sandbox_init.hpp"
 
+#include "runtime/base/failure_reasons.hpp"
+
 #include <poll.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -19,6 +21,8 @@ enum class init_packet : char {
   terminate = 't',
   started = 's',
   failed = 'f',
+  /// Comes before `failed` if the job's definition is at fault.
+  permanent = 'p',
   ended = 'e',
 };
 
@@ -84,6 +88,8 @@ void run_init(const worker::step_order& order, int cgroup_count, const start_hoo
         return "cannot enter the job's cgroup";
     return confine ? confine() : nullptr;
   });
+  if (!first && first.error().reason == failure_reason::invalid_command)
+    send_packet(init_channel_fd, init_packet::permanent);
   if (!first)
     fail_init(first.error().message
               + "; in its sandbox a step sees only a part of the host's files");
@@ -114,6 +120,8 @@ init_report read_init_report(int channel) {
     const auto kind = static_cast<init_packet>(packet[0]);
     if (kind == init_packet::started)
       report.started = true;
+    else if (kind == init_packet::permanent)
+      report.is_permanent = true;
     else if (kind == init_packet::failed)
       report.failure.assign(packet.data() + 1, packet.data() + size);
     else if (kind == init_packet::ended)

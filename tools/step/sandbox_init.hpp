@@ -26,6 +26,7 @@ void ask_init_to_terminate(int channel);
 struct init_report {
   bool started = false;
   std::string failure{};
+  bool is_permanent = false; ///< a retry would fail in the same way
   /// Of the job's first process, as `wait` gives it.
   std::optional<int> wait_status{};
 };

@@ -3,6 +3,7 @@
 #include "actors/executors/process/job_cgroups.hpp"
 #include "actors/executors/process/job_traces.hpp"
 #include "actors/executors/process/process_tree.hpp"
+#include "runtime/base/failure_reasons.hpp"
 #include "runtime/base/json_masking.hpp"
 #include "tools/step/sandbox.hpp"
 #include "tools/step/sandbox_init.hpp"
@@ -87,7 +88,7 @@ supervisor::supervisor(const worker::run_folder& folder, worker::unique_fd lock,
 
 supervisor::ending supervisor::run(const daemon_words& said) {
   if (auto started = start(); !started) {
-    refuse(started.error().message);
+    refuse(started.error().message, started.error().reason);
     return deliver();
   }
   report_start_at_ = clock::now() + start_report_delay;
@@ -136,7 +137,8 @@ status supervisor::start() {
   return unit{};
 }
 
-void supervisor::refuse(const std::string& why) {
+void supervisor::refuse(const std::string& why, std::string_view reason) {
+  result_.reason = reason.empty() ? failure_reason::start_failed : reason;
   result_.how = job_result::outcome::refused_to_start;
   result_.message = "step " + order_.step_uuid + ": " + why;
   result_.end_time = now_ms();
@@ -414,7 +416,8 @@ void supervisor::complete_result() {
 void supervisor::take_init_report() {
   const auto told = read_init_report(job_.channel.get());
   if (!told.failure.empty())
-    refuse(told.failure);
+    refuse(told.failure,
+           told.is_permanent ? failure_reason::invalid_command : failure_reason::start_failed);
   else if (!told.started && !result_.terminated)
     refuse(
       (order_.sandbox->image.empty() ? "cannot make the sandbox: " : "cannot start the container: ")

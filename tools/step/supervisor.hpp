@@ -43,7 +43,7 @@ private:
 
   status start();
   status mark_start() const;
-  void refuse(const std::string& why);
+  void refuse(const std::string& why, std::string_view reason = {});
 
   // -- while the job runs ---------------------------------------------------------------
   void wait_for_something();

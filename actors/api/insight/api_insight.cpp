@@ -1,7 +1,8 @@
-#include "actors/api/security/permissions.hpp"
 #include "actors/api/api_parts.hpp"
-#include "actors/http/errors.hpp"
 #include "actors/api/events/change_feed.hpp"
+#include "actors/api/security/permissions.hpp"
+#include "actors/http/errors.hpp"
+#include "runtime/base/wait_reasons.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -104,7 +105,7 @@ void open_progress(const deps_ptr& deps, const request& asked, const responder& 
 void name_slot_holders(const api_deps& deps, json::array& reasons) {
   for (auto& reason : reasons) {
     auto& message = reason.as_object().at("message").as_string();
-    if (reason.at("waits_for") == "process" && message.find("process slot") != json::string::npos)
+    if (std::string_view{reason.at("reason").as_string()} == wait_reason::process_slot)
       message.append("; ").append(deps.node->describe_slots());
   }
 }

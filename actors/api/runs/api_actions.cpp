@@ -1,6 +1,7 @@
-#include "actors/api/security/workflow_checks.hpp"
 #include "actors/api/api_parts.hpp"
+#include "actors/api/security/workflow_checks.hpp"
 #include "actors/http/errors.hpp"
+#include "runtime/base/not_found.hpp"
 #include "runtime/base/overload.hpp"
 
 namespace tutti::http {
@@ -142,9 +143,10 @@ result<views::run_name> latest_of(const api_deps& deps, views::run_name name) {
   if (!latest)
     return latest.error();
   if (*latest == 0)
-    return error{ec::not_found, "workflow instance [" + name.workflow_id + "]["
-                                  + std::to_string(name.instance_id)
-                                  + "][0] not found (either not created or deleted)"};
+    return run_not_found(name.workflow_id, name.instance_id, 0,
+                         "workflow instance [" + name.workflow_id + "]["
+                           + std::to_string(name.instance_id)
+                           + "][0] not found (either not created or deleted)");
   name.run_id = *latest;
   return name;
 }

@@ -1,6 +1,7 @@
-#include "actors/api/security/workflow_checks.hpp"
 #include "actors/api/api_parts.hpp"
+#include "actors/api/security/workflow_checks.hpp"
 #include "actors/http/errors.hpp"
+#include "runtime/base/not_found.hpp"
 
 /// Unblocking of failed runs, and the places of iterations (spec 05 §3.8, §4.6, §4.7, §4.11).
 namespace tutti::http {
@@ -59,9 +60,10 @@ void unblock_instance(const api_deps& deps, bool with_run, const request& asked,
   if (engine::is_inline(name.workflow_id))
     return unblock_iteration(deps, std::move(name), asked.user, to);
   if (name.instance_id <= 0)
-    return to(to_response({ec::not_found, "Workflow instance [" + name.workflow_id + "]["
-                                            + std::to_string(name.instance_id)
-                                            + "] has not been created yet"}));
+    return to(to_response(run_not_found(name.workflow_id, name.instance_id, name.run_id,
+                                        "Workflow instance [" + name.workflow_id + "]["
+                                          + std::to_string(name.instance_id)
+                                          + "] has not been created yet")));
   auto entity = engine::workflow_entity(name.workflow_id);
   ask(deps, std::move(entity),
       engine::make_message(engine::unblock_runs{name.instance_id, name.run_id, asked.user}), to);

@@ -6,6 +6,7 @@
 #include "actors/http/errors.hpp"
 #include "actors/security/authorization/checks.hpp"
 #include "runtime/access/run_params.hpp"
+#include "runtime/base/error_reasons.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/views/backfill.hpp"
 #include "runtime/engine/views/backfill_children.hpp"
@@ -227,7 +228,7 @@ void start_missing_times(const std::shared_ptr<backfill_response>& response,
                 {{.to = engine::workflow_entity(response->workflow_id), .message = message}}, 1,
                 [response, message, strict](const status& outcome, std::int64_t started) {
                   const auto& backfill = std::get<engine::start_backfill>(*message);
-                  if (!outcome && outcome.error() == engine::not_all_know()
+                  if (!outcome && outcome.error().reason == error_reason::upgrade_pending
                       && backfill.spec.concurrency == 0)
                     return start_unstored_backfill(response, backfill, strict);
                   then_respond(response)(outcome, started);

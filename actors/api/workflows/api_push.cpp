@@ -1,15 +1,17 @@
+#include "actors/api/api_parts.hpp"
+#include "actors/api/runs/retention_guard.hpp"
 #include "actors/api/security/audit_notes.hpp"
 #include "actors/api/security/workflow_checks.hpp"
-#include "actors/api/api_parts.hpp"
-#include "actors/http/errors.hpp"
+#include "actors/api/workers/routes.hpp"
 #include "actors/api/workflows/definition_advice.hpp"
 #include "actors/api/workflows/editor.hpp"
-#include "actors/api/runs/retention_guard.hpp"
 #include "actors/api/workflows/risky_settings.hpp"
-#include "actors/api/workers/routes.hpp"
+#include "actors/http/errors.hpp"
+#include "runtime/base/error_reasons.hpp"
 #include "runtime/base/md5.hpp"
 #include "runtime/dsl/changes.hpp"
 #include "runtime/dsl/dsl.hpp"
+#include "runtime/dsl/locations.hpp"
 #include "runtime/dsl/places.hpp"
 #include "runtime/params/timed_evaluator.hpp"
 
@@ -155,13 +157,27 @@ std::vector<std::string> warnings_of_hooks(const submission& x) {
                                properties && properties->owner ? properties->owner->name : "");
 }
 
+std::string_view yaml_of(const submission& x) {
+  return x.yaml ? x.asked.body : std::string_view{};
+}
+
+/// The response to a definition that failed its checks, with the location of each error.
+response definition_error(const submission& sent, error failure) {
+  if (failure.code == ec::bad_request) {
+    const auto* request = sent.readable ? &sent.body : nullptr;
+    failure.fields = dsl::location_fields(located_errors(request, failure, yaml_of(sent)));
+    failure.reason = error_reason::invalid_definition;
+  }
+  return to_response(failure);
+}
+
 void push(submission& sent, push_verdict verdict) {
   const auto& deps = *sent.deps;
   const auto& to = sent.to;
   if (verdict.invalid)
-    return to(to_response(*verdict.invalid));
+    return to(definition_error(sent, *verdict.invalid));
   if (verdict.unfit)
-    return to(to_response(*verdict.unfit));
+    return to(definition_error(sent, *verdict.unfit));
   if (auto why = not_for_push(sent.body))
     return to(to_response(*why));
   if (auto ok = check_retention_rights(deps, sent.asked, sent.body.workflow.id,
@@ -178,12 +194,11 @@ void push(submission& sent, push_verdict verdict) {
   std::ranges::move(warnings_of_hooks(sent), std::back_inserter(warnings));
   const auto unserved = unserved_types(deps, sent.body.workflow);
   warnings.insert(warnings.end(), unserved.begin(), unserved.end());
-  auto advice = definition_hints(nullptr, sent.hints, {}, *deps.language);
+  auto advice = sent.hints;
   if (auto risks = risky_setting_hints(sent.body); !risks.empty())
-    for (auto& x :
-         dsl::with_places(sent.yaml ? sent.asked.body : std::string_view{}, std::move(risks)))
+    for (auto& x : dsl::locate(sent.yaml ? sent.asked.body : std::string_view{}, std::move(risks)))
       advice.push_back(std::move(x));
-  const auto hints = placed_sentences(advice);
+  const auto hints = dsl::locations_json(advice);
   if (const auto& properties = sent.body.properties)
     if (auto ok = note_property_changes(deps, sent.asked, sent.body.workflow.id, *properties); !ok)
       return to(to_response(ok.error()));
@@ -207,13 +222,9 @@ void push(submission& sent, push_verdict verdict) {
            });
 }
 
-std::string_view yaml_of(const submission& x) {
-  return x.yaml ? x.asked.body : std::string_view{};
-}
-
 json::array hints_json(const submission& x) {
-  return placed_sentences(
-    definition_hints(x.readable ? &x.body : nullptr, x.hints, yaml_of(x), *x.deps->language));
+  return dsl::locations_json(
+    located_hints(x.readable ? &x.body : nullptr, x.hints, yaml_of(x), *x.deps->language));
 }
 
 /// Why a push would be refused, also where Maestro's validation does not say it.
@@ -234,8 +245,8 @@ json::value details_json(const submission& x, const push_verdict& verdict,
   const auto pushed = x.readable ? model::to_json(x.body) : json::value{};
   const auto known = !x.stored.is_null();
   json::object out{{"valid", !refusal}};
-  out["errors"] = refusal ? placed_sentences(
-                    definition_mistakes(x.readable ? &x.body : nullptr, *refusal, yaml_of(x)))
+  out["errors"] = refusal ? dsl::locations_json(
+                    located_errors(x.readable ? &x.body : nullptr, *refusal, yaml_of(x)))
                           : json::array{};
   out["hints"] = hints_json(x);
   out["definition"] = pushed;
@@ -262,10 +273,10 @@ void validate(submission& x, push_verdict verdict) {
   if (x.details)
     return to(json_response(details_json(x, verdict, *retention_warning)));
   if (verdict.invalid)
-    return to(to_response(*verdict.invalid));
+    return to(definition_error(x, *verdict.invalid));
   if (verdict.unfit)
-    return to(to_response(
-      {ec::bad_request, "Invalid workflow create request", std::move(verdict.unfit->details)}));
+    return to(definition_error(x, {ec::bad_request, "Invalid workflow create request",
+                                   std::move(verdict.unfit->details)}));
   model::timeline_event event;
   event.timestamp = x.deps->now();
   event.type = model::timeline_type::action;

@@ -97,13 +97,11 @@ void reword_trigger_flaws(const std::vector<model::time_trigger>& all, sentences
 
 } // namespace
 
-sentences definition_hints(const model::workflow_create_request* request,
-                           const std::vector<dsl::mistake>& of_reader, std::string_view yaml,
-                           const params::expression_evaluator& language) {
-  sentences out;
-  out.reserve(of_reader.size());
-  for (const auto& x : of_reader)
-    out.push_back(to_string(x));
+std::vector<dsl::mistake> located_hints(const model::workflow_create_request* request,
+                                        const std::vector<dsl::mistake>& of_reader,
+                                        std::string_view yaml,
+                                        const params::expression_evaluator& language) {
+  auto out = of_reader;
   if (!request)
     return out;
   const auto& workflow = request->workflow;
@@ -124,20 +122,33 @@ sentences definition_hints(const model::workflow_create_request* request,
   }
   more.resize(std::min(more.size(), dsl::hint_limit));
   if (!more.empty())
-    more = dsl::with_places(yaml, std::move(more));
-  out.insert(out.end(), more.begin(), more.end());
+    for (auto& hint : dsl::locate(yaml, std::move(more)))
+      out.push_back(std::move(hint));
   return out;
 }
 
-sentences definition_mistakes(const model::workflow_create_request* request, const error& refusal,
-                              std::string_view yaml) {
+std::vector<dsl::mistake> located_errors(const model::workflow_create_request* request,
+                                         const error& refusal, std::string_view yaml) {
+  if (auto located = dsl::mistakes_of(refusal); !located.empty())
+    return located;
   auto found = refusal.details.empty() ? sentences{refusal.message} : refusal.details;
   found.erase(std::unique(found.begin(), found.end()), found.end());
   if (request && request->workflow.time_triggers)
     reword_trigger_flaws(*request->workflow.time_triggers, found);
   for (auto& x : found)
     x += dollar_advice(x);
-  return dsl::with_places(yaml, std::move(found));
+  return dsl::locate(yaml, std::move(found));
+}
+
+sentences definition_hints(const model::workflow_create_request* request,
+                           const std::vector<dsl::mistake>& of_reader, std::string_view yaml,
+                           const params::expression_evaluator& language) {
+  return dsl::to_strings(located_hints(request, of_reader, yaml, language));
+}
+
+sentences definition_mistakes(const model::workflow_create_request* request, const error& refusal,
+                              std::string_view yaml) {
+  return dsl::to_strings(located_errors(request, refusal, yaml));
 }
 
 std::optional<std::string> size_mistake(const model::workflow_create_request& request,

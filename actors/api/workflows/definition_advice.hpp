@@ -23,6 +23,14 @@ std::vector<std::string> definition_hints(const model::workflow_create_request* 
 std::vector<std::string> definition_mistakes(const model::workflow_create_request* request,
                                              const error& refusal, std::string_view yaml);
 
+/// The same two as structures, in which an unknown position is 0.
+std::vector<dsl::mistake> located_hints(const model::workflow_create_request* request,
+                                        const std::vector<dsl::mistake>& of_reader,
+                                        std::string_view yaml,
+                                        const params::expression_evaluator& language);
+std::vector<dsl::mistake> located_errors(const model::workflow_create_request* request,
+                                         const error& refusal, std::string_view yaml);
+
 /// The cause of a refusal for size, which Maestro's response does not name.
 std::optional<std::string> size_mistake(const model::workflow_create_request& request,
                                         std::int64_t bytes_max);

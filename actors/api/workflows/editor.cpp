@@ -3,8 +3,6 @@
 #include "runtime/dsl/schema.hpp"
 #include "runtime/dsl/write.hpp"
 
-#include <charconv>
-
 namespace tutti::http {
 
 namespace json = boost::json;
@@ -44,17 +42,6 @@ engine::views::json_result version_as_yaml(const api_deps& deps, param_reader& r
                  {"yaml", *yaml}});
 }
 
-/// Takes `head`, a number and two characters from the text; null if it does not begin so.
-json::value take_labelled_number(std::string_view& text, std::string_view head) {
-  if (!text.starts_with(head))
-    return nullptr;
-  std::int64_t number = 0;
-  const auto* end
-    = std::from_chars(text.data() + head.size(), text.data() + text.size(), number).ptr;
-  text.remove_prefix(std::min(static_cast<std::size_t>(end - text.data()) + 2, text.size()));
-  return number;
-}
-
 } // namespace
 
 void add_editor_routes(route_table& to, const deps_ptr& deps) {
@@ -62,18 +49,6 @@ void add_editor_routes(route_table& to, const deps_ptr& deps) {
            [](param_reader&) { return dsl::json_schema(); });
   add_read(to, needs::view_workflow, workflow_path + "/versions/{version}/yaml",
            [deps](param_reader& read) { return version_as_yaml(*deps, read); });
-}
-
-json::array placed_sentences(const std::vector<std::string>& all) {
-  json::array out;
-  for (std::string_view text : all) {
-    json::object x;
-    x["line"] = take_labelled_number(text, "line ");
-    x["column"] = take_labelled_number(text, "column ");
-    x["message"] = text;
-    out.push_back(std::move(x));
-  }
-  return out;
 }
 
 } // namespace tutti::http

@@ -249,6 +249,9 @@ result<pod_seen> read_pod(const json::value& x) {
     out.message = why_waiting(status);
   else if (out.has_ended() && out.phase != kind::succeeded)
     out.message = why_failed(status);
+  out.has_container_output = out.phase != kind::waiting && !out.message.empty()
+                             && text_in(status, "reason").empty()
+                             && text_in(status, "message").empty();
   if (out.phase == kind::evicted && out.message.empty())
     out.message = why_disrupted(status);
   return out;

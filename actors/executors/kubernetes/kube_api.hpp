@@ -45,6 +45,7 @@ struct pod_seen {
   std::int64_t grace_s = 30; ///< between SIGTERM and SIGKILL
   bool awaited = false;      ///< it has the label that marks pods whose step still needs them
   bool terminating = false;  ///< its deletion has started
+  bool has_container_output = false; ///< `message` may quote what a container wrote
   bool cannot_start = false; ///< it would wait permanently, because its image name is malformed
 
   bool has_ended() const { return phase > phase_type::running; }

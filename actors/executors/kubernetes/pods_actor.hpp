@@ -68,6 +68,7 @@ struct awaited_pod {
   int log_refusals = 0;
   std::string refusal; ///< of the order, until it is known whether the pod is there all the same
   rejection refusal_kind = rejection::other;
+  std::string_view refusal_reason{}; ///< a `failure_reason`, if one is known
   int denials = 0; ///< creations that an API server denied while it may have been starting
   std::int64_t grace_s = 30; ///< of the pod
   engine::time_ms removal_start = 0;

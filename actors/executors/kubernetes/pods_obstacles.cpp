@@ -1,4 +1,5 @@
 #include "actors/executors/kubernetes/pods_actor.hpp"
+#include "runtime/base/failure_reasons.hpp"
 #include "runtime/model/ids.hpp"
 
 #include <algorithm>
@@ -28,6 +29,7 @@ void pods::on_rejected(const std::string& uuid, awaited_pod& pod, const std::str
   }
   auto update = news_of(uuid, phase::refused, reason);
   update.no_retry = kind == rejection::permanent;
+  update.reason = pod.refusal_reason.empty() ? failure_reason::start_failed : pod.refusal_reason;
   end(pod, std::move(update));
 }
 

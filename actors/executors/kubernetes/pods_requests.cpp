@@ -111,7 +111,7 @@ void pods::take(const std::string& uuid, awaited_pod& x, const pod_seen& now) {
 void pods::on_end(const std::string& uuid, awaited_pod& x, const pod_seen& now) {
   // Behind an exit code stand the last words of a container, and no masks are at hand here.
   const auto is_unsafe = x.credentials && !x.credentials->secrets.empty()
-                         && now.message.starts_with("exit code");
+                         && now.has_container_output;
   const auto cause = is_unsafe ? now.message.substr(0, now.message.find(',')) : now.message;
   if (x.removing)
     end(x, news_of(uuid, phase::deleted));

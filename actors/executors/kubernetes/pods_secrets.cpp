@@ -11,6 +11,7 @@ void pods::make_secret(const std::string& uuid, awaited_pod& x) {
       return;
     auto& pod = i->second;
     pod.busy = false;
+    pod.refusal_reason = found ? std::string_view{} : found.error().reason;
     if (pod.removing || pod.manifest.empty())
       go_on(uuid, pod);
     else if (!found)

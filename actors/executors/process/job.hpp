@@ -124,6 +124,8 @@ struct job_result {
   /// Why reported outputs cannot be used; empty if they can.
   std::string outputs_error{};
   masked_places masked_outputs{};
+  /// With `refused_to_start`: a `failure_reason`. Empty from supervisors of older versions.
+  std::string reason{};
 
   bool operator==(const job_result&) const = default;
 };

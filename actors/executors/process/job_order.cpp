@@ -1,6 +1,7 @@
 #include "actors/executors/process/job_order.hpp"
 
 #include "actors/executors/process/output_scanner.hpp"
+#include "runtime/base/failure_reasons.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -19,7 +20,9 @@ bool has_nul(std::string_view text) {
 }
 
 error refusal(const job_spec& spec, const std::string& why) {
-  return {ec::bad_request, "job of step " + spec.step_uuid + ": " + why, {}};
+  return {.code = ec::bad_request,
+          .message = "job of step " + spec.step_uuid + ": " + why,
+          .reason = failure_reason::invalid_command};
 }
 
 /// Of what goes into spec.json; script and params have files of their own.

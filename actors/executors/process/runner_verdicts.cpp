@@ -5,6 +5,7 @@
 #include "actors/executors/process/process_tree.hpp"
 #include "actors/executors/process/runner_loop.hpp"
 #include "actors/executors/process/supervisor_process.hpp"
+#include "runtime/base/failure_reasons.hpp"
 #include "runtime/base/log.hpp"
 
 #include <algorithm>
@@ -33,6 +34,7 @@ job_report lost_report(std::string why) {
 job_report refused_report(std::string why) {
   auto report = lost_report(std::move(why));
   report.result.how = job_result::outcome::refused_to_start;
+  report.result.reason = failure_reason::start_failed;
   return report;
 }
 

@@ -286,6 +286,8 @@ std::string encode(const job_report& report) {
   object["signal"] = report.result.signal;
   object["terminated"] = report.result.terminated;
   object["message"] = report.result.message;
+  if (!report.result.reason.empty())
+    object["reason"] = report.result.reason;
   for (const auto& field : result_fields)
     object[field.name] = report.result.*field.member;
   if (report.token_text)
@@ -321,6 +323,7 @@ result<job_report> decode_report(std::string_view text) {
   report.result.signal = static_cast<int>(int_of(*object, "signal", 0));
   report.result.terminated = flag_of(*object, "terminated");
   report.result.message = text_of(*object, "message");
+  report.result.reason = text_of(*object, "reason");
   for (const auto& field : result_fields)
     report.result.*field.member = int_of(*object, field.name, 0);
   if (object->if_contains("token_text"))

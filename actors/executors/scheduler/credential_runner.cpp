@@ -1,5 +1,7 @@
 #include "actors/executors/scheduler/credential_runner.hpp"
 
+#include "runtime/base/failure_reasons.hpp"
+
 namespace tutti::actors {
 
 status credential_runner::launch_for(const engine::entity_id& step,
@@ -52,7 +54,7 @@ status credential_runner::terminate(const std::string& step_uuid, std::int64_t g
   const std::lock_guard guard{lock_};
   if (waiting_.erase(step_uuid) == 0)
     return inner_->terminate(step_uuid, grace_ms);
-  refuse(step_uuid, "ended before it was started");
+  refuse(step_uuid, {ec::unavailable, "ended before it was started"});
   return unit{};
 }
 
@@ -86,7 +88,7 @@ void credential_runner::on_resolved(const std::string& uuid, sandbox planned,
   if (const auto ok = found ? begin(std::move(job.mapped()), std::move(planned), std::move(*found))
                             : found.error();
       !ok)
-    refuse(uuid, ok.error().message);
+    refuse(uuid, ok.error());
 }
 
 status credential_runner::begin(waiting_job job, sandbox planned, engine::credentials with) {
@@ -105,9 +107,12 @@ status credential_runner::begin(waiting_job job, sandbox planned, engine::creden
   return inner_->launch(std::move(job.spec));
 }
 
-void credential_runner::refuse(const std::string& uuid, std::string why) const {
-  on_end_(uuid, worker::job_ended{{.how = worker::job_result::outcome::refused_to_start,
-                                   .message = std::move(why)}});
+void credential_runner::refuse(const std::string& uuid, const error& why) const {
+  on_end_(uuid,
+          worker::job_ended{{.how = worker::job_result::outcome::refused_to_start,
+                             .message = why.message,
+                             .reason = std::string{why.reason.empty() ? failure_reason::start_failed
+                                                                      : why.reason}}});
 }
 
 } // namespace tutti::actors

@@ -72,7 +72,7 @@ private:
   void on_planned(engine::credential_request request, result<sandbox> planned);
   void on_resolved(const std::string& uuid, sandbox planned, result<engine::credentials> found);
   status begin(waiting_job job, sandbox planned, engine::credentials with);
-  void refuse(const std::string& uuid, std::string why) const;
+  void refuse(const std::string& uuid, const error& why) const;
 
   std::shared_ptr<worker::job_runner> inner_;
   std::shared_ptr<engine::credential_source> source_;

@@ -242,9 +242,10 @@ void executor::place(launch_order what) {
   const std::size_t share = what.job.needs.is_hook ? 2 : 1;
   if (what.queue_time == 0)
     what.queue_time = deps_.now();
-  auto why = jobs::why_nowhere(what.job.needs, room(), rooms_abroad());
-  if (!why.empty())
-    tell(what.step, unfit_job(what.job.step_uuid, {ec::bad_request, why}, deps_.now()));
+  error why{ec::bad_request, {}};
+  why.message = jobs::why_nowhere(what.job.needs, room(), rooms_abroad(), &why.reason);
+  if (!why.message.empty())
+    tell(what.step, unfit_job(what.job.step_uuid, why, deps_.now()));
   else if (!must_yield && queue_.size() < share * deps_.queue_max
            && queue_.bytes() < share * deps_.queue_max_bytes)
     queue_.push(std::move(what));

@@ -1,5 +1,6 @@
 #include "actors/executors/scheduler/job_words.hpp"
 
+#include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/job/process_spec.hpp"
 
 #include <algorithm>
@@ -27,7 +28,7 @@ engine::job_update refused_job(const std::string& uuid, engine::time_ms now) {
 engine::job_update unfit_job(const std::string& uuid, const error& why, engine::time_ms now) {
   auto out = news_of(uuid, engine::job_update::phase_type::failed_to_start, now);
   out.message = why.message;
-  out.reason = why.reason;
+  out.reason = why.reason.empty() ? failure_reason::start_failed : why.reason;
   return out;
 }
 
@@ -105,6 +106,7 @@ engine::job_update to_update(const std::string& step_uuid, const worker::job_eve
   news.outputs_json = r.outputs_json;
   news.masked_outputs = params::to_masked_outputs(r.masked_outputs);
   news.message = r.message;
+  news.reason = r.reason;
   if (!r.outputs_error.empty() && news.exit_code == 0 && news.signal == 0) {
     // A job whose outputs cannot be read has failed its contract: a user error.
     news.exit_code = 1;

@@ -9,6 +9,7 @@
 #include "actors/security/secrets/secret_store.hpp"
 #include "actors/security/secrets/step_tokens.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
+#include "runtime/base/failure_reasons.hpp"
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/engine/audit/state.hpp"
@@ -164,7 +165,7 @@ void credential_part::resolve(engine::credential_request request,
         return;
       found = look_up(request);
     }
-    if (found || found.error().message.starts_with(engine::secret_refusal))
+    if (found || found.error().reason == failure_reason::secret_unavailable)
       return done(std::move(found));
     // The fault is the node's. Another attempt may run elsewhere, or after a repair.
     log::warning("credentials-failed",
@@ -193,8 +194,10 @@ result<engine::credentials> credential_part::look_up(const engine::credential_re
     auto value = secret_for(request, wanted);
     if (!value) {
       auto why = value.error();
-      if (why.code == ec::forbidden || why.code == ec::not_found || why.code == ec::bad_request)
+      if (why.code == ec::forbidden || why.code == ec::not_found || why.code == ec::bad_request) {
         why.message.insert(0, std::string{engine::secret_refusal} + "[" + wanted.secret + "]: ");
+        why.reason = failure_reason::secret_unavailable;
+      }
       return why;
     }
     auto& list = wanted.as == model::secret_form::file ? out.files : out.variables;

@@ -2,8 +2,10 @@
 
 #include "actors/shard/records/record_store.hpp"
 #include "actors/transport/peer/durable_file.hpp"
+#include "runtime/base/error_reasons.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/masker.hpp"
+#include "runtime/base/reason.hpp"
 #include "runtime/model/secret.hpp"
 #include "runtime/model/stored.hpp"
 
@@ -15,7 +17,9 @@ constexpr auto secrets_table = "secrets";
 constexpr std::size_t resealed_max = 100;
 
 error no_such_secret(const std::string& name) {
-  return {ec::not_found, "there is no secret [" + name + "]; 'tutti secret list' shows the names"};
+  return with_reason({ec::not_found,
+                      "there is no secret [" + name + "]; 'tutti secret list' shows the names"},
+                     error_reason::secret_not_found, {{"name", name}});
 }
 
 bool key_file_is_absent(const std::string& file) {

@@ -1,5 +1,6 @@
 #include "actors/shard/entity/gateway.hpp"
 
+#include "runtime/base/error_reasons.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 
 #include <caf/typed_event_based_actor.hpp>
@@ -17,7 +18,7 @@ namespace {
 
 constexpr auto leader_retry_pause = std::chrono::milliseconds{20};
 
-/// Earlier releases do not know `ec::disk_full`, so between nodes only the text tells.
+/// Nodes of older versions send no reason, and recognize a full disk by this prefix.
 constexpr std::string_view disk_full_prefix = "disk full";
 
 // A number of a client: the node (16 bits), the life of its process (24 bits), and a count. A
@@ -194,7 +195,9 @@ private:
   }
 
   error no_leader(const waiting& one) const {
-    if (one.refusal && one.refusal->message.starts_with(disk_full_prefix))
+    if (one.refusal
+        && (one.refusal->reason == error_reason::disk_full
+            || one.refusal->message.starts_with(disk_full_prefix)))
       return *one.refusal;
     return {ec::unavailable, "shard " + std::to_string(engine::shard_of(one.to, deps_.shards))
                                + " has no leader that node " + std::to_string(deps_.node)

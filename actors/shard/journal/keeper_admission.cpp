@@ -1,4 +1,6 @@
 #include "actors/shard/journal/keeper_actor.hpp"
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/reason.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -58,7 +60,8 @@ void shard_keeper::on_request(wire::request& x) {
   if (!why)
     deliver({std::move(x.to), std::move(x.what)}, origin::request, x.client, {});
   else if (why->code == ec::disk_full) // In a cluster the next leader may have room.
-    refuse(x.client, {ec::unavailable, std::move(why->message)}, true);
+    refuse(x.client,
+           with_reason({ec::unavailable, std::move(why->message)}, error_reason::disk_full), true);
   else
     refuse(x.client, std::move(*why));
 }

@@ -1,3 +1,6 @@
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/not_found.hpp"
+#include "runtime/base/reason.hpp"
 #include "runtime/engine/run/processor.hpp"
 
 namespace tutti::engine {
@@ -8,13 +11,15 @@ using model::step_instance_action;
 status run_processor::on(const act_on_step& x) {
   auto run = to_string(mem_.id);
   if (!mem_.run)
-    return refuse({ec::not_found, "Workflow instance run " + run + " has not been created yet"});
+    return refuse(run_not_found(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id,
+                                "Workflow instance run " + run + " has not been created yet"));
   auto action = std::string{model::to_string(x.action)};
   auto state = std::string{model::to_string(mem_.state.status)};
   if (over())
-    return refuse({ec::bad_request, "Cannot manually " + action + " the step [" + x.step_id
-                                      + "] as the workflow instance " + run
-                                      + " is in a terminal state [" + state + "]"});
+    return refuse(with_reason({ec::bad_request, "Cannot manually " + action + " the step ["
+                                                  + x.step_id + "] as the workflow instance " + run
+                                                  + " is in a terminal state [" + state + "]"},
+                              error_reason::invalid_state));
   auto at = mem_.run->workflow->position(x.step_id);
   if (at == compiled_workflow::npos || (!mem_.steps[at].in_dag && !mem_.steps[at].started))
     return refuse({ec::bad_request, "Cannot manually " + action + " the step [" + x.step_id
@@ -22,8 +27,10 @@ status run_processor::on(const act_on_step& x) {
                                       + " with status [" + state
                                       + "] does not contain it in the runtime dag."});
   if (!mem_.steps[at].started)
-    return refuse({ec::not_found, "workflow instance " + run + "'s step instance [" + x.step_id
-                                    + "][latest] not found (either not created or deleted)"});
+    return refuse(step_not_found(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id,
+                                 x.step_id,
+                                 "workflow instance " + run + "'s step instance [" + x.step_id
+                                   + "][latest] not found (either not created or deleted)"));
   auto order = x;
   order.client = ctx_.client;
   send(step_entity(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id, x.step_id),

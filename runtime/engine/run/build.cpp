@@ -1,5 +1,6 @@
 #include "runtime/engine/run/build.hpp"
 
+#include "runtime/base/error_reasons.hpp"
 #include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/machine/unique_ids.hpp"
 #include "runtime/engine/messages/protocol.hpp"
@@ -94,6 +95,8 @@ namespace {
 error as_clients_know(error why) {
   if (why.kind == params::kind::internal)
     why.code = ec::internal;
+  else if (why.reason.empty() && why.code != ec::internal)
+    why.reason = error_reason::invalid_parameter;
   return why;
 }
 

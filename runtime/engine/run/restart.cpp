@@ -1,3 +1,6 @@
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/not_found.hpp"
+#include "runtime/base/reason.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
@@ -68,15 +71,17 @@ status run_processor::on(const restart_instance& x) {
     out_.client = x.version->client;
   if (!mem_.run)
     return refuse(
-      {ec::not_found, "Workflow instance run " + to_string(mem_.id) + " has not been created yet"});
+      run_not_found(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id,
+                    "Workflow instance run " + to_string(mem_.id) + " has not been created yet"));
   if (auto ok = check_given(x, ctx_); !ok)
     return refuse(ok.error());
   if (!over() && step_of(x) && !x.child && !x.version)
     return restart_step(x);
   if (!over())
-    return refuse(bad("Cannot restart workflow instance " + to_string(mem_.id) + " in status "
-                      + std::string{to_string(mem_.state.status)}
-                      + "; stop it first or wait for its end"));
+    return refuse(with_reason(bad("Cannot restart workflow instance " + to_string(mem_.id)
+                                  + " in status " + std::string{to_string(mem_.state.status)}
+                                  + "; stop it first or wait for its end"),
+                              error_reason::invalid_state));
   if (mem_.run->loop || (mem_.run->spec.is_child && !x.child))
     return refuse(
       {ec::conflict, "Workflow instance " + to_string(mem_.id)

@@ -1,5 +1,7 @@
 #include "runtime/engine/run/restart_path.hpp"
 
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/reason.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
@@ -150,11 +152,13 @@ error not_restartable(const entity_id& step, model::step_status status) {
     return {ec::bad_request, "Cannot manually RESTART the step " + to_string(step)
                                + " as its status [" + std::string{model::to_string(status)}
                                + "] means that the system is still retrying"};
-  return {ec::bad_request,
-          "Cannot manually RESTART the step " + to_string(step) + " as its status ["
-            + std::string{model::to_string(status)}
-            + "] is either non-terminal or complete while the workflow instance or its ancestor "
-              "workflow instances is still non-terminal."};
+  return with_reason(
+    {ec::bad_request,
+     "Cannot manually RESTART the step " + to_string(step) + " as its status ["
+       + std::string{model::to_string(status)}
+       + "] is either non-terminal or complete while the workflow instance or its ancestor "
+         "workflow instances is still non-terminal."},
+    error_reason::invalid_state);
 }
 
 result<std::int64_t> next_loop_run(const entity_id& step, std::int64_t attempt,

@@ -1,5 +1,6 @@
 #include "runtime/engine/run/spec.hpp"
 
+#include "runtime/base/not_found.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
@@ -137,8 +138,8 @@ result<run_ptr> load_run(const entity_id& run, const row_reader& reader) {
   if (!row)
     return row.error();
   if (!*row)
-    return error{ec::not_found,
-                 "Workflow instance run " + to_string(run) + " has not been created yet"};
+    return run_not_found(run.workflow_id, run.instance_id, run.run_id,
+                         "Workflow instance run " + to_string(run) + " has not been created yet");
   auto& spec = *row;
   return load_context(*spec, reader);
 }

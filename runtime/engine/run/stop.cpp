@@ -1,3 +1,4 @@
+#include "runtime/base/not_found.hpp"
 #include "runtime/engine/run/processor.hpp"
 
 #include <algorithm>
@@ -31,7 +32,8 @@ status run_processor::on(const terminate_run& x) {
     return not_here_yet();
   if (!mem_.run)
     return refuse(
-      {ec::not_found, "Workflow instance run " + to_string(id) + " has not been created yet"});
+      run_not_found(id.workflow_id, id.instance_id, id.run_id,
+                    "Workflow instance run " + to_string(id) + " has not been created yet"));
   auto target = x.kind == stop_kind::kill && !x.from_ancestor ? run_status::failed
                                                               : run_status::stopped;
   instance_acted done{id.workflow_id,

@@ -1,5 +1,7 @@
 #include "runtime/engine/step/action.hpp"
 
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/reason.hpp"
 #include "runtime/engine/step/processor.hpp"
 
 #include <utility>
@@ -48,10 +50,12 @@ void step_processor::on(const act_on_step& x) {
   auto status = mem_.state.state.status;
   auto action = std::string{model::to_string(x.action)};
   if (over() && !model::is_retryable(status))
-    return refuse_client(x.client, {ec::bad_request,
-                                    "Cannot manually " + action + " the step " + to_string(mem_.id)
-                                      + " as it is in a terminal state ["
-                                      + std::string{model::to_string(status)} + "]"});
+    return refuse_client(x.client,
+                         with_reason({ec::bad_request,
+                                      "Cannot manually " + action + " the step "
+                                        + to_string(mem_.id) + " as it is in a terminal state ["
+                                        + std::string{model::to_string(status)} + "]"},
+                                     error_reason::invalid_state));
   // The stop of a pod on an unreachable machine does not finish by itself for minutes.
   const auto escalates = mem_.state.pod && kind_of(x.action) == stop_kind::kill;
   if (mem_.state.ending && !is_own_timeout(*mem_.state.ending) && !escalates)

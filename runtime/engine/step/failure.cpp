@@ -1,6 +1,7 @@
 #include "runtime/engine/step/failure.hpp"
 
 #include "runtime/base/failure_reasons.hpp"
+#include "runtime/engine/step/plain_errors.hpp"
 
 #include <algorithm>
 
@@ -41,12 +42,13 @@ std::string last_error(const std::vector<model::timeline_event>& timeline) {
   });
   if (last == timeline.rend())
     return {};
-  std::string text = last->message;
+  // The message of an event with errors is only a headline, such as the new status.
+  std::string text;
   if (last->errors)
-    for (const auto& detail : *last->errors)
-      if (text.find(detail) == std::string::npos)
+    for (const auto& error : *last->errors)
+      if (const auto detail = plain_error(error); text.find(detail) == std::string::npos)
         text.append(text.empty() ? "" : "; ").append(detail);
-  return text;
+  return text.empty() ? std::string{last->message} : text;
 }
 
 std::string failure_text(const step_state& attempt) {

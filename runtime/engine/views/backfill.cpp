@@ -1,5 +1,6 @@
 #include "runtime/engine/views/backfill.hpp"
 
+#include "runtime/base/not_found.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/cron/schedule.hpp"
 #include "runtime/cron/wall_time.hpp"
@@ -211,8 +212,8 @@ result<workflow_state> backfilled_workflow(const shard_reader& from, const std::
   if (!state)
     return state.error();
   if (!*state)
-    return error{ec::not_found,
-                 "Workflow [" + id + "] has not been created yet or has been deleted"};
+    return workflow_not_found(id,
+                              "Workflow [" + id + "] has not been created yet or has been deleted");
   return std::move(**state);
 }
 
@@ -233,7 +234,8 @@ result<backfill_plan> plan_backfill(const shard_reader& from, backfill_request a
   if (!version)
     return version.error();
   if (!*version)
-    return error{ec::not_found, "Workflow [" + workflow.workflow_id + "] has been deleted"};
+    return workflow_not_found(workflow.workflow_id,
+                              "Workflow [" + workflow.workflow_id + "] has been deleted");
   if (auto added = add_backfill_slots(from, plan, (*version)->workflow); !added)
     return added.error();
   if (plan.slots.size() > backfill_times_max)

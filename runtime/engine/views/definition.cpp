@@ -1,3 +1,4 @@
+#include "runtime/base/not_found.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/engine/census/state.hpp"
 #include "runtime/engine/loop/foreach.hpp"
@@ -22,8 +23,9 @@ std::optional<std::int64_t> number_of(std::string_view x) {
 }
 
 error unknown_version(const std::string& workflow_id, std::int64_t version) {
-  return {ec::not_found, "Cannot find workflow [" + workflow_id + "] with version ["
-                           + std::to_string(version) + "]"};
+  return version_not_found(workflow_id, std::to_string(version),
+                           "Cannot find workflow [" + workflow_id + "] with version ["
+                             + std::to_string(version) + "]");
 }
 
 result<std::int64_t> resolve(const workflow_state& state, std::string_view version) {
@@ -34,8 +36,9 @@ result<std::int64_t> resolve(const workflow_state& state, std::string_view versi
     return state.active_version != 0 ? state.active_version : state.latest_version;
   if (word == "active") {
     if (state.active_version == 0)
-      return error{ec::not_found,
-                   "Cannot find an active version for workflow [" + state.workflow_id + "]"};
+      return version_not_found(state.workflow_id, "active",
+                               "Cannot find an active version for workflow [" + state.workflow_id
+                                 + "]");
     return state.active_version;
   }
   auto number = number_of(version);
@@ -148,8 +151,8 @@ json_result workflow_definition(const shard_reader& from, const std::string& wor
   if (!state)
     return state.error();
   if (!*state)
-    return error{ec::not_found,
-                 "Workflow [" + workflow_id + "] has not been created yet or has been deleted."};
+    return workflow_not_found(workflow_id, "Workflow [" + workflow_id
+                                             + "] has not been created yet or has been deleted.");
   auto number = resolve(**state, version);
   if (!number)
     return number.error();
@@ -181,9 +184,10 @@ json_result snapshot(const shard_reader& from, const std::string& workflow_id,
     return state.error();
   if (lower(snapshot_id) == "latest") {
     if (!*state)
-      return error{ec::not_found, "Cannot find workflow [" + workflow_id
-                                    + "]'s current properties-snapshot. It has not been created "
-                                      "yet or has been deleted."};
+      return workflow_not_found(workflow_id,
+                                "Cannot find workflow [" + workflow_id
+                                  + "]'s current properties-snapshot. It has not been created "
+                                    "yet or has been deleted.");
     return model::to_json((*state)->snapshot);
   }
   auto time = number_of(snapshot_id);
@@ -266,8 +270,9 @@ json::value overview_json(const std::string& workflow_id, const workflow_state& 
 } // namespace
 
 json_result overview(const shard_reader& from, const std::string& workflow_id) {
-  error unknown{ec::not_found, "Cannot find workflow [" + workflow_id
-                                 + "], which is either not created or has been deleted."};
+  auto unknown = workflow_not_found(workflow_id,
+                                    "Cannot find workflow [" + workflow_id
+                                      + "], which is either not created or has been deleted.");
   auto parent = workflow_id;
   std::optional<instance_counts> of_loop;
   if (is_inline(workflow_id)) {

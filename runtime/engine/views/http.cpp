@@ -29,11 +29,7 @@ std::string calls_text(const step_state& attempt) {
     out = "there was no room for its call; it is made at the time told";
   if (calls.status_code != 0)
     out += "; the last answer had status code " + std::to_string(calls.status_code);
-  // The first line of an attempt that calls names its request.
-  for (auto& x : attempt.timeline)
-    if (x.message.starts_with("Making the HTTP request"))
-      return out + "; " + x.message.substr(x.message.find("method="));
-  return out;
+  return calls.request.empty() ? out : out + "; " + calls.request;
 }
 
 } // namespace tutti::engine::views

@@ -1,3 +1,4 @@
+#include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/views/rows.hpp"
 
 #include <algorithm>
@@ -65,9 +66,8 @@ void count_wait(const shard_reader& from, const foreach_state& loop, std::int64_
     out.others.push_back(number);
 }
 
-/// The first step by which a run has failed, and so on down to the leaf.
-std::string failure_in(const shard_reader& from, const run_name& name) {
-  auto look = look_at(from, name);
+/// The position of the first step by which a run has failed.
+std::optional<std::size_t> first_failed_step(const iteration_look& look) {
   for (std::size_t i = 0; i < look.attempts.size(); ++i) {
     auto& attempt = look.attempts[i];
     auto status = attempt.state.status;
@@ -75,10 +75,19 @@ std::string failure_in(const shard_reader& from, const run_name& name) {
     if (attempt.attempt == 0 || !model::is_terminal(status) || model::is_complete(status)
         || status == model::step_status::stopped)
       continue;
-    auto deeper = failure_below(from, attempt);
-    return step_text(look, i) + (deeper.empty() ? "" : "; " + deeper);
+    return i;
   }
-  return {};
+  return std::nullopt;
+}
+
+/// The first step by which a run has failed, and so on down to the leaf.
+std::string failure_in(const shard_reader& from, const run_name& name) {
+  const auto look = look_at(from, name);
+  const auto at = first_failed_step(look);
+  if (!at)
+    return {};
+  const auto deeper = failure_below(from, look.attempts[*at]);
+  return step_text(look, *at) + (deeper.empty() ? "" : "; " + deeper);
 }
 
 } // namespace
@@ -105,6 +114,19 @@ std::string failure_below(const shard_reader& from, const step_state& attempt) {
     return first_failure(from, *attempt.loop);
   const auto below = run_below(attempt);
   return below ? failure_in(from, *below) : std::string{};
+}
+
+std::string failure_summary(const shard_reader& from, const step_state& attempt) {
+  if (!attempt.loop || attempt.loop->failed.empty())
+    return job_error_line(attempt);
+  const auto number = attempt.loop->failed.intervals().front().first;
+  const auto look = look_at(from, run_of_iteration(*attempt.loop, number));
+  const auto at = first_failed_step(look);
+  if (!at)
+    return {};
+  const auto deeper = failure_summary(from, look.attempts[*at]);
+  return "iteration " + std::to_string(number) + ", " + look.view->steps()[*at].id + ": "
+         + (deeper.empty() ? failure_message(look.attempts[*at]) : deeper);
 }
 
 } // namespace tutti::engine::views

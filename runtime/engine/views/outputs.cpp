@@ -1,5 +1,6 @@
 #include "runtime/engine/views/outputs.hpp"
 
+#include "runtime/base/not_found.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/json.hpp"
 
@@ -45,8 +46,8 @@ json_result step_outputs(const shard_reader& from, const run_name& name,
     return view.error();
   const auto at = view->run->workflow->position(step_id);
   if (at == compiled_workflow::npos)
-    return error{ec::not_found,
-                 "workflow [" + name.workflow_id + "] has no step [" + step_id + "]"};
+    return step_not_found(name.workflow_id, name.instance_id, name.run_id, step_id,
+                          "workflow [" + name.workflow_id + "] has no step [" + step_id + "]");
   auto found = read_reported(from, *view, at);
   if (!found)
     return found.error();

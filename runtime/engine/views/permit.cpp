@@ -98,7 +98,8 @@ json_result tags_in_use(const shard_reader& from, std::int64_t first, const std:
     json::object{{"page_info", std::move(info)}, {"elements", std::move(elements)}});
 }
 
-std::string permits_text(const shard_reader& from, const entity_id& step, std::int64_t attempt) {
+std::string permits_text(const shard_reader& from, const entity_id& step, std::int64_t attempt,
+                         std::string* summary) {
   auto& reader = reader_of(from);
   auto wish = read_row<tag_request>(reader, rows::tag_request({step, attempt}));
   if (!wish)
@@ -116,6 +117,8 @@ std::string permits_text(const shard_reader& from, const entity_id& step, std::i
   auto limit = *use ? (*use)->limit().value_or(0) : 0;
   auto out = "at most " + steps(limit, "step", "steps") + " with tag [" + tag
              + "] may run at a time";
+  if (summary)
+    *summary = out;
   if (!holders->empty() && !from.visible)
     out += "; now " + *holders;
   return out + "; " + *ahead;

@@ -1,4 +1,5 @@
 #include "runtime/engine/views/page.hpp"
+#include "runtime/engine/views/reason_codes.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/engine/views/why.hpp"
 
@@ -54,6 +55,9 @@ json::object step_json(const model::step& definition, const step_state& attempt)
                          : last_message(attempt.timeline);
         !message.empty())
       out["message"] = text(message);
+  if (status == step_status::completed_with_error || model::is_retryable(status)
+      || (model::is_terminal(status) && !model::is_complete(status)))
+    add_code(out, failure_code(attempt));
   if (attempt.loop)
     out["foreach"] = loop_json(*attempt.loop);
   if (attempt.repeat)

@@ -1,5 +1,7 @@
 #include "runtime/engine/views/rows.hpp"
 
+#include "runtime/base/failure_reasons.hpp"
+#include "runtime/base/not_found.hpp"
 #include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/views/run_pages.hpp"
@@ -54,9 +56,10 @@ result<std::int64_t> latest_run(const shard_reader& from, const std::string& wor
 }
 
 error unknown_run(const run_name& name) {
-  return {ec::not_found, "workflow instance [" + name.workflow_id + "]["
-                           + std::to_string(name.instance_id) + "][" + std::to_string(name.run_id)
-                           + "] not found (either not created or deleted)"};
+  return run_not_found(name.workflow_id, name.instance_id, name.run_id,
+                       "workflow instance [" + name.workflow_id + "]["
+                         + std::to_string(name.instance_id) + "][" + std::to_string(name.run_id)
+                         + "] not found (either not created or deleted)");
 }
 
 std::vector<std::string> run_view::parents(std::size_t at) const {
@@ -321,7 +324,8 @@ std::string failure_message(const step_state& attempt) {
   auto count = std::to_string(failed) + (failed == 1 ? " iteration has" : " iterations have")
                + " failed";
   // Where nothing is told as an error, only who ended it says more than that.
-  auto says_more = out != last_message(attempt.timeline) || out.starts_with("User [");
+  const auto was_killed = attempt.failure && attempt.failure->reason == failure_reason::killed;
+  const auto says_more = !last_error(attempt.timeline).empty() || was_killed;
   return says_more ? out + "; " + count : count;
 }
 

@@ -189,6 +189,9 @@ std::string first_failure(const shard_reader& from, const foreach_state& loop);
 /// The same for the failed run below a step of any kind.
 std::string failure_below(const shard_reader& from, const step_state& attempt);
 
+/// The same for one line of a list, `iteration 3, load: KeyError`; else the job's own error line.
+std::string failure_summary(const shard_reader& from, const step_state& attempt);
+
 /// `StepInstance`.
 result<json::object> step_json(const shard_reader& from, const run_view& view, std::size_t at,
                                const step_state& attempt, bool enriched, value_budget& budget);
@@ -236,7 +239,8 @@ std::string breakpoint_text(const shard_reader& from, const run_view& view,
                             const std::string& step_id);
 
 /// Which tag an attempt waits for, who has it, and how many are ahead.
-std::string permits_text(const shard_reader& from, const entity_id& step, std::int64_t attempt);
+std::string permits_text(const shard_reader& from, const entity_id& step, std::int64_t attempt,
+                         std::string* summary = nullptr);
 
 /// Iterations by status, in the order of the API's statuses; empty ones left out.
 std::vector<std::pair<model::run_status, std::int64_t>> iteration_counts(const foreach_state& loop);

@@ -1,5 +1,7 @@
 #include "runtime/engine/views/run_pages.hpp"
 
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/reason.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/engine/rows/retention.hpp"
 #include "runtime/engine/views/page.hpp"
@@ -131,7 +133,9 @@ result<std::int64_t> newest_instance(const shard_reader& from, const std::string
     return ids->highest;
   if (auto ok = check_not_expired(from, workflow_id, ids->highest); !ok)
     return ok.error();
-  return error{ec::not_found, "workflow [" + workflow_id + "] has no instance, or does not exist"};
+  return with_reason({ec::not_found,
+                      "workflow [" + workflow_id + "] has no instance, or does not exist"},
+                     error_reason::instance_not_found, {{"workflow_id", workflow_id}});
 }
 
 json_result runs(const shard_reader& from, const std::string& workflow_id, std::int64_t instance_id,

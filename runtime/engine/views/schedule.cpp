@@ -1,6 +1,9 @@
 #include "runtime/cron/schedule.hpp"
 
+#include "runtime/base/not_found.hpp"
+#include "runtime/base/wait_reasons.hpp"
 #include "runtime/engine/schedule/state.hpp"
+#include "runtime/engine/views/reason_codes.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/engine/views/why_dropped.hpp"
 
@@ -59,28 +62,31 @@ json::object trigger_reason(const workflow_state& state, const time_trigger& tri
                             const schedule_state* schedule, std::size_t at) {
   json::object out{{"subject", "time trigger"}};
   auto name = name_of_trigger(trigger);
-  auto say = [&](std::string_view waits_for, const std::string& message) {
+  auto say = [&](std::string_view waits_for, std::string_view code, const std::string& message) {
+    add_code(out, code);
     out["waits_for"] = text(waits_for);
     out["message"] = text(name + ": " + message);
   };
   if (auto why = obstacle(state); !why.empty()) {
-    say(state.active_version == 0 ? "activation" : "properties", why);
+    say(state.active_version == 0 ? "activation" : "properties", wait_reason::trigger_inactive,
+        why);
     return out;
   }
   if (!schedule || at >= schedule->triggers.size()) {
-    say("time", "it begins now");
+    say("time", wait_reason::scheduled, "it begins now");
     return out;
   }
   auto& x = schedule->triggers[at];
   if (x.next == 0) {
-    say("nothing", "there is no run behind the last one");
+    say("nothing", wait_reason::completed, "there is no run behind the last one");
     return out;
   }
   auto held = !schedule->held_up.empty() && x.next <= schedule->due;
   if (held)
-    say("room", "a run is due and could not begin: " + schedule->held_up);
+    say("room", wait_reason::trigger_delayed,
+        "a run is due and could not begin: " + schedule->held_up);
   else
-    say("time", next_run_text(state));
+    say("time", wait_reason::scheduled, next_run_text(state));
   put_time(out, "since", x.last > schedule->subscribed ? x.last : 0);
   put_time(out, "until", held ? schedule->due : x.next);
   return out;
@@ -116,8 +122,8 @@ json_result why_workflow(const shard_reader& from, const std::string& workflow_i
   if (!state)
     return state.error();
   if (!*state)
-    return error{ec::not_found,
-                 "Workflow [" + workflow_id + "] has not been created yet or has been deleted."};
+    return workflow_not_found(workflow_id, "Workflow [" + workflow_id
+                                             + "] has not been created yet or has been deleted.");
   auto& x = **state;
   auto version = read_version(from, workflow_id,
                               x.active_version != 0 ? x.active_version : x.latest_version);

@@ -1,3 +1,4 @@
+#include "runtime/base/not_found.hpp"
 #include "runtime/engine/run/carried_leaves.hpp"
 #include "runtime/engine/run/trace_context.hpp"
 #include "runtime/engine/step/retry.hpp"
@@ -297,11 +298,12 @@ result<json::object> step_json(const shard_reader& from, const run_view& view, s
 namespace {
 
 error unknown_attempt(const run_name& name, const std::string& step_id, std::int64_t attempt) {
-  return {ec::not_found, "workflow instance [" + name.workflow_id + "]["
-                           + std::to_string(name.instance_id) + "][" + std::to_string(name.run_id)
-                           + "]'s step instance [" + step_id + "]["
-                           + (attempt == 0 ? "latest" : std::to_string(attempt))
-                           + "] not found (either not created or deleted)"};
+  return step_not_found(name.workflow_id, name.instance_id, name.run_id, step_id,
+                        "workflow instance [" + name.workflow_id + "]["
+                          + std::to_string(name.instance_id) + "][" + std::to_string(name.run_id)
+                          + "]'s step instance [" + step_id + "]["
+                          + (attempt == 0 ? "latest" : std::to_string(attempt))
+                          + "] not found (either not created or deleted)");
 }
 
 entity_id step_of(const run_name& name, const std::string& step_id) {
@@ -381,9 +383,10 @@ json_result latest_step(const shard_reader& from, const std::string& workflow_id
     if (state->attempt != 0)
       return step(from, {workflow_id, instance_id, run}, step_id, 0, enriched);
   }
-  return error{ec::not_found, "step instance view for [" + workflow_id + "]["
-                                + std::to_string(instance_id) + "][" + step_id
-                                + "] not found (either not created or deleted)"};
+  return step_not_found(workflow_id, instance_id, 0, step_id,
+                        "step instance view for [" + workflow_id + "]["
+                          + std::to_string(instance_id) + "][" + step_id
+                          + "] not found (either not created or deleted)");
 }
 
 json_result latest_steps(const shard_reader& from, const std::string& workflow_id,

@@ -1,3 +1,5 @@
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/reason.hpp"
 #include "runtime/engine/template/use.hpp"
 #include "runtime/engine/views/page.hpp"
 #include "runtime/engine/views/rows.hpp"
@@ -21,8 +23,10 @@ json_result job_template(const shard_reader& from, const std::string& job_type,
   if (!found)
     return found.error();
   if (!*found)
-    return error{ec::not_found, "No job template found for job_type [" + job_type
-                                  + "] and version [" + version + "]"};
+    return with_reason({ec::not_found, "No job template found for job_type [" + job_type
+                                         + "] and version [" + version + "]"},
+                       error_reason::template_not_found,
+                       {{"job_type", job_type}, {"version", version}});
   return model::to_json(**found);
 }
 

@@ -1,5 +1,7 @@
 #include "runtime/engine/views/why.hpp"
 
+#include "runtime/base/not_found.hpp"
+#include "runtime/base/wait_reasons.hpp"
 #include "runtime/engine/views/why_dropped.hpp"
 
 /// Why a run, or a step of it, is where it is: in words, from its rows.
@@ -14,7 +16,10 @@ json::object reason_json(const reason& x) {
   if (!x.step_id.empty())
     out["step_id"] = text(x.step_id);
   out["waits_for"] = text(x.waits_for);
+  add_code(out, x.code);
   out["message"] = text(x.message);
+  if (!x.summary.empty())
+    out["summary"] = text(x.summary);
   put_time(out, "since", x.since);
   put_time(out, "until", x.until);
   return out;
@@ -50,6 +55,7 @@ std::string ended_from_outside(const std::vector<model::timeline_event>& timelin
 
 reason ended_run(const run_view& view, const std::vector<step_state>& attempts) {
   reason out{"run", {}, "nothing", {}, view.state.end_time, 0};
+  out.code = final_code(view.state.status);
   out.message = "it ended as " + std::string{to_string(view.state.status)};
   if (view.state.own_status)
     out.message += " over all runs; this run alone "
@@ -60,13 +66,15 @@ reason ended_run(const run_view& view, const std::vector<step_state>& attempts) 
   auto steps = failed_steps_text(view, attempts);
   auto outside = view.state.ended_by.empty() ? ended_from_outside(view.state.timeline)
                                              : view.state.ended_by;
-  out.message = with_detail(out.message, outside.empty() ? steps : outside);
+  out.summary = outside.empty() ? steps : outside;
+  out.message = with_detail(out.message, out.summary);
   return out;
 }
 
 reason ending_run(const run_view& view) {
   auto& how = *view.state.ending;
   reason out{"run", {}, "ending", {}, 0, 0};
+  out.code = wait_reason::stopping;
   out.message = std::string{to_string(how.kind)} + " by [" + how.caller
                 + "]: its steps have not ended yet";
   if (!view.state.timeline.empty())
@@ -119,12 +127,12 @@ result<std::vector<reason>> reasons_of(const shard_reader& from, const run_view&
     return run_reasons(from, view, *attempts);
   auto at = view.run->workflow->position(step_id);
   if (at == compiled_workflow::npos)
-    return error{ec::not_found, "step [" + step_id
-                                  + "] is not in the definition of workflow "
-                                    "instance ["
-                                  + view.name.workflow_id + "]["
-                                  + std::to_string(view.name.instance_id) + "]["
-                                  + std::to_string(view.name.run_id) + "]"};
+    return step_not_found(view.name.workflow_id, view.name.instance_id, view.name.run_id, step_id,
+                          "step [" + step_id
+                            + "] is not in the definition of workflow "
+                              "instance ["
+                            + view.name.workflow_id + "][" + std::to_string(view.name.instance_id)
+                            + "][" + std::to_string(view.name.run_id) + "]");
   return of_steps(from, view, *attempts, {at});
 }
 
@@ -163,11 +171,15 @@ result<reason> main_reason(const shard_reader& from, const run_view& view,
       weight = weight_of(attempts[i]);
     }
   if (over && !view.state.launched && !view.state.timeline.empty())
-    return reason{"run", {}, "nothing", failure_message(view.state.timeline)};
+    return reason{.subject = "run",
+                  .step_id = {},
+                  .message = failure_message(view.state.timeline),
+                  .code = final_code(view.state.status)};
   if (over && weight <= 1)
     return ended_run(view, attempts);
   if (weight == 0)
-    return reason{"run", {}, "nothing", "it runs"};
+    return reason{
+      .subject = "run", .step_id = {}, .message = "it runs", .code = wait_reason::running};
   return std::move(of_steps(from, view, attempts, {best}, reads_max).front());
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/views/reason_codes.hpp"
 #include "runtime/engine/views/rows.hpp"
 
 #include <cstdint>
@@ -20,6 +21,9 @@ struct reason {
   /// It does more than work or sleep, so the steps above it repeat this reason.
   bool held_up = false;
   std::int64_t position = 0; ///< in the queue; 0 = not known
+  reason_code code{};
+  /// `message` without what the status, `command` and `ahead` say; empty where that is the same.
+  std::string summary{};
 };
 
 inline std::string number(std::int64_t n, std::string_view one, std::string_view many) {
@@ -33,8 +37,8 @@ inline std::string with_detail(const std::string& sentence, const std::string& d
 /// Why a run has not begun.
 result<reason> queue_reason(const shard_reader& from, const run_view& view);
 
-/// Each signal that has not come, and how to announce one that will do.
-std::string signals_text(const step_state& attempt);
+/// Each missing signal, optionally with the command that sends a matching event.
+std::string signals_text(const step_state& attempt, bool with_commands);
 
 /// One reason for each step at `positions`. The steps share one budget of reads in runs below them.
 std::vector<reason> of_steps(const shard_reader& from, const run_view& view,

@@ -1,5 +1,6 @@
 #include "runtime/engine/views/why_dropped.hpp"
 
+#include "runtime/base/wait_reasons.hpp"
 #include "runtime/engine/signal/event_text.hpp"
 #include "runtime/engine/trigger/state.hpp"
 #include "runtime/engine/trigger/unused_events.hpp"
@@ -16,6 +17,7 @@ json::object signal_drop_reason(std::string_view subject, const std::string& mes
   json::object out{{"subject", text(subject)},
                    {"waits_for", "nothing"},
                    {"message", text(message)}};
+  add_code(out, wait_reason::signal_dropped);
   put_time(out, "since", since);
   return out;
 }
@@ -33,6 +35,8 @@ status add_waiting_events(json::array& out, const row_reader& reader,
     out.push_back(json::object{
       {"subject", "signal trigger"},
       {"waits_for", "signal"},
+      {"reason", text(wait_reason::signal)},
+      {"fields", json::object{}},
       {"message",
        text("waiting for matching new events of the trigger's other signals: " + waiting.text())}});
   return unit{};

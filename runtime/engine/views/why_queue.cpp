@@ -1,3 +1,4 @@
+#include "runtime/base/wait_reasons.hpp"
 #include "runtime/engine/views/why.hpp"
 
 namespace tutti::engine::views::reasons {
@@ -52,10 +53,19 @@ std::string queue_text(const workflow_state& state, const std::string& place) {
   return out;
 }
 
+std::string_view queue_code(const workflow_state& state) {
+  if (state.paused)
+    return wait_reason::workflow_paused;
+  const auto& strategy = state.snapshot.properties.run_strategy;
+  const auto is_strict = strategy && strategy->rule == model::run_rule::strict_sequential;
+  return is_strict && state.blocking_failures > 0 ? wait_reason::run_blocked : wait_reason::queued;
+}
+
 } // namespace
 
 result<reason> queue_reason(const shard_reader& from, const run_view& view) {
   reason out{"run", {}, "queue", {}, view.run->spec.create_time, 0};
+  out.code = wait_reason::queued;
   auto& name = view.name;
   auto queued = from.of(workflow_entity(name.workflow_id))
                   .get(rows::queued(name.workflow_id, name.instance_id, name.run_id));
@@ -72,6 +82,8 @@ result<reason> queue_reason(const shard_reader& from, const run_view& view) {
   if (!place)
     return place.error();
   out.held_up = true;
+  if (*state)
+    out.code = queue_code(**state);
   out.position = *place;
   out.message = queue_text(state->value_or(workflow_state{}),
                            *place != 0

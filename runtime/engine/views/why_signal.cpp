@@ -78,14 +78,14 @@ void add_missing_signal(json::object& out, const step_state& attempt) {
   }
 }
 
-std::string signals_text(const step_state& attempt) {
+std::string signals_text(const step_state& attempt, bool with_commands) {
   constexpr std::size_t shown_max = 5;
   std::string out;
   std::size_t count = 0;
   for (auto& x : *attempt.dependencies->dependencies)
     if (x.status == model::signal_match_status::pending && ++count <= shown_max)
       out += (out.empty() ? "it waits for signal [" : "; and for signal [") + x.name + "]"
-             + conditions_text(x) + "; " + advice_text(x);
+             + conditions_text(x) + (with_commands ? "; " + advice_text(x) : "");
   if (count > shown_max)
     out += "; and for " + std::to_string(count - shown_max) + " more";
   return out;

@@ -1,3 +1,4 @@
+#include "runtime/base/wait_reasons.hpp"
 #include "runtime/engine/loop/failures.hpp"
 #include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/run/restart_path.hpp"
@@ -61,8 +62,9 @@ public:
     auto& attempt = attempts_[at];
     reason out;
     out.step_id = view_.steps()[at].id;
+    out.code = wait_reason::not_run;
     if (const auto& when = view_.steps()[at].runs_on; when && attempt.attempt == 0)
-      out.message = "it runs after all other steps, on " + std::string{to_string(*when)};
+      pending_hook(out, to_string(*when));
     else if (!when && !view_.in_dag[at])
       outside(out);
     else if (attempt.attempt == 0 && will_not_run(at))
@@ -75,8 +77,10 @@ public:
       ended(out, attempt);
     else if (attempt.ending)
       ending(out, attempt);
-    else
+    else {
       active(out, at);
+      out.code = active_code(out.waits_for, attempt);
+    }
     if (out.waits_for == "iterations" || out.waits_for == "subworkflow")
       add_cause_below(out, attempt);
     else
@@ -85,6 +89,31 @@ public:
   }
 
 private:
+  static void pending_hook(reason& out, std::string_view condition) {
+    out.code = wait_reason::hook_pending;
+    out.message = "it runs after all other steps, on " + std::string{condition};
+  }
+
+  /// The code of an attempt that has started and is not being stopped.
+  static std::string_view active_code(std::string_view waits_for, const step_state& attempt) {
+    const auto status = attempt.state.status;
+    if (waits_for == "signal")
+      return status == step_status::finishing ? wait_reason::signal_outputs : wait_reason::signal;
+    if (waits_for == "worker" && attempt.worker->holder.empty())
+      return wait_reason::worker_unassigned;
+    if (waits_for == "process" && status == step_status::starting)
+      return wait_reason::process_slot;
+    if (waits_for == "pod" && status == step_status::starting)
+      return wait_reason::pod_pending;
+    if (waits_for == "timer")
+      return wait_reason::sleeping;
+    for (const auto same : {wait_reason::breakpoint, wait_reason::permit, wait_reason::iterations,
+                            wait_reason::subworkflow})
+      if (waits_for == same)
+        return same;
+    return wait_reason::running;
+  }
+
   static bool is_held_up(const reason& x, const step_state& attempt) {
     if (x.waits_for == "worker")
       return attempt.worker->holder.empty();
@@ -125,6 +154,7 @@ private:
                      + "] needs a restart of its own";
       return;
     }
+    out.code = {wait_reason::upstream_failed, {{"step_id", text(step.id)}}};
     const auto usual = model::failure_mode::fail_after_running;
     const auto in_place = !view_.state.ending && step.failure_mode.value_or(usual) == usual;
     out.message += "[" + step.id + "] is " + std::string{to_string(attempts_[by].state.status)}
@@ -155,8 +185,10 @@ private:
       names += (names.empty() ? "[" : ", [") + view_.steps()[parent].id + "] is "
                + std::string{to_string(status)};
     }
-    if (!over)
+    if (!over) {
       out.waits_for = view_.state.launched ? "predecessors" : "queue";
+      out.code = view_.state.launched ? wait_reason::upstream_pending : wait_reason::queued;
+    }
     if (!names.empty())
       out.message = over ? "it never started: " + names : "not complete yet: " + names;
     else if (over)
@@ -171,18 +203,25 @@ private:
     out.message = with_detail("attempt " + std::to_string(attempt.attempt) + " ended as "
                                 + std::string{to_string(attempt.state.status)},
                               failure_message(attempt));
-    out.message
-      += "; " + number(retries_left(attempt.retry, attempt.state.status), "try is", "tries are")
-         + " left";
+    const auto left = retries_left(attempt.retry, attempt.state.status);
+    out.message += "; " + number(left, "try is", "tries are") + " left";
+    out.code = failure_code(attempt);
+    out.code.fields["failure_reason"] = text(out.code.reason);
+    out.code.fields["attempt"] = attempt.attempt;
+    out.code.fields["retries_left"] = left;
+    out.code.reason = wait_reason::retry_backoff;
     out.since = attempt.state.end_time.value_or(0);
     out.until = attempt.wake_due;
   }
 
   void ended(reason& out, const step_state& attempt) const {
-    out.message = with_detail("it ended as " + std::string{to_string(attempt.state.status)},
-                              attempt.state.status == step_status::succeeded
-                                ? std::string{}
-                                : failure_message(attempt));
+    const auto status = attempt.state.status;
+    const auto lead = "it ended as " + std::string{to_string(status)};
+    const auto detail = status == step_status::succeeded ? std::string{} : failure_message(attempt);
+    const auto has_failed = !model::is_complete(status)
+                            || status == step_status::completed_with_error;
+    out.code = has_failed ? failure_code(attempt) : reason_code{wait_reason::completed};
+    out.message = with_detail(lead, detail);
     if (attempt.loop && !attempt.loop->failed.empty())
       out.message += failures_text(*attempt.loop);
     else if (attempt.state.status != step_status::succeeded)
@@ -192,6 +231,8 @@ private:
       out.message += loop_remarks(*attempt.loop);
     if (const auto duplicates = duplicate_outputs_text(attempt); !duplicates.empty())
       out.message += ". " + duplicates;
+    if (!detail.empty())
+      out.summary = out.message.substr(lead.size() + 2);
     out.since = attempt.state.end_time.value_or(0);
   }
 
@@ -212,6 +253,7 @@ private:
 
   static void ending(reason& out, const step_state& attempt) {
     out.waits_for = "ending";
+    out.code = wait_reason::stopping;
     out.message = std::string{to_string(attempt.ending->kind)} + " by [" + attempt.ending->caller
                   + "]: ";
     if (attempt.loop)
@@ -232,6 +274,14 @@ private:
       out.since = attempt.timeline.back().timestamp;
   }
 
+  void waiting_for_permit(reason& out, const step_state& attempt) const {
+    const auto& run = view_.name;
+    const auto step = step_entity(run.workflow_id, run.instance_id, run.run_id, out.step_id);
+    out.waits_for = "permit";
+    out.message = permits_text(from_, step, attempt.attempt, &out.summary);
+    out.since = attempt.state.wait_permit_time.value_or(0);
+  }
+
   void active(reason& out, std::size_t at) const {
     auto& attempt = attempts_[at];
     auto& state = attempt.state;
@@ -242,16 +292,11 @@ private:
       out.since = state.pause_time.value_or(0);
     } else if (state.status == step_status::waiting_for_signals) {
       out.waits_for = "signal";
-      out.message = signals_text(attempt);
+      out.message = signals_text(attempt, true);
+      out.summary = signals_text(attempt, false);
       out.since = state.wait_signal_time.value_or(0);
     } else if (state.status == step_status::waiting_for_permits) {
-      auto& run = view_.name;
-      out.waits_for = "permit";
-      out.message
-        = permits_text(from_,
-                       step_entity(run.workflow_id, run.instance_id, run.run_id, out.step_id),
-                       attempt.attempt);
-      out.since = state.wait_permit_time.value_or(0);
+      waiting_for_permit(out, attempt);
     } else if (state.status == step_status::finishing && attempt.outputs) {
       out.waits_for = "signal";
       out.message = "its work is done; the signals that it announces have not answered yet";

@@ -1,5 +1,6 @@
 #include "runtime/engine/workflow/processor.hpp"
 
+#include "runtime/base/not_found.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/step/child_run.hpp"
 
@@ -86,8 +87,9 @@ void workflow_processor::note(const std::string& author, std::string log) {
 }
 
 error workflow_processor::no_such_workflow() const {
-  return {ec::not_found, "Workflow [" + mem_.state.workflow_id
-                           + "] has not been created yet or has been deleted."};
+  return workflow_not_found(mem_.state.workflow_id,
+                            "Workflow [" + mem_.state.workflow_id
+                              + "] has not been created yet or has been deleted.");
 }
 
 result<std::int64_t> workflow_processor::resolve(const std::string& text) const {
@@ -97,8 +99,9 @@ result<std::int64_t> workflow_processor::resolve(const std::string& text) const 
     word += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
   if (word == "active") {
     if (state.active_version == 0)
-      return error{ec::not_found,
-                   "Cannot find an active version for workflow [" + state.workflow_id + "]"};
+      return version_not_found(state.workflow_id, "active",
+                               "Cannot find an active version for workflow [" + state.workflow_id
+                                 + "]");
     return state.active_version;
   }
   if (word == "latest")
@@ -113,8 +116,9 @@ result<std::int64_t> workflow_processor::resolve(const std::string& text) const 
                  "Invalid workflow version [" + text + "] for workflow [" + state.workflow_id + "]",
                  {"Invalid workflow version: " + text}};
   if (number > state.latest_version)
-    return error{ec::not_found, "Cannot find workflow [" + state.workflow_id + "] with version ["
-                                  + std::to_string(number) + "]"};
+    return version_not_found(state.workflow_id, std::to_string(number),
+                             "Cannot find workflow [" + state.workflow_id + "] with version ["
+                               + std::to_string(number) + "]");
   return number;
 }
 

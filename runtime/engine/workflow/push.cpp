@@ -1,3 +1,6 @@
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/not_found.hpp"
+#include "runtime/base/reason.hpp"
 #include "runtime/engine/step/tags.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 
@@ -76,9 +79,11 @@ status workflow_processor::push(const push_definition& x) {
                                      "workflow id. Please retry later after the deletion "
                                      "completes."});
   if (state.latest_version == 0 && (!x.request.properties || !x.request.properties->owner))
-    return refuse({ec::bad_request, "workflow properties and also owner must be set when creating "
+    return refuse(
+      with_reason({ec::bad_request, "workflow properties and also owner must be set when creating "
                                     "the first version of a workflow ["
-                                      + id + "]"});
+                                      + id + "]"},
+                  error_reason::owner_required));
   auto next = merged(x);
   if (auto conflict = strategy_conflict(next.properties))
     return refuse(std::move(*conflict));
@@ -163,10 +168,10 @@ std::string workflow_processor::activation_text(std::int64_t previous, std::int6
 status workflow_processor::on(const change_activation& x) {
   auto& state = mem_.state;
   if (state.latest_version == 0)
-    return refuse({ec::not_found,
-                   x.version.empty()
-                     ? "Cannot deactivate workflow [" + state.workflow_id + "] as it is not found"
-                     : "Cannot find workflow [" + state.workflow_id + "]"});
+    return refuse(workflow_not_found(
+      state.workflow_id, x.version.empty() ? "Cannot deactivate workflow [" + state.workflow_id
+                                               + "] as it is not found"
+                                           : "Cannot find workflow [" + state.workflow_id + "]"));
   auto previous = state.active_version;
   std::int64_t next = 0;
   if (!x.version.empty()) {

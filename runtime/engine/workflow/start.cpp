@@ -1,3 +1,5 @@
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/reason.hpp"
 #include "runtime/engine/index/update.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
@@ -132,10 +134,11 @@ status workflow_processor::on(const admit_restart& x) {
   if (!summary)
     return summary.error();
   if (!*summary || !is_terminal((*summary)->status))
-    return refuse(
-      {ec::bad_request, "Cannot restart workflow instance [" + state.workflow_id + "]["
-                          + std::to_string(x.spec.instance_id)
-                          + "]: its latest run has not ended yet; stop it first or wait"});
+    return refuse(with_reason({ec::bad_request,
+                               "Cannot restart workflow instance [" + state.workflow_id + "]["
+                                 + std::to_string(x.spec.instance_id)
+                                 + "]: its latest run has not ended yet; stop it first or wait"},
+                              error_reason::invalid_state));
   // It was prepared from another run than the latest one: somebody else was faster.
   if (x.spec.run_id != (*latest)->second)
     return refuse({ec::conflict, "Cannot restart workflow instance [" + state.workflow_id + "]["

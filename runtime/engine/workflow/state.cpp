@@ -1,5 +1,7 @@
 #include "runtime/engine/workflow/state.hpp"
 
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/reason.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/retention.hpp"
 #include "runtime/engine/rows/rows.hpp"
@@ -100,7 +102,9 @@ result<std::optional<error>> expiry_of(const workflow_state& state, std::int64_t
     text += "; ended runs are now kept for " + retention_age_text(policy.max_age_ms);
   if (policy.max_runs != 0)
     text += "; only the newest " + std::to_string(policy.max_runs) + " stay";
-  return std::optional{error{ec::not_found, std::move(text)}};
+  return std::optional{
+    with_reason({ec::not_found, std::move(text)}, error_reason::run_expired,
+                {{"workflow_id", state.workflow_id}, {"instance_id", instance}})};
 }
 
 } // namespace tutti::engine

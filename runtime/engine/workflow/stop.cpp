@@ -1,3 +1,6 @@
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/not_found.hpp"
+#include "runtime/base/reason.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 
 namespace tutti::engine {
@@ -57,11 +60,14 @@ result<std::optional<run_ref>> workflow_processor::action_target(std::int64_t in
     return latest.error();
   std::optional<error> why;
   if (!*latest)
-    why = error{ec::not_found, "Workflow instance " + name + " has not been created yet"};
+    why = run_not_found(mem_.state.workflow_id, instance, 0,
+                        "Workflow instance " + name + " has not been created yet");
   else if (run != 0 && run != (*latest)->second)
-    why = error{ec::bad_request, "Cannot take the action on run [" + std::to_string(run)
-                                   + "] of workflow instance " + name + ": the latest run is ["
-                                   + std::to_string((*latest)->second) + "]"};
+    why
+      = with_reason({ec::bad_request, "Cannot take the action on run [" + std::to_string(run)
+                                        + "] of workflow instance " + name + ": the latest run is ["
+                                        + std::to_string((*latest)->second) + "]"},
+                    error_reason::invalid_state);
   if (!why)
     return latest;
   out_.refusal = std::move(why);

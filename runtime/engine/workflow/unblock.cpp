@@ -1,3 +1,5 @@
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/reason.hpp"
 #include "runtime/engine/index/update.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 
@@ -42,11 +44,12 @@ status workflow_processor::on(const unblock_runs& x) {
     // The list of runs does not follow each one; what is not queued and has not ended runs.
     auto shown = now.status == run_status::created && !now.queued ? run_status::in_progress
                                                                   : now.status;
-    return refuse({ec::bad_request, "Cannot unblock a workflow instance [" + mem_.state.workflow_id
-                                      + "][" + std::to_string(run.first) + "]["
-                                      + std::to_string(run.second) + "] from status ["
-                                      + std::string{to_string(shown)}
-                                      + "] as it is not FAILED status"});
+    return refuse(with_reason({ec::bad_request,
+                               "Cannot unblock a workflow instance [" + mem_.state.workflow_id
+                                 + "][" + std::to_string(run.first) + "]["
+                                 + std::to_string(run.second) + "] from status ["
+                                 + std::string{to_string(shown)} + "] as it is not FAILED status"},
+                              error_reason::invalid_state));
   }
   return unblock_one(run, std::move(now), x.caller);
 }

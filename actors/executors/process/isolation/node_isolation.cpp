@@ -4,8 +4,10 @@
 #include "actors/executors/process/isolation/system_users.hpp"
 #include "actors/executors/process/kernel_files.hpp"
 #include "actors/executors/process/supervisor_process.hpp"
+#include "runtime/base/failure_reasons.hpp"
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/log.hpp"
+#include "runtime/base/reason.hpp"
 
 #include <unistd.h>
 
@@ -76,8 +78,10 @@ status try_sandbox(const std::string& step_binary, std::vector<std::string> argv
 }
 
 error refusal_of_step(const error& why) {
-  return {why.code,
-          why.code == ec::forbidden ? model::isolation_refusal + why.message : why.message};
+  if (why.code != ec::forbidden)
+    return {why.code, why.message};
+  return with_reason({why.code, model::isolation_refusal + why.message},
+                     failure_reason::isolation_unavailable);
 }
 
 } // namespace

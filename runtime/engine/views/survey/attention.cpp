@@ -1,3 +1,4 @@
+#include "runtime/base/wait_reasons.hpp"
 #include "runtime/cron/due.hpp"
 #include "runtime/engine/breakpoint/state.hpp"
 #include "runtime/engine/views/survey/reader.hpp"
@@ -214,6 +215,8 @@ private:
     fill(add("late", state.workflow_id, deadline),
          {{"due_time", deadline},
           {"waits_for", "signal"},
+          {"reason", text(wait_reason::signal)},
+          {"fields", json::object{}},
           {"message", text("it was due at " + *properties.due + ", and no signal has started it")},
           {"command", text("tutti lineage workflow:" + state.workflow_id)}});
   }

@@ -81,14 +81,6 @@ void add_failed_hooks(json::object& out, const run_view& view,
     out["failed_hooks"] = std::move(hooks);
 }
 
-/// The element names the status already.
-std::string without_status(const std::string& message) {
-  const auto colon = message.find(": ");
-  return message.starts_with("it ended as ") && colon != std::string::npos
-           ? message.substr(colon + 2)
-           : message;
-}
-
 } // namespace
 
 json::object brief_json(const known_run& run) {
@@ -126,8 +118,15 @@ json::object explained_json(reader& read, const known_run& run) {
   if (const auto at = view->run->workflow->position(why->step_id); at != compiled_workflow::npos) {
     out["step_id"] = text(why->step_id);
     out["step_type"] = text(to_string(view->steps()[at].type));
+    const auto& attempt = (*attempts)[at];
+    if (why->waits_for == "nothing" || attempt.loop)
+      if (const auto summary = failure_summary(read.from, attempt); !summary.empty())
+        out["summary"] = text(summary);
   }
-  out["message"] = text(without_status(why->message));
+  // The element names the status already.
+  const auto is_final = why->waits_for == "nothing" && !why->summary.empty();
+  out["message"] = text(is_final ? why->summary : why->message);
+  add_code(out, why->code);
   if (!is_terminal(run.summary.status))
     add_wait(out, read, *view, *attempts, *why);
   else if (read.was_restarted(run.name))

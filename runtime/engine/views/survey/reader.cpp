@@ -1,5 +1,6 @@
 #include "runtime/engine/views/survey/reader.hpp"
 
+#include "runtime/base/not_found.hpp"
 #include "runtime/base/text.hpp"
 
 #include <algorithm>
@@ -206,7 +207,8 @@ std::int64_t median(std::vector<std::int64_t> values) {
 }
 
 error no_workflow(const std::string& id) {
-  return {ec::not_found, "Workflow [" + id + "] has not been created yet or has been deleted."};
+  return workflow_not_found(id,
+                            "Workflow [" + id + "] has not been created yet or has been deleted.");
 }
 
 json::object page_of(json::array elements, const std::string& cursor, bool more) {
