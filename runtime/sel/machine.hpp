@@ -40,7 +40,6 @@ public:
   /// The characters must live as long as the evaluation.
   cell* make_text(text_view kept);
   cell* make_text_copy(text_view x);
-  cell* make_null_text();
   /// The characters must live as long as the evaluation.
   cell* make_text_views(const std::vector<text_view>& kept);
   cell* make_longs(model::int_seq items);

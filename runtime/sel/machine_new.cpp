@@ -156,12 +156,6 @@ cell* machine::make_text_copy(text_view x) {
   return make_text({chars, x.size()});
 }
 
-cell* machine::make_null_text() {
-  cell out{type::string};
-  out.chars = nullptr;
-  return make(out);
-}
-
 char16_t* machine::make_chars(std::size_t count) {
   spend(count / 64);
   return memory_.make_many<char16_t>(count);

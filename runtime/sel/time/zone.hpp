@@ -24,8 +24,6 @@ public:
   /// The canonical id: `America/Los_Angeles` for `US/Pacific`, `+08:00`, `UTC`.
   std::string_view id() const { return id_.empty() ? std::string_view{fixed_id_} : id_; }
 
-  bool is_fixed() const { return rules_ == nullptr; }
-
   /// Milliseconds east of Greenwich.
   std::int32_t offset_at(std::int64_t utc) const;
 
