@@ -1,8 +1,8 @@
 #include "actors/http/filters.hpp"
 
 #include "config/options/nearest.hpp"
+#include "runtime/base/duration.hpp"
 #include "runtime/base/text.hpp"
-#include "runtime/model/durations.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -24,8 +24,8 @@ std::optional<std::int64_t> filter_number(std::string_view text) {
 
 /// `90s`, `15min`, `1h30m`.
 std::optional<std::int64_t> filter_duration(std::string_view text) {
-  const auto ms = model::whole_duration_ms(text);
-  if (!ms || text.find_first_not_of("0123456789. ") == std::string_view::npos)
+  const auto ms = duration_with_unit_ms(text);
+  if (!ms)
     return std::nullopt;
   return std::min(*ms, far_future_ms);
 }

@@ -1,5 +1,7 @@
 #include "config/options/values.hpp"
 
+#include "runtime/base/duration.hpp"
+
 #include <algorithm>
 #include <array>
 #include <cctype>
@@ -114,9 +116,9 @@ std::string print_bytes(std::int64_t bytes) {
 }
 
 result<std::int64_t> read_duration(std::string_view text, bounds range) {
-  auto value = scaled(time_scales, text, "");
+  auto value = duration_with_unit_ms(text);
   if (!inside(value, range))
-    return refusal(durations_in(range) + ", written like 10s (units ms, s, m, h, d)");
+    return refusal(durations_in(range) + ", written like 10s or 1h30m (units ms, s, m, h, d, w)");
   return *value;
 }
 

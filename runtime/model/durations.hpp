@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/base/duration.hpp"
 #include "runtime/base/error.hpp"
 #include "runtime/model/definition.hpp"
 
@@ -15,9 +16,8 @@ namespace tutti::model {
 /// the sum does not fit.
 result<std::int64_t> parse_duration_ms(std::string_view text);
 
-/// Milliseconds of a time as people mean it: `1.5h`, `1h30m`, `1h30`, `2 weeks and 1 day`, `PT5M`.
-/// Nothing unless the whole text is understood.
-std::optional<std::int64_t> whole_duration_ms(std::string_view text);
+/// For everything but the fields of JSON definitions, which are read as Maestro reads them.
+using tutti::whole_duration_ms;
 
 /// A text that both readers take for this time: `90min`.
 std::string duration_words(std::int64_t ms);

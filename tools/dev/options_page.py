@@ -15,7 +15,7 @@ You can set each option of `tuttid` in three ways. In order of precedence:
 2. As an environment variable: `TUTTI_LOG_LEVEL=debug`.
 3. As a key in the [configuration file](../operate/node.md#options), in the section that the heading below names.
 
-Write sizes like `64MB` (B, KB, MB, GB or TB, in powers of 1024) and durations like `10s` (ms, s, m, h or d).
+Write sizes like `64MB` (B, KB, MB, GB or TB, in powers of 1024) and durations like `10s` or `1h30m` (ms, s, m, h, d or w).
 Some defaults depend on the machine's CPU cores and memory; `tuttid --help` shows their values."""
 BY_MACHINE = {"warm-processes",
               "process-slots", "process-memory", "timers-in-memory", "entities-in-memory", "write-buffer-bytes",

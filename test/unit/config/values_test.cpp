@@ -45,6 +45,13 @@ TEST_CASE("a duration needs its unit and is kept in milliseconds") {
   CHECK(*read_duration("5m", any) == 300'000);
   CHECK(*read_duration("2h", any) == 7'200'000);
   CHECK(*read_duration("1d", any) == 86'400'000);
+  CHECK(*read_duration("90 MS", any) == 90);
+  CHECK(*read_duration("15min", any) == 900'000);
+  CHECK(*read_duration("1h30m", any) == 5'400'000);
+  CHECK(*read_duration("1.5h", any) == 5'400'000);
+  CHECK(*read_duration("2w", any) == 1'209'600'000);
+  for (const auto* wrong : {"", "1.5", "10 ", "-1s", "s", "1x", "1s x", "99999999999999999999d"})
+    CHECK_FALSE(read_duration(wrong, any).has_value());
   CHECK_FALSE(read_duration("10", any).has_value());
   CHECK(read_duration("2h", {0, 3'600'000}).error().message.find("0s..1h") != std::string::npos);
 }
