@@ -33,7 +33,6 @@ constexpr std::array run_action_names{name{"STOP"}, name{"KILL"}, name{"RESTART"
 constexpr std::array upstream_names{name{"RESTART_FROM_STEP"}, name{"RESTART_FROM_INLINE_ROOT"}};
 constexpr std::array start_names{name{"CREATED"}, name{"DUPLICATED"}, name{"STOPPED"},
                                  name{"INTERNAL_ERROR"}};
-constexpr std::array entity_names{name{"WORKFLOW"}, name{"STEP"}, name{"FLOW"}, name{"TASK"}};
 constexpr std::array operation_names{name{"INSERT"}, name{"UPDATE"}, name{"UPSERT"}};
 
 constexpr std::array error_code_names{name{"BAD_REQUEST"},
@@ -77,7 +76,6 @@ TUTTI_ENUM_NAMES(step_instance_action, step_action_names, find_exact)
 TUTTI_ENUM_NAMES(workflow_instance_action, run_action_names, find_exact)
 TUTTI_ENUM_NAMES(upstream_restart_mode, upstream_names, find_exact)
 TUTTI_ENUM_NAMES(instance_run_status, start_names, find_exact)
-TUTTI_ENUM_NAMES(action_entity, entity_names, find_exact)
 TUTTI_ENUM_NAMES(db_operation, operation_names, find_exact)
 
 #undef TUTTI_ENUM_NAMES

@@ -1,6 +1,7 @@
 #pragma once
 
-#include "runtime/model/job_events.hpp"
+#include "runtime/model/events.hpp"
+#include "runtime/model/restart.hpp"
 #include "runtime/model/run_view.hpp"
 
 #include <cstdint>

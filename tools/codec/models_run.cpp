@@ -1,6 +1,6 @@
 #include "runtime/model/iteration_view.hpp"
-#include "runtime/model/job_events.hpp"
 #include "runtime/model/summaries.hpp"
+#include "tools/codec/job_events.hpp"
 #include "tools/codec/model_tables.hpp"
 
 /// Models of runs, steps, artifacts, timelines, events.

@@ -18,7 +18,6 @@ struct json_enum;
     static std::optional<type> parse(std::string_view text) { return parser(text); }               \
   }
 
-TUTTI_JSON_ENUM(action_entity, parse_action_entity);
 TUTTI_JSON_ENUM(alert_action, parse_alert_action);
 TUTTI_JSON_ENUM(alert_granularity, parse_alert_granularity);
 TUTTI_JSON_ENUM(alert_type, parse_alert_type);

@@ -85,8 +85,6 @@ TUTTI_OWN_READ(step_output_data_request);
 TUTTI_OWN_READ(output_data);
 TUTTI_OWN_READ(workflow_properties_update_request);
 TUTTI_OWN_JSON(event);
-TUTTI_OWN_JSON(notification_job);
-TUTTI_OWN_JSON(job_event);
 
 #undef TUTTI_OWN_TEXT
 #undef TUTTI_OWN_JSON

@@ -50,7 +50,6 @@ TEST_CASE("each name of an enum reads back as its value") {
   check_names<workflow_instance_action>(4, parse_workflow_instance_action);
   check_names<upstream_restart_mode>(2, parse_upstream_restart_mode);
   check_names<instance_run_status>(4, parse_instance_run_status);
-  check_names<action_entity>(4, parse_action_entity);
   check_names<db_operation>(3, parse_db_operation);
 }
 

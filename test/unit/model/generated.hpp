@@ -374,7 +374,6 @@ TUTTI_MADE(dynamic_output_artifact, {
   if (x.signal_outputs)
     x.signal_outputs = std::vector<param>{make_param_of(from, param_type::map, true)};
 })
-TUTTI_MADE(notification_job, { x.event.resize(std::min<std::size_t>(x.event.size(), 1)); })
 TUTTI_MADE(default_artifact, { x.data = generated::make<ordered_map<raw_json>>(from); })
 TUTTI_MADE(workflow_instance, { x.params = evaluated_params(from); })
 TUTTI_MADE(step_instance, { x.params = evaluated_params(from); })

@@ -16,8 +16,7 @@ TEST_CASE(
             step_breakpoint_delete_response, paused_step_attempt, tag_permit, page_info,
             pagination_result, details, signal_dependency, signal_dependencies, signal_output,
             signal_outputs, signal_instance, signal_instance_source, signal_trigger_match,
-            signal_trigger_execution, event, status_change_record, job_event, run_key,
-            run_change_record>());
+            signal_trigger_execution, event, status_change_record>());
 }
 
 } // namespace tutti::model::generated

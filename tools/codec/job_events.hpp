@@ -10,7 +10,7 @@
 #include <variant>
 #include <vector>
 
-/// Messages of the internal queues (spec 08 §1.2).
+/// The messages of Maestro's internal queues. Only the codec reads them; the engine has its own.
 namespace tutti::model {
 
 struct job_event;
