@@ -237,9 +237,25 @@ std::string without_exponents(std::string json) {
   return out;
 }
 
+/// An empty loop has no value that could tell the type of its results, and gives an empty array of
+/// strings. That array fits every array type.
+value typed_if_empty(param_type type, value raw) {
+  const auto* texts = raw.as<std::vector<std::string>>();
+  if (!texts || !texts->empty())
+    return raw;
+  if (type == param_type::long_array)
+    return value{model::int_seq{}};
+  if (type == param_type::double_array)
+    return value{std::vector<double>{}};
+  if (type == param_type::boolean_array)
+    return value{std::vector<bool>{}};
+  return raw;
+}
+
 } // namespace
 
 result<value> coerce(std::string_view name, param_type type, value raw, conversion_note* note) {
+  raw = typed_if_empty(type, std::move(raw));
   switch (type) {
     case param_type::text:
       return as_text(name, std::move(raw), note);
@@ -282,6 +298,10 @@ std::string to_text(const value& x) {
                       [&](const auto&) { return without_exponents(model::json_text(x)); },
                     },
                     x.v);
+}
+
+std::string to_json_text(const value& x) {
+  return without_exponents(model::json_text(x));
 }
 
 std::string_view type_name(const value& x) {

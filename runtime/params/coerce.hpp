@@ -28,6 +28,9 @@ result<model::value> coerce(std::string_view name, model::param_type type, model
 /// Lists and maps as compact JSON, doubles without an exponent, null as `null`.
 std::string to_text(const model::value& x);
 
+/// The same as JSON: a string is quoted.
+std::string to_json_text(const model::value& x);
+
 /// The name of a value's type as the API writes it; null is `NULL`.
 std::string_view type_name(const model::value& x);
 

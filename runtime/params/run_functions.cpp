@@ -94,30 +94,55 @@ value array_of(const std::vector<const param*>& items) {
     return value{std::move(out)};
 }
 
+bool has_type(const std::vector<const param*>& items, std::initializer_list<param_type> types) {
+  return std::any_of(items.begin(), items.end(), [&](const param* item) {
+    return item && std::find(types.begin(), types.end(), item->type) != types.end();
+  });
+}
+
+/// There are no arrays of arrays or maps, so each item is the JSON text of its value.
+value json_texts_of(const std::vector<const param*>& items) {
+  std::vector<std::string> out;
+  out.reserve(items.size());
+  for (const auto* item : items)
+    out.push_back(item && item->evaluated_result ? to_json_text(*item->evaluated_result) : "null");
+  return value{std::move(out)};
+}
+
+/// Outputs are typed by their JSON, so one iteration may report 1 and the next 0.5.
+value doubles_of(const std::vector<const param*>& items) {
+  std::vector<double> out(items.size());
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    if (!items[i] || !items[i]->evaluated_result)
+      continue;
+    if (const auto* real = items[i]->evaluated_result->as<double>())
+      out[i] = *real;
+    else if (const auto* whole = items[i]->evaluated_result->as<std::int64_t>())
+      out[i] = static_cast<double>(*whole);
+  }
+  return value{std::move(out)};
+}
+
 /// One value an iteration; those without a value give an empty text, 0, 0.0 or false.
 result<value> from_foreach(const run_answers& in, const arguments& args) {
   constexpr std::string_view name = "getFromForeach";
   auto items = in.in_foreach ? in.in_foreach(args[0], args[1], args[2]) : std::nullopt;
   if (!items)
     return no_answer(name, quoted(args[0]) + " is no completed foreach step before this step");
+  if (items->empty())
+    return value{std::vector<std::string>{}};
   auto typed = std::find_if(items->begin(), items->end(), [](const auto* x) { return x; });
   if (typed == items->end())
     return no_answer(name, "no iteration of " + quoted(args[0]) + " has a step " + quoted(args[1])
                              + " with a param " + quoted(args[2]));
-  switch ((*typed)->type) {
-    case param_type::text:
-      return array_of<std::string>(*items);
-    case param_type::integer:
-      return array_of<std::int64_t>(*items);
-    case param_type::decimal:
-      return array_of<double>(*items);
-    case param_type::boolean:
-      return array_of<bool>(*items);
-    default:
-      return no_answer(name, "param " + quoted(args[2]) + " of step " + quoted(args[1])
-                               + " has the type " + quoted(model::to_string((*typed)->type))
-                               + ", expected STRING, LONG, DOUBLE or BOOLEAN");
-  }
+  using enum param_type;
+  if (has_type(*items, {string_map, string_array, long_array, double_array, boolean_array, map}))
+    return json_texts_of(*items);
+  if ((*typed)->type == text)
+    return array_of<std::string>(*items);
+  if ((*typed)->type == boolean)
+    return array_of<bool>(*items);
+  return has_type(*items, {decimal}) ? doubles_of(*items) : array_of<std::int64_t>(*items);
 }
 
 result<value> from_subworkflow(const run_answers& in, const arguments& args) {

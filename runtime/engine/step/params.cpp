@@ -95,11 +95,24 @@ void step_processor::on(const ask_values& x) {
 
 namespace {
 
+/// A range is stored in a few bytes, but its text has at least two characters for each number.
+std::int64_t text_size_of(const model::value& value) {
+  std::int64_t size = 0;
+  if (const auto* entries = value.as<model::value_map>()) {
+    for (const auto& [name, entry] : *entries)
+      size += text_size_of(entry);
+  } else if (const auto* numbers = value.as<model::int_seq>()) {
+    size = 2 * static_cast<std::int64_t>(std::min<std::uint64_t>(numbers->size(), INT32_MAX));
+  }
+  return std::max(size, static_cast<std::int64_t>(params::json_size(value)));
+}
+
 std::int64_t size_of(const std::vector<model::param>& values) {
   std::int64_t n = 0;
   for (auto& x : values)
-    if (x.evaluated_result && x.evaluated_result->as<std::string>())
-      n += static_cast<std::int64_t>(params::json_size(*x.evaluated_result));
+    if (x.evaluated_result && x.type != model::param_type::integer
+        && x.type != model::param_type::decimal && x.type != model::param_type::boolean)
+      n += text_size_of(*x.evaluated_result);
   return n;
 }
 

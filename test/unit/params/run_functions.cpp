@@ -110,7 +110,7 @@ TEST_CASE("a foreach gives one value an iteration, with a filling for those with
   CHECK(contains(refusal(from, "getFromForeach", {"fe", "a", "q"}), "no iteration of [fe]"));
 }
 
-TEST_CASE("values of a foreach are scalars") {
+TEST_CASE("lists in a foreach become JSON texts") {
   auto whole_number = evaluated(number(5));
   auto list = evaluated(numbers({1}));
   run_answers from;
@@ -118,7 +118,7 @@ TEST_CASE("values of a foreach are scalars") {
     return std::optional{std::vector<const model::param*>{param == "n" ? &whole_number : &list}};
   };
   CHECK(answer(from, "getFromForeach", {"fe", "a", "n"}) == numbers({5}));
-  CHECK(contains(refusal(from, "getFromForeach", {"fe", "a", "l"}), "the type [LONG_ARRAY]"));
+  CHECK(answer(from, "getFromForeach", {"fe", "a", "l"}) == value{std::vector<std::string>{"[1]"}});
 }
 
 TEST_CASE("params of steps in a subworkflow are found") {
