@@ -68,7 +68,8 @@ private:
       const auto token = rest.substr(0, expression_token_end(text, at) - at);
       if (token == "?" || token == "if" || token == "for" || token == "while")
         return;
-      if (token == "getFromStep" || token == "getFromForeach" || token == "getFromSubworkflow")
+      if (token == "getFromStep" || token == "getFromForeach" || token == "getFromSubworkflow"
+          || token == "getFromWhile")
         called.insert(first_of_several_arguments(rest.substr(token.size())));
       else if (reference_letters.find(token.front()) != std::string_view::npos)
         names.push_back(token);

@@ -5,6 +5,7 @@
 #include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/messages/outcome.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
+#include "runtime/params/references.hpp"
 
 #include <algorithm>
 #include <variant>
@@ -93,9 +94,21 @@ bool runs_in_gaps(const message& x) {
   return std::any_of(all.begin(), all.end(), [](const auto& one) { return one.run_in_gap; });
 }
 
+/// An older leader would fail the step for an unknown function.
+bool calls_get_from_while(const message& x) {
+  const auto* push = std::get_if<push_definition>(&x);
+  if (!push)
+    return false;
+  const auto& steps = push->request.workflow.steps;
+  return std::any_of(steps.begin(), steps.end(), [](const model::step& step) {
+    return params::step_references(step).contains("getFromWhile")
+           || params::body_references(step).contains("getFromWhile");
+  });
+}
+
 /// The protocol that newer fields of an older message require.
 std::uint64_t protocol_of_content(const message& x) {
-  if (sets_allowed_params(x))
+  if (sets_allowed_params(x) || calls_get_from_while(x))
     return protocol_4;
   if (const auto* push = std::get_if<push_definition>(&x);
       push

@@ -131,10 +131,12 @@ void step_processor::on(const values_told& x) {
     // More than params may have is refused without being fetched.
     if (question.total > ctx_.options->params_max_chars)
       question.parts = 0;
-  } else {
-    if (!mem_.answers.emplace(std::pair{x.question, x.chunk}, x.values).second)
+  }
+  if (x.chunk >= 0 || !x.values.empty()) {
+    const auto part = std::max<std::int64_t>(x.chunk, 0);
+    if (!mem_.answers.emplace(std::pair{x.question, part}, x.values).second)
       return;
-    write_row(rows::answer(mem_.id, x.question, x.chunk), x.values);
+    write_row(rows::answer(mem_.id, x.question, part), x.values);
     ++question.told;
     question.size += size_of(x.values);
   }

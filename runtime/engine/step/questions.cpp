@@ -6,6 +6,7 @@
 #include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/run/scheduled_dates.hpp"
 #include "runtime/engine/run/state.hpp"
+#include "runtime/engine/run/supplied_params.hpp"
 #include "runtime/engine/step/asked_values.hpp"
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/params/kinds.hpp"
@@ -21,6 +22,7 @@ namespace {
 
 constexpr std::string_view from_foreach = "getFromForeach";
 constexpr std::string_view from_subworkflow = "getFromSubworkflow";
+constexpr std::string_view from_while = "getFromWhile";
 
 std::int64_t chunks_of(std::int64_t iterations) {
   return (iterations + chunk_size - 1) / chunk_size;
@@ -59,6 +61,26 @@ model::param_origin origin_from_child(model::param_origin in_child, const run_co
   if (model::origin::is_restricted_or_listed(in_child))
     for (const auto& x : params_for_lookup(parent))
       out |= x.second.origin;
+  return out;
+}
+
+error not_a_completed_while(const std::string& step_id) {
+  return kind::refuse(kind::internal, "getFromWhile: [" + step_id
+                                        + "] is not a while loop that completed before this step");
+}
+
+/// The final value of a loop param of a while; without a result if there is no such param.
+model::param final_loop_value(const step_memory& mem, const std::string& name) {
+  model::param out;
+  const auto* value = mem.state.repeat->values.find(name);
+  if (!value)
+    return out;
+  out.type = model::make_param(*value).type;
+  out.evaluated_result = *value;
+  out.origin = origin_of_reported(*value, *mem.run, mem.params.get());
+  const auto initial = loop_value_origins(mem.params ? *mem.params : model::param_map{});
+  if (const auto* origin = initial.find(name))
+    out.origin |= *origin;
   return out;
 }
 
@@ -101,7 +123,11 @@ result<model::value> step_functions::call(std::string_view function,
                                           const std::vector<std::string>& args) {
   origin_ = 0;
   auto below = (function == from_foreach || function == from_subworkflow) && args.size() == 3;
-  auto out = below ? call_below(function, args) : functions_.call(function, args);
+  // Questions name a step below; that of a while has none.
+  auto out = function == from_while && args.size() == 2
+               ? call_below(function, {args[0], "", args[1]})
+             : below ? call_below(function, args)
+                     : functions_.call(function, args);
   if (broken_)
     return *broken_;
   return out;
@@ -157,7 +183,8 @@ result<model::value> step_functions::call_below(std::string_view function,
   if (mem_.run->workflow->position(args[0]) == compiled_workflow::npos) {
     answers_.in_foreach = nullptr;
     answers_.in_subworkflow = nullptr;
-    return functions_.call(function, args);
+    return function == from_while ? not_a_completed_while(args[0])
+                                  : functions_.call(function, args);
   }
   // An evaluation waits for one thing at a time.
   step_question next;
@@ -175,6 +202,8 @@ result<model::value> step_functions::answered(std::size_t number) {
                                     + " iterations, more values than the params of a step may have "
                                       "characters (option params-max-chars)"};
   auto values = all_answers(mem_, static_cast<std::int64_t>(number), question);
+  if (question.function == from_while)
+    return while_value(question, values.empty() ? nullptr : values.front());
   if (values.empty() && question.total > 0)
     return kind::refuse(kind::internal, "getFromForeach: no iteration of [" + question.args[0]
                                           + "] has a step [" + question.args[1]
@@ -194,6 +223,18 @@ result<model::value> step_functions::answered(std::size_t number) {
   if (question.found && !values.empty())
     answers_.in_subworkflow = [&](auto...) { return values.front(); };
   return functions_.call(question.function, question.args);
+}
+
+result<model::value> step_functions::while_value(const step_question& question,
+                                                 const model::param* answer) {
+  if (!question.found)
+    return not_a_completed_while(question.args[0]);
+  if (!answer)
+    return kind::refuse(kind::internal, "getFromWhile: [" + question.args[2]
+                                          + "] is not in the loop_params of [" + question.args[0]
+                                          + "]");
+  origin_ = answer->origin;
+  return *answer->evaluated_result;
 }
 
 interval_set gaps_of(const step_memory& mem, const std::string& loop_id) {
@@ -226,6 +267,10 @@ values_told place_of_values(const step_memory& mem, const ask_values& what) {
     out.unreached = loop->total
                     - std::min(loop->total, std::max(loop->next, loop->ancestor_iterations));
     out.gaps = set_difference(set_between(1, loop->total), ended_iterations(*loop));
+  } else if (mem.state.repeat && what.function == from_while) {
+    out.found = true;
+    out.total = 1;
+    out.values.push_back(final_loop_value(mem, what.param));
   } else if (auto& child = mem.state.child;
              child && child->instance_id != 0 && what.function == from_subworkflow) {
     out.found = true;
@@ -280,6 +325,7 @@ void take_place(step_question& question, const values_told& x) {
   question.unreached = x.unreached;
   question.gaps = x.gaps;
   question.parts = x.instance_id != 0 ? 1 : chunks_of(x.total);
+  question.asked = x.values.empty() ? 0 : question.parts;
 }
 
 void ask_on(const step_memory& mem, std::int64_t number, step_question& question, outcome& out) {

@@ -47,6 +47,7 @@ private:
   std::optional<ended_step> ended_in_rows(const std::string& step);
   result<model::value> call_below(std::string_view function, const std::vector<std::string>& args);
   result<model::value> answered(std::size_t number);
+  result<model::value> while_value(const step_question& question, const model::param* answer);
 
   const step_memory& mem_;
   const surroundings& around_;
@@ -59,7 +60,8 @@ private:
   model::param_origin origin_ = 0;
 };
 
-/// Where the values below a completed step lie: the answer of that step.
+/// Where the values below a completed step lie: the answer of that step. A while has its final
+/// values itself, so its answer includes the value.
 values_told place_of_values(const step_memory& memory, const ask_values& what);
 
 /// Asks the step that has the loop or child.
