@@ -192,6 +192,7 @@ def visit_loop(call):
     run = call.start("search")
     call.each("get_iteration_statuses get_iteration_durations stream_iterations list_loop_failures get_attempt",
               stepId="fit", **run)
+    call("list_iteration_outputs", stepId="fit", **run)
     call.each("get_progress get_instance", **run)
     inline = call("list_iterations", stepId="fit", **run)["elements"][0]["workflow_id"]
     outer, inner = call("get_inline_path", workflowId=inline)

@@ -5,8 +5,10 @@
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/http/gzip.hpp"
+#include "runtime/base/text.hpp"
 #include "runtime/engine/views/iterations/answers.hpp"
 #include "runtime/engine/views/iterations/feed.hpp"
+#include "runtime/engine/views/iterations/output_page.hpp"
 #include "runtime/engine/views/iterations/traceback.hpp"
 #include "runtime/engine/views/restart_point.hpp"
 
@@ -75,6 +77,30 @@ views::json_result loop_list(const api_deps& deps, const request& asked, param_r
                                       .cursor = read.int64("cursor"),
                                       .offset = read.int64("offset").value_or(0)};
   return iterations::list_json(deps.rows, std::move(call->loop), page);
+}
+
+std::vector<std::string> comma_separated(std::string_view list) {
+  std::vector<std::string> items;
+  for (std::size_t at = 0; !list.empty() && at <= list.size();) {
+    const auto end = std::min(list.find(',', at), list.size());
+    items.emplace_back(trimmed(list.substr(at, end - at)));
+    at = end + 1;
+  }
+  return items;
+}
+
+views::json_result loop_outputs(const api_deps& deps, const request& asked, param_reader& read) {
+  auto run = instance_name(read);
+  const auto run_id = number_or_latest(read.required_text("workflowRun"));
+  const auto query = named_values::read(asked, {"step", "names", "first", "cursor"});
+  if (!run_id || !query)
+    return run_id ? query.error() : run_id.error();
+  run.run_id = *run_id;
+  return iterations::output_page(deps.rows, run, read.required_text("stepId"),
+                                 {.steps = comma_separated(query->text("step")),
+                                  .names = comma_separated(query->text("names")),
+                                  .first = read.int64("first").value_or(100),
+                                  .cursor = read.int64("cursor").value_or(0)});
 }
 
 views::json_result loop_failures(const api_deps& deps, const request& asked, param_reader& read) {
@@ -270,6 +296,7 @@ void add_iteration_routes(route_table& to, const deps_ptr& deps) {
   add_view("/iterations", loop_list);
   add_view("/iterations/status", loop_statuses);
   add_view("/iterations/durations", loop_durations);
+  add_view("/iterations/outputs", loop_outputs);
   add_view("/failures", loop_failures);
   to.add(needs::view_workflow, {"GET", loop + "/iterations/stream",
                                 [deps](const request& asked, const responder& answer) {

@@ -5,6 +5,7 @@
 #include "actors/api/system/metrics.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/security/authorization/grants.hpp"
+#include "runtime/engine/views/rows.hpp"
 
 namespace tutti::http {
 
@@ -42,14 +43,25 @@ error login_missing(const request& asked, const route* way) {
                                 "a token from an admin of the cluster"};
 }
 
-bool reads_own_instance(const request& asked, const route& way) {
+/// The iterations of an instance's loops are part of it, at any depth.
+result<bool> reads_own_instance(const api_deps& deps, const request& asked, const route& way) {
+  if (way.method != "GET" || !way.pattern.starts_with(instance_path))
+    return false;
   const auto& step = *asked.caller.step;
-  return way.method == "GET" && way.pattern.starts_with(instance_path)
-         && asked.path_vars[0].second == step.workflow_id
-         && asked.path_vars[1].second == std::to_string(step.instance_id);
+  const auto& workflow_id = asked.path_vars[0].second;
+  if (!engine::is_inline(workflow_id))
+    return workflow_id == step.workflow_id
+           && asked.path_vars[1].second == std::to_string(step.instance_id);
+  const auto loop = engine::views::read_loop_view(deps.rows, workflow_id);
+  if (!loop)
+    return loop.error();
+  if (!*loop)
+    return false;
+  const auto outermost = engine::defining_step((*loop)->spec);
+  return outermost.workflow_id == step.workflow_id && outermost.instance_id == step.instance_id;
 }
 
-status check_need(const request& asked, const route* way) {
+status check_need(const api_deps& deps, const request& asked, const route* way) {
   if (way && way->needs.how == need::check::nothing)
     return unit{};
   if (!asked.rights)
@@ -57,7 +69,12 @@ status check_need(const request& asked, const route* way) {
   if (!way)
     return unit{};
   const auto& wanted = way->needs;
-  if (asked.caller.step && !wanted.open_to_steps && !reads_own_instance(asked, *way))
+  const auto in_scope = asked.caller.step && !wanted.open_to_steps
+                          ? reads_own_instance(deps, asked, *way)
+                          : result<bool>{true};
+  if (!in_scope)
+    return in_scope.error();
+  if (!*in_scope)
     return error{ec::forbidden,
                  "the token of a step may start workflows, announce signals and read its own "
                  "instance; this request needs a user's token and ["
@@ -117,7 +134,7 @@ void serve_checked(const route_table& routes, const deps_ptr& deps, request aske
   if (deps->requests)
     answer = deps->requests->watch(way, asked, answer);
   if (ok && checked)
-    ok = check_need(asked, way);
+    ok = check_need(*deps, asked, way);
   if (deps->rights.audit) {
     const auto code = ok ? ec::ok : ok.error().code;
     if (is_change(way) || code == ec::unauthorized || code == ec::forbidden)

@@ -50,30 +50,6 @@ result<latest_run> latest_of(const std::string& inline_id, std::int64_t iteratio
   return out;
 }
 
-/// The run whose attempt of the step counts in the run of `step`; 0 = none does. What a restart has
-/// set out to repeat never counts, even if the repetition has not come as far.
-result<std::int64_t> run_with_values(const entity_id& step, const row_reader& reader) {
-  constexpr std::int64_t none = 0;
-  if (step.run_id <= 1)
-    return step.run_id;
-  auto state = load_latest_attempt(step, reader);
-  if (!state)
-    return state.error();
-  if (state->attempt != 0)
-    return step.run_id;
-  auto spec = load_run_spec(step, reader);
-  if (!spec)
-    return spec.error();
-  const auto* carried = *spec ? find_carried(**spec, step.step_id) : nullptr;
-  if (!carried)
-    return none;
-  auto run = load_context(**spec, reader);
-  if (!run)
-    return run.error();
-  return model::is_complete(carried->status) && is_in_dag(**run, step.step_id) ? none
-                                                                               : carried->run_id;
-}
-
 /// Marks an answer in its `meta`. Stored; older nodes take it for a missing value.
 constexpr auto gap_key = "gap";
 
@@ -124,6 +100,28 @@ result<model::param> loop_param_of(const entity_id& step, const std::string& nam
 }
 
 } // namespace
+
+result<std::int64_t> run_with_values(const entity_id& step, const row_reader& reader) {
+  constexpr std::int64_t none = 0;
+  if (step.run_id <= 1)
+    return step.run_id;
+  auto state = load_latest_attempt(step, reader);
+  if (!state)
+    return state.error();
+  if (state->attempt != 0)
+    return step.run_id;
+  auto spec = load_run_spec(step, reader);
+  if (!spec)
+    return spec.error();
+  const auto* carried = *spec ? find_carried(**spec, step.step_id) : nullptr;
+  if (!carried)
+    return none;
+  auto run = load_context(**spec, reader);
+  if (!run)
+    return run.error();
+  return model::is_complete(carried->status) && is_in_dag(**run, step.step_id) ? none
+                                                                               : carried->run_id;
+}
 
 bool is_gap(const model::param& value) {
   return value.meta.contains(gap_key);

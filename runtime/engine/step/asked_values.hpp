@@ -10,6 +10,10 @@
 /// (spec 02 §8: `getFromForeach`, `getFromSubworkflow`).
 namespace tutti::engine {
 
+/// The run whose attempt of the step counts in the run of `step`; 0 = none does. What a restart has
+/// set out to repeat never counts, even if the repetition has not come as far.
+result<std::int64_t> run_with_values(const entity_id& step, const row_reader& reader);
+
 /// The evaluated parameter of a step in `run`, or in the earlier run that `run` took it over from;
 /// without a result if there is none.
 result<model::param> value_of_step(const entity_id& run, const std::string& step_id,
