@@ -5,6 +5,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 
 #include <algorithm>
 #include <map>
@@ -90,6 +91,10 @@ public:
     // The script of a mail hook is Tutti's, and only copies variables into the message.
     if (!model::is_mail_hook(in_.definition))
       collect_variables();
+    if (const auto* known = model::step_types::find(type); known && known->make_command)
+      if (const auto* settings = values_.find(known->map))
+        if (auto use = find_in_setting(*model::step_types::map_spec(*known), *settings))
+          return use;
     return find_in_map({}, values_);
   }
 
@@ -157,6 +162,23 @@ private:
         for (const auto& word : *words)
           argv.push_back(with_variables(word));
     return command_uses_words_as_data(argv);
+  }
+
+  /// Only the settings that their descriptor marks as data may have restricted values.
+  // NOLINTNEXTLINE(misc-no-recursion): as deep as the descriptor
+  use_of_value find_in_setting(const model::step_types::param_spec& spec,
+                               const model::value& setting) const {
+    if (spec.is_data || !has_marker(setting))
+      return std::nullopt;
+    const auto entries = outline_entries(setting);
+    if (entries.empty())
+      return chooses(spec.name);
+    for (const auto& [key, entry] : entries) {
+      const auto* known = model::step_types::find_spec(spec.entries, key);
+      if (auto use = known ? find_in_setting(*known, entry) : use_of_value{chooses(spec.name)})
+        return use;
+    }
+    return std::nullopt;
   }
 
   use_of_value find_in_map(std::string_view map_name, const model::value_map& entries) const {

@@ -2,6 +2,7 @@
 
 #include "runtime/base/mail_address.hpp"
 #include "runtime/dsl/job_keys.hpp"
+#include "runtime/dsl/job_type.hpp"
 #include "runtime/dsl/short_forms.hpp"
 #include "runtime/dsl/yaml_writer.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
@@ -246,7 +247,8 @@ bool is_channel(const entry& x) {
 bool is_bare_job(const node& x) {
   const auto* type = x.find("type");
   return type && model::parse_step_type(type->value.text)
-         && (x.find("id") || x.find("script") || x.find("command") || x.find("http"));
+         && (x.find("id") || x.find("script") || x.find("command")
+             || !types_implied_by_maps(x).empty());
 }
 
 model::step hook_step(const entry& hook, node keys, const path& where, reading& in) {

@@ -3,6 +3,7 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/dsl/hints/ignored_keys.hpp"
 #include "runtime/dsl/inference/util_calls.hpp"
+#include "runtime/dsl/job_type.hpp"
 #include "runtime/dsl/json_members.hpp"
 #include "runtime/dsl/keys.hpp"
 #include "runtime/dsl/near_keys.hpp"
@@ -30,14 +31,13 @@ model::param literal_param(model::param_type type, model::value literal) {
 }
 
 /// The maps that a step type reads, which are MAPs whatever they have.
-std::span<const std::string_view> maps_of(step_type x) {
-  static constexpr std::string_view http[] = {"http"};
-  static constexpr std::string_view pods[] = {"kubernetes", "notebook"};
-  if (x == step_type::http)
-    return http;
-  if (x == step_type::kubernetes || x == step_type::notebook)
-    return pods;
-  return {};
+std::vector<word> maps_of(step_type id) {
+  const auto* type = model::step_types::find(id);
+  if (!type || type->map.empty())
+    return {};
+  if (type->executor == model::step_types::executor_kind::http)
+    return {type->map};
+  return {"kubernetes", type->make_command ? type->map : "notebook"};
 }
 
 /// The steps of a type that has a job key of its own.
@@ -58,6 +58,8 @@ public:
   }
 
   job read() {
+    if (x_.step.kind == step_kind::step)
+      settings_type_ = find_settings_type();
     json_members members{item_.value, x_.step.kind, where_, in_};
     for (const auto& item : item_.value.entries)
       if (item.named() && !members.take(item, params_) && !read_common(item) && !read_special(item))
@@ -76,22 +78,56 @@ public:
   }
 
 private:
+  /// The job's type, if a descriptor defines its settings. It may come from a job template.
+  const model::step_types::descriptor* find_settings_type() const {
+    const auto* type = declared_type(item_.value);
+    const auto* name = item_.value.find("type");
+    if (name && in_.find_template && (!type || type->make_command)) {
+      const auto* version = item_.value.find("type_version");
+      if (const auto id = in_.find_template(name->value.text,
+                                            version ? version->value.text : "default"))
+        type = model::step_types::find(*id);
+    }
+    return type && type->make_command ? type : nullptr;
+  }
+
+  /// False if the entry is an ordinary param.
+  bool read_setting(const entry& item) {
+    const auto& key = item.key.text;
+    const auto* spec = model::step_types::find_spec(settings_type_->params, key);
+    if (key == "env")
+      spec = model::step_types::find_spec(model::step_types::process_params(), key);
+    if (spec)
+      params_.add(as_setting(item, *spec), where_);
+    else if (key == "kubernetes")
+      params_.add(kubernetes_as_params(item), where_);
+    return spec || key == "kubernetes";
+  }
+
   void read_param(const entry& item) {
+    if (!settings_type_ || !read_setting(item))
+      read_plain_param(item);
+  }
+
+  void read_plain_param(const entry& item) {
     const auto& key = item.key.text;
     const auto* type = item_.value.find("type");
-    const auto built_in = type ? model::parse_step_type(type->value.text) : std::nullopt;
+    auto built_in = type ? model::parse_step_type(type->value.text) : std::nullopt;
+    if (const auto* implied = type || x_.step.kind != step_kind::step ? nullptr
+                                                                      : declared_type(item_.value))
+      built_in = implied->id;
+    const auto is_process = built_in && model::step_types::runs_process(*built_in);
     // Job templates, notebooks and subworkflows read params that the document does not show.
-    const auto hands_on = x_.step.kind == step_kind::subworkflow
-                          || (type && (!built_in || built_in == step_type::notebook));
+    const auto hands_on = x_.step.kind == step_kind::subworkflow || (type && !built_in)
+                          || built_in == step_type::notebook;
     const auto isolates = key == "run_as"
-                          || (built_in == step_type::shell && key == "container"
-                              && item.value.find("image"));
+                          || (is_process && key == "container" && item.value.find("image"));
     const auto runs_no_process = x_.step.kind == step_kind::step && !hands_on && built_in
-                                 && built_in != step_type::shell && !item_.value.find("sub_type");
+                                 && !is_process && !item_.value.find("sub_type");
     if (runs_no_process && is_process_setting(item) && !in_.mentioned.contains(key))
       in_.out.hint(
         item.key.at, path{where_, key},
-        "on a job of this type this is an ordinary param; only shell and notebook jobs apply it");
+        "on a job of this type this is an ordinary param; only jobs that run a process apply it");
     else if (!isolates && (!hands_on || !is_process_word(key)))
       hint_at_key(item, where_, x_.step.kind, in_);
     if (built_in == step_type::shell && key == "script" && item.value.find("file"))
@@ -244,7 +280,7 @@ private:
   /// mean it.
   void finish_job() {
     if (!type_ || type_->value.kind == node_kind::null)
-      return missing("type", "a step type or a job template");
+      return infer_type();
     path here{where_, "type"};
     auto type = member_reader{*type_, here, in_.out}.text();
     if (!type)
@@ -260,7 +296,8 @@ private:
     auto version = version_.value_or("default");
     if (in_.find_template
         && (!found
-            || ((*found == step_type::shell || *found == step_type::worker)
+            || ((*found == step_type::shell || *found == step_type::worker
+                 || model::step_types::has_exact_name(*found))
                 && !item_.value.find("sub_type"))))
       if (auto of_template = in_.find_template(*type, version)) {
         found = of_template;
@@ -281,7 +318,19 @@ private:
       in_.out.add_unknown(type_->at(), here,
                           "unknown step type or job template " + quoted(*type)
                             + (version == "default" ? "" : " in version " + quoted(version)),
-                          *type, job_type_words, error_reason::unknown_step_type);
+                          *type, job_type_words(), error_reason::unknown_step_type);
+  }
+
+  void infer_type() {
+    const auto implied = types_implied_by_maps(item_.value);
+    if (implied.empty())
+      missing("type", "a step type or a job template");
+    else if (implied.size() == 1)
+      x_.step.type = implied.front()->id;
+    else
+      in_.out.add(item_.key.at, path{where_, "type"},
+                  "the job has the maps " + quoted(implied[0]->map) + " and "
+                    + quoted(implied[1]->map) + ", so its type is ambiguous; add the key \"type\"");
   }
 
   void finish_subworkflow() {
@@ -374,6 +423,7 @@ private:
   bool has_loop_params_ = false;
   std::optional<std::string> target_;
   std::optional<std::string> version_;
+  const model::step_types::descriptor* settings_type_ = nullptr;
   const entry* type_ = nullptr;
   const entry* ranges_ = nullptr;
   const entry* jobs_ = nullptr;

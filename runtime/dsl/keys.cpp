@@ -1,5 +1,7 @@
 #include "runtime/dsl/keys.hpp"
 
+#include "runtime/dsl/job_type.hpp"
+
 #include <algorithm>
 
 namespace tutti::dsl {
@@ -37,11 +39,14 @@ constexpr key_decl of_job[] = {
   {"job_params", form::params, "Params; those among the keys above it are dropped"},
 };
 
-constexpr key_decl of_step[] = {
-  {"type", form::text, "Step type, job template, or a type that workers serve", job_type_words,
-   true},
-  {"type_version", form::number_text, "Version of the job template"},
-};
+std::span<const key_decl> step_keys() {
+  static const key_decl keys[] = {
+    {"type", form::text, "Step type, job template, or a type that workers serve", job_type_words(),
+     true},
+    {"type_version", form::number_text, "Version of the job template"},
+  };
+  return keys;
+}
 
 constexpr key_decl of_subworkflow[] = {
   {"workflow_id", form::text, "Id of the workflow to run; the id of the job if absent"},
@@ -89,7 +94,7 @@ std::span<const key_decl> job_keys() {
 std::span<const key_decl> keys_of(step_kind kind) {
   switch (kind) {
     case step_kind::step:
-      return of_step;
+      return step_keys();
     case step_kind::subworkflow:
       return of_subworkflow;
     case step_kind::foreach:

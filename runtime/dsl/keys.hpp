@@ -86,9 +86,6 @@ inline constexpr std::array<std::string_view, 4> criticality_words{"CRITICAL", "
 inline constexpr std::array<std::string_view, 3> failure_mode_words{"FAIL_AFTER_RUNNING",
                                                                     "FAIL_IMMEDIATELY",
                                                                     "IGNORE_FAILURE"};
-/// Types of a job; a type that is none of them names a job template.
-inline constexpr std::array<std::string_view, 9> job_type_words{
-  "NoOp", "Sleep", "Shell", "Http", "Kubernetes", "Notebook", "foreach", "while", "subworkflow"};
 inline constexpr std::array<std::string_view, 2> dag_words{"sequential", "parallel"};
 inline constexpr std::array<std::string_view, 16> param_type_words{
   "string",        "long",           "double",        "boolean",    "array<string>", "array<long>",

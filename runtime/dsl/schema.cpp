@@ -3,7 +3,9 @@
 #include "runtime/base/invariant.hpp"
 #include "runtime/dsl/keys.hpp"
 #include "runtime/dsl/shaped_keys.hpp"
+#include "runtime/dsl/step_type_schema.hpp"
 #include "runtime/dsl/yaml_json.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -137,6 +139,9 @@ void add_required(json::array& to, std::span<const key_decl> keys) {
     for (const auto& other : keys)
       if (other.same_as == x.name)
         names.push_back(present(other.name));
+    for (const auto& step_type : model::step_types::all())
+      if (x.name == "type" && !step_type.map.empty())
+        names.push_back(present(step_type.map));
     to.push_back(json::object{{"anyOf", std::move(names)}});
   }
 }
@@ -228,30 +233,6 @@ hook:
     timeout: *time
 )yaml";
 
-/// Params that step types read, so that editors offer them.
-constexpr word step_type_params = R"yaml(
-script:
-  description: "Text of a shell job, or {file: NAME} beside this document"
-  properties: {file: {}, references: {description: "true: replace ${name} in the file too"}}
-command: {description: "A text for /bin/sh -c, or a list: program and arguments"}
-interpreter: {description: Program that runs the script}
-env: {description: Variables of the process}
-working_dir: {description: Absolute folder of the process}
-node_labels: {description: Only nodes with these labels run it}
-job_memory_mb: {description: Memory that is kept for it}
-run_as: {description: "The account that it runs as, out of those of the workflow's owner"}
-sandbox:
-  description: What its processes may use together
-  properties: {network: {}, memory_mb: {}, cpu: {}, pids: {}}
-container: {description: The image that podman runs it in, properties: {image: {}}}
-sleep_seconds: {description: How long a sleep job waits}
-http: {description: The call of an http job, properties: {url: {}, method: {}, headers: {}, body: {}}}
-kubernetes:
-  description: The container of a pod
-  properties: {image: {}, command: {}, args: {}, env: {}, cpu: {}, memory: {}, gpu: {}, pod: {}}
-notebook: {description: The notebook to run, properties: {input_path: {}, output_path: {}}}
-)yaml";
-
 json::value schema_of(word yaml) {
   auto x = yaml_to_json(yaml);
   invariant(x.has_value(), "the parts of the schema are valid YAML");
@@ -270,13 +251,8 @@ void add_shaped_properties(json::object& to, std::optional<model::step_kind> kin
       form["examples"].emplace_array().push_back(schema_of(x.example));
     to[x.name] = std::move(form);
   }
-  if (kind != model::step_kind::step)
-    return;
-  auto params = schema_of(step_type_params);
-  for (auto& x : params.get_object()) {
-    x.value().get_object()["allOf"].emplace_array().push_back(ref("literal"));
-    to[x.key()] = x.value();
-  }
+  if (kind == model::step_kind::step)
+    add_step_type_properties(to);
 }
 
 /// A map with keys of the tables; all others are params.
@@ -350,6 +326,7 @@ json::object definitions() {
   for (const auto& x : job_kinds)
     out[json::string_view{x.name.data(), x.name.size()}] = object_with(x.help, x.kind, job_keys(),
                                                                        keys_of(x.kind));
+  out["stepTypes"] = step_type_catalog();
   out["jobItem"] = job_item();
   auto transitions = list_of(type({"string", "number", "boolean", "null"}));
   transitions["description"]

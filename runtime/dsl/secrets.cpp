@@ -1,6 +1,6 @@
 #include "runtime/dsl/secrets.hpp"
 
-#include "runtime/model/definition.hpp"
+#include "runtime/dsl/job_type.hpp"
 
 #include <algorithm>
 
@@ -26,15 +26,13 @@ Node* value_under(Node* map, std::string_view key) {
 /// The map of texts that a job of its type hands to what it runs.
 template <class Node>
 Node* handed_texts_of(Node& job) {
-  const auto* name = value_under(&job, "type");
-  const auto type = name ? model::parse_step_type(name->text) : std::nullopt;
-  if (type == model::step_type::http)
-    return value_under(value_under(&job, "http"), "headers");
-  if (type == model::step_type::kubernetes)
-    return value_under(value_under(&job, "kubernetes"), "env");
-  return type == model::step_type::shell || type == model::step_type::notebook
-           ? value_under(&job, "env")
-           : nullptr;
+  const auto* type = declared_type(job);
+  if (!type || type->secrets_path.empty())
+    return nullptr;
+  auto* map = &job;
+  for (const auto key : type->secrets_path)
+    map = value_under(map, key);
+  return map;
 }
 
 /// Erases the entry of a job, or of one of its maps, that has this value.

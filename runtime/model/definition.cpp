@@ -1,18 +1,13 @@
 #include "runtime/model/definition.hpp"
 
 #include "runtime/model/enum_text.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 
 namespace tutti::model {
 
 namespace {
 
 using name = std::string_view;
-
-constexpr std::array type_names{name{"NoOp"},        name{"Sleep"},      name{"Titus"},
-                                name{"Notebook"},    name{"Kubernetes"}, name{"Http"},
-                                name{"Join"},        name{"foreach"},    name{"while"},
-                                name{"subworkflow"}, name{"template"},   name{"Shell"},
-                                name{"Worker"}};
 
 constexpr std::array kind_names{name{"step"}, name{"subworkflow"}, name{"foreach"}, name{"while"},
                                 name{"template"}};
@@ -32,7 +27,12 @@ constexpr std::array backoff_names{name{"EXPONENTIAL_BACKOFF"}, name{"FIXED_BACK
 } // namespace
 
 std::string_view to_string(step_type x) {
-  return name_in(type_names, x);
+  if (const auto* type = step_types::find(x))
+    return type->name;
+  // Maestro's types that cannot run here have no descriptor.
+  if (x == step_type::titus)
+    return "Titus";
+  return x == step_type::join ? "Join" : "UNKNOWN";
 }
 
 std::string_view to_string(step_kind x) {
@@ -60,7 +60,14 @@ std::string_view to_string(backoff_type x) {
 }
 
 std::optional<step_type> parse_step_type(std::string_view any_case) {
-  return find_any_case<step_type>(type_names, any_case);
+  for (const auto& type : step_types::all())
+    if (step_types::has_exact_name(type.id) ? type.name == any_case
+                                            : equal_any_case(type.name, any_case))
+      return type.id;
+  for (const auto id : {step_type::titus, step_type::join})
+    if (equal_any_case(to_string(id), any_case))
+      return id;
+  return std::nullopt;
 }
 
 std::optional<step_kind> parse_step_kind(std::string_view any_case) {

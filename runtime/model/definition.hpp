@@ -20,7 +20,7 @@
 /// Workflow and step definitions (spec 01).
 namespace tutti::model {
 
-/// Stored: append only. The spelling of the API is in `to_string`.
+/// Stored. Further types are not listed here: their descriptors (`step_types/`) have the numbers.
 enum class step_type : std::uint8_t {
   noop = 0,
   sleep = 1,

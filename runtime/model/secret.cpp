@@ -3,6 +3,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/model/definition.hpp"
 #include "runtime/model/enum_text.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 
 #include <algorithm>
 #include <array>
@@ -38,12 +39,17 @@ std::string reference_flaw(const std::string& name, const secret_reference& x, b
 std::string own_secrets_flaw(const step& x) {
   if (!x.secrets || x.secrets->empty())
     return {};
-  if (x.type == step_type::noop || x.type == step_type::sleep)
+  const auto* type = step_types::find(x.type);
+  if (type
+      && (type->executor == step_types::executor_kind::immediate
+          || type->executor == step_types::executor_kind::timer))
     return "a " + std::string{to_string(x.type)} + " step runs nothing that takes them";
   if (x.secrets->size() > secrets_per_step_max)
     return "at most " + std::to_string(secrets_per_step_max) + " are allowed";
   for (const auto& [name, reference] : *x.secrets)
-    if (const auto why = reference_flaw(name, reference, x.type == step_type::http); !why.empty())
+    if (const auto why = reference_flaw(name, reference,
+                                        type && type->executor == step_types::executor_kind::http);
+        !why.empty())
       return std::string{name}.append(": ").append(why);
   return {};
 }

@@ -1,7 +1,8 @@
 #include "runtime/params/defaults.hpp"
 
+#include "runtime/model/step_types/default_param.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/params/default_dates.hpp"
-#include "runtime/params/default_pods.hpp"
 
 #include <array>
 
@@ -179,77 +180,13 @@ constexpr std::array<system_default, 4> step_table{{
   reserved("step_id", param_type::text, "return params.getFromStep(\"step_id\");", step_id),
 }};
 
-param schema(param_type type, internal_param_mode internal, param_mode mode,
-             std::optional<value> literal, std::optional<std::string> validator = {}) {
-  param out;
-  out.type = type;
-  out.literal = std::move(literal);
-  out.validator = std::move(validator);
-  out.mode = mode;
-  out.internal_mode = internal;
-  return out;
-}
-
-param_map loop_defaults() {
-  return {{"loop_params", schema(param_type::map, internal_param_mode::required,
-                                 param_mode::mutable_on_start, value{param_map{}}, "@NotEmpty")},
-          {"loop_index", schema(param_type::integer, internal_param_mode::reserved,
-                                param_mode::constant, value{std::int64_t{-1}}, "@Min(0)")}};
-}
-
-param_map while_defaults() {
-  auto out = loop_defaults();
-  out.set("condition", schema(param_type::boolean, internal_param_mode::reserved,
-                              param_mode::constant, value{false}));
-  return out;
-}
-
-param_map subworkflow_defaults() {
-  return {{"subworkflow_id", schema(param_type::text, internal_param_mode::required,
-                                    param_mode::mutable_on_start, std::nullopt, "@NotEmpty")},
-          {"subworkflow_version",
-           schema(param_type::text, internal_param_mode::provided, param_mode::mutable_on_start,
-                  value{std::string{"active"}}, "@NotEmpty")}};
-}
-
-param http_param(param_type type, internal_param_mode internal, std::optional<value> literal) {
-  auto out = schema(type, internal, param_mode::mutable_always, std::move(literal));
-  model::tag mark;
-  mark.name = "http";
-  out.tags = std::vector{std::move(mark)};
-  return out;
-}
-
-/// Clients see these texts, blanks included.
-param_map http_defaults() {
-  using enum internal_param_mode;
-  auto member = [](param_type type, internal_param_mode internal, std::optional<value> literal) {
-    return schema(type, internal, param_mode::mutable_always, std::move(literal));
-  };
-  const model::string_map headers{{"Content-Type", "application/json"},
-                                  {"Accept", "application/json"}};
-  const param_map request{{"url", member(param_type::text, required, std::nullopt)},
-                          {"method", member(param_type::text, provided, value{std::string{"GET"}})},
-                          {"headers", member(param_type::string_map, provided, value{headers})},
-                          {"body", member(param_type::text, optional, std::nullopt)}};
-  return {
-    {"http", http_param(param_type::map, required, value{request})},
-    {"status_code", http_param(param_type::integer, optional, value{std::int64_t{200}})},
-    {"response_body", http_param(param_type::text, optional, value{std::string{}})},
-    {"state_expr",
-     http_param(param_type::text, provided,
-                value{std::string{"if (status_code >= 200 && status_code < 300) return \"DONE\"; \n"
-                                  "else if (status_code >= 400 && status_code < 500) return "
-                                  "\"FATAL_ERROR\"; \n"
-                                  "else return \"USER_ERROR\";\n"}})}};
-}
-
 param_map make_workflow_defaults() {
   param_map out;
   for (const auto& x : workflow_table) {
     if (x.name == "owner")
-      out.append("job_template_version", schema(param_type::text, internal_param_mode::optional,
-                                                param_mode::mutable_always, std::nullopt));
+      out.append("job_template_version",
+                 model::step_types::default_param(param_type::text, internal_param_mode::optional,
+                                                  param_mode::mutable_always, std::nullopt));
     out.append(std::string{x.name}, to_param(x));
   }
   return out;
@@ -324,26 +261,8 @@ std::span<const system_default> step_defaults() {
 
 const param_map& type_defaults(model::step_type type) {
   static const param_map none;
-  static const auto foreach = loop_defaults();
-  static const auto while_ = while_defaults();
-  static const auto subworkflow = subworkflow_defaults();
-  static const auto http = http_defaults();
-  switch (type) {
-    case model::step_type::foreach:
-      return foreach;
-    case model::step_type::while_:
-      return while_;
-    case model::step_type::subworkflow:
-      return subworkflow;
-    case model::step_type::kubernetes:
-      return kubernetes_defaults();
-    case model::step_type::notebook:
-      return notebook_defaults();
-    case model::step_type::http:
-      return http;
-    default:
-      return none;
-  }
+  const auto* found = model::step_types::find(type);
+  return found ? found->merged_defaults : none;
 }
 
 param to_param(const system_default& x) {

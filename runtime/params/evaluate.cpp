@@ -1,6 +1,7 @@
 #include "runtime/params/evaluate.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/model/step_types/settings.hpp"
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/limits.hpp"
@@ -184,7 +185,9 @@ result<param_map> merge_workflow_params(const workflow_inputs& in) {
   return out.finish();
 }
 
-result<param_map> merge_step_params(const step_inputs& in) {
+namespace {
+
+result<param_map> merge_step_layers(const step_inputs& in) {
   const auto& by_type = type_defaults(in.step.type);
   layers out;
   if (in.with_defaults || !is_empty(in.overrides.step)
@@ -211,6 +214,15 @@ result<param_map> merge_step_params(const step_inputs& in) {
   if (!fresh)
     put_injected(out.out, in.run_params);
   return out.finish();
+}
+
+} // namespace
+
+result<param_map> merge_step_params(const step_inputs& in) {
+  auto out = merge_step_layers(in);
+  if (const auto* type = model::step_types::find(in.step.type); type && out)
+    model::step_types::escape_verbatim_settings(*type, *out);
+  return out;
 }
 
 result<param_map> enriched_workflow_params(const param_map* definition,

@@ -1,5 +1,6 @@
 #include "runtime/params/references.hpp"
 
+#include "runtime/model/step_types/settings.hpp"
 #include "runtime/params/interpolate.hpp"
 
 #include <algorithm>
@@ -117,7 +118,7 @@ reference_set param_references(const model::param& definition) {
 reference_set step_references(const model::step& step) {
   reference_set out;
   if (step.params)
-    add_map_references(*step.params, out);
+    add_map_references(model::step_types::params_with_references(step), out);
   if (step.condition)
     add_expression_references(*step.condition, out);
   for (const auto& successor : step.transition.successors)

@@ -1,5 +1,6 @@
 #include "runtime/params/shadowing.hpp"
 
+#include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/params/evaluate.hpp"
 #include "runtime/params/interpolate.hpp"
 
@@ -10,12 +11,10 @@
 namespace tutti::params {
 
 bool own_param_wins(model::step_type type, std::string_view name) {
-  using model::step_type;
   // These set up the job. Beside `env: {A: b}`, `$env` still means the workflow's `env: prod`.
   constexpr std::array<std::string_view, 6> settings{"env",  "command",    "script",
                                                      "http", "kubernetes", "notebook"};
-  return (type == step_type::shell || type == step_type::http || type == step_type::kubernetes
-          || type == step_type::notebook)
+  return model::step_types::runs_job(type) && name != model::step_types::find(type)->map
          && std::find(settings.begin(), settings.end(), name) == settings.end();
 }
 

@@ -2,6 +2,7 @@
 #include "runtime/cron/push_checks.hpp"
 #include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/run/dry_run.hpp"
+#include "runtime/model/step_types/settings.hpp"
 #include "runtime/params/evaluator.hpp"
 
 namespace tutti::http {
@@ -33,38 +34,13 @@ private:
 
   void check(const model::step& x) {
     auto name = "step [" + x.id + "]";
-    switch (x.type) {
-      case model::step_type::noop:
-      case model::step_type::sleep:
-      case model::step_type::worker:
-      case model::step_type::foreach:
-      case model::step_type::subworkflow:
-        break;
-      case model::step_type::while_:
-        check_condition(name + ", condition", x.condition.value_or(std::string{}));
-        break;
-      case model::step_type::template_:
-        if (!x.sub_type)
-          add(name + " is a template step without sub_type, which names the workflow that it runs");
-        break;
-      case model::step_type::shell:
-        check_shell(name, x);
-        break;
-      case model::step_type::kubernetes:
-        check_entry(name, x, "kubernetes", "image", "the image of its container");
-        break;
-      case model::step_type::notebook:
-        check_entry(name, x, "notebook", "input_path", "the notebook that it runs");
-        break;
-      case model::step_type::http:
-        check_state_rule(name, x);
-        break;
-      default:
-        add(name + " has the type " + std::string{to_string(x.type)}
-            + ", which this version cannot run; it runs NoOp, Sleep, Shell, Http, Kubernetes, "
-              "Notebook, "
-              "foreach, while, subworkflow and template");
-    }
+    if (const auto* type = model::step_types::find(x.type))
+      check_type(name, x, *type);
+    else
+      add(name + " has the type " + std::string{to_string(x.type)}
+          + ", which this version cannot run; it runs " + supported_types());
+    if (x.type == model::step_type::while_)
+      check_condition(name + ", condition", x.condition.value_or(std::string{}));
     if (const auto checked = engine::check_isolation(x); !checked)
       add(name + ": " + checked.error().message);
     if (x.signal_dependencies)
@@ -85,36 +61,54 @@ private:
       check_steps(*x.steps);
   }
 
-  void check_shell(const std::string& name, const model::step& x) {
-    // A job template may bring them; without, the step fails when run.
-    if (x.sub_type)
+  static std::string supported_types() {
+    std::string out;
+    for (const auto& type : model::step_types::all())
+      out.append(out.empty() ? "" : ", ").append(type.name);
+    return out;
+  }
+
+  void check_type(const std::string& name, const model::step& definition,
+                  const model::step_types::descriptor& type) {
+    auto checked = type.make_command ? model::step_types::check_settings(type, definition)
+                                     : status{unit{}};
+    if (checked && type.validate)
+      checked = type.validate(definition);
+    if (!checked)
+      add(name + ": " + checked.error().message);
+    for (const auto& spec : type.params)
+      if (spec.is_expression)
+        check_expression_param(name, definition, spec.name);
+    // A hook may get the URL of its request from a secret.
+    const auto* map = model::step_types::map_spec(type);
+    if (!map || type.make_command || type.executor == model::step_types::executor_kind::http)
       return;
-    auto has = [&](std::string_view param) { return x.params && x.params->contains(param); };
-    if (has("command") == has("script"))
-      add(name + " is a Shell step with " + (has("command") ? "both" : "neither")
-          + " of the params command and script; exactly one of them must be defined");
+    for (const auto& entry : map->entries)
+      if (entry.required)
+        check_entry(name, definition, type.map, entry.name);
   }
 
   /// The entry of a MAP that nothing else gives, unless it is an expression. Outside of loops the
   /// dry run finds that it is missing, too, in fewer words.
   void check_entry(const std::string& name, const model::step& x, std::string_view map,
-                   std::string_view entry, std::string_view meaning) {
+                   std::string_view entry) {
     auto* found = x.params ? x.params->find(map) : nullptr;
     if (!strict_ || x.sub_type || (found && !found->literal))
       return;
     auto* entries = found ? found->literal->as<model::param_map>() : nullptr;
     if (!entries || !entries->contains(entry))
       add(name + " is a " + std::string{to_string(x.type)} + " step without " + std::string{map}
-          + "." + std::string{entry} + ", " + std::string{meaning} + "; " + std::string{map}
+          + "." + std::string{entry} + "; " + std::string{map}
           + " must be a param of type MAP with this entry");
   }
 
-  /// The text of `state_expr` is an expression, unless parts of it are known only when it runs.
-  void check_state_rule(const std::string& name, const model::step& x) {
-    auto* rule = x.params ? x.params->find("state_expr") : nullptr;
+  /// The text of such a param is an expression, unless parts of it are known only when it runs.
+  void check_expression_param(const std::string& name, const model::step& x,
+                              std::string_view param) {
+    auto* rule = x.params ? x.params->find(param) : nullptr;
     auto* text = rule && rule->literal ? rule->literal->as<std::string>() : nullptr;
     if (text && text->find('$') == std::string::npos)
-      check_expression(name + ", param [state_expr]", *text);
+      check_expression(name + ", param [" + std::string{param} + "]", *text);
   }
 
   void check_params(const std::string& owner, const model::param_map& params) {

@@ -10,6 +10,7 @@
 #include "runtime/engine/run/validators.hpp"
 #include "runtime/model/durations.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/params/shadowing.hpp"
 
 #include <algorithm>
@@ -54,6 +55,8 @@ void hint_at_steps(const std::vector<model::step>& steps, sentences& out) {
                     + "failure_mode]: no iteration begins after the first failure, and the run "
                       "succeeds all the same; max_failures: all runs the rest");
     warn_about_pod_entries(x, out);
+    if (const auto hint = model::step_types::worker_type_hint(x); !hint.empty())
+      out.emplace_back(owner).append("type]: ").append(hint);
     if (x.steps)
       hint_at_steps(*x.steps, out);
   }

@@ -1,11 +1,13 @@
 #include "actors/api/workflows/pod_advice.hpp"
 
 #include "runtime/model/commands.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 
 namespace tutti::http {
 
 void warn_about_pod_entries(const model::step& step, std::vector<std::string>& warnings) {
-  if (step.type != model::step_type::kubernetes && step.type != model::step_type::notebook)
+  if (const auto* type = model::step_types::find(step.type);
+      !type || !model::step_types::accepts_pod(*type))
     return;
   const auto* param = step.params ? step.params->find("kubernetes") : nullptr;
   const auto* entries = param && param->literal ? param->literal->as<model::param_map>() : nullptr;

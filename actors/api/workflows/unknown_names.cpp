@@ -1,6 +1,7 @@
 #include "actors/api/workflows/unknown_names.hpp"
 
 #include "config/options/nearest.hpp"
+#include "runtime/model/step_types/settings.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/interpolate.hpp"
 
@@ -103,7 +104,7 @@ private:
         if (auto* loop = x.params->find("loop_params"); loop && loop->literal)
           if (auto* names = loop->literal->as<model::param_map>())
             sight_.add_all(*names);
-        look("step [" + x.id + "]", *x.params);
+        look("step [" + x.id + "]", model::step_types::params_with_references(x));
       }
       if (x.steps)
         look(*x.steps);

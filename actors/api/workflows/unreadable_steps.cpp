@@ -1,6 +1,7 @@
 #include "actors/api/workflows/unreadable_steps.hpp"
 
 #include "runtime/engine/run/dag.hpp"
+#include "runtime/model/step_types/settings.hpp"
 #include "runtime/params/references.hpp"
 
 #include <algorithm>
@@ -64,7 +65,7 @@ private:
   void check_level(const std::vector<model::step>& steps) {
     for (const auto& step : steps) {
       if (step.params)
-        for (const auto& [name, definition] : *step.params) {
+        for (const auto& [name, definition] : model::step_types::params_with_references(step)) {
           const auto part = ", param [" + name + "]";
           check_references(step, part, params::param_references(definition));
           check_calls(step, part, definition.expression.value_or(""));

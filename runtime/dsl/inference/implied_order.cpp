@@ -2,6 +2,7 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/dsl/inference/util_calls.hpp"
+#include "runtime/model/step_types/settings.hpp"
 
 #include <algorithm>
 #include <set>
@@ -120,7 +121,8 @@ void add_implied_order(std::vector<job>& jobs, const reading& in) {
       continue;
     // A job that waits for a signal evaluates its params later, and may rely on that for its order.
     if (step.params && !step.signal_dependencies) {
-      const output_references read{*step.params, in};
+      const auto params = model::step_types::params_with_references(step);
+      const output_references read{params, in};
       for (const auto& id : read.job_ids())
         if (const auto source = earlier.find(id);
             source != earlier.end() && !in.trigger_signals.contains(id))

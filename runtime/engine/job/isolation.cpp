@@ -1,6 +1,7 @@
 #include "runtime/engine/job/isolation.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/params/coerce.hpp"
 
 #include <algorithm>
@@ -208,8 +209,7 @@ result<account> pod_account(const step_memory& memory, const run_as_policy& poli
 
 status check_isolation(const model::step& step) {
   model::job_isolation unused;
-  const auto is_process = step.type == model::step_type::shell
-                          || step.type == model::step_type::notebook;
+  const auto is_process = model::step_types::runs_process(step.type);
   return is_process && step.params ? read_isolation(*step.params, unused) : unit{};
 }
 

@@ -5,6 +5,7 @@
 #include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/messages/outcome.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/params/references.hpp"
 
 #include <algorithm>
@@ -16,9 +17,7 @@ namespace {
 
 bool has_newer_parts(const std::vector<model::step>& steps) {
   return std::any_of(steps.begin(), steps.end(), [](auto& x) {
-    return x.signal_dependencies || x.signal_outputs || x.type == model::step_type::http
-           || x.type == model::step_type::kubernetes || x.type == model::step_type::notebook
-           || (x.steps && has_newer_parts(*x.steps));
+    return x.signal_dependencies || x.signal_outputs || (x.steps && has_newer_parts(*x.steps));
   });
 }
 
@@ -28,10 +27,29 @@ bool has_failure_rules(const std::vector<model::step>& steps) {
   });
 }
 
-bool has_worker_steps(const std::vector<model::step>& steps) {
-  return std::any_of(steps.begin(), steps.end(), [](const auto& x) {
-    return x.type == model::step_type::worker || (x.steps && has_worker_steps(*x.steps));
-  });
+std::uint64_t protocol_of_type(model::step_type id) {
+  const auto* type = model::step_types::find(id);
+  return type ? type->min_protocol : 1;
+}
+
+std::uint64_t protocol_of_steps(const std::vector<model::step>& steps) {
+  std::uint64_t protocol = 1;
+  for (const auto& step : steps)
+    protocol = std::max(
+      {protocol, protocol_of_type(step.type), step.steps ? protocol_of_steps(*step.steps) : 1});
+  return protocol;
+}
+
+/// The protocol that the step types of a definition or a job template require.
+std::uint64_t protocol_of_types(const message& request) {
+  if (const auto* push = std::get_if<push_definition>(&request))
+    return protocol_of_steps(push->request.workflow.steps);
+  const auto* put = std::get_if<put_job_template>(&request);
+  if (!put || !put->what.definition)
+    return 1;
+  // All releases can store a template for any of the older types.
+  const auto id = put->what.definition->step_type.value_or(model::step_type::noop);
+  return model::step_types::has_exact_name(id) ? protocol_of_type(id) : 1;
 }
 
 /// Older nodes would run a hook at the start, drop secrets, stop a loop early, or restart with the
@@ -133,7 +151,7 @@ std::uint64_t protocol_of_content(const message& x) {
   if (!push->request_id.empty())
     return 3;
   auto& definition = push->request.workflow;
-  if (has_worker_steps(definition.steps) || asks_for_isolation(definition))
+  if (asks_for_isolation(definition))
     return 3;
   return definition.time_triggers || definition.signal_triggers || has_newer_parts(definition.steps)
            ? 2
@@ -143,7 +161,7 @@ std::uint64_t protocol_of_content(const message& x) {
 } // namespace
 
 std::uint64_t protocol_of(const message& x) {
-  return std::max(traits_of(x).protocol, protocol_of_content(x));
+  return std::max({traits_of(x).protocol, protocol_of_content(x), protocol_of_types(x)});
 }
 
 bool all_speak(std::uint64_t protocol, const surroundings& around) {

@@ -4,6 +4,7 @@
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/validators.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/params/merge.hpp"
 #include "runtime/params/pass_down.hpp"
 
@@ -13,8 +14,6 @@
 namespace tutti::engine {
 
 namespace {
-
-using model::step_type;
 
 /// No chain of templates is meant to be longer.
 constexpr std::size_t inherit_max = 20;
@@ -106,15 +105,7 @@ template_reader templates_in(const row_reader& reader) {
 }
 
 bool takes_template(const model::step& step) {
-  switch (step.type) {
-    case step_type::kubernetes:
-    case step_type::notebook:
-    case step_type::http:
-    case step_type::shell:
-      return step.sub_type.has_value();
-    default:
-      return false;
-  }
+  return step.sub_type && model::step_types::runs_job(step.type);
 }
 
 result<std::optional<template_schema>> template_of(const model::step& step,

@@ -5,6 +5,7 @@
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/engine/views/worker.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/fields.hpp"
 
@@ -480,9 +481,7 @@ no_log why_no_log(const shard_reader& from, const run_name& name, const std::str
                               + ": its pod did not finish, so no log was stored; if the pod "
                                 "still exists, run 'kubectl logs "
                               + state->pod->name + "'"}};
-  if (state->http
-      || (type != model::step_type::shell && type != model::step_type::notebook
-          && type != model::step_type::worker))
+  if (state->http || (!model::step_types::runs_process(type) && type != model::step_type::worker))
     return {false, {ec::not_found, out + ": it has no process and no logs"}};
   auto over = model::is_terminal(state->state.status);
   return {!over,

@@ -7,6 +7,7 @@
 #include "runtime/engine/views/why.hpp"
 #include "runtime/engine/views/why_dropped.hpp"
 #include "runtime/engine/views/worker.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 
 #include <algorithm>
 
@@ -311,6 +312,9 @@ private:
     } else if (attempt.worker) {
       out.waits_for = "worker";
       out.message = worker_text(from_, view_.steps()[at].sub_type.value_or(""), attempt);
+      if (const auto hint = model::step_types::worker_type_hint(view_.steps()[at]);
+          !hint.empty() && attempt.worker->holder.empty())
+        out.message += "; " + hint;
       out.until = attempt.wake_due;
     } else if (attempt.pod) {
       out.waits_for = "pod";

@@ -228,8 +228,9 @@ namespace detail {
 template <class E>
 std::string choices() {
   std::string out = "one of ";
-  for (std::uint8_t i = 0; to_string(static_cast<E>(i)) != "UNKNOWN"; ++i)
-    (out += i == 0 ? "" : ", ") += to_string(static_cast<E>(i));
+  for (std::uint8_t i = 0; i < 255; ++i)
+    if (to_string(static_cast<E>(i)) != "UNKNOWN")
+      (out += i == 0 ? "" : ", ") += to_string(static_cast<E>(i));
   return out;
 }
 

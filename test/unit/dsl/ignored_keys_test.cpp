@@ -74,7 +74,7 @@ TEST_CASE("a hint names a setting that has no effect in its place") {
   }
   CHECK(all_hints(workflow_with("env: prod")).empty());
   CHECK(hints_at(jobs_with("- job: {id: a, type: kubernetes, env: {A: b}}"),
-                 "only shell and notebook"));
+                 "only jobs that run a process"));
   CHECK(hints_at(workflow_with("workflow_concurrency: 5"), "no effect"));
 }
 

@@ -194,7 +194,7 @@ TEST_CASE("loop bodies and loop parameters are checked too") {
   };
   auto good = R"({"value":[1],"type":"LONG_ARRAY"})";
   CHECK(has(why_refused(loop(good, R"({"step":{"id":"s","type":"Shell"}})")),
-            "step [s] is a Shell step with neither"));
+            "step [s]: it is a Shell step with neither"));
   CHECK(has(why_refused(loop(R"-({"expression":"a.b(","type":"LONG_ARRAY"})-", noop)),
             "step [f], param [loop_params], param [i]: the expression [a.b(]"));
 }

@@ -1,6 +1,7 @@
 #include "runtime/model/definition.hpp"
 #include "runtime/model/instance.hpp"
 #include "runtime/model/responses.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/model/summaries.hpp"
 
 #include <doctest/doctest.h>
@@ -22,7 +23,10 @@ void check_names(std::uint8_t count, Parse parse) {
 } // namespace
 
 TEST_CASE("each name of an enum reads back as its value") {
-  check_names<step_type>(13, parse_step_type);
+  for (const auto& type : step_types::all())
+    CHECK(parse_step_type(to_string(type.id)) == type.id);
+  CHECK(parse_step_type(to_string(step_type::titus)) == step_type::titus);
+  CHECK(parse_step_type(to_string(step_type::join)) == step_type::join);
   check_names<step_kind>(5, parse_step_kind);
   check_names<failure_mode>(3, parse_failure_mode);
   check_names<criticality>(4, parse_criticality);

@@ -3,7 +3,7 @@
 #include "runtime/model/param.hpp"
 
 /// What the system adds to the params of steps that run in a container (spec 02 §12.3).
-namespace tutti::params {
+namespace tutti::model::step_types {
 
 /// Of Kubernetes steps: the MAP `kubernetes`, which must get an image.
 const model::param_map& kubernetes_defaults();
@@ -12,4 +12,4 @@ const model::param_map& kubernetes_defaults();
 /// process, and the MAP `notebook`, which must get an input path.
 const model::param_map& notebook_defaults();
 
-} // namespace tutti::params
+} // namespace tutti::model::step_types

@@ -1,18 +1,12 @@
-#include "runtime/params/default_pods.hpp"
+#include "runtime/model/step_types/kubernetes/defaults.hpp"
 
 #include <optional>
 #include <string>
 #include <utility>
 
-namespace tutti::params {
+namespace tutti::model::step_types {
 
 namespace {
-
-using model::internal_param_mode;
-using model::param;
-using model::param_map;
-using model::param_type;
-using model::value;
 
 // Clients see these texts.
 constexpr auto output_path_expression
@@ -104,4 +98,4 @@ const param_map& notebook_defaults() {
   return all;
 }
 
-} // namespace tutti::params
+} // namespace tutti::model::step_types

@@ -1,0 +1,53 @@
+#include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/model/step_types/kubernetes/defaults.hpp"
+
+namespace tutti::model::step_types {
+
+const param_spec& kubernetes_param() {
+  static const param_spec spec{
+    .name = "kubernetes",
+    .type = param_type::map,
+    .help = "The container of a pod",
+    .entries = {
+      {.name = "image", .help = "The container image", .required = true},
+      {.name = "command", .type = param_type::string_array, .help = "As in a pod specification"},
+      {.name = "args", .type = param_type::string_array, .help = "As in a pod specification"},
+      {.name = "entrypoint", .help = "A string for `/bin/sh -c`, instead of `command` and `args`"},
+      {.name = "env",
+       .type = param_type::string_map,
+       .help = "Environment variables. Numbers and booleans become strings"},
+      {.name = "cpu", .help = "The container's CPU limit, such as `\"0.5\"`"},
+      {.name = "memory", .help = "The container's memory limit, such as `2Gi`"},
+      {.name = "disk", .help = "The container's limit of ephemeral storage"},
+      {.name = "gpu", .help = "The number of NVIDIA GPUs"},
+      {.name = "job_deduplication_key",
+       .help = "The name of the pod. Default: the UUID of the attempt. If a pod with this name is "
+               "running, or has succeeded for another step or run, the attempt fails and is "
+               "retried. A failed pod is replaced"},
+      {.name = "app_name", .help = "Metadata added to the pod"},
+      {.name = "owner_email", .help = "Metadata added to the pod"},
+      {.name = "pre_stop",
+       .type = param_type::map,
+       .help = "`{exec: {command: [...]}}`, a command that runs before the container is stopped"},
+      {.name = "pod", .type = param_type::map, .help = "Other pod fields"},
+    }};
+  return spec;
+}
+
+namespace kubernetes {
+
+descriptor describe() {
+  return {.id = step_type::kubernetes,
+          .name = "Kubernetes",
+          .summary = "Runs a container in a Kubernetes pod",
+          .executor = executor_kind::pod,
+          .min_protocol = 2,
+          .map = "kubernetes",
+          .params = {kubernetes_param()},
+          .merged_defaults = kubernetes_defaults(),
+          .secrets_path = {"kubernetes", "env"}};
+}
+
+} // namespace kubernetes
+
+} // namespace tutti::model::step_types

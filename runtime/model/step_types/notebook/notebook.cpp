@@ -1,0 +1,44 @@
+#include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/model/step_types/kubernetes/defaults.hpp"
+
+// The command line needs the run's properties, so `runtime/engine/job/notebook.cpp` builds it.
+namespace tutti::model::step_types::notebook {
+
+descriptor describe() {
+  return {
+    .id = step_type::notebook,
+    .name = "Notebook",
+    .summary = "Runs a Jupyter notebook",
+    .min_protocol = 2,
+    .map = "notebook",
+    .params
+    = {{.name = "notebook",
+        .type = param_type::map,
+        .help = "The notebook to run",
+        .required = true,
+        .entries
+        = {{.name = "input_path",
+            .help = "The notebook to run. A relative path starts at `working_dir`",
+            .required = true},
+           {.name = "output_path",
+            .help = "Where to write the executed notebook. Default: a name made from the date and "
+                    "the attempt"},
+           {.name = "papermill_arguments",
+            .type = param_type::string_array,
+            .help = "Additional options for papermill"},
+           {.name = "init_command",
+            .help = "A command that runs first in the same shell, such as `pip install papermill "
+                    "ipykernel`"},
+           {.name = "git_repo",
+            .help = "A repository to clone first. `input_path` is then a path in that repository"},
+           {.name = "git_branch", .help = "The branch to clone"},
+           {.name = "git_commit", .help = "The commit to check out"},
+           {.name = "git_submodules",
+            .type = param_type::boolean,
+            .help = "Whether to clone submodules"}}}},
+    .merged_defaults = notebook_defaults(),
+    .prefers_pod = true,
+  };
+}
+
+} // namespace tutti::model::step_types::notebook

@@ -1,0 +1,12 @@
+// One line for each step type: the namespace of its `describe()`.
+TUTTI_STEP_TYPE(noop)
+TUTTI_STEP_TYPE(sleep)
+TUTTI_STEP_TYPE(shell)
+TUTTI_STEP_TYPE(http)
+TUTTI_STEP_TYPE(kubernetes)
+TUTTI_STEP_TYPE(notebook)
+TUTTI_STEP_TYPE(worker)
+TUTTI_STEP_TYPE(foreach_loop)
+TUTTI_STEP_TYPE(while_loop)
+TUTTI_STEP_TYPE(subworkflow)
+TUTTI_STEP_TYPE(template_step)

@@ -1,0 +1,43 @@
+#include "runtime/model/step_types/descriptor.hpp"
+
+namespace tutti::model::step_types::shell {
+
+namespace {
+
+status validate(const step& definition) {
+  const auto has = [&](std::string_view name) {
+    return definition.params && definition.params->contains(name);
+  };
+  // A job template may supply them.
+  if (definition.sub_type || has("command") != has("script"))
+    return unit{};
+  return bad_request(std::string{"it is a Shell step with "} + (has("command") ? "both" : "neither")
+                     + " of the params command and script; exactly one of them must be defined");
+}
+
+} // namespace
+
+descriptor describe() {
+  return {
+    .id = step_type::shell,
+    .name = "Shell",
+    .summary = "Runs a script or command as a process on a Tutti node",
+    .min_protocol = 1,
+    .params
+    = {{.name = "script",
+        .help = "The code to pass to the interpreter, inline or as `{file: NAME}`",
+        .entries = {{.name = "file", .help = "A file beside this document"},
+                    {.name = "references",
+                     .type = param_type::boolean,
+                     .help = "Whether `${name}` is also replaced in the file"}}},
+       {.name = "command",
+        .type = std::nullopt,
+        .help = "A string for `/bin/sh -c`, or a list of the program and its arguments"},
+       {.name = "interpreter",
+        .help = "The program that runs the script. Default: the program in the script's `#!` "
+                "line, or `/bin/sh`"}},
+    .validate = validate,
+  };
+}
+
+} // namespace tutti::model::step_types::shell
