@@ -1,8 +1,8 @@
 #pragma once
 
 #include "actors/cluster/node_gauges.hpp"
-#include "actors/transport/peer/frame.hpp"
 #include "actors/shard/messages/shard_messages.hpp"
+#include "actors/transport/peer/frame.hpp"
 #include "runtime/cluster/placement.hpp"
 #include "runtime/engine/messages/outcome.hpp"
 
@@ -273,8 +273,8 @@ struct job_wanted {
 struct job_found {
   std::string step_uuid;
   bool found = false;
-  std::uint64_t incarnation = 0; ///< of the sender's process
-  std::uint64_t number = 0;      ///< of the question
+  std::uint64_t incarnation = 0;  ///< of the sender's process
+  std::uint64_t number = 0;       ///< of the question
   jobs::absence_report absence{}; ///< empty from nodes of 0.2.0
 
   template <class self = job_found>
@@ -363,11 +363,13 @@ struct log_answered {
 struct job_ordered {
   wire::job_order::kind_type kind = wire::job_order::kind_type::terminate;
   std::string step_uuid;
+  std::int64_t seq = 0;
 
   template <class self = job_ordered>
   static constexpr auto fields() {
     return field_list(model::field(1, "kind", &self::kind),
-                      model::field(2, "step_uuid", &self::step_uuid));
+                      model::field(2, "step_uuid", &self::step_uuid),
+                      model::field(150, "seq", &self::seq));
   }
 };
 

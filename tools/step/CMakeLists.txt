@@ -6,6 +6,7 @@ add_executable(tutti-step
   boost_json.cpp
   container.cpp
   daemon_link.cpp
+  external_id.cpp
   job_start.cpp
   sandbox.cpp
   sandbox_init.cpp

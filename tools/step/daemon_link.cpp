@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
@@ -39,6 +40,9 @@ void take_line(std::string_view line, daemon_words& said) {
     said = {.folder = folder->get_string().c_str()};
   if (op->get_string() == "alive")
     said.alive = true;
+  if (const auto* seq = value.get_object().if_contains("seq");
+      op->get_string() == "confirm_external_id" && seq && seq->is_int64())
+    said.confirmed_seq = std::max(said.confirmed_seq, seq->get_int64());
   if (op->get_string() != "terminate")
     return;
   const auto* grace = value.get_object().if_contains("grace_ms");

@@ -16,6 +16,8 @@ struct daemon_words {
   std::optional<std::int64_t> terminate{};
   /// `{"op":"alive"}`: the job may go on for its lease.
   bool alive = false;
+  /// `{"op":"confirm_external_id","seq":N}`; 0 if absent.
+  std::int64_t confirmed_seq = 0;
   /// `{"op":"run","folder":PATH}`: the next job of an idle supervisor. The rest is about that job.
   std::string folder{};
 };

@@ -47,9 +47,10 @@ bool reap_job(pid_t first, bool terminating) {
   }
 }
 
-void serve_job(pid_t first, int signals) {
+/// With `main_only`, a stop signals only the first process, and the others are killed after it.
+void serve_job(pid_t first, int signals, bool main_only) {
   std::array<pollfd, 2> ready{{{init_channel_fd, POLLIN, 0}, {signals, POLLIN, 0}}};
-  for (bool terminating = false; reap_job(first, terminating);) {
+  for (bool terminating = false; reap_job(first, terminating && !main_only);) {
     if (::poll(ready.data(), ready.size(), -1) <= 0)
       continue;
     signalfd_siginfo info{};
@@ -58,7 +59,7 @@ void serve_job(pid_t first, int signals) {
       continue;
     char packet = 0;
     terminating = ::recv(init_channel_fd, &packet, 1, 0) > 0;
-    ::kill(-1, terminating ? SIGTERM : SIGKILL);
+    ::kill(terminating && main_only ? first : -1, terminating ? SIGTERM : SIGKILL);
     ::kill(-1, SIGCONT);
     if (!terminating)
       ready[0].fd = -1;
@@ -94,7 +95,7 @@ void run_init(const worker::step_order& order, int cgroup_count, const start_hoo
     fail_init(first.error().message
               + "; in its sandbox a step sees only a part of the host's files");
   send_packet(init_channel_fd, init_packet::started);
-  serve_job(*first, signals);
+  serve_job(*first, signals, order.limits.graceful_stop_ms > 0);
   ::_exit(0);
 }
 

@@ -98,6 +98,7 @@ supervisor::ending supervisor::run(const daemon_words& said) {
     stay_reachable();
     wait_for_something();
     watch_memory();
+    watch_external_id();
     watch_deadlines();
   }
   complete_result();
@@ -204,7 +205,7 @@ int supervisor::wait_ms() const {
     until = *kill_at_;
   if (clock::now() < memory_kill_by_)
     until = std::min(until, clock::now() + kill_interval);
-  until = std::min({until, report_start_at_, listen_at_});
+  until = std::min({until, report_start_at_, listen_at_, external_id_.next_poll()});
   if (!link_.connected() && !result_.terminated)
     until = std::min(until, alone_since_.value_or(clock::now())
                               + std::chrono::milliseconds{order_.limits.orphan_grace_ms});
@@ -277,7 +278,7 @@ void supervisor::on_first_process_ended() {
   first_ended_ = true;
   result_.end_time = now_ms();
   // On the way to a requested end, the others have the rest of the grace to clean up.
-  if (kill_at_)
+  if (kill_at_ && order_.limits.graceful_stop_ms == 0)
     return;
   ::kill(-job_.pid, SIGKILL);
   kill_at_ = clock::now();
@@ -286,8 +287,16 @@ void supervisor::on_first_process_ended() {
 void supervisor::obey(const daemon_words& said) {
   if (said.alive)
     kept_alive_ = clock::now();
-  if (said.terminate)
-    terminate(*said.terminate, "");
+  external_id_.confirm(said.confirmed_seq);
+  if (const auto graceful_ms = order_.limits.graceful_stop_ms; said.terminate)
+    terminate(graceful_ms > 0 ? graceful_ms : *said.terminate, "");
+}
+
+void supervisor::watch_external_id() {
+  if (const auto due = external_id_.poll(clock::now()); !due)
+    terminate(-1, due.error().message);
+  else if (*due)
+    report_start();
 }
 
 void supervisor::stay_reachable() {
@@ -347,6 +356,11 @@ void supervisor::terminate(std::int64_t grace_ms, const std::string& why) {
   result_.message = why;
   if (job_.channel)
     return ask_init_to_terminate(job_.channel.get());
+  if (order_.limits.graceful_stop_ms > 0) {
+    ::kill(job_.pid, SIGTERM);
+    ::kill(-job_.pid, SIGCONT);
+    return;
+  }
   // Strays first: they are found through their parents, which may be gone a moment after they
   // were told.
   worker::signal_descendants(SIGTERM, job_.pid);
@@ -378,6 +392,10 @@ void supervisor::report_start() {
   event["event"] = "started";
   event["pid"] = job_.pid;
   event["time"] = result_.start_time;
+  if (const auto& report = external_id_.report(); report.seq != 0) {
+    event["external_id"] = report.id;
+    event["seq"] = report.seq;
+  }
   report_start_at_ = time_point::max();
   link_.send(boost::json::serialize(event));
 }
@@ -401,6 +419,7 @@ void supervisor::complete_result() {
     result_.message = err_end_.text();
   if (order_.sandbox && !result_.terminated)
     cgroups().explain(result_);
+  result_.external_id = external_id_.finish();
   result_.cpu_ms = cpu_us_ / 1000;
   result_.stdout_bytes = out_log_.size();
   result_.stdout_dropped = out_log_.dropped();

@@ -8,6 +8,7 @@
 #include "actors/executors/process/step_files.hpp"
 #include "runtime/base/masker.hpp"
 #include "tools/step/daemon_link.hpp"
+#include "tools/step/external_id.hpp"
 #include "tools/step/job_start.hpp"
 #include "tools/step/warm_parent.hpp"
 
@@ -65,6 +66,7 @@ private:
   void terminate(std::int64_t grace_ms, const std::string& why);
   void kill_all();
   void report_start();
+  void watch_external_id();
 
   // -- at the end -----------------------------------------------------------------------
   void complete_result();
@@ -87,6 +89,7 @@ private:
   worker::segment_writer err_log_;
   worker::output_scanner scanner_;
   worker::last_line err_end_;
+  external_id_file external_id_{folder_, secrets_};
   worker::job_result result_;
 
   /// The first process of the job is gone; others may be left.

@@ -38,6 +38,8 @@ struct job_limits {
   /// Soft limit of open descriptors, unless `open_file_max` is set; 0 is that of the daemon.
   std::int64_t open_file_soft_max = 0;
   std::int64_t umask = 077;
+  /// If positive, SIGTERM goes only to the main process, and a stop waits this long for it.
+  std::int64_t graceful_stop_ms = 0;
 };
 
 /// What reaches a job through memory only.
@@ -126,8 +128,16 @@ struct job_result {
   masked_places masked_outputs{};
   /// With `refused_to_start`: a `failure_reason`. Empty from supervisors of older versions.
   std::string reason{};
+  /// The last external id that the job reported; an empty one closes it.
+  std::optional<std::string> external_id{};
 
   bool operator==(const job_result&) const = default;
+};
+
+/// Names work that a job has started in another system.
+struct external_id_report {
+  std::int64_t seq = 0; ///< counts from 1; 0 = no report
+  std::string id{};
 };
 
 /// The program runs. Reported again after the job was found again, and not at all for a job that
@@ -136,6 +146,8 @@ struct job_started {
   std::int64_t pid = 0;
   /// Milliseconds since the epoch; 0 if the supervisor does not say.
   std::int64_t time = 0;
+  /// The start is reported again for each new id, until `confirm_external_id`.
+  external_id_report external_id{};
 };
 
 /// Nothing of the job runs any more.

@@ -115,6 +115,7 @@ std::vector<std::string> environment(const job_spec& spec, const runner_options&
     all[name] = value;
   all["MAESTRO_OUTPUT_START"] = output_start_token;
   all["MAESTRO_OUTPUT_END"] = output_end_token;
+  all["TUTTI_EXTERNAL_ID_FILE"] = folder + "/" + file_name::external_id;
   all["TUTTI_OUTPUT"] = folder + "/" + file_name::output;
   all["TUTTI_PARAMS"] = folder + "/" + file_name::params;
   all["TUTTI_STEP_UUID"] = spec.step_uuid;

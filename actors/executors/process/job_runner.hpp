@@ -50,6 +50,9 @@ public:
   /// launched nor attached here, for example because it ended.
   virtual status terminate(const std::string& step_uuid, std::int64_t grace_ms) = 0;
 
+  /// Tells a running job that its report is committed. May be lost: the job repeats the report.
+  virtual void confirm_external_id(const std::string& /*step_uuid*/, std::int64_t /*seq*/) {}
+
   /// The jobs that were launched or attached here go on for their lease from now.
   virtual void keep_alive() = 0;
 };

@@ -216,6 +216,12 @@ status process_runner::terminate(const std::string& step_uuid, std::int64_t grac
   return push(*queue_, step_uuid, terminate_job{step_uuid, grace_ms});
 }
 
+void process_runner::confirm_external_id(const std::string& step_uuid, std::int64_t seq) {
+  const std::scoped_lock guard{queue_->mutex};
+  if (queue_->active.contains(step_uuid))
+    (void)push(*queue_, step_uuid, confirm_report{step_uuid, seq});
+}
+
 void process_runner::keep_alive() {
   const std::scoped_lock guard{queue_->mutex};
   // A word that finds no room is repeated long before a lease ends.

@@ -60,6 +60,8 @@ public:
   bool is_live(const std::string& step_uuid) const override;
   std::int64_t reserved_memory_mb(const std::string& step_uuid) const override;
   status terminate(const std::string& step_uuid, std::int64_t grace_ms) override;
+  void confirm_external_id(const std::string& step_uuid, std::int64_t seq) override;
+
   void keep_alive() override;
 
   /// Drops the spec, the parameters and the files of a job whose end is recorded durably. Logs

@@ -34,6 +34,7 @@ inline constexpr char spare_tmp[] = "tmp.new";
 /// Where the job leaves its outputs.
 inline constexpr char out[] = "out";
 inline constexpr char output[] = "out/output.json";
+inline constexpr char external_id[] = "out/external_id";
 } // namespace file_name
 
 /// "what: strerror", as an error of the disk: unavailable if it may pass by itself (no descriptor,

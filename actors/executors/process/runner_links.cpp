@@ -56,6 +56,12 @@ void runner_loop::on(keep_jobs&) {
       send_line(one.link, {{"op", "alive"}});
 }
 
+void runner_loop::on(confirm_report& command) {
+  if (const auto known = ids_.find(command.step_uuid); known != ids_.end())
+    if (const auto& link = jobs_.at(known->second).link)
+      send_line(link, {{"op", "confirm_external_id"}, {"seq", command.seq}});
+}
+
 void runner_loop::hear(job& one) {
   const auto id = ids_.at(one.step_uuid);
   std::array<char, 16'384> bytes{};
@@ -92,6 +98,8 @@ void runner_loop::take_line(job& one, std::string_view line) {
     return;
   if (kind->get_string() == "started") {
     one.started = job_started{.pid = int_of(event, "pid"), .time = int_of(event, "time")};
+    if (const auto* id = event.if_contains("external_id"); id && id->is_string())
+      one.started->external_id = {int_of(event, "seq"), id->get_string().c_str()};
     on_event_(one.step_uuid, *one.started);
   } else if (kind->get_string() == "ended") {
     // A result comes with the message only if it could not be stored.

@@ -89,6 +89,7 @@ private:
   void adopt_link(job& one, unique_fd link);
   void tell_termination(job& one);
   void on(keep_jobs& command);
+  void on(confirm_report& command);
   void hear(job& one);
   void take_line(job& one, std::string_view line);
   void keep_unstored(const std::string& step_uuid, std::string text);

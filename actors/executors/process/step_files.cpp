@@ -33,6 +33,7 @@ constexpr limit_field limit_fields[] = {
   {"open_file_max", &job_limits::open_file_max},
   {"open_file_soft_max", &job_limits::open_file_soft_max},
   {"umask", &job_limits::umask},
+  {"graceful_stop_ms", &job_limits::graceful_stop_ms},
 };
 
 struct result_field {
@@ -290,6 +291,8 @@ std::string encode(const job_report& report) {
     object["reason"] = report.result.reason;
   for (const auto& field : result_fields)
     object[field.name] = report.result.*field.member;
+  if (report.result.external_id)
+    object["external_id"] = *report.result.external_id;
   if (report.token_text)
     object["token_text"] = *report.token_text;
   object["token_text_too_large"] = report.token_text_too_large;
@@ -326,6 +329,8 @@ result<job_report> decode_report(std::string_view text) {
   report.result.reason = text_of(*object, "reason");
   for (const auto& field : result_fields)
     report.result.*field.member = int_of(*object, field.name, 0);
+  if (object->contains("external_id"))
+    report.result.external_id = text_of(*object, "external_id");
   if (object->if_contains("token_text"))
     report.token_text = text_of(*object, "token_text");
   report.token_text_too_large = flag_of(*object, "token_text_too_large");

@@ -58,6 +58,10 @@ public:
     return inner_->reserved_memory_mb(step_uuid);
   }
 
+  void confirm_external_id(const std::string& step_uuid, std::int64_t seq) override {
+    inner_->confirm_external_id(step_uuid, seq);
+  }
+
   void keep_alive() override { inner_->keep_alive(); }
 
 private:

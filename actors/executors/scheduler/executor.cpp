@@ -60,6 +60,10 @@ void executor::on_work(const wire::work& x) {
                  on_launch({x.step, job, x.term});
                },
                [&](const engine::terminate_job& job) { on_terminate(job.step_uuid); },
+               [&](const engine::confirm_external_id& job) {
+                 order(order_kind::confirm_external_id, job.step_uuid, job.seq);
+                 deps_.runner->confirm_external_id(job.step_uuid, job.seq);
+               },
                [&](const engine::forget_job& job) {
                  order(order_kind::forget, job.step_uuid);
                  forget(job.step_uuid);

@@ -85,7 +85,7 @@ private:
   bool is_superseded(const launch_order& what) const;
 
   /// An order about a job that is not here: to whoever has it, or to all.
-  void order(order_kind kind, const std::string& uuid);
+  void order(order_kind kind, const std::string& uuid, std::int64_t seq = 0);
   void seek(launch_order what);
   void ask(const search& what, const std::vector<jobs::node_no>& whom);
   bool is_settled(const search& x) const;
@@ -179,7 +179,7 @@ private:
   std::unordered_map<std::string, engine::entity_id> steps_; ///< of jobs that are here
   jobs::places places_;
   std::vector<std::string> survivors_; ///< hold a place, and no step has asked for them
-  jobs::queue queue_; ///< wait for a place
+  jobs::queue queue_;                  ///< wait for a place
   /// Jobs that the queue had no room for, with the term of their order. Within that term nobody
   /// else has them, which spares a search.
   std::unordered_map<std::string, refusal> refused_;

@@ -48,7 +48,7 @@ bool executor::is_superseded(const launch_order& what) const {
   return fence_.is_too_late(what) || (deps_.peers && !deps_.peers->leads(what.step, what.term));
 }
 
-void executor::order(order_kind kind, const std::string& uuid) {
+void executor::order(order_kind kind, const std::string& uuid, std::int64_t seq) {
   if (!deps_.peers)
     return;
   std::uint64_t to = 0;
@@ -56,7 +56,7 @@ void executor::order(order_kind kind, const std::string& uuid) {
     to = i->second.is_offered() ? i->second.offered_to() : i->second.holder();
   else if (deps_.runner->knows(uuid))
     return;
-  deps_.peers->send_job_order(to, {kind, uuid});
+  deps_.peers->send_job_order(to, {kind, uuid, seq});
 }
 
 void executor::seek(launch_order what) {
@@ -242,6 +242,9 @@ void executor::on_order(const wire::job_order& x) {
       return;
     case order_kind::forget:
       forget(x.step_uuid);
+      return;
+    case order_kind::confirm_external_id:
+      deps_.runner->confirm_external_id(x.step_uuid, x.seq);
       return;
     case order_kind::erase:
       erase(x.step_uuid);

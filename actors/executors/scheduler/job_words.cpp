@@ -72,6 +72,7 @@ worker::job_spec spec_of(const engine::launch_job& job, const worker::job_limits
                            python->warm,
                            {job.isolation.owner + "\n" + python->scope, python->job_variables}};
   spec.limits = limits;
+  spec.limits.graceful_stop_ms = job.graceful_stop_ms;
   // Two segments of a log always stay, so they must be small beside its bound.
   spec.limits.segment_bytes = std::min(limits.segment_bytes,
                                        std::max<std::int64_t>(1, limits.log_max_bytes / 4));
@@ -88,6 +89,10 @@ engine::job_update to_update(const std::string& step_uuid, const worker::job_eve
     news.phase = engine::job_update::phase_type::started;
     news.start_time = std::get<worker::job_started>(event).time;
     news.process.emplace();
+    if (const auto& report = std::get<worker::job_started>(event).external_id; report.seq != 0) {
+      news.external_id = report.id;
+      news.external_id_seq = report.seq;
+    }
     return news;
   }
   auto& r = ended->result;
@@ -101,6 +106,7 @@ engine::job_update to_update(const std::string& step_uuid, const worker::job_eve
   if (!r.terminated && r.how != outcome::lost && r.end_time != 0)
     news.time = r.end_time;
   news.process = {.cpu_ms = r.cpu_ms, .peak_memory_bytes = r.max_rss_bytes};
+  news.external_id = r.external_id;
   news.exit_code = r.exit_code;
   news.signal = r.signal;
   news.outputs_json = r.outputs_json;

@@ -82,7 +82,7 @@ bool cluster_part::send_job_offer(jobs::node_no to, const wire::job_offered& x) 
 }
 
 void cluster_part::send_job_order(jobs::node_no to, const wire::job_order& x) {
-  const auto payload = model::encode(job_ordered{x.kind, x.step_uuid});
+  const auto payload = model::encode(job_ordered{x.kind, x.step_uuid, x.seq});
   if (to != 0)
     links_->send(to, link::lane::normal, kind_of(shard_word::job_order), payload);
   else
@@ -136,7 +136,7 @@ void cluster_part::on_job_frame(cluster::node_no from, shard_word kind, std::str
       return;
     default:
       if (auto x = model::decode<job_ordered>(payload))
-        caf::anon_send(executor, wire::job_order{x->kind, x->step_uuid});
+        caf::anon_send(executor, wire::job_order{x->kind, x->step_uuid, x->seq});
   }
 }
 

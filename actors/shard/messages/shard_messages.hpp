@@ -307,8 +307,8 @@ struct job_answer {
   std::uint64_t node = 0;
   std::string step_uuid;
   bool found = false;
-  std::uint64_t incarnation = 0; ///< of the process that says so; 0: not known
-  std::uint64_t number = 0;      ///< of the question; 0: not known
+  std::uint64_t incarnation = 0;  ///< of the process that says so; 0: not known
+  std::uint64_t number = 0;       ///< of the question; 0: not known
   jobs::absence_report absence{}; ///< with a denial
 };
 
@@ -336,10 +336,12 @@ struct job_order {
     terminate = 0,
     forget = 1,
     erase = 2,
+    confirm_external_id = 150,
   };
 
   kind_type kind = kind_type::terminate;
   std::string step_uuid;
+  std::int64_t seq = 0; ///< of the external id that is confirmed
 };
 
 /// Asks a keeper about itself. `done` is called once, on its thread.

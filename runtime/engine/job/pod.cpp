@@ -1,8 +1,10 @@
 #include "runtime/engine/job/pod.hpp"
 
 #include "runtime/engine/job/pod_patch.hpp"
+#include "runtime/engine/job/process_spec.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 
 #include <boost/json.hpp>
 
@@ -177,6 +179,27 @@ std::string joined(const std::vector<std::string>& words) {
   return out;
 }
 
+/// Puts the command of a process type into the container. Returns its working directory.
+result<std::string> use_type_command(const step_memory& mem, model::kubernetes_command& pod) {
+  const auto* type = model::step_types::find(mem.definition().type);
+  if (!type || !type->make_command)
+    return std::string{};
+  if (pod.command || pod.args || pod.entrypoint)
+    return bad_request(
+      "step " + to_string(mem.id) + ": a " + std::string{type->name}
+      + " step sets the command of its pod; remove command, args and entrypoint from kubernetes");
+  auto job = make_pod_job(mem, *type);
+  if (!job)
+    return job.error();
+  pod.command.emplace();
+  for (const auto& argument : job->argv)
+    pod.command->push_back(escape_for_kubelet(argument));
+  for (const auto& [name, value] : job->env)
+    if (!pod.env->contains(name))
+      pod.env->set(name, escape_for_kubelet(value));
+  return std::move(job->working_dir);
+}
+
 status customize_pod(json::object& pod, json::value patch, const pod_rules* rules) {
   static const pod_rules no_rules;
   apply_pod_template(pod, rules ? *rules : no_rules);
@@ -197,10 +220,17 @@ result<run_pod> make_pod(const step_memory& mem, const std::optional<account>& u
     return error{ec::bad_request, "step " + to_string(mem.id) + ": " + ok.error().message};
   if (const auto& script = mem.state.pod->script; !script.empty())
     command->entrypoint = escape_for_kubelet(script);
+  const auto working_dir = use_type_command(mem, *command);
+  if (!working_dir)
+    return working_dir.error();
+  if (const auto& work = mem.state.external_id; work && !work->id.empty())
+    command->env->set("TUTTI_EXTERNAL_ID", escape_for_kubelet(work->id));
   auto timeout_s = mem.state.timeout_ms > 0 ? mem.state.timeout_ms / 1000 : default_timeout_s;
   json::object spec{{"restartPolicy", "Never"},
                     {"activeDeadlineSeconds", timeout_s + orphan_extra_s},
                     {"containers", json::array{container(*command)}}};
+  if (!working_dir->empty())
+    spec["containers"].as_array().front().as_object()["workingDir"] = text(*working_dir);
   if (user)
     set_pod_user(spec, *user);
   json::object all{{"apiVersion", "v1"},

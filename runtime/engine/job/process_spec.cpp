@@ -5,6 +5,7 @@
 #include "runtime/engine/job/variables.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/step_types/settings.hpp"
 #include "runtime/params/coerce.hpp"
 
 #include <boost/json.hpp>
@@ -185,6 +186,53 @@ struct builder {
     return unit{};
   }
 
+  /// Runs the command that the descriptor of the type makes of the step's settings.
+  status translate(const model::step_types::descriptor& type, bool in_pod) {
+    static const model::param_map none;
+    const auto& own = mem.params ? *mem.params : none;
+    const auto settings = model::step_types::resolve_settings(type, own);
+    if (!settings)
+      return bad(settings.error().message);
+    auto command = type.make_command({.definition = mem.definition(),
+                                      .settings = *settings,
+                                      .step_params = own,
+                                      .workflow_params = mem.run->params(),
+                                      .workflow_id = mem.id.workflow_id,
+                                      .instance_id = mem.id.instance_id,
+                                      .run_id = mem.id.run_id,
+                                      .attempt = mem.state.attempt,
+                                      .in_pod = in_pod});
+    if (!command)
+      return bad(command.error().message);
+    job.argv = std::move(command->argv);
+    for (const auto& [name, value] : command->env)
+      job.env.set(name, value);
+    job.graceful_stop_ms = type.graceful_stop_ms;
+    all[type.map] = model::to_json(model::value{*settings});
+    job.params_json = model::to_text(boost::json::value(std::move(all)));
+    return unit{};
+  }
+
+  void hand_on_params() {
+    hand_on(mem.run->params(), mem.params.get());
+    if (mem.params)
+      hand_on(*mem.params);
+    if (const auto* type = model::step_types::find(mem.definition().type);
+        type && type->make_command)
+      for (const auto name : {type->map, std::string_view{"kubernetes"}}) {
+        job.env.erase(name);
+        std::erase(too_long, name);
+      }
+  }
+
+  /// No param or `env` can set these variables: a job would attach to, or cancel, other work.
+  void external_id() {
+    job.env.erase("TUTTI_CANCEL");
+    job.env.erase("TUTTI_EXTERNAL_ID");
+    if (const auto& work = mem.state.external_id; work && !work->id.empty())
+      job.env.set("TUTTI_EXTERNAL_ID", work->id);
+  }
+
   /// True if the value is a long range. Either way it takes the place of an earlier one.
   bool defer(const std::string& name, const model::value& x) {
     job.long_ranges.erase(name);
@@ -223,15 +271,20 @@ result<launch_job> make_job(const step_memory& mem, const engine_options& option
   b.job.step_uuid = mem.state.step_uuid;
   b.job.attempt = mem.state.attempt;
   b.job.needs.is_hook = mem.definition().runs_on.has_value();
-  b.hand_on(mem.run->params(), mem.params.get());
-  if (mem.params)
-    b.hand_on(*mem.params);
+  b.hand_on_params();
+  const auto* type = model::step_types::find(mem.definition().type);
+  const auto is_translated = type && type->make_command;
   auto is_notebook = mem.definition().type == model::step_type::notebook;
   for (auto ok :
-       {is_notebook ? b.notebook(options.papermill) : b.program(),
+       {is_translated ? status{unit{}}
+        : is_notebook ? b.notebook(options.papermill)
+                      : b.program(),
         b.text("working_dir", b.job.working_dir), b.environment(), b.labels(), b.memory()})
     if (!ok)
       return ok.error();
+  if (auto ok = is_translated ? b.translate(*type, false) : unit{}; !ok)
+    return ok.error();
+  b.external_id();
   if (model::is_mail_hook(mem.definition()))
     if (auto ok = use_sendmail(b.job, mem, options); !ok)
       return ok.error();
@@ -241,6 +294,23 @@ result<launch_job> make_job(const step_memory& mem, const engine_options& option
     std::erase_if(b.too_long, [&](const auto& name) { return b.job.env.contains(name); });
     *unset = std::move(b.too_long);
   }
+  return std::move(b.job);
+}
+
+result<launch_job> make_pod_job(const step_memory& mem, const model::step_types::descriptor& type) {
+  builder b{mem, {}, {}};
+  for (const auto& spec : model::step_types::process_params())
+    if (spec.name != "env" && spec.name != "working_dir" && spec.name != "run_as" && mem.params
+        && mem.params->contains(spec.name))
+      return b.bad(std::string{spec.name}
+                   + " does not apply to a pod; remove it, or remove kubernetes");
+  b.hand_on_params();
+  for (const auto& ok :
+       {b.text("working_dir", b.job.working_dir), b.environment(), b.translate(type, true)})
+    if (!ok)
+      return ok.error();
+  if (auto fits = check_job_size(b.job); !fits)
+    return fits.error();
   return std::move(b.job);
 }
 

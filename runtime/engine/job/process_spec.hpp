@@ -2,6 +2,12 @@
 
 #include "runtime/engine/step/state.hpp"
 
+namespace tutti::model::step_types {
+
+struct descriptor;
+
+} // namespace tutti::model::step_types
+
 namespace tutti::engine {
 
 /// What an executor needs to run a step as a process, from its evaluated parameters:
@@ -15,6 +21,10 @@ namespace tutti::engine {
 /// `unset` gets the names of the params that are too long for the environment.
 result<launch_job> make_job(const step_memory& memory, const engine_options& options,
                             std::vector<std::string>* unset = nullptr);
+
+/// The command, variables and working directory of a process type that runs in a pod.
+/// @pre `type.make_command`
+result<launch_job> make_pod_job(const step_memory& mem, const model::step_types::descriptor& type);
 
 /// The content of `$TUTTI_PARAMS`: `params_json` with the long ranges written out.
 std::string all_params_json(const launch_job& job);

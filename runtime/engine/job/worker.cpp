@@ -139,6 +139,8 @@ result<external_work> earlier_external_work(const entity_id& step, const row_rea
       return attempt.error();
     if (attempt->state.status == model::step_status::succeeded)
       break;
+    if (const auto& work = attempt->external_id)
+      return external_work{work->id, work->inputs_digest};
     if (!attempt->worker)
       continue;
     const auto& job = *attempt->worker;

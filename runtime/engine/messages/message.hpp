@@ -123,8 +123,9 @@ struct hold_start {
 
 /// Creates a backfill for those of `times` that no other backfill has served.
 struct start_backfill {
-  static constexpr message_traits traits{
-    .name = "start_backfill", .protocol = 4, .idempotent = true};
+  static constexpr message_traits traits{.name = "start_backfill",
+                                         .protocol = 4,
+                                         .idempotent = true};
 
   backfill_spec spec{};
   start_run start{}; ///< what all its runs share; its `uuid` makes this request safe to repeat
@@ -206,8 +207,9 @@ struct admit_restart {
 
 /// Makes a version the active one, or none (`version` empty).
 struct change_activation {
-  static constexpr message_traits traits{
-    .name = "change_activation", .protocol = 1, .idempotent = true};
+  static constexpr message_traits traits{.name = "change_activation",
+                                         .protocol = 1,
+                                         .idempotent = true};
 
   std::string version;
   std::string caller;
@@ -221,8 +223,9 @@ struct change_activation {
 
 /// Queued runs of a workflow wait until it goes on; what runs does so anyway.
 struct pause_workflow {
-  static constexpr message_traits traits{
-    .name = "pause_workflow", .protocol = 2, .idempotent = true};
+  static constexpr message_traits traits{.name = "pause_workflow",
+                                         .protocol = 2,
+                                         .idempotent = true};
 
   bool paused = false;
   std::string caller;
@@ -246,8 +249,9 @@ std::string_view to_string(stop_kind x);
 
 /// Ends all queued and running runs of a workflow.
 struct stop_workflow {
-  static constexpr message_traits traits{
-    .name = "stop_workflow", .protocol = 1, .idempotent = true};
+  static constexpr message_traits traits{.name = "stop_workflow",
+                                         .protocol = 1,
+                                         .idempotent = true};
 
   stop_kind kind = stop_kind::stop;
   std::string caller;
@@ -261,8 +265,9 @@ struct stop_workflow {
 
 /// A client's stop of one run, addressed to the workflow, which knows whether it is queued.
 struct stop_instance {
-  static constexpr message_traits traits{
-    .name = "stop_instance", .protocol = 1, .idempotent = true};
+  static constexpr message_traits traits{.name = "stop_instance",
+                                         .protocol = 1,
+                                         .idempotent = true};
 
   std::int64_t instance_id = 0;
   std::int64_t run_id = 0; ///< 0 = latest
@@ -748,6 +753,9 @@ struct job_update {
   /// When the process began; 0 if that is not known. A quick one reports its end only.
   std::int64_t start_time = 0;
   std::optional<model::process_usage> process{};
+  /// What the process last reported; an empty string closes the id.
+  std::optional<std::string> external_id{};
+  std::int64_t external_id_seq = 0; ///< numbers the reports of a running process
   params::masked_outputs masked_outputs{};
   /// With `failed_to_start`: a `failure_reason`. Empty from nodes of older versions.
   std::string reason{};
@@ -761,9 +769,11 @@ struct job_update {
       field(3, "time", &self::time), field(4, "exit_code", &self::exit_code),
       field(5, "signal", &self::signal), field(6, "outputs_json", &self::outputs_json),
       field(7, "message", &self::message), field(8, "outputs_error", &self::outputs_error),
+      field(150, "external_id", &self::external_id),
+      field(151, "external_id_seq", &self::external_id_seq),
       field(20, "start_time", &self::start_time), field(21, "process", &self::process),
-      field(210, "files", &self::files),
-      field(120, "masked_outputs", &self::masked_outputs), field(180, "reason", &self::reason));
+      field(210, "files", &self::files), field(120, "masked_outputs", &self::masked_outputs),
+      field(180, "reason", &self::reason));
   }
 };
 

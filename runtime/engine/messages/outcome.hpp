@@ -61,6 +61,8 @@ struct launch_job {
   /// The order was given before, maybe to another node: where the attempt runs already, it is
   /// found.
   bool again = false;
+  /// If positive, a stop signals only the main process, and kills the job after this time.
+  std::int64_t graceful_stop_ms = 0;
   model::job_needs needs;
   /// The attempt has begun, or is to end: its job is found or lost, never started. Such an order
   /// is not offered, so this is not sent.
@@ -85,6 +87,7 @@ struct launch_job {
       model::field(7, "params_json", &self::params_json),
       model::field(8, "working_dir", &self::working_dir), model::field(9, "again", &self::again),
       model::field(230, "python", &self::python),
+      model::field(150, "graceful_stop_ms", &self::graceful_stop_ms),
       model::field(10, "needs", &self::needs), model::field(11, "isolation", &self::isolation),
       model::field(210, "files", &self::files),
       model::field(40, "credentials", &self::credentials));
@@ -93,6 +96,12 @@ struct launch_job {
 
 struct terminate_job {
   std::string step_uuid;
+};
+
+/// The external id that a process reported with this number is committed.
+struct confirm_external_id {
+  std::string step_uuid;
+  std::int64_t seq = 0;
 };
 
 /// The end of the job is recorded; the executor may forget it.
@@ -146,7 +155,7 @@ struct end_remote {
 
 /// Leaves the shard, so it waits for the commit.
 using effect = std::variant<launch_job, terminate_job, forget_job, erase_job, call_http, run_pod,
-                            end_remote, worker_order>;
+                            end_remote, confirm_external_id, worker_order>;
 
 // -- answers to clients ---------------------------------------------------------------------------
 

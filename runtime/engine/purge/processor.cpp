@@ -175,6 +175,8 @@ status purge_processor::erase_found(std::string key, std::string_view value) {
   if (key[0] == 's') {
     // Only steps with params can have had a process.
     auto attempt = model::decode<step_state>(value);
+    if (attempt && attempt->external_id && !attempt->external_id->cancel_uuid.empty())
+      out_.effects.emplace_back(erase_job{attempt->external_id->cancel_uuid});
     if (attempt && attempt->has_params && attempt->state.start_time)
       out_.effects.emplace_back(erase_job{std::move(attempt->step_uuid)});
   }

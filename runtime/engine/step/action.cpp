@@ -57,7 +57,8 @@ void step_processor::on(const act_on_step& x) {
                                         + std::string{model::to_string(status)} + "]"},
                                      error_reason::invalid_state));
   // The stop of a pod on an unreachable machine does not finish by itself for minutes.
-  const auto escalates = mem_.state.pod && kind_of(x.action) == stop_kind::kill;
+  const auto escalates = (mem_.state.pod || is_cancelling())
+                         && kind_of(x.action) == stop_kind::kill;
   if (mem_.state.ending && !is_own_timeout(*mem_.state.ending) && !escalates)
     return refuse_client(x.client, {ec::conflict, "There is an ongoing action for this step "
                                                     + to_string(mem_.id)

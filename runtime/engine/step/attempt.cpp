@@ -1,4 +1,3 @@
-#include "runtime/engine/job/notebook.hpp"
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/retry.hpp"
@@ -121,53 +120,6 @@ void step_processor::run_attempt() {
     begin_work();
 }
 
-void step_processor::begin_work() {
-  move(step_status::starting);
-  switch (mem_.definition().type) {
-    case model::step_type::noop:
-      move(step_status::running);
-      succeed();
-      break;
-    case model::step_type::sleep:
-      begin_sleep();
-      break;
-    case model::step_type::shell:
-      begin_shell();
-      break;
-    case model::step_type::kubernetes:
-      begin_pod();
-      break;
-    case model::step_type::notebook:
-      if (ctx_.options->kubernetes)
-        begin_pod();
-      else if (auto ok = check_local_notebook(mem_, *ctx_.options); !ok)
-        fail_at_once(ok.error().message);
-      else
-        begin_job();
-      break;
-    case model::step_type::http:
-      begin_calls();
-      break;
-    case model::step_type::worker:
-      begin_worker_job();
-      break;
-    case model::step_type::foreach:
-      begin_foreach();
-      break;
-    case model::step_type::while_:
-      begin_while();
-      break;
-    case model::step_type::subworkflow:
-    case model::step_type::template_:
-      begin_child();
-      break;
-    default:
-      internal_failure({ec::internal, "step " + to_string(mem_.id) + " has the type "
-                                        + std::string{to_string(mem_.definition().type)}
-                                        + ", which this version cannot run"});
-  }
-}
-
 void step_processor::begin_sleep() {
   move(step_status::running);
   auto seconds = default_sleep_s;
@@ -248,25 +200,6 @@ void step_processor::on(const timer_fired& x) {
   }
 }
 
-/// The timer `sleep` ends four kinds of wait: a sleep step, the pause between two HTTP calls,
-/// a worker's lease, and the pause after the executor had no capacity for a job.
-void step_processor::on_wake() {
-  const auto current = mem_.state.state.status;
-  if (current != step_status::running && current != step_status::starting)
-    return;
-  mem_.state.wake_due = 0;
-  if (mem_.state.worker) {
-    on_worker_timer();
-  } else if (current == step_status::starting) {
-    changed_ = true;
-    order_job_again();
-  } else if (mem_.state.http) {
-    on_call_timer();
-  } else {
-    succeed();
-  }
-}
-
 /// The next attempt after a retryable failure (spec 04b §5.1).
 void step_processor::start_next_attempt(step_status failure) {
   begin_next_attempt(failure);
@@ -278,6 +211,8 @@ void step_processor::begin_next_attempt(step_status failure) {
   step_state next;
   if (mem_.state.worker)
     next.worker = worker_state_for_retry(failure);
+  if (const auto& work = mem_.state.external_id)
+    next.external_id = external_id_state{.id = work->id, .inputs_digest = work->inputs_digest};
   next.attempt = mem_.state.attempt + 1;
   next.step_instance_id = mem_.state.step_instance_id;
   next.satisfied = mem_.state.satisfied;

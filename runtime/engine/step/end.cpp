@@ -17,20 +17,14 @@ using model::step_status;
 /// it running, a weakness: spec 04b §6.)
 void step_processor::on_timeout() {
   changed_ = true;
+  if (is_cancelling())
+    return finish_cancel_job("the job timed out");
   if (mem_.state.ending)
     return;
-  drop_call();
   terminate_run how{stop_kind::time_out, "maestro", false, std::string{step_timeout_reason}};
   how.own_timeout = true;
-  if (mem_.state.external) {
-    mem_.state.ending = std::move(how);
-    end_outside();
-  } else if (has_children()) {
-    mem_.state.ending = std::move(how);
-    end_children(*mem_.state.ending);
-  } else {
+  if (!cancel_work(how))
     fail(step_status::timeout_failed, {}, failure_reason::step_timeout);
-  }
 }
 
 // -- ends -----------------------------------------------------------------------------------------
@@ -96,6 +90,8 @@ void step_processor::fail_at_once(const std::string& why, failure_info info) {
 
 /// FATALLY_FAILED obeys the failure mode, TIMED_OUT does not (spec 04b §8).
 void step_processor::fail_for_good(step_status kind) {
+  if (start_cancel_job(kind))
+    return;
   auto mode = mem_.definition().failure_mode.value_or(model::failure_mode::fail_after_running);
   mem_.state.retry.retryable = false;
   if (kind != step_status::fatally_failed || mem_.state.ignore_failure_mode
@@ -214,6 +210,10 @@ void step_processor::tell_instance() {
 
 /// The status that an action leads to: an ancestor's action stops, whatever it is (04d §2.2).
 void step_processor::end_by(const terminate_run& how) {
+  if (start_cancel_job(step_status::stopped)) {
+    mem_.state.ending = how;
+    return;
+  }
   if (how.from_ancestor || how.kind == stop_kind::stop) {
     end(step_status::stopped);
     return;
@@ -248,16 +248,6 @@ void step_processor::end_as_asked() {
   fail(step_status::timeout_failed, {}, failure_reason::step_timeout);
 }
 
-/// Orders the end of what the attempt runs outside; news will say when that is over.
-void step_processor::end_outside() {
-  if (mem_.state.pod)
-    remove_pod();
-  else if (mem_.state.worker)
-    stop_worker_job();
-  else
-    end_job();
-}
-
 void step_processor::on(const terminate_step& x) {
   const auto& how = x.how;
   if (mem_.state.attempt == 0 || (over() && !model::is_retryable(mem_.state.state.status)))
@@ -273,7 +263,13 @@ void step_processor::carry_out(const terminate_run& how) {
   if (auto status = mem_.state.state.status; model::is_retryable(status)) {
     // One more attempt is made and ended at once (spec 04b §15 (d)).
     clear_timer(timer_kind::retry, mem_.state.wake_due);
+    const auto failed_params = mem_.params;
     begin_next_attempt(status);
+    // The job that cancels open external work runs with the params of the attempt that failed.
+    if (const auto& work = mem_.state.external_id; work && !work->id.empty() && failed_params) {
+      mem_.params = failed_params;
+      mem_.state.has_params = params_changed_ = true;
+    }
     mem_.state.step_uuid = ctx_.make_uuid();
     move(step_status::created);
     // Only from there a step can be skipped (spec 04b §15 (e)).
@@ -284,18 +280,8 @@ void step_processor::carry_out(const terminate_run& how) {
     note(model::log_level::info,
          action_note(how.caller, to_string(how.kind),
                      how.reason.empty() ? "manual workflow instance API call" : how.reason));
-  drop_call();
-  if (mem_.state.external) {
-    mem_.state.ending = how;
-    end_outside();
-    return;
-  }
-  if (has_children()) {
-    mem_.state.ending = how;
-    end_children(how);
-    return;
-  }
-  end_by(how);
+  if (!cancel_work(how))
+    end_by(how);
 }
 
 } // namespace tutti::engine

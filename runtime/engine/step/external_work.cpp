@@ -1,18 +1,33 @@
 #include "runtime/engine/job/worker.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/questions.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/params/coerce.hpp"
 
 #include <boost/json.hpp>
 
 #include <algorithm>
 #include <cctype>
 
-// The work that a worker's job started in another system, named by `external_id`. Only a job with
+// The work that a job started in another system, named by `external_id`. Only a job with
 // the same inputs inherits the id. An id that no job will get any more is named in the timeline.
 namespace tutti::engine {
 
 namespace {
+
+/// Workers keep the id with their fence; all other executors in `step_state::external_id`.
+struct external_id_fields {
+  std::string& id;
+  std::string& inputs_digest;
+};
+
+external_id_fields external_id_of(step_state& attempt) {
+  if (attempt.worker)
+    return {attempt.worker->external_id, attempt.worker->inputs_digest};
+  auto& work = attempt.external_id ? *attempt.external_id : attempt.external_id.emplace();
+  return {work.id, work.inputs_digest};
+}
 
 bool has_identifier(std::string_view text, std::string_view name) {
   const auto continues = [&](std::size_t at) {
@@ -106,35 +121,66 @@ std::string step_processor::current_inputs_digest() {
   return worker_inputs_digest(mem_, params);
 }
 
-/// Creates the worker state of an attempt that is about to offer its job.
+/// Called before an attempt starts its job. Creates the worker state of a worker step.
 void step_processor::inherit_external_id() {
-  auto& job = mem_.state.worker;
-  if (!job) {
+  auto& state = mem_.state;
+  if (!state.worker && !state.external_id) {
     auto earlier = earlier_external_work(mem_.id, *ctx_.rows);
     if (!earlier) {
       broken_ = earlier.error();
       return;
     }
-    job = worker_state{.external_id = std::move(earlier->id),
-                       .inputs_digest = std::move(earlier->inputs_digest)};
+    if (mem_.definition().type == model::step_type::worker)
+      state.worker.emplace();
+    else if (earlier->id.empty())
+      return;
+    const auto inherited = external_id_of(state);
+    inherited.id = std::move(earlier->id);
+    inherited.inputs_digest = std::move(earlier->inputs_digest);
   }
-  if (job->external_id.empty() || job->inputs_digest == current_inputs_digest())
+  const auto work = external_id_of(state);
+  if (work.id.empty() || work.inputs_digest == current_inputs_digest())
     return;
   note(model::log_level::warn,
        "The job does not get the external id of an earlier job, because its type, params or "
        "secrets are different. ["
-         + job->external_id + "] may still be running");
-  job->external_id.clear();
-  job->inputs_digest.clear();
+         + work.id + "] may still be running");
+  record_external_id({});
 }
 
 void step_processor::record_external_id(const std::string& id) {
-  auto& job = *mem_.state.worker;
-  job.external_id = id;
+  const auto work = external_id_of(mem_.state);
+  work.id = id;
+  changed_ = true;
   if (id.empty())
-    job.inputs_digest.clear();
-  else if (job.inputs_digest.empty())
-    job.inputs_digest = current_inputs_digest();
+    work.inputs_digest.clear();
+  else if (work.inputs_digest.empty())
+    work.inputs_digest = current_inputs_digest();
+}
+
+/// A running process repeats its report until the confirmation, which leaves after the commit.
+void step_processor::take_external_id(const job_update& update) {
+  // An older leader would drop the id from the row.
+  if (!update.external_id || !all_speak(protocol_4, ctx_))
+    return;
+  if (update.phase != job_update::phase_type::started)
+    return record_external_id(*update.external_id);
+  if (!mem_.state.external_id || mem_.state.external_id->seq < update.external_id_seq) {
+    record_external_id(*update.external_id);
+    mem_.state.external_id->seq = update.external_id_seq;
+  }
+  out_.effects.emplace_back(confirm_external_id{update.step_uuid, update.external_id_seq});
+}
+
+/// A pod has no supervisor, so it reports the id as an output.
+void step_processor::take_external_id_output(const std::string& outputs_json) {
+  constexpr std::string_view name = "tutti_external_id";
+  if (outputs_json.find(name) == std::string::npos || !all_speak(protocol_4, ctx_))
+    return;
+  const auto outputs = merge_outputs({}, outputs_json, scope());
+  if (const auto* output = outputs ? outputs->find(name) : nullptr;
+      output && output->evaluated_result)
+    record_external_id(params::to_text(*output->evaluated_result));
 }
 
 /// What the next attempt takes over from this one, which ended as `result`.
@@ -152,6 +198,8 @@ worker_state step_processor::worker_state_for_retry(model::step_status result) {
 }
 
 void step_processor::note_abandoned_work() {
+  if (const auto& work = mem_.state.external_id; work && !work->id.empty())
+    note(model::log_level::warn, "The external work [" + work->id + "] may still be running");
   const auto& job = mem_.state.worker;
   // FINISHING follows a reported success, for which release 0.2.0 does not set `end_confirmed`.
   if (job && !job->external_id.empty() && !job->end_confirmed

@@ -90,13 +90,17 @@ void step_processor::send_launch(bool again) {
 }
 
 void step_processor::on(const job_update& x) {
-  auto known = x.step_uuid == mem_.state.step_uuid && !over() && mem_.state.external;
+  if (is_cancelling() && x.step_uuid == mem_.state.external_id->cancel_uuid)
+    return on_cancel_job_update(x);
+  auto known = x.step_uuid == mem_.state.step_uuid && !over() && mem_.state.external
+               && !is_cancelling();
   if (!known) {
     // A late word of an attempt that is over: let the executor forget it.
     if (x.phase != job_update::phase_type::started)
       out_.effects.emplace_back(forget_job{x.step_uuid});
     return;
   }
+  take_external_id(x);
   switch (x.phase) {
     case job_update::phase_type::started:
       on_job_started(x);
@@ -174,6 +178,8 @@ void step_processor::on_job_ended(const job_update& x) {
     return fail(step_status::platform_failed,
                 x.message.empty() ? "The process was lost" : x.message, reason);
   }
+  if (mem_.state.external_id && ((x.exit_code == 0 && x.signal == 0) || !x.outputs_error.empty()))
+    record_external_id({});
   take_artifacts(x.outputs_json);
   if (!x.outputs_error.empty()) {
     fail_at_once(
@@ -208,17 +214,11 @@ void step_processor::on_job_ended(const job_update& x) {
     succeed();
 }
 
-/// After a restart of the shard only work outside needs a word: everything else waits for a row.
-/// The executor sends this too, when it has room for a job that it refused.
-void step_processor::on(const resume_entity&) {
-  if (!mem_.state.external || over())
+void step_processor::resume_process() {
+  if (is_cancelling()) {
+    launch_cancel_job(true);
     return;
-  if (mem_.state.pod)
-    return resume_pod();
-  if (mem_.state.http)
-    return resume_call();
-  if (mem_.state.worker)
-    return resume_worker_job();
+  }
   // Under a leader of an earlier release, the timeout was armed with the order and not at the
   // start.
   const auto waits = mem_.state.state.status == step_status::starting;

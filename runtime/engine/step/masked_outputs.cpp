@@ -59,9 +59,11 @@ void step_processor::mark_masked_outputs(model::param_map& merged,
     }
 }
 
-/// A worker would attach to other work by a masked `external_id`. False if it has failed the step.
+/// A job would attach to other work by a masked `external_id`. False if it has failed the step.
 bool step_processor::check_external_id() {
-  auto& id = mem_.state.worker->external_id;
+  if (!mem_.state.worker && !mem_.state.external_id)
+    return true;
+  auto& id = mem_.state.worker ? mem_.state.worker->external_id : mem_.state.external_id->id;
   const auto& secrets = mem_.definition().secrets;
   if (!secrets || id.find(mask_text) == std::string::npos)
     return true;

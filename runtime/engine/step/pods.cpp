@@ -28,6 +28,9 @@ constexpr auto pod_job_type = "Kubernetes";
 void step_processor::begin_pod() {
   if (!ctx_.options->kubernetes)
     return fail_at_once(no_kubernetes);
+  inherit_external_id();
+  if (broken_ || !check_external_id())
+    return;
   auto& pod = mem_.state.pod.emplace();
   if (mem_.definition().type == model::step_type::notebook) {
     auto script = notebook_script(mem_);
@@ -137,7 +140,7 @@ void step_processor::on_pod_ended(const pod_update& x) {
 void step_processor::on_pod_lost(const pod_update& x) {
   leave_pod();
   if (mem_.state.pod->created)
-    ask_uploads(true);
+    ask_uploads(mem_.state.ending.has_value());
   if (!x.warning.empty())
     note(model::log_level::warn, x.warning);
   // A retry after a timeout could run beside a pod that never confirmed its end.
@@ -169,6 +172,10 @@ void step_processor::ask_uploads(bool forget) {
 /// What the pod has printed comes after what the job uploaded, and wins.
 void step_processor::on(const output_data_told& x) {
   auto& pod = mem_.state.pod;
+  // A pod that was lost may have uploaded an external id for the next attempt.
+  if (pod && !pod->ended && x.step_uuid == mem_.state.step_uuid
+      && model::is_retryable(mem_.state.state.status))
+    return take_external_id_output(model::json_text(x.what));
   if (over() || !pod || !pod->ended || x.step_uuid != mem_.state.step_uuid
       || mem_.state.state.status != step_status::running)
     return;
@@ -176,8 +183,12 @@ void step_processor::on(const output_data_told& x) {
   const auto printed = std::exchange(pod->outputs_json, {});
   const auto uploaded = x.what.params || x.what.artifacts ? model::json_text(x.what)
                                                           : std::string{};
-  for (auto* outputs : {&uploaded, &printed})
+  for (auto* outputs : {&uploaded, &printed}) {
     take_artifacts(*outputs);
+    take_external_id_output(*outputs);
+  }
+  if (pod->succeeded && mem_.state.external_id)
+    record_external_id({});
   if (!pod->succeeded)
     return fail_by_job(pod->message.empty() ? "Its pod has failed" : pod->message,
                        {failure_reason::job_failed, 0, pod->message});

@@ -8,6 +8,12 @@
 #include <string>
 #include <string_view>
 
+namespace tutti::model::step_types {
+
+enum class executor_kind : std::uint8_t;
+
+} // namespace tutti::model::step_types
+
 /// The inside of `decide` for steps, shared by the files that hold its parts.
 namespace tutti::engine {
 
@@ -72,9 +78,7 @@ private:
   void forget_answers();
   void note_gaps();
   void run_attempt();
-  void begin_work();
   void begin_sleep();
-  void on_wake();
   void wake_after(std::int64_t pause_ms);
   void begin_next_attempt(model::step_status failure);
   void start_next_attempt(model::step_status failure);
@@ -82,6 +86,25 @@ private:
   void arm_timeout();
   void arm_long_timeout();
   void clear_timer(timer_kind kind, std::int64_t& due);
+
+  // -- executors (executors.cpp) ------------------------------------------------------------------
+
+  struct executor;
+  static executor executor_of(model::step_types::executor_kind kind);
+  model::step_types::executor_kind active_executor() const;
+  bool chooses_pod() const;
+  void begin_work();
+  void on_wake();
+  /// Returns false if nothing runs, so that the caller ends the attempt.
+  bool cancel_work(const terminate_run& how);
+  void run_nothing();
+  void start_process();
+  void on_process_timer();
+  bool cancel_process(const terminate_run& how);
+  bool cancel_pod(const terminate_run& how);
+  bool cancel_call(const terminate_run& how);
+  bool cancel_worker_job(const terminate_run& how);
+  bool cancel_children(const terminate_run& how);
 
   // -- breakpoints (breakpoint.cpp) ---------------------------------------------------------------
 
@@ -110,6 +133,7 @@ private:
   void begin_job();
   void send_launch(bool again = false);
   void order_job_again();
+  void resume_process();
   void end_job();
   void on_job_started(const job_update& x);
   void record_process(const job_update& x);
@@ -186,6 +210,16 @@ private:
   void record_external_id(const std::string& id);
   worker_state worker_state_for_retry(model::step_status result);
   void note_abandoned_work();
+  void take_external_id(const job_update& update);
+  void take_external_id_output(const std::string& outputs_json);
+
+  // -- the job that cancels such work (cancel_job.cpp) --------------------------------------------
+
+  bool is_cancelling() const;
+  bool start_cancel_job(model::step_status failure);
+  bool launch_cancel_job(bool again);
+  void on_cancel_job_update(const job_update& update);
+  void finish_cancel_job(const std::string& failure);
 
   // -- children (children.cpp) --------------------------------------------------------------------
 
@@ -215,7 +249,6 @@ private:
   void end(model::step_status as);
   void end_by(const terminate_run& how);
   void end_as_asked();
-  void end_outside();
   void carry_out(const terminate_run& how);
   void on_timeout();
   void evaluate_conditions(bool satisfied);

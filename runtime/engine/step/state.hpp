@@ -276,6 +276,28 @@ struct failure_info {
   }
 };
 
+/// The work that a process or a pod has started in another system. Workers have `worker_state`.
+struct external_id_state {
+  std::string id{}; ///< empty = closed
+  std::string inputs_digest{};
+  std::int64_t seq = 0;      ///< of the last report of the current process
+  std::string cancel_uuid{}; ///< of the job that cancels the work; an attempt has at most one
+  bool cancel_started = false;
+  /// How the attempt ends after that job, unless it is being stopped.
+  model::step_status cancel_then = model::step_status::fatally_failed;
+
+  bool operator==(const external_id_state&) const = default;
+
+  template <class self = external_id_state>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "id", &self::id), field(2, "inputs_digest", &self::inputs_digest),
+                      field(3, "seq", &self::seq), field(4, "cancel_uuid", &self::cancel_uuid),
+                      field(5, "cancel_started", &self::cancel_started),
+                      field(6, "cancel_then", &self::cancel_then));
+  }
+};
+
 /// The row of one attempt.
 struct step_state {
   TUTTI_DECLARE_VALUE(step_state);
@@ -316,14 +338,15 @@ struct step_state {
   std::vector<model::signal_values> matched;
   std::optional<model::signal_outputs> outputs;
   permit_state permits = permit_state::none;
+  std::optional<external_id_state> external_id;
   std::optional<http_state> http;
   std::optional<pod_state> pod;
   std::optional<model::artifact_map> artifacts; ///< that its job reported
   std::optional<model::process_usage> process;
   std::vector<model::step_file> files{};
   bool awaits_environment = false; ///< counts only while the attempt is STARTING
-  std::string traceback{}; ///< of the failure that its job reported
-  model::param_map hook_params; ///< as in `start_step`
+  std::string traceback{};         ///< of the failure that its job reported
+  model::param_map hook_params;    ///< as in `start_step`
   /// It is among the live steps of its shard (table 6).
   bool counted = false;
   std::optional<worker_state> worker;
@@ -355,12 +378,13 @@ struct step_state {
       field(41, "at_breakpoint", &self::at_breakpoint),
       field(42, "dependencies", &self::dependencies), field(43, "matched", &self::matched),
       field(44, "outputs", &self::outputs), field(45, "permits", &self::permits),
-      field(46, "http", &self::http), field(47, "pod", &self::pod),
-      field(50, "artifacts", &self::artifacts), field(60, "process", &self::process),
-      field(210, "files", &self::files), field(211, "awaits_environment", &self::awaits_environment),
-      field(230, "traceback", &self::traceback),
-      field(61, "counted", &self::counted), field(70, "hook_params", &self::hook_params),
-      field(62, "worker", &self::worker), field(120, "cause_below", &self::cause_below),
+      field(150, "external_id", &self::external_id), field(46, "http", &self::http),
+      field(47, "pod", &self::pod), field(50, "artifacts", &self::artifacts),
+      field(60, "process", &self::process), field(210, "files", &self::files),
+      field(211, "awaits_environment", &self::awaits_environment),
+      field(230, "traceback", &self::traceback), field(61, "counted", &self::counted),
+      field(70, "hook_params", &self::hook_params), field(62, "worker", &self::worker),
+      field(120, "cause_below", &self::cause_below),
       field(121, "cause_iteration", &self::cause_iteration), field(180, "failure", &self::failure));
   }
 };
