@@ -263,7 +263,7 @@ void supervisor::take_warm_report() {
   if (report.wait_status && !first_ended_) {
     first_ended_ = true;
     result_.end_time = now_ms();
-    if (!kill_at_)
+    if (!kill_at_ || order_.limits.graceful_stop_ms > 0)
       kill_at_ = clock::now() + warm_cleanup_timeout;
   }
   if (report.idle && !killing_since_)

@@ -154,7 +154,8 @@ status warm_parent::pass_job(const std::vector<int>& streams) {
     return description.error();
   std::vector<int> descriptors{description->get()};
   descriptors.insert(descriptors.end(), streams.begin(), streams.end());
-  if (!send_with_descriptors(channel_.get(), "job", descriptors))
+  const auto* packet = order_->limits.graceful_stop_ms > 0 ? "graceful-job" : "job";
+  if (!send_with_descriptors(channel_.get(), packet, descriptors))
     return worker::io_error("cannot pass the job to its warm parent", errno);
   report_.started = true;
   return unit{};

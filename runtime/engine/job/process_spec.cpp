@@ -207,10 +207,27 @@ struct builder {
     job.argv = std::move(command->argv);
     for (const auto& [name, value] : command->env)
       job.env.set(name, value);
+    if (command->python)
+      if (auto ok = python(std::move(*command->python), command->env); !ok)
+        return ok;
     job.graceful_stop_ms = type.graceful_stop_ms;
     all[type.map] = model::to_json(model::value{*settings});
     job.params_json = model::to_text(boost::json::value(std::move(all)));
     return unit{};
+  }
+
+  status python(model::python_launch launch, const model::string_map& type_variables) {
+    launch.scope = mem.run->loop ? defining_workflow(mem.run->loop->spec) : mem.id.workflow_id;
+    const auto* env = mem.params ? result_of(*mem.params, "env") : nullptr;
+    const auto* mixed = env ? env->as<model::value_map>() : nullptr;
+    const auto* strings = env ? env->as<model::string_map>() : nullptr;
+    for (const auto& variable : job.env)
+      if (const auto& name = variable.first; !type_variables.contains(name)
+                                             && !(mixed && mixed->contains(name))
+                                             && !(strings && strings->contains(name)))
+        launch.job_variables.push_back(name);
+    job.python = std::move(launch);
+    return text("interpreter", job.interpreter);
   }
 
   void hand_on_params() {

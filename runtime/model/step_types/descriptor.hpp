@@ -2,6 +2,7 @@
 
 #include "runtime/base/error.hpp"
 #include "runtime/model/definition.hpp"
+#include "runtime/model/step_types/python/python_launch.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -61,6 +62,8 @@ struct command_inputs {
 struct process_command {
   std::vector<std::string> argv{}; ///< passes no shell
   string_map env{};                ///< overrides the step's `env`
+  /// In place of `argv`, and not in a pod. The engine sets `scope` and `job_variables`.
+  std::optional<python_launch> python{};
 };
 
 struct descriptor {

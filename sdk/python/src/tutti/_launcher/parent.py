@@ -7,7 +7,8 @@ Standard input is a packet socket to the supervisor (tools/step/warm_parent.hpp)
     to the supervisor   ended STATUS                the job's main process has ended, but others are left
     to the supervisor   idle STATUS CPU_US RSS_KB   all processes of the job have ended
 
-Only the child reads the description, so no parameter or secret is ever in the memory of the parent.
+For a graceful job, the supervisor sends SIGTERM only to the parent, which forwards it. Only the child reads the
+description, so no parameter or secret is ever in the memory of the parent.
 """
 
 from __future__ import annotations
@@ -104,7 +105,7 @@ class _Parent:
     def _end_leftovers(self, status: int) -> None:
         """If some have left the job's process group, the supervisor kills them together with this process."""
         self._channel.send(b"ended %d" % status)
-        if not self._is_stopping:
+        if not self._is_stopping or self._forwards_stop:
             with contextlib.suppress(OSError):
                 os.killpg(self._pid, signal.SIGKILL)
 

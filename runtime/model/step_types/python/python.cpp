@@ -1,0 +1,114 @@
+#include "runtime/base/text.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/model/step_types/settings.hpp"
+
+#include <algorithm>
+
+namespace tutti::model::step_types::python {
+
+namespace {
+
+constexpr std::size_t preload_max = 256;
+constexpr std::size_t name_bytes_max = 1024;
+
+/// Python identifiers joined by dots. Python itself judges characters outside ASCII.
+bool is_dotted_name(std::string_view name) {
+  auto at_start = true;
+  for (const auto character : name) {
+    const auto is_letter = (lower(character) >= 'a' && lower(character) <= 'z') || character == '_'
+                           || static_cast<unsigned char>(character) >= 0x80;
+    // A file such as `01-load.py` has no valid identifier as its name, but can be imported.
+    if (!is_letter && !is_digit(character) && character != '-' && (character != '.' || at_start))
+      return false;
+    at_start = character == '.';
+  }
+  return !at_start && name.size() <= name_bytes_max;
+}
+
+status check_function(std::string_view function) {
+  const auto colon = function.find(':');
+  const auto module = function.substr(0, colon);
+  if (colon == std::string_view::npos || !is_dotted_name(module) || module.ends_with(".py")
+      || !is_dotted_name(function.substr(colon + 1)))
+    return bad_request("python.function is \"" + std::string{function.substr(0, name_bytes_max)}
+                       + "\"; write MODULE:FUNCTION, such as etl.orders:load for the function "
+                         "load in etl/orders.py");
+  return unit{};
+}
+
+/// Empty if the function is absent or is not known before the step runs.
+std::string literal_function(const step& definition) {
+  const auto* map = definition.params ? definition.params->find("python") : nullptr;
+  if (map == nullptr || !map->literal)
+    return {};
+  const std::string* function = nullptr;
+  if (const auto* strings = map->literal->as<string_map>())
+    function = strings->find("function");
+  if (const auto* entries = map->literal->as<param_map>())
+    if (const auto* entry = entries->find("function"); entry != nullptr && entry->literal)
+      function = entry->literal->as<std::string>();
+  return function != nullptr && function->find('$') == std::string::npos ? *function : "";
+}
+
+status validate(const step& definition) {
+  const auto function = literal_function(definition);
+  return function.empty() ? status{unit{}} : check_function(function);
+}
+
+result<process_command> make_command(const command_inputs& inputs) {
+  if (inputs.in_pod)
+    return bad_request(
+      "a Python step cannot run in a Kubernetes pod; use `container` for an image");
+  if (auto checked = check_function(text_setting(inputs.settings, "function")); !checked)
+    return checked.error();
+  auto preload = list_setting(inputs.settings, "preload");
+  if (preload.size() > preload_max)
+    return bad_request("python.preload has more than " + std::to_string(preload_max) + " modules");
+  for (const auto& module : preload)
+    if (!is_dotted_name(module))
+      return bad_request("python.preload has \"" + module.substr(0, name_bytes_max)
+                         + "\", which is not the name of a module");
+  const auto* warm = inputs.settings.find("warm");
+  return process_command{.python = python_launch{.entry = "tutti._runtime.runner:main",
+                                                 .preload = std::move(preload),
+                                                 .warm = warm == nullptr || *warm == value{true}}};
+}
+
+std::vector<param_spec> entries() {
+  return {
+    {.name = "function", .help = "The function to call, as `MODULE:FUNCTION`", .required = true},
+    {.name = "args",
+     .type = param_type::map,
+     .help = "Keyword arguments of the function",
+     .is_data = true},
+    {.name = "preload",
+     .type = param_type::string_array,
+     .help = "Libraries that are imported once for all warm starts"},
+    {.name = "warm",
+     .type = param_type::boolean,
+     .help = "Whether the step may start as a fork of a running interpreter",
+     .default_value = value{true}},
+    {.name = "runner", .help = "Set by the Python SDK"}};
+}
+
+} // namespace
+
+descriptor describe() {
+  return {.id = step_type{14},
+          .name = "Python",
+          .summary = "Calls a Python function",
+          .map = "python",
+          .params = {{.name = "python",
+                      .type = param_type::map,
+                      .help = "The function and its arguments",
+                      .required = true,
+                      .entries = entries()},
+                     {.name = "interpreter",
+                      .help = "The Python program. The default is that of the step's environment, "
+                              "or else the server option `python`"}},
+          .example = "python: {function: 'etl:load', args: {limit: 10}}",
+          .validate = validate,
+          .make_command = make_command};
+}
+
+} // namespace tutti::model::step_types::python
