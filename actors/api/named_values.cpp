@@ -33,13 +33,13 @@ result<named_values> named_values::read(const request& asked,
       return added.error();
   for (const auto& [name, value] : out.values_) {
     if (name != "stale" && std::find(known.begin(), known.end(), name) == known.end()) {
-      auto why = "[" + name + "] is unknown here; this route takes";
+      auto why = "[" + name + "] is not a known parameter; this route accepts";
       for (const auto x : known)
         why.append(x == *known.begin() ? " " : ", ").append(x);
       return error{ec::bad_request, known.size() == 0 ? why + " no parameters" : why};
     }
     if (acts && trimmed(value).empty())
-      return error{ec::bad_request, "[" + name + "] is empty; give it a value or leave it out"};
+      return error{ec::bad_request, "[" + name + "] is empty; set a value or remove it"};
   }
   return out;
 }

@@ -210,7 +210,7 @@ status filter_reader::check(const std::vector<std::string_view>& ignored) const 
   std::string names;
   for (const auto name : known_)
     names.append(names.empty() ? "" : ", ").append(name);
-  return bad_request("unknown filter [" + unknown->first + "]; this route takes " + names);
+  return bad_request("unknown filter [" + unknown->first + "]; this route accepts " + names);
 }
 
 status filter_reader::check_leniently() const {

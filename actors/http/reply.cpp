@@ -6,8 +6,9 @@
 namespace tutti::http {
 
 response no_room_for_connection() {
-  return to_response({ec::unavailable, "the server has all the connections that it takes (option "
-                                       "http-connections-max), try again later"});
+  return to_response(
+    {ec::unavailable,
+     "the server has reached its connection limit (option http-connections-max); try again later"});
 }
 
 // -- reply_token ----

@@ -55,7 +55,7 @@ error listen_error(const server_options& options, const error_code& why) {
   if (why == asio::error::access_denied)
     return {ec::unavailable, "cannot listen on " + place
                                + ": not permitted; choose a port above 1023, or run with the "
-                                 "right to bind low ports"};
+                                 "permission to bind low ports"};
   if (why.value() == EADDRNOTAVAIL)
     return {ec::bad_request, "cannot listen on " + place
                                + ": this host does not have that address; choose one of its own, "

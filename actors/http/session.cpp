@@ -196,9 +196,9 @@ bool session::read_request() {
   in_.consume(used);
   if (!count_body()) {
     ++host_.count->refused_total;
-    reject(
-      to_response({ec::unavailable, "the server holds " + std::to_string(host_.options->bodies_max)
-                                      + " bytes of request bodies, try again later"}));
+    reject(to_response({ec::unavailable, "the server is buffering "
+                                           + std::to_string(host_.options->bodies_max)
+                                           + " bytes of request bodies, try again later"}));
     return false;
   }
   if (state == request_parser::state::done) {

@@ -44,7 +44,7 @@ void session::decrypt(std::span<char> room, std::size_t bytes) {
   if (!tls_->has_begun() && room.front() != handshake_record) {
     tls_.reset();
     ++host_.count->broken_total;
-    reject(to_response(bad_request("this port speaks TLS; use https://")));
+    reject(to_response(bad_request("this port requires TLS; use https://")));
     return settle();
   }
   tls_->receive({room.data(), bytes});

@@ -62,8 +62,8 @@ bool is_cross_site(const request& asked) {
 std::optional<response> site_refusal(const site_guard& guard, const request& asked) {
   if (!serves_host(guard, asked))
     return details(403, "FORBIDDEN",
-                   "the header Host is '" + asked.host
-                     + "', which is no name of this server; use its address, or add the name to "
+                   "the Host header is '" + asked.host
+                     + "', which is not a name of this server; use its address, or add the name to "
                        "the option http-allowed-hosts");
   if (is_cross_site(asked))
     return details(403, "FORBIDDEN",

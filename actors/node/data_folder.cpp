@@ -42,9 +42,9 @@ result<format> read_format(const std::filesystem::path& file) {
                                   "the data folder"};
   if (f.version > layout_version)
     return error{ec::precondition_failed,
-                 "data folder " + file.parent_path().string() + " has the layout version "
-                   + std::to_string(f.version) + ", this program knows up to "
-                   + std::to_string(layout_version) + "; use the newer program"};
+                 "data directory " + file.parent_path().string() + " has layout version "
+                   + std::to_string(f.version) + ", but this program supports up to "
+                   + std::to_string(layout_version) + "; use a newer release"};
   return f;
 }
 
@@ -83,7 +83,7 @@ status write_format(const std::filesystem::path& file, const std::filesystem::pa
 }
 
 error unusable_folder(const std::filesystem::path& folder, const std::string& why) {
-  return {ec::io, "cannot make the data folder " + folder.string() + ": " + why
+  return {ec::io, "cannot create the data directory " + folder.string() + ": " + why
                     + "; choose another with --data"};
 }
 
@@ -167,14 +167,15 @@ result<data_folder> open_data_folder(const std::filesystem::path& folder, std::i
     return f.error();
   if (f->shards != shards && shards != config::node_options{}.shards)
     return error{ec::precondition_failed,
-                 "data folder " + folder.string() + " was made with " + std::to_string(f->shards)
-                   + " shards, which cannot change; leave out --shards or say "
+                 "data directory " + folder.string() + " was created with "
+                   + std::to_string(f->shards)
+                   + " shards, which cannot change; remove --shards or set it to "
                    + std::to_string(f->shards)};
   if (f->node != node_id && node_id != config::node_options{}.node_id)
-    return error{ec::precondition_failed, "data folder " + folder.string() + " was made for node "
-                                            + std::to_string(f->node)
-                                            + ", which cannot change; leave out --node-id or say "
-                                            + std::to_string(f->node)};
+    return error{
+      ec::precondition_failed,
+      "data directory " + folder.string() + " was created for node " + std::to_string(f->node)
+        + ", which cannot change; remove --node-id or set it to " + std::to_string(f->node)};
   found.shards = static_cast<engine::shard_no>(f->shards);
   found.node_id = f->node;
   return found;

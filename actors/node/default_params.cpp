@@ -24,7 +24,7 @@ result<std::string> read_text(const std::string& file) {
   if (!in.good() && !in.eof())
     return error{ec::bad_request, "cannot be read"};
   if (out.size() > bytes_max)
-    return error{ec::bad_request, "has more than " + std::to_string(bytes_max) + " bytes"};
+    return error{ec::bad_request, "is larger than " + std::to_string(bytes_max) + " bytes"};
   return out;
 }
 
@@ -46,7 +46,7 @@ status read_types(const json::value& x, params::operator_defaults& out) {
     const std::string name{member.key()};
     const auto type = model::parse_step_type(name);
     if (!type)
-      return error{ec::bad_request, "by_type: there is no step type [" + name + "]"};
+      return error{ec::bad_request, "by_type: unknown step type [" + name + "]"};
     if (auto ok = read_params(member.value(), "by_type." + name, out.by_type[*type]); !ok)
       return ok;
   }

@@ -20,7 +20,8 @@ void remote_dispatch::carry_out(const wire::work& order) {
     event.step_uuid = pod->step_uuid;
     event.phase = engine::pod_update::phase_type::waiting;
     event.time = wall_ms();
-    event.message = "the node that leads the step now knows no Kubernetes (option kubernetes-api)";
+    event.message
+      = "the node that now leads the step has no Kubernetes cluster (option kubernetes-api)";
     send_(order.step, engine::make_message(std::move(event)));
   } else if (end && end->kill) {
     engine::pod_update event;

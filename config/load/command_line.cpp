@@ -24,7 +24,7 @@ void declare(cxxopts::Options& flags, const std::vector<option_name>& names) {
 error unknown(std::string argument, const std::vector<option_name>& names) {
   if (argument.size() < 2 || argument.front() != '-')
     return error{ec::bad_request,
-                 "argument '" + argument + "' is not expected: options are written --name value"};
+                 "unexpected argument '" + argument + "': write options as --name value"};
   argument = argument.substr(0, argument.find('='));
   std::vector<std::string> flags{"--help", "--version", "--print-config"};
   for (const auto& x : names)

@@ -20,24 +20,25 @@ result<loaded<node_options>> load_node_options(int argc, const char* const* argv
 }
 
 std::string node_manual() {
-  return "tuttid runs one node: it keeps workflows, runs their steps and serves the API.\n\n"
+  return "tuttid runs one node: it stores workflows, runs their steps and serves the API.\n\n"
          "Usage: tuttid --data DIR [--name VALUE]...\n\n"
          "Every option is a flag, an environment variable and a key of the TOML file that\n"
-         "--config names. A flag wins over a variable, a variable over the file, the file over\n"
-         "the default.\n\n"
+         "--config names. Flags override variables, variables override the file, and the file\n"
+         "overrides the defaults.\n\n"
          + manual(printed(node_table(), node_options{}))
-         + "\nSwitches:\n"
+         + "\n"
+           "Switches:\n"
            "  --help, -h       Print this page.\n"
            "  --version        Print the version.\n"
-           "  --print-config   Print the configuration in force as a TOML file, and stop.\n\n"
-           "Sizes are written like 64MB (B, KB, MB, GB, TB; powers of 1024), times like 10s\n"
+           "  --print-config   Print the effective configuration as TOML, and exit.\n\n"
+           "Sizes are written like 64MB (B, KB, MB, GB, TB; powers of 1024), durations like 10s\n"
            "(ms, s, m, h, d).\n";
 }
 
 std::string node_config_file(const node_options& options) {
   auto shown = options;
   shown.token.clear();
-  const std::string note = options.token.empty() ? "" : "# The token is a secret and left out.\n";
+  const std::string note = options.token.empty() ? "" : "# The token is a secret and is omitted.\n";
   return "# Configuration of tuttid.\n" + note + "\n" + config_file(printed(node_table(), shown));
 }
 

@@ -46,7 +46,7 @@ error unknown_section(const place& at, const std::vector<option_name>& names) {
     all += " [" + x.section + "]";
   }
   return error{ec::bad_request, at.text() + "unknown section [" + at.key + "]"
-                                  + did_you_mean(at.key, sections) + "; there are" + all};
+                                  + did_you_mean(at.key, sections) + "; expected one of" + all};
 }
 
 std::optional<std::string> scalar_text(const toml::node& node) {
@@ -68,12 +68,12 @@ result<setting> read_key(const place& at, const toml::node& node,
     return error{ec::bad_request,
                  at.text() + "'" + at.key + "' cannot be set in a file: use --" + at.key};
   if (known->section != at.section)
-    return error{ec::bad_request, at.text() + "'" + at.key + "' is written "
-                                    + located(known->section) + ", not " + located(at.section)};
+    return error{ec::bad_request, at.text() + "'" + at.key + "' belongs " + located(known->section)
+                                    + ", not " + located(at.section)};
   auto value = scalar_text(node);
   if (!value)
     return error{ec::bad_request,
-                 at.text() + "'" + at.key + "' must be a text, a whole number or true or false"};
+                 at.text() + "'" + at.key + "' must be a string, an integer, true or false"};
   return setting{at.key, *value, at.text() + at.key};
 }
 
@@ -113,9 +113,9 @@ result<std::vector<setting>> read_toml(const std::vector<option_name>& names, st
     const auto at = what.source().begin;
     return error{ec::bad_request, file + ":" + std::to_string(at.line) + ":"
                                     + std::to_string(at.column)
-                                    + ": not readable as TOML: " + std::string{what.description()}};
+                                    + ": invalid TOML: " + std::string{what.description()}};
   } catch (const std::exception& what) {
-    return error{ec::bad_request, file + ": not readable as TOML: " + what.what()};
+    return error{ec::bad_request, file + ": invalid TOML: " + what.what()};
   }
 }
 

@@ -7,14 +7,15 @@ namespace tutti::config {
 status validate_mail(const mail_options& options) {
   const auto& relay = options.smtp_relay;
   if (relay.find('@') != std::string::npos)
-    return bad_request("smtp-relay must not contain a login; use smtp-user and smtp-password-file");
+    return bad_request(
+      "smtp-relay must not contain credentials; use smtp-user and smtp-password-file");
   if (!relay.empty() && (!is_smtp_url(relay) || relay.ends_with("://")))
     return bad_request("smtp-relay is '" + relay
                        + "'; expected smtp://HOST:PORT or smtps://HOST:PORT");
   if (options.smtp_user.empty() != options.smtp_password_file.empty())
-    return bad_request("an SMTP login needs both smtp-user and smtp-password-file");
+    return bad_request("SMTP authentication requires both smtp-user and smtp-password-file");
   if (!options.smtp_user.empty() && relay.empty())
-    return bad_request("smtp-user is the login at smtp-relay, which is not set");
+    return bad_request("smtp-user requires smtp-relay, which is not set");
   if (options.smtp_hosts.find_first_of("/@") != std::string::npos)
     return bad_request("smtp-hosts must name hosts without scheme and port: mail.example.com, "
                        "*.example.com or *");

@@ -438,8 +438,9 @@ status validate_listen(const node_options& options) {
   if (api.port == where->port
       && (api.host == host || is_wildcard(api.host)
           || (api.host == "localhost" && host == "127.0.0.1")))
-    return error{ec::bad_request, "listen is '" + options.listen
-                                    + "', where 'http' listens, too; they need a port each"};
+    return error{ec::bad_request,
+                 "listen is '" + options.listen
+                   + "', which 'http' also uses; choose a different port for each"};
   return unit{};
 }
 
@@ -513,9 +514,8 @@ const std::vector<option<node_options>>& node_table() {
 
 status validate(const node_options& options) {
   if (options.data.empty())
-    return error{ec::bad_request,
-                 "data is not set: name the folder with --data DIR, TUTTI_DATA=DIR or 'data' in "
-                 "the file of --config"};
+    return error{ec::bad_request, "data is not set: set the data directory with --data DIR, "
+                                  "TUTTI_DATA=DIR or 'data' in the file of --config"};
   for (auto ok : {validate_login(options), validate_mail(options)})
     if (!ok)
       return ok;
@@ -525,26 +525,28 @@ status validate(const node_options& options) {
   };
   if (!options.listen.empty() && !is_place(options.listen))
     return error{ec::bad_request, "listen is '" + options.listen
-                                    + "', it must be HOST:PORT that other nodes can reach"};
+                                    + "'; expected a HOST:PORT that other nodes can reach"};
   if (const auto where = read_endpoint(options.listen); where && is_wildcard(where->host))
-    return error{ec::bad_request, "listen is '" + options.listen
-                                    + "', which no other node can dial: name the address at which "
-                                      "they reach this one"};
+    return error{
+      ec::bad_request,
+      "listen is '" + options.listen
+        + "', which other nodes cannot connect to; set the address at which they reach this node"};
   if (!options.service_listen.empty() && !is_place(options.service_listen))
-    return bad_request("service-listen is '" + options.service_listen + "', it must be IP:PORT");
+    return bad_request("service-listen is '" + options.service_listen + "'; expected IP:PORT");
   if (auto ok = validate_listen(options); !ok)
     return ok;
   if (!options.join.empty() && !is_place(options.join))
-    return error{ec::bad_request, "join is '" + options.join
-                                    + "', it must be HOST:PORT of a member of the cluster, as its "
-                                      "'listen' says"};
+    return error{ec::bad_request,
+                 "join is '" + options.join
+                   + "'; expected the 'listen' address of a cluster member, as HOST:PORT"};
   if (!options.join.empty() && options.listen.empty())
-    return error{ec::bad_request, "join needs 'listen', so that the members can reach this node"};
+    return error{ec::bad_request,
+                 "join requires 'listen', so that the members can reach this node"};
   if (!options.token.empty() && !options.token_file.empty())
-    return error{ec::bad_request, "token and token-file are both set; leave one out"};
+    return error{ec::bad_request, "token and token-file are both set; remove one"};
   if (!(options.token.empty() && options.token_file.empty()) && options.join.empty())
-    return error{ec::bad_request, "a token lets this node join a cluster: name a member of it with "
-                                  "'join', or leave the token out to begin a new one"};
+    return error{ec::bad_request, "a token requires 'join'; set it to the address of a cluster "
+                                  "member, or remove the token to start a new cluster"};
   const auto labels = labels_of(options);
   if (labels.size() > labels_max)
     return error{ec::bad_request, "labels has " + std::to_string(labels.size())
@@ -558,7 +560,7 @@ status validate(const node_options& options) {
   for (auto& host : http_allowed_hosts_of(options))
     if (!is_host(host))
       return error{ec::bad_request, "http-allowed-hosts has '" + host
-                                      + "', it must name hosts without scheme, port and path: "
+                                      + "'; expected a host without scheme, port or path, such as "
                                         "tutti.example.com, *.example.com or *"};
   for (const auto& host : split_list(options.outbound_no_proxy))
     if (!is_host(host) || host.starts_with('.'))
@@ -568,16 +570,16 @@ status validate(const node_options& options) {
   for (auto& host : http_step_hosts_of(options))
     if (!is_host(host))
       return error{ec::bad_request, "http-step-hosts has '" + host
-                                      + "', it must name hosts without scheme, port and path: "
+                                      + "'; expected a host without scheme, port or path, such as "
                                         "api.example.com, *.example.com or *"};
   if (const auto& api = options.kubernetes_api;
       !api.empty() && api != "none" && !api.starts_with("https://") && !api.starts_with("http://"))
     return error{ec::bad_request, "kubernetes-api is '" + api
-                                    + "', it must be a URL such as https://10.0.0.1:6443, or none"};
+                                    + "'; expected a URL such as https://10.0.0.1:6443, or none"};
   if (options.raft_election_timeout_ms < 3 * options.raft_heartbeat_ms)
-    return error{ec::bad_request, "raft-election-timeout must be at least three times "
-                                  "raft-heartbeat, or a single lost sign of life makes replicas "
-                                  "look for a new leader"};
+    return error{ec::bad_request,
+                 "raft-election-timeout must be at least three times raft-heartbeat, or a single "
+                 "lost heartbeat starts a leader election"};
   return unit{};
 }
 

@@ -119,7 +119,7 @@ option<Options> choice(std::string_view name, std::string Options::*field,
 template <class Options>
 option<Options> text(std::string_view name, std::string Options::*field, std::int64_t length_max,
                      std::string_view help, kind what = kind::text) {
-  auto allowed = (what == kind::path ? "a path of at most " : "a text of at most ")
+  auto allowed = (what == kind::path ? "a path of at most " : "a string of at most ")
                  + std::to_string(length_max) + " characters, on one line";
   auto read = [=](std::string_view value) -> result<std::string> {
     auto control = [](unsigned char c) { return c < 0x20 || c == 0x7f; };

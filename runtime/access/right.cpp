@@ -30,9 +30,9 @@ std::optional<std::string> scope_name_flaw(const right& x) {
   if (star == std::string::npos)
     return x.on == resource::workflow ? model::workflow_id_flaw(name) : std::nullopt;
   if (x.on == resource::workflow || x.on == resource::name_space)
-    return "write namespace:PREFIX, without *, for all ids that begin with PREFIX";
+    return "write namespace:PREFIX, without *, for all ids that start with PREFIX";
   if (star + 1 != name.size())
-    return "* may only stand at the end";
+    return "* is allowed only at the end";
   return std::nullopt;
 }
 

@@ -131,13 +131,13 @@ bool is_restricted_step_type(const std::vector<std::string>& patterns, const std
 error missing_right(const std::string& user, const demand& missing,
                     const std::vector<std::string>& givers) {
   const auto& wanted = missing.wanted;
-  auto text = "user [" + user + "] lacks the right [" + to_string(wanted) + "]";
+  auto text = "user [" + user + "] lacks the permission [" + to_string(wanted) + "]";
   if (!missing.purpose.empty())
     text += ", which is needed to " + missing.purpose;
   text += "; ";
   for (const auto& giver : givers)
     text.append(giver).append(&giver == &givers.back() ? " or " : ", ");
-  return {ec::forbidden, text + "an admin of the cluster can give it: tutti role grant "
+  return {ec::forbidden, text + "a cluster admin can grant it: tutti role grant "
                            + std::string{to_string(wanted.level)} + " " + shell_word("user:" + user)
                            + " --on " + shell_word(scope_text(wanted))};
 }

@@ -20,9 +20,9 @@ bool is_fewer_than_asked(std::size_t copies, const placement_rules& rules) {
 
 std::string risk_of_copies(std::size_t copies) {
   if (copies == 1)
-    return "only one copy: a lost disk is lost data";
+    return "only one replica: a disk failure loses data";
   if (copies == 2)
-    return "only two copies, and need both to serve: no node may fail";
+    return "only two replicas, and need both to serve: no node may fail";
   return "only " + std::to_string(copies) + " copies";
 }
 
@@ -55,8 +55,8 @@ health assess_health(const std::vector<node_view>& nodes, const std::vector<shar
   for (auto& x : nodes)
     if (x.read_only)
       out.warnings.push_back("node " + std::to_string(x.node)
-                             + " cannot write, so its copies do not count: make room on its disk, "
-                               "or repair the disk and restart the node");
+                             + " cannot write, so its replicas do not count: free space on its "
+                               "disk, or repair the disk and restart the node");
   return out;
 }
 

@@ -64,7 +64,7 @@ public:
     if (now_.cluster)
       return now_.cluster->name == x.cluster.name
                ? result<membership_change>{membership_change{}}
-               : refused("this data folder belongs to the cluster '" + now_.cluster->name
+               : refused("this data directory belongs to the cluster '" + now_.cluster->name
                          + "', not to '" + x.cluster.name + "'");
     if (auto ok = check(x.first); !ok)
       return ok.error();
@@ -89,9 +89,10 @@ public:
     }
     if (left >= tokens_max)
       return refused("there are " + std::to_string(left)
-                     + " join tokens already; wait until some have ended, or revoke them");
+                     + " join tokens already; wait until some have expired, or revoke them");
     if (x.token.until_ms <= time_ || x.token.uses_left < 1)
-      return error{ec::bad_request, "a join token must end in the future and serve at least once"};
+      return error{ec::bad_request,
+                   "a join token must expire in the future and allow at least one use"};
     change.rows.push_back(row_of(x.token));
     return change;
   }
@@ -105,7 +106,7 @@ public:
   result<membership_change> operator()(const join_node& x) const {
     // Only members have links, so its first node has just begun.
     if (!now_.cluster)
-      return error{ec::unavailable, "the cluster is being founded; try again"};
+      return error{ec::unavailable, "the cluster is being initialized; try again"};
     // Its first request may have been decided, and the answer lost with a leader. The token may be
     // used up since.
     for (auto& [node, other] : now_.nodes)
@@ -115,18 +116,18 @@ public:
     const auto open = now_.cluster->authority_certificate.empty();
     auto token = now_.tokens.find(x.digest);
     if (!open && (token == now_.tokens.end() || !usable(token->second)))
-      return refused("the join token is unknown, has ended or is used up; make a new one with "
-                     "'tutti node token'");
+      return refused(
+        "the join token is unknown, expired or used up; create a new one with 'tutti node token'");
     if (now_.nodes.size() >= nodes_max)
-      return refused("the cluster has " + std::to_string(nodes_max) + " nodes, which is the most");
+      return refused("the cluster has " + std::to_string(nodes_max) + " nodes, which is the limit");
     if (auto ok = check(x.node); !ok)
       return ok.error();
     if (auto ok = check_protocol(x.node); !ok)
       return ok.error();
     for (auto& [node, other] : now_.nodes)
       if (other.address == x.node.address)
-        return refused(named(node) + " has the address " + other.address
-                       + " already; if it is gone for ever: tutti node remove "
+        return refused(named(node) + " already has the address " + other.address
+                       + "; if it is permanently gone, run: tutti node remove "
                        + std::to_string(node));
     auto cluster = *now_.cluster;
     auto fresh = x.node;
@@ -146,7 +147,7 @@ public:
   result<membership_change> operator()(const announce_node& x) const {
     auto known = now_.nodes.find(x.node.node);
     if (known == now_.nodes.end() || !now_.cluster)
-      return refused(named(x.node.node) + " is no member of this cluster (any more)");
+      return refused(named(x.node.node) + " is not a member of this cluster");
     if (auto ok = check(x.node); !ok)
       return ok.error();
     if (auto ok = check_protocol(x.node); !ok)
@@ -168,9 +169,9 @@ public:
     if (known->second.mode == x.mode)
       return membership_change{{}, x.node};
     if (known->second.mode == node_mode::leaving)
-      return refused(named(x.node) + " is leaving for ever; join it again as a new node");
+      return refused(named(x.node) + " is being removed permanently; join it again as a new node");
     if (x.mode == node_mode::leaving && !others_stay(x.node))
-      return refused(named(x.node) + " is the last that stays: the cluster would end with it");
+      return refused(named(x.node) + " is the last node of the cluster and cannot be removed");
     auto changed = known->second;
     changed.mode = x.mode;
     return membership_change{{row_of(changed)}, x.node};
@@ -181,7 +182,7 @@ public:
     if (known == now_.nodes.end())
       return membership_change{{}, x.node};
     if (known->second.mode != node_mode::leaving)
-      return refused(named(x.node) + " is not leaving; first: tutti node remove "
+      return refused(named(x.node) + " is not being removed; first run: tutti node remove "
                      + std::to_string(x.node));
     if (x.replicas > 0)
       return refused(named(x.node) + " still has " + std::to_string(x.replicas) + " replicas");
@@ -194,14 +195,14 @@ public:
 
   result<membership_change> operator()(const set_cluster& x) const {
     if (!now_.cluster)
-      return error{ec::unavailable, "the cluster is being founded; try again"};
+      return error{ec::unavailable, "the cluster is being initialized; try again"};
     if (x.replicas > replicas_max)
       return error{ec::bad_request, "a shard has 1 to " + std::to_string(replicas_max)
                                       + " replicas, found " + std::to_string(x.replicas)};
     if (x.replicas != 0 && x.replicas % 2 == 0)
-      return error{ec::bad_request, "replicas must be odd, found " + std::to_string(x.replicas)
-                                      + ": one more than an odd number makes nothing safer, since "
-                                        "more than half of them must agree"};
+      return error{ec::bad_request,
+                   "replicas must be odd, found " + std::to_string(x.replicas)
+                     + ": an even number adds no fault tolerance, because a majority must agree"};
     if (x.dead_after_ms != 0
         && (x.dead_after_ms < dead_after_ms_min || x.dead_after_ms > dead_after_ms_max))
       return error{ec::bad_request, "dead-after must be 1 second to 30 days, found "
@@ -248,12 +249,12 @@ private:
   status check_protocol(const node_record& x) const {
     const auto needed = now_.cluster->protocol;
     if (needed < x.protocol_min)
-      return refused("the cluster writes the protocol " + std::to_string(needed)
-                     + ", this program speaks " + range_of(x)
+      return refused("the cluster uses protocol " + std::to_string(needed)
+                     + ", but this program supports " + range_of(x)
                      + "; upgrade the other nodes first, one release at a time");
     if (needed > x.protocol_max)
-      return refused("the cluster writes the protocol " + std::to_string(needed)
-                     + ", this program speaks " + range_of(x) + "; install a newer one");
+      return refused("the cluster uses protocol " + std::to_string(needed)
+                     + ", but this program supports " + range_of(x) + "; install a newer release");
     return unit{};
   }
 

@@ -38,7 +38,7 @@ public:
         params_.add(item, where_);
       }
     if (out_.workflow.id.empty() && !seen_id_)
-      missing("id", "a text");
+      missing("id", "a string");
     if (!jobs_ || jobs_->value.kind == node_kind::null)
       missing("jobs", "a list of jobs");
     if (rule_ || !in_.exact)
@@ -159,14 +159,15 @@ private:
   model::run_strategy run_strategy() {
     if (!rule_ && concurrency_ > 1)
       in_.out.hint(concurrency_entry_->key.at, path{where_, "workflow_concurrency"},
-                   "this has no effect without run_strategy: PARALLEL");
+                   "this has no effect unless run_strategy is PARALLEL");
     if (!rule_)
       return {};
     auto parallel = *rule_ == model::run_rule::parallel;
     if (!parallel && concurrency_ && *concurrency_ > 1)
       in_.out.add(concurrency_entry_->at(), path{where_, "workflow_concurrency"},
-                  "found " + std::to_string(*concurrency_) + ", expected 1, as the run strategy is "
-                    + std::string{to_string(*rule_)} + "; only PARALLEL runs more than one");
+                  "found " + std::to_string(*concurrency_)
+                    + ", expected 1, because the run strategy is " + std::string{to_string(*rule_)}
+                    + "; only PARALLEL runs more than one");
     return {*rule_, concurrency_.value_or(parallel ? parallel_concurrency : 1)};
   }
 

@@ -161,7 +161,7 @@ private:
       return "secret:" + item->value.find("secret")->value.text;
     auto value = text("url", "");
     if (!value.starts_with("http://") && !value.starts_with("https://"))
-      refuse_literal("url", value, "expected a URL that begins with https:// or http://");
+      refuse_literal("url", value, "expected a URL that starts with https:// or http://");
     return value;
   }
 
@@ -202,7 +202,7 @@ private:
                       "expected a secret, such as {secret: mail/password}");
     if (!user != !password)
       return out_.add((user ? user : password)->at(), where_,
-                      "a login needs both smtp_user and smtp_password");
+                      "SMTP authentication requires both smtp_user and smtp_password");
     if (!user)
       return;
     put_as(map_under(job, "env"), model::mail_key::user, *user);
@@ -225,7 +225,7 @@ private:
     std::string all = R"({<<: {Content-Type: application/json})";
     const path here{where_, "headers"};
     if (const auto* own = options_.find("headers");
-        own && member_reader{*own, here, out_}.is(node_kind::map, "a map of texts"))
+        own && member_reader{*own, here, out_}.is(node_kind::map, "a map of strings"))
       for (const auto& x : own->value.entries)
         if (!names_secret(x.value))
           all += ", " + text_scalar(x.key.text, true) + ": "
@@ -276,11 +276,12 @@ void read_hook(const entry& hook, const node& x, const path& where, reading& in,
     refuse_other_keys(x, hook_words, where, in.out);
   if (const auto* secrets = x.find("secrets");
       secrets && !only_job && !x.find("webhook") && !x.find("chat"))
-    in.out.add(secrets->key.at, where, "a mail takes secrets as smtp, smtp_user and smtp_password");
+    in.out.add(secrets->key.at, where,
+               "a mail hook accepts secrets only in smtp, smtp_user and smtp_password");
   for (const auto& item : x.entries) {
     const path here{where, item.key.text};
     if (only_job && !is_channel(item))
-      in.out.add(item.key.at, here, "found a key beside job; indent the keys of the job below it");
+      in.out.add(item.key.at, here, "found a key next to job; indent the keys of the job below it");
     else if (item.key.text == "job" && item.value.kind != node_kind::map)
       member_reader{item, here, in.out}.wrong(
         "the job itself, such as {type: shell, script: ./clean-up}");

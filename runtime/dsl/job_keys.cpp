@@ -65,7 +65,7 @@ public:
       if (item.named() && !members.take(item, params_) && !read_common(item) && !read_special(item))
         read_param(item);
     if (!seen_id_)
-      missing("id", "a text");
+      missing("id", "a string");
     finish();
     for (auto name : maps_of(x_.step.type))
       params_.mean_params(name);
@@ -125,15 +125,15 @@ private:
     const auto runs_no_process = x_.step.kind == step_kind::step && !hands_on && built_in
                                  && !is_process && !item_.value.find("sub_type");
     if (runs_no_process && is_process_setting(item) && !in_.mentioned.contains(key))
-      in_.out.hint(
-        item.key.at, path{where_, key},
-        "on a job of this type this is an ordinary param; only jobs that run a process apply it");
+      in_.out.hint(item.key.at, path{where_, key},
+                   "for this job type, this key is an ordinary param; it applies only to jobs that "
+                   "run a process");
     else if (!isolates && (!hands_on || !is_process_word(key)))
       hint_at_key(item, where_, x_.step.kind, in_);
     if (built_in == step_type::shell && key == "script" && item.value.find("file"))
       in_.out.add(item.at(), path{where_, key},
-                  "a server reads no files: push this with tutti push, which puts the file in, or "
-                  "write the script itself here");
+                  "the server cannot read script files; push this workflow with tutti push, which "
+                  "embeds the file, or write the script inline");
     if (key == "kubernetes"
         && (built_in == step_type::kubernetes || built_in == step_type::notebook))
       return params_.add(kubernetes_as_params(item), where_);
@@ -194,7 +194,7 @@ private:
     auto [first, fresh] = in_.job_ids.emplace(*id, item.value.at);
     if (!fresh)
       in_.out.add(item.value.at, here,
-                  "the job id " + quoted(*id) + " is used already in line "
+                  "duplicate job id " + quoted(*id) + "; it is first used on line "
                     + std::to_string(first->second.line));
     x_.step.id = std::move(*id);
   }
@@ -289,8 +289,8 @@ private:
     if (found && has_own_key(*found)) {
       in_.out.add(type_->at(), here,
                   "found " + describe(type_->value)
-                    + ", expected the type of a job; write the job under the key "
-                    + quoted(to_string(*found)) + " in place of \"job\"");
+                    + ", expected a step type; write the job under the key "
+                    + quoted(to_string(*found)) + " instead of \"job\"");
       return;
     }
     auto version = version_.value_or("default");
@@ -308,7 +308,7 @@ private:
       if (!in_.find_template)
         in_.out.hint(type_->at(), here,
                      describe(type_->value)
-                       + " is read as a step type for workers; only a server knows whether it is a "
+                       + " is treated as a worker step type; only the server knows whether it is a "
                          "job template");
       x_.step.sub_type = *type;
     }
@@ -400,7 +400,7 @@ private:
                                         : nullptr;
       if (!part) {
         in_.out.add_unknown(item.key.at, here,
-                            "unknown key of a range, expected one of " + listed(range_words), key,
+                            "unknown range key, expected one of " + listed(range_words), key,
                             range_words);
         continue;
       }

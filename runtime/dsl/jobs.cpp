@@ -74,9 +74,9 @@ word isolation_advice(const entry& item, std::optional<model::step_kind> kind) {
   const auto& key = item.key.text;
   const auto is_job = kind == model::step_kind::step;
   if (is_job && key == "sandbox" && lower(item.value.text) == "true")
-    return "this is an ordinary param; a job asks for a sandbox by sandbox: {network: true}";
+    return "this is an ordinary param; to run the job in a sandbox, write sandbox: {network: true}";
   if (!is_job && (key == "sandbox" || key == "container") && !item.value.entries.empty())
-    return "this is an ordinary param; sandbox and container count only on the job itself";
+    return "this is an ordinary param; sandbox and container apply only when set on the job itself";
   return {};
 }
 
@@ -108,7 +108,7 @@ std::optional<job> read_item(const node& item, const path& where, reading& in) {
   if (item.entries.size() > 1) {
     auto flat = first.value.kind == node_kind::null;
     return fail(item.entries[1].key.at,
-                "found the key " + quoted(item.entries[1].key.text) + " beside "
+                "found the key " + quoted(item.entries[1].key.text) + " next to "
                   + quoted(first.key.text) + ", expected one key"
                   + (flat ? "; indent the keys of the job deeper than its kind" : ""));
   }
@@ -125,7 +125,7 @@ std::optional<job> read_item(const node& item, const path& where, reading& in) {
 
 std::optional<std::vector<model::tag>> read_tags(const entry& item, const path& where,
                                                  report& out) {
-  if (!member_reader{item, where, out}.is(node_kind::list, "a list of texts"))
+  if (!member_reader{item, where, out}.is(node_kind::list, "a list of strings"))
     return std::nullopt;
   std::vector<model::tag> tags;
   std::unordered_set<word> seen;
@@ -133,9 +133,9 @@ std::optional<std::vector<model::tag>> read_tags(const entry& item, const path& 
     const auto& x = item.value.items[i];
     path here{where, i};
     if (x.kind != node_kind::scalar)
-      out.add(x.at, here, "found " + describe(x) + ", expected a text");
+      out.add(x.at, here, "found " + describe(x) + ", expected a string");
     else if (!seen.insert(x.text).second)
-      out.add(x.at, here, "the tag " + quoted(x.text) + " is given twice");
+      out.add(x.at, here, "the tag " + quoted(x.text) + " is listed twice");
     else {
       model::tag tag;
       tag.name = x.text;
@@ -161,14 +161,15 @@ std::optional<model::parsable_long> read_time(const entry& item, const path& whe
     return time;
   if (const auto n = digits_at(*text, 0); n > 0 && text->substr(n) == "M")
     out.hint(item.at(), where,
-             quoted(*text) + " is read as minutes; for months write days, such as 30d");
+             quoted(*text) + " is read as minutes; for months, use days, such as 30d");
   if (const auto whole = model::whole_duration_ms(*text))
     return *whole == *in_part ? time : model::parsable_long{model::duration_words(*whole)};
-  const std::string advice = "seconds, or a text such as 90s, 5min, 1.5h, 1d2h";
+  const std::string advice = "seconds, or a string such as 90s, 5min, 1.5h, 1d2h";
   if (*in_part == 0)
-    out.hint(item.at(), where, "found " + quoted(*text) + ", which is no time; write " + advice);
+    out.hint(item.at(), where,
+             "found " + quoted(*text) + ", which is not a duration; write " + advice);
   else if (text->find_first_of("-,.:/") != std::string::npos)
-    member.wrong("a time: " + advice);
+    member.wrong("a duration: " + advice);
   else
     out.hint(item.at(), where,
              quoted(*text) + " is read as " + model::duration_words(*in_part) + "; write "
@@ -191,10 +192,10 @@ void hint_at_key(const entry& item, const path& where, std::optional<model::step
 }
 
 std::string missing_text(const node& map, std::string_view key, std::string_view expected) {
-  auto text = "missing, expected " + std::string{expected};
+  auto text = "required key is missing, expected " + std::string{expected};
   for (const auto& item : map.entries)
     if (item.named() && item.key.text != key && is_near(item.key.text, key))
-      return text + "; found the key " + quoted(item.key.text) + " in line "
+      return text + "; found the key " + quoted(item.key.text) + " on line "
              + std::to_string(item.key.at.line) + ", did you mean " + quoted(key) + "?";
   return text;
 }

@@ -67,9 +67,10 @@ bool json_members::take(const entry& item, param_collector& params) {
   if (param)
     params.add(item, where_);
   if (param && is_unreadable(*key, item, map_, in_))
-    in_.out.hint(item.key.at, path{where_, key->name},
-                 "with this value it is only a param; as a key it takes "
-                   + std::string{key->example});
+    in_.out.hint(
+      item.key.at, path{where_, key->name},
+      "with this value the key is an ordinary param; as a setting, it takes a value such as "
+        + std::string{key->example});
   else
     taken_.emplace_back(key, &item);
   return true;
@@ -117,7 +118,7 @@ void json_members::patch(T& x, member_home home, const model::param_map& params)
                                 value.get_array().end());
     else
       in_.out.add(item->key.at, here,
-                  std::string{name} + " is given twice, in its long and in its short form");
+                  std::string{name} + " is set twice, in its long and its short form");
     if (in_.out.count() > mistakes)
       continue;
     if (auto made = model::from_json<T>(whole))

@@ -12,73 +12,75 @@ using model::step_kind;
 using form = value_form;
 
 constexpr key_decl of_workflow[] = {
-  {"id", form::text, "Id of the workflow; the same id makes a new version of it", {}, true},
-  {"name", form::text, "Name for people"},
-  {"description", form::text, "What it is for"},
-  {"owner", form::strict_text, "User that owns the workflow"},
+  {"id", form::text, "Workflow id. Pushing the same id again creates a new version", {}, true},
+  {"name", form::text, "Display name"},
+  {"description", form::text, "Description of the workflow"},
+  {"owner", form::strict_text, "User who owns the workflow"},
   {"tags", form::tags, "Tags of the definition"},
-  {"timeout", form::number_text, "Longest time of a run: seconds, or a text such as 2 hours"},
-  {"criticality", form::word, "How much depends on it", criticality_words},
-  {"run_strategy", form::word, "Which runs may go on at a time", run_rule_words},
-  {"workflow_concurrency", form::integer, "Runs at a time, with the strategy PARALLEL"},
+  {"timeout", form::number_text, "Maximum duration of a run: seconds, or a string such as 2 hours"},
+  {"criticality", form::word, "How critical the workflow is", criticality_words},
+  {"run_strategy", form::word, "How concurrent runs are handled", run_rule_words},
+  {"workflow_concurrency", form::integer,
+   "Maximum number of concurrent runs, with the strategy PARALLEL"},
   {"step_concurrency", form::integer,
-   "Steps of the workflow at a time, and iterations of one loop, at most; 20 if absent"},
+   "Maximum number of concurrent steps, and of concurrent iterations per loop. Default: 20"},
   {"jobs", form::jobs, "The jobs", {}, true},
-  {"dag", form::dag, "Order of the jobs that have no transition of their own", dag_words},
-  {"workflow_params", form::params, "Params; those among the keys above it are dropped"},
+  {"dag", form::dag, "Order of the jobs that do not define a transition", dag_words},
+  {"workflow_params", form::params,
+   "Workflow params. Params written as keys above this one are dropped"},
 };
 
 constexpr key_decl of_job[] = {
-  {"id", form::text, "Id of the job, used once in the document", {}, true},
-  {"name", form::text, "Name for people"},
-  {"description", form::text, "What it is for"},
+  {"id", form::text, "Job id, unique within the workflow", {}, true},
+  {"name", form::text, "Display name"},
+  {"description", form::text, "Description of the job"},
   {"tags", form::tags, "Tags of the step"},
-  {"timeout", form::number_text, "Longest time of an attempt: seconds, or a text such as 2 hours"},
-  {"transition", form::transitions, "What runs after the job"},
-  {"failure_mode", form::word, "What a failure does to the run", failure_mode_words},
-  {"job_params", form::params, "Params; those among the keys above it are dropped"},
+  {"timeout", form::number_text,
+   "Maximum duration of an attempt: seconds, or a string such as 2 hours"},
+  {"transition", form::transitions, "Downstream jobs"},
+  {"failure_mode", form::word, "How a failure of this job affects the run", failure_mode_words},
+  {"job_params", form::params, "Job params. Params written as keys above this one are dropped"},
 };
 
 std::span<const key_decl> step_keys() {
   static const key_decl keys[] = {
-    {"type", form::text, "Step type, job template, or a type that workers serve", job_type_words(),
-     true},
+    {"type", form::text, "Step type, job template or worker type", job_type_words(), true},
     {"type_version", form::number_text, "Version of the job template"},
   };
   return keys;
 }
 
 constexpr key_decl of_subworkflow[] = {
-  {"workflow_id", form::text, "Id of the workflow to run; the id of the job if absent"},
+  {"workflow_id", form::text, "Id of the workflow to run. Default: the job id"},
   {"subworkflow_id", form::text, "The same as workflow_id", {}, false, "workflow_id"},
-  {"version", form::number_text, "Its version: a number, active, latest or default"},
+  {"version", form::number_text, "Version to run: a number, active, latest or default"},
   {"subworkflow_version", form::number_text, "The same as version", {}, false, "version"},
-  {"sync", form::boolean, "Wait for its end; true if absent"},
-  {"explicit_params", form::boolean, "Hand down only the params of the job"},
+  {"sync", form::boolean, "Wait until the subworkflow finishes. Default: true"},
+  {"explicit_params", form::boolean, "Pass only this job's params to the subworkflow"},
 };
 
 constexpr key_decl of_foreach[] = {
-  {"concurrency", form::integer, "Iterations at a time"},
+  {"concurrency", form::integer, "Maximum number of concurrent iterations"},
   {"job_concurrency", form::integer, "The same as concurrency", {}, false, "concurrency"},
-  {"loop_params", form::params, "Arrays to go through, in all combinations"},
+  {"loop_params", form::params, "Arrays to iterate over, in all combinations"},
   {"params", form::params, "The same as loop_params", {}, false, "loop_params"},
-  {"ranges", form::ranges, "Ranges of integers to go through"},
+  {"ranges", form::ranges, "Integer ranges to iterate over"},
   {"jobs", form::jobs, "The jobs of an iteration", {}, true},
-  {"dag", form::dag, "Order of the jobs that have no transition of their own", dag_words},
+  {"dag", form::dag, "Order of the jobs that do not define a transition", dag_words},
 };
 
 constexpr key_decl of_while[] = {
   {"loop_params", form::params, "Params that change from iteration to iteration", {}, true},
   {"params", form::params, "The same as loop_params", {}, false, "loop_params"},
-  {"condition", form::number_text, "Expression; false ends the loop", {}, true},
+  {"condition", form::number_text, "Expression. The loop ends when it is false", {}, true},
   {"jobs", form::jobs, "The jobs of an iteration", {}, true},
-  {"dag", form::dag, "Order of the jobs that have no transition of their own", dag_words},
+  {"dag", form::dag, "Order of the jobs that do not define a transition", dag_words},
 };
 
 constexpr key_decl of_range[] = {
-  {"from", form::integer, "First number; 0 if absent"},
-  {"to", form::integer, "Number behind the last one"},
-  {"increment", form::integer, "From one number to the next; 1 if absent"},
+  {"from", form::integer, "First number. Default: 0"},
+  {"to", form::integer, "End of the range, exclusive"},
+  {"increment", form::integer, "Step size. Default: 1"},
 };
 
 } // namespace

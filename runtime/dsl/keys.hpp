@@ -71,10 +71,10 @@ struct job_kind {
 };
 
 inline constexpr std::array<job_kind, 4> job_kinds{
-  job_kind{"job", model::step_kind::step, "Runs one thing"},
+  job_kind{"job", model::step_kind::step, "Runs a single step"},
   job_kind{"subworkflow", model::step_kind::subworkflow, "Runs another workflow"},
   job_kind{"foreach", model::step_kind::foreach, "Runs its jobs once for each set of loop params"},
-  job_kind{"while", model::step_kind::while_, "Runs its jobs as long as a condition holds"}};
+  job_kind{"while", model::step_kind::while_, "Runs its jobs while a condition is true"}};
 
 inline constexpr std::array<std::string_view, 4> job_kind_words{"job", "subworkflow", "foreach",
                                                                 "while"};

@@ -35,7 +35,7 @@ public:
       case scalar_kind::boolean:
         return booleans();
       default:
-        wrong(0, "a text, a number or a boolean");
+        wrong(0, "a string, a number or a boolean");
         return std::nullopt;
     }
   }
@@ -60,10 +60,10 @@ private:
     };
     auto why = "found " + describe(x) + ", expected " + std::string{expected};
     if (padded(x) || padded(list_.items.front()))
-      why += "; a leading zero makes an octal number, or a text if an 8 or 9 follows: put all "
+      why += "; a leading zero means an octal number, or a string if an 8 or 9 follows: put all "
              "items in quotes";
     else if (x.kind == node_kind::scalar && (is_text(x) || is_text(list_.items.front())))
-      why += "; for a list of texts put all items in quotes";
+      why += "; for a list of strings put all items in quotes";
     out_.add(x.at, path{where_, i}, std::move(why));
     good_ = false;
   }
@@ -81,7 +81,7 @@ private:
       if (is_text(list_.items[i]))
         items.push_back(list_.items[i].text);
       else
-        wrong(i, "a text like the first item of the list");
+        wrong(i, "a string like the first item of the list");
     return finish(param_type::string_array, std::move(items));
   }
 
@@ -93,7 +93,8 @@ private:
       if (whole && static_cast<double>(*whole) != model::to_double(x.number))
         out_.hint(list_.items[i].at, path{where_, i},
                   shortened(list_.items[i].text) + " is read as " + std::to_string(*whole)
-                    + ", since the first item is an integer; write that with a point, such as 1.0");
+                    + ", since the first item is an integer; write that item with a decimal point, "
+                      "such as 1.0");
       if (x.kind == scalar_kind::integer)
         items.push_back(x.integer);
       else if (whole)
@@ -181,7 +182,7 @@ literal read_scalar(const entry& item, const path& where, report& out) {
     default:
       out.add(item.at(), where,
               "found " + describe(item.value)
-                + ", expected a value; put it in quotes if it is a text");
+                + ", expected a value; put it in quotes if it is a string");
       return std::nullopt;
   }
 }
@@ -191,13 +192,13 @@ std::string mismatch(const entry& item, const param_key& key, param_type implied
                     + std::string{to_string(*key.type)} + "] does not match implied type ["
                     + std::string{to_string(implied)} + "] of " + describe(item.value);
   if (key.type == param_type::decimal && implied == param_type::integer)
-    return out + "; write it with a point, such as 1.0";
+    return out + "; write it with a decimal point, such as 1.0";
   if (key.type == param_type::double_array && implied == param_type::long_array)
-    return out + "; write the first item with a point, such as 1.0";
+    return out + "; write the first item with a decimal point, such as 1.0";
   if (key.type == param_type::text && item.value.kind == node_kind::scalar)
     return out + "; put it in quotes";
   if (implied == param_type::text && item.value.text.find("${") == std::string::npos)
-    return out + "; if it is an expression, begin the key with !";
+    return out + "; if it is an expression, start the key with !";
   return out;
 }
 

@@ -40,29 +40,30 @@ constexpr foreign_key foreign_everywhere[] = {
   {" timeoutseconds timeoutminutes executiontimeout dagruntimeout activedeadlineseconds ",
    "timeout"},
   {" steps tasks ", "jobs"}};
-constexpr foreign_key foreign_in_workflow[] = {
-  {" params parameters inputs ", "workflow_params"},
-  {" concurrency maxactiveruns maxconcurrentruns ", "workflow_concurrency"},
-  {" parallelism maxactivetasks ", "step_concurrency"},
-  {" concurrencypolicy dependsonpast runstrategies ", "run_strategy"},
-  {" isactive gitinfo properties ", "",
-   "as a member of the JSON form it stands beside \"workflow\", without indentation"},
-  {" tz ", "timezone"},
-  {" sla deadline ", "due"},
-  {" catchup backfill ", "",
-   "runs that a downtime has missed are always made up for; for past days there is tutti backfill"},
-  {" defaultargs ", "", "jobs share keys by an anchor and a merge key, <<: *defaults"}};
+constexpr foreign_key foreign_in_workflow[]
+  = {{" params parameters inputs ", "workflow_params"},
+     {" concurrency maxactiveruns maxconcurrentruns ", "workflow_concurrency"},
+     {" parallelism maxactivetasks ", "step_concurrency"},
+     {" concurrencypolicy dependsonpast runstrategies ", "run_strategy"},
+     {" isactive gitinfo properties ", "",
+      "as a field of the JSON form, it belongs next to \"workflow\", without indentation"},
+     {" tz ", "timezone"},
+     {" sla deadline ", "due"},
+     {" catchup backfill ", "",
+      "runs missed during downtime are always caught up; for past dates, use tutti backfill"},
+     {" defaultargs ", "",
+      "to share keys between jobs, use an anchor and a merge key, <<: *defaults"}};
 constexpr foreign_key foreign_in_job[]
   = {{" dependson depends dependencies needs after requires upstream downstream runafter "
       "successors next ",
-      "", "the order of jobs is told by \"transition\" of the earlier job, or by \"dag\""},
+      "", "set dependencies with \"transition\" on the upstream job, or with \"dag\""},
      {" when if unless condition runif onlyif skipif triggerrule ", "",
-      "the job runs whatever it says; a condition belongs to \"transition\" of the earlier job: "
-      "[IF condition THEN id]"},
+      "the job runs regardless of its value; put the condition in \"transition\" of the upstream "
+      "job: [IF condition THEN id]"},
      {" continueonerror continueon allowfailure ignoreerrors ignorefailure ", "",
       "write failure_mode: IGNORE_FAILURE"},
      {" withitems withparam withsequence foreach loop matrix parallel concurrency ", "",
-      "a loop is a job of the kind \"foreach\", with loop_params and concurrency"},
+      "for a loop, use a \"foreach\" job with loop_params and concurrency"},
      {" params parameters ", "job_params"},
      {" steptype ", "type"}};
 constexpr foreign_key foreign_in_process[]
@@ -75,7 +76,7 @@ constexpr foreign_key foreign_in_process[]
      {" nodelabel nodeselector runson ", "node_labels"},
      {" outputs output ", "",
       "outputs need no declaration: write a JSON object to the file $$TUTTI_OUTPUT"},
-     {" inputs ", "", "each input is a param of its own, such as rows: ${rows@extract}"}};
+     {" inputs ", "", "each input is a separate param, such as rows: ${rows@extract}"}};
 
 std::string squeezed(word text) {
   std::string out;
@@ -115,7 +116,7 @@ std::string find_foreign(word key, std::span<const foreign_key> table) {
 
 std::string meaning_of(word key, std::optional<step_kind> kind) {
   if (key == "timezone")
-    return "it sets a zone only beside \"schedule\" or \"due\" of the workflow";
+    return "it sets the time zone only next to \"schedule\" or \"due\" of the workflow";
   if (auto usage = usage_of(key); !usage.empty())
     return usage;
   auto near = kind ? find_near(key, keys_of(*kind)) : find_near(key, workflow_keys());
@@ -167,7 +168,7 @@ std::string near_key_text(word key, std::optional<step_kind> kind) {
   auto meaning = meaning_of(key, kind);
   if (meaning.empty())
     return {};
-  return "found a key that becomes a param; " + meaning;
+  return "unknown key is treated as a param; " + meaning;
 }
 
 } // namespace tutti::dsl

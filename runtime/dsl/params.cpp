@@ -101,7 +101,7 @@ void read_expression(const entry& item, const path& where, model::param& x, repo
     x.expression = qualify_util_calls(*x.expression);
   else
     out.add(item.at(), where,
-            "found " + describe(item.value) + ", expected an expression; put its text in quotes");
+            "found " + describe(item.value) + ", expected an expression; put it in quotes");
 }
 
 /// Whether the entry was such a reference.
@@ -197,7 +197,7 @@ void param_collector::add(const entry& item, const path& where) {
     // Equal keys are reported for every map already.
     if (first->second != item.key.text)
       out_.add(item.key.at, here,
-               "the param " + quoted(key->name) + " is given twice in this map, here and as "
+               "the param " + quoted(key->name) + " is defined twice in this map, here and as "
                  + quoted(first->second));
     return;
   }
@@ -222,7 +222,7 @@ void param_collector::add_ready(model::param_map all, const entry& item, const p
   for (auto& [name, x] : all) {
     if (!names_.emplace(name, name + "<" + std::string{to_string(x.type)} + ">").second)
       out_.add(item.key.at, path{where, item.key.text},
-               "the param " + quoted(name) + " is given twice");
+               "the param " + quoted(name) + " is defined twice");
     params_.set(name, std::move(x));
   }
 }

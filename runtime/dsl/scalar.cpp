@@ -199,8 +199,8 @@ bool hint_at_spelling(const node& x, const path& where, report& out) {
   const auto octal = integer_base(x.text) == 8;
   out.hint(x.at, where,
            shortened(x.text) + " is read as " + read
-             + (octal ? ", since a leading zero makes an octal number" : "")
-             + "; put a text in quotes: " + quoted(x.text),
+             + (octal ? ", because a leading zero means an octal number" : "")
+             + "; for a string, put it in quotes: " + quoted(x.text),
            '"' + x.text + '"');
   return true;
 }
@@ -219,23 +219,23 @@ bool member_reader::is(node_kind kind, std::string_view expected) const {
 }
 
 std::optional<std::string> member_reader::text() const {
-  if (!is(node_kind::scalar, "a text"))
+  if (!is(node_kind::scalar, "a string"))
     return std::nullopt;
   return item_.value.text;
 }
 
 std::optional<std::string> member_reader::number_text() const {
-  if (!is(node_kind::scalar, "a text or number"))
+  if (!is(node_kind::scalar, "a string or number"))
     return std::nullopt;
   return plain_text(item_.value);
 }
 
 std::optional<std::string> member_reader::strict_text() const {
-  if (!is(node_kind::scalar, "a text"))
+  if (!is(node_kind::scalar, "a string"))
     return std::nullopt;
   if (resolve(item_.value).kind == scalar_kind::text)
     return item_.value.text;
-  wrong("a text; put it in quotes");
+  wrong("a string; put it in quotes");
   return std::nullopt;
 }
 

@@ -315,7 +315,7 @@ json::object literal_schema() {
 }
 
 json::object expression() {
-  return {{"description", "Text of an expression"},
+  return {{"description", "An expression"},
           {"anyOf", json::array{type({"string", "number", "boolean"}),
                                 json::object{{"type", "array"}, {"items", ref("expression")}}}}};
 }
@@ -329,8 +329,7 @@ json::object definitions() {
   out["stepTypes"] = step_type_catalog();
   out["jobItem"] = job_item();
   auto transitions = list_of(type({"string", "number", "boolean", "null"}));
-  transitions["description"]
-    = "Ids of jobs, IF condition THEN id, and at the end maybe OTHERWISE id";
+  transitions["description"] = "Job ids, IF condition THEN id, and optionally a final OTHERWISE id";
   out["transitions"] = std::move(transitions);
   out["range"] = range_of_dates();
   out["params"] = param_rules();

@@ -84,12 +84,11 @@ private:
       return fail(content.error().message);
     bytes_ += content->size();
     if (bytes_ > size_limit)
-      return fail("with " + name + " the document is over its size limit of "
+      return fail("with " + name + " the document exceeds its size limit of "
                   + std::to_string(size_limit) + " bytes");
     const yaml_text text{*content};
     if (const auto bad = text.first_bad_byte())
-      return fail(name + " is no plain text in UTF-8: see its line "
-                  + std::to_string(bad->at.line));
+      return fail(name + " is not plain UTF-8 text: see line " + std::to_string(bad->at.line));
     if (text.text().empty())
       return fail(name + " is empty");
     const auto* references = form.find("references");

@@ -69,7 +69,7 @@ std::optional<entry> gather_secrets(const entry& job, const path& where, report&
     return std::nullopt;
   for (const auto& x : texts->entries)
     if (secrets->find(x.key.text))
-      out.add(x.key.at, where, quoted(x.key.text) + " is given twice, here and in secrets");
+      out.add(x.key.at, where, quoted(x.key.text) + " is defined twice, here and in secrets");
     else if (is_secret_reference(x))
       secrets->entries.push_back(x);
   std::erase_if(texts->entries, is_secret_reference);
@@ -83,8 +83,8 @@ bool hint_at_secret(const entry& param, const path& where, report& out) {
   if (param.key.text != "secret" && !is_secret_reference(param))
     return false;
   out.hint(param.key.at, path{where, param.key.text},
-           "this is an ordinary param; a job gets a stored secret by secrets: {NAME: {secret: "
-           "db/password}}");
+           "this is an ordinary param; to pass a stored secret to a job, write secrets: {NAME: "
+           "{secret: db/password}}");
   return true;
 }
 

@@ -158,7 +158,7 @@ json::value seconds_member(const entry& item, const path& where, report& out) {
   if (!ms)
     return time_member(item, where, out);
   if (*ms % 1000 != 0)
-    member_reader{item, where, out}.wrong("whole seconds");
+    member_reader{item, where, out}.wrong("a whole number of seconds");
   return *ms / 1000;
 }
 
@@ -211,9 +211,9 @@ json::value signal_param(const param_key& key, const entry& item, const path& wh
   using model::param_type;
   const auto& text = item.value.text;
   if (item.value.kind != node_kind::scalar)
-    member_reader{item, where, ctx.in.out}.wrong("a text or a whole number");
+    member_reader{item, where, ctx.in.out}.wrong("a string or an integer");
   if (key.name == "name")
-    ctx.in.out.add(item.key.at, where, "a param of a signal cannot be called name");
+    ctx.in.out.add(item.key.at, where, "a signal param cannot be named name");
   model::param x;
   if (key.is_expression)
     x.expression = qualify_util_calls(text);
@@ -311,7 +311,7 @@ json::value read_retry(const node& x, const path& where, const form_context& ctx
   const auto grows = x.find("first") || x.find("factor") || x.find("most");
   if (backoff && grows)
     out.add(backoff->key.at, where,
-            "found backoff beside first, factor or most; write backoff: {first: 30s, factor: 2, "
+            "found backoff next to first, factor or most; write backoff: {first: 30s, factor: 2, "
             "most: 10min}");
   else if (backoff)
     policy["backoff"] = backoff_member(*backoff, path{where, "backoff"}, out);

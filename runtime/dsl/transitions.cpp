@@ -63,7 +63,7 @@ public:
     if (item.kind != node_kind::scalar) {
       out_.add(item.at, here,
                "found " + describe(item) + ", expected " + std::string{forms}
-                 + "; put the text in quotes if it has a colon in it");
+                 + "; put it in quotes if it contains a colon");
       return;
     }
     auto text = trimmed(item.text);
@@ -134,7 +134,7 @@ private:
     constexpr std::size_t listed_max = 10;
     auto known = std::span{ids_->list};
     out_.hint(at.at, path{where_, at.index},
-              "there is no job " + quoted(target) + " at this level, expected one of "
+              "unknown job " + quoted(target) + " at this level, expected one of "
                 + listed(known.first(std::min(known.size(), listed_max)))
                 + (known.size() > listed_max ? ", ..." : "") + hint_for(target, known),
               std::string{condition_is_plain ? nearest_word(target, known) : word{}});
@@ -184,8 +184,7 @@ void apply_dag_map(const node& map, std::vector<job>& jobs, const path& where,
     path here{where, item.key.text};
     auto found = index_of.find(item.key.text);
     if (found == index_of.end())
-      out.add_unknown(item.key.at, here,
-                      "there is no job " + quoted(item.key.text) + " among the jobs of this dag",
+      out.add_unknown(item.key.at, here, "unknown job " + quoted(item.key.text) + " in dag",
                       item.key.text, ids);
     if (item.value.kind != node_kind::list) {
       out.add(item.at(), here,

@@ -248,7 +248,7 @@ std::string json_form_text(const json::object& whole) {
 
 result<std::string> write_checked(const model::workflow_create_request& x) {
   const auto whole = model::to_json(x);
-  error why{ec::bad_request, "the definition cannot be written as a document"};
+  error why{ec::bad_request, "the definition cannot be written as YAML"};
   const auto reads_back = [&](const std::string& yaml) {
     const auto back = read_workflow(yaml);
     if (!back && why.details.empty())

@@ -105,7 +105,7 @@ std::optional<mistake_at> yaml_text::first_bad_byte() const {
                         + ", which YAML does not allow");
     auto size = character_size(text_.substr(i));
     if (size == 0)
-      return found(i, "the text is not UTF-8 from here on");
+      return found(i, "the file is not valid UTF-8 from here on");
     i += size;
   }
   return std::nullopt;
@@ -137,31 +137,30 @@ std::string yaml_text::syntax_hint(place at, std::string_view parser_message) co
   constexpr std::string_view no_break_space = "\xC2\xA0";
   for (auto x = at.line > 1 ? at.line - 1 : at.line; x <= at.line; ++x) {
     if (unquoted_bang(line(x)))
-      return "; a key that begins with ! must be put in quotes";
+      return "; a key that starts with ! must be put in quotes";
     if (line(x).find(no_break_space) != std::string_view::npos)
       return "; line " + std::to_string(x)
-             + " has a no-break space, as text from web pages and chats has: type a blank instead";
+             + " contains a no-break space, which is common in text copied from web pages; replace "
+               "it with a space";
   }
   if (line(at.line).starts_with("```"))
-    return "; leave out the ``` of Markdown";
+    return "; remove the Markdown ``` lines";
   auto here = text_.substr(std::min(offset_of(at), text_.size()));
   if (!here.empty() && here.front() == '\t')
-    return "; indent with blanks, not with tabs";
+    return "; indent with spaces, not tabs";
   auto indent = line(at.line).substr(0, line(at.line).find_first_not_of(" \t"));
   if (indent.find('\t') != std::string_view::npos)
-    return "; indent with blanks, not with tabs";
+    return "; indent with spaces, not tabs";
   if (!here.empty() && std::string_view{"@`%*"}.find(here.front()) != std::string_view::npos)
-    return "; a text that begins with " + std::string{here.front()} + " must be put in quotes";
+    return "; a string that starts with " + std::string{here.front()} + " must be put in quotes";
   if (parser_message == "illegal map value")
-    return "; a text that has a colon and a blank in it must be put in quotes, and the keys of a "
-           "map "
-           "must be indented alike";
+    return "; put a string that contains a colon and a space in quotes, and indent the keys of a "
+           "map equally";
   if (parser_message.starts_with("end of map flow") || parser_message.starts_with("end of seq"))
-    return "; inside [] and {} a text that has one of []{}, in it must be put in quotes";
+    return "; inside [] and {}, put a string that contains one of []{}, in quotes";
   if (parser_message == "end of map not found")
-    return "; what stands here does not belong to what is before it: indent the keys of a map "
-           "alike, "
-           "and put a text in quotes as a whole";
+    return "; this does not continue what precedes it: indent the keys of a map equally, and put "
+           "the whole string in quotes";
   return {};
 }
 

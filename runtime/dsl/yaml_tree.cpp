@@ -75,7 +75,7 @@ public:
   void OnAlias(const YAML::Mark& mark, YAML::anchor_t anchor) override {
     const auto found = anchors_.find(anchor);
     if (found == anchors_.end())
-      throw over_limit{mark, "this alias stands inside of its own anchor"};
+      throw over_limit{mark, "this alias is inside its own anchor"};
     count_copy(found->second, open_.size(), mark);
     auto x = found->second;
     x.at = source_.place_of(mark.line, mark.column);
@@ -110,7 +110,7 @@ private:
     copied_bytes_ += x.text.size() + x.tag.size();
     if (++count_ > node_limit || copied_bytes_ > 2 * size_limit || depth > depth_limit)
       throw over_limit{mark,
-                       "with its aliases written out, the document is too large or nests too deep"};
+                       "with its aliases expanded, the document is too large or too deeply nested"};
     for (const auto& item : x.items)
       count_copy(item, depth + 1, mark);
     for (const auto& item : x.entries) {
@@ -139,8 +139,8 @@ private:
 
   void open(node x, YAML::anchor_t anchor, const YAML::Mark& mark) {
     if (open_.size() >= depth_limit)
-      throw over_limit{mark,
-                       "the document nests deeper than " + std::to_string(depth_limit) + " levels"};
+      throw over_limit{mark, "the document is nested deeper than " + std::to_string(depth_limit)
+                               + " levels"};
     open_.push_back({std::move(x), std::nullopt, anchor, mark});
   }
 
@@ -197,11 +197,11 @@ void check_key(const entry& item, const path& where, report& out) {
   if (!key.tag.empty())
     out.add(key.at, where,
             "the YAML tag " + written_tag(key.tag)
-              + " is not supported; a key that begins with ! must be put in quotes");
+              + " is not supported; a key that starts with ! must be put in quotes");
   else if (key.kind == node_kind::null)
-    out.add(key.at, where, "found nothing in place of a key; put the key in quotes");
+    out.add(key.at, where, "found nothing instead of a key; put the key in quotes");
   else if (key.kind != node_kind::scalar)
-    out.add(key.at, where, "found a list or map in place of a key, expected a text");
+    out.add(key.at, where, "found a list or map instead of a key, expected a string");
   else if (item.merges())
     out.add(key.at, where, "a merge key (<<) takes a map, such as *defaults, or a list of maps");
 }
@@ -218,7 +218,7 @@ void check_tree(const node& x, const path& where, report& out) {
       auto [first, fresh] = seen.emplace(item.key.text, item.key.at);
       if (!fresh)
         out.add(item.key.at, where,
-                "the key " + quoted(item.key.text) + " is used twice; it stands already in line "
+                "duplicate key " + quoted(item.key.text) + "; it is first used on line "
                   + std::to_string(first->second.line));
     }
     check_tree(item.value, path{where, item.key.text}, out);
@@ -233,7 +233,7 @@ bool parse(const yaml_text& source, tree_builder& builder, report& out) {
       return true;
     tree_builder second{source};
     if (parser.HandleNextDocument(second) && second.root && second.root->kind != node_kind::null) {
-      out.add(second.root->at, "a second document begins here, expected one document");
+      out.add(second.root->at, "a second document starts here, expected one document");
       return false;
     }
     return true;
@@ -241,7 +241,7 @@ bool parse(const yaml_text& source, tree_builder& builder, report& out) {
     out.add(source.place_of(why.at.line, why.at.column), why.message);
   } catch (const YAML::Exception& why) {
     auto at = source.place_of(why.mark.line, why.mark.column);
-    out.add(at, "the text is not valid YAML: " + why.msg + source.syntax_hint(at, why.msg));
+    out.add(at, "invalid YAML: " + why.msg + source.syntax_hint(at, why.msg));
   }
   return false;
 }
@@ -271,7 +271,7 @@ std::optional<node> load_tree(std::string_view text, report& out) {
   if (!parse(source, builder, out))
     return std::nullopt;
   if (builder.last_quoted && source.unclosed_quote(*builder.last_quoted)) {
-    out.add(*builder.last_quoted, "the text is not valid YAML: this quote is never closed");
+    out.add(*builder.last_quoted, "invalid YAML: this quote is never closed");
     return std::nullopt;
   }
   if (!builder.root || builder.root->kind == node_kind::null) {

@@ -92,12 +92,12 @@ std::string why_nowhere(const needs& what, const node_room& self,
   const auto wanted = what.labels.empty() ? std::string{} : " with [" + joined(what.labels) + "]";
   if (!labels && others.empty())
     return "this node does not have all of the labels [" + joined(what.labels)
-           + "]; its option `labels` gives it some";
+           + "]; set them with the option `labels`";
   if (!labels)
     return "no node has all of the labels [" + joined(what.labels)
            + "]; `tutti cluster status` lists those of each node";
-  return "it needs " + std::to_string(what.memory_mb) + " MB of memory, and no node" + wanted
-         + " gives jobs more than " + std::to_string(largest) + " MB";
+  return "the step needs " + std::to_string(what.memory_mb) + " MB of memory, and no node" + wanted
+         + " offers jobs more than " + std::to_string(largest) + " MB";
 }
 
 } // namespace tutti::jobs

@@ -289,7 +289,7 @@ TEST_CASE("a node is drained, a fourth one takes its share, and one leaves for e
   CHECK(all.node(2).child().wait() == 0);
   process again{{node_program(), "--data", all.folder(2), "--http", "127.0.0.1:0"}};
   CHECK(again.wait() == 1);
-  CHECK(again.errors().find("was that of node 2, which was taken out of the cluster")
+  CHECK(again.errors().find("was that of node 2, which was permanently removed from the cluster")
         != std::string::npos);
 }
 
@@ -458,7 +458,7 @@ TEST_CASE("a dead node is removed and then replaced; it does not start again") {
   // If it hears from nobody for five seconds, it starts, and ends in order when it is told.
   const auto code = again.wait();
   CHECK((code == 1 || (code == 0 && std::chrono::steady_clock::now() - begin >= 5s)));
-  CHECK(again.errors().find("was taken out of the cluster") != std::string::npos);
+  CHECK(again.errors().find("was permanently removed from the cluster") != std::string::npos);
   REQUIRE(all.add() == 4);
   CHECK(wait_for(all, [](auto& x) { return x.at("shards").at("copies_min") == 3; }));
 }

@@ -200,7 +200,7 @@ def test_sql_neither_writes_nor_touches_files(node, tmp_path):
     for query in (f"attach '{file}' as x", f"vacuum into '{file}'", "delete from steps", "create temp table t(x)",
                   "pragma hard_heap_limit = 1", "select 1; pragma hard_heap_limit = 1", "select 1; select 2", "begin",
                   f"select load_extension('{file}')", "update sqlite_master set name = 'x'"):
-        assert re.search("only reads|not be modified|not authorized", refusal(node, "sql " + query)), query
+        assert re.search("is read-only|not be modified|not authorized", refusal(node, "sql " + query)), query
     assert not file.exists()
     assert rows(node, "select 1; -- one") == [(1,)]
 
@@ -255,7 +255,7 @@ def test_the_manual_has_all_commands_and_tables_and_its_queries_run(node):
     ("select stauts from steps", 4, "no such column: stauts (at byte 8)"),
     ("attach 2", 4, "no node 2"),
     ("drain --yes", 4, "alone"),
-    ("snapshot ../x --yes", 4, "cannot name a snapshot"),
+    ("snapshot ../x --yes", 4, "is not a valid snapshot"),
     ("log-level loud --yes", 4, "must be debug"),
 ])
 def test_a_mistake_is_named(node, line, code, said):

@@ -47,7 +47,7 @@ def test_a_lead_moves_and_a_node_is_drained(cluster):
     first = cluster[0]
     before = ask(first, "shards")[1]
     to = before["leader"] % 3 + 1
-    assert ask(first, f"move 1 {to} --yes")["message"] == f"node {to} has the lead of shard 1"
+    assert ask(first, f"move 1 {to} --yes")["message"] == f"node {to} has the leadership of shard 1"
     eventually(lambda: ask(first, "shards")[1]["term"] > before["term"])
     assert "Drain node 3" in refusal(first, "drain", 3)
     ask(first, "drain --yes", 3, "--user", "ana")

@@ -52,7 +52,7 @@ def boxed(podman, tmp_path_factory):
 
 
 def test_a_step_runs_in_its_image_as_its_user(boxed):
-    assert "becomes a param" not in boxed.push(definition("hints", [job(":", container=IMAGE)])).stderr
+    assert "treated as a param" not in boxed.push(definition("hints", [job(":", container=IMAGE)])).stderr
     script = f"""echo $(id -u) $MADE $word /bin/*; cd {boxed.folder}; echo data/* l*; test -r $TUTTI_PARAMS &&
         echo '{{"n": 7}}' > $TUTTI_OUTPUT"""
     step = Step(boxed, script, "boss", run_as="root", container=IMAGE, word="hi", sandbox={"network": False})

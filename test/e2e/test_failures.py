@@ -58,7 +58,7 @@ def test_ignored_failures_are_counted_and_named_as_failures(node):
           - job: {id: a, type: shell, script: test $day != 2, retry: {errors: 0}, failure_mode: IGNORE_FAILURE}
 """))
     assert ended(node, "lenient")["steps"][0]["foreach"]["counts"] == {"FAILED": 1, "SUCCEEDED": 2}
-    assert "lets that pass: 2" in node.tutti("why", "lenient", 1).stdout
+    assert "with IGNORE_FAILURE: 2" in node.tutti("why", "lenient", 1).stdout
 
 
 def test_a_restart_names_the_newer_version_and_takes_it_when_asked(node):

@@ -200,8 +200,8 @@ def test_without_options_steps_run_as_before_and_the_new_names_stay_params(node)
 
 def test_a_push_tells_of_wishes_that_isolate_nothing(node):
     hints = node.push(definition("wishes", [job("true", sandbox=True)], container={"image": "a"})).stderr
-    assert "asks for a sandbox by" in hints
-    assert "count only on the job itself" in hints
+    assert "in a sandbox, write" in hints
+    assert "apply only when set on the job itself" in hints
 
 
 def test_behind_a_login_steps_are_isolated_and_get_their_secrets(tmp_path):

@@ -78,7 +78,7 @@ def test_a_403_after_a_restart_does_not_run_the_job_twice(start_node, space):
     node = start_node(*space.options)
     start(node)
     pod = space.run_next()
-    wait_for_reason(node, "is there")
+    wait_for_reason(node, "] exists")
     node.stop(signal.SIGKILL)
     space.revoke_role()
     node = start_node(*space.options, folder=node.folder)

@@ -38,7 +38,7 @@ def test_a_token_is_made_listed_used_and_revoked_and_never_stored(node):
     assert "nightly export" in node.tutti("token", "-o", "text").stdout
     node.tutti("token", "revoke", token)
     said = node.tutti("cluster", "status", token=token, code=4).stderr
-    assert all(x in said for x in ("revoked", "[view on cluster]", "from an admin"))
+    assert all(x in said for x in ("revoked", "[view on cluster]", "from a cluster admin"))
     assert files_with(node, "nightly export")
     assert files_with(node, token.split("_")[2]) == []
     assert token.split("_")[2] not in json.dumps(listed)
@@ -76,7 +76,7 @@ def test_a_bad_member_of_a_token_is_named(node, name, value):
 
 def test_users_make_no_token_that_exceeds_or_outlives_their_own(node):
     own = node.token("eve", ["data"], valid_seconds=3600)
-    for more, why in (({"user": "ana"}, "another user"), ({"admin": True}, "is an admin"), ({"speaks_for_others": True}, "speaks"),
+    for more, why in (({"user": "ana"}, "another user"), ({"admin": True}, "has admin"), ({"speaks_for_others": True}, "impersonate"),
                       ({"groups": ["ops"]}, "[ops]"), ({"valid_seconds": 91 * 86400}, "90 days")):
         answer = node.call("POST", "/tokens", {"purpose": "x"} | more, bearer(own))
         assert (answer.status, why in answer.json["message"]) == (403, True)

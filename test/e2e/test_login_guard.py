@@ -25,7 +25,7 @@ def start(tmp_path):
             process.terminate()
             log = process.communicate(timeout=PATIENCE)[1]
         if not ready:
-            return "refused" if "who may come in" in log else "failed"
+            return "refused" if "but authentication is not configured" in log else "failed"
         return next((x for x in ("api-open", "login-required") if x in log), "quiet")
 
     return once
@@ -55,11 +55,11 @@ def test_a_folder_of_an_earlier_release_goes_on_with_a_warning_until_it_has_had_
 @pytest.mark.parametrize(("options", "said"), [
     ("--tls-cert a.pem", "tls-key"),
     ("--tls-cert a.pem --tls-key b.pem", "tls-cert a.pem: No such file"),
-    ("--tls-client-ca a.pem", "needs TLS"),
+    ("--tls-client-ca a.pem", "requires TLS"),
     ("--trusted-proxies 0.0.0.0/0", "'0.0.0.0/0'"),
     ("--trusted-proxies beef", "'beef'"),
     ("--trusted-proxies cert:edge", "tls-client-ca"),
-    ("--login none --trusted-proxies ::1", "leave one"),
+    ("--login none --trusted-proxies ::1", "remove one"),
     ("--oidc-issuer http://id.invalid --oidc-client-id x", "https://"),
 ])
 def test_options_that_cannot_work_are_refused_before_anything_is_written(tmp_path, options, said):

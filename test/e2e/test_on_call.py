@@ -125,7 +125,7 @@ def test_pages_of_runs_hold_each_run_once_and_stop_ends_them_all(node):
             seen += [each["workflow_instance_id"] for each in page["elements"]]
             info = page["page_info"]
         assert seen == expected
-    eventually(lambda: "waits for signal [never]" in text(node, "ps"))
+    eventually(lambda: "waiting for signal [never]" in text(node, "ps"))
     eventually(lambda: "wild/1, wild/2" in text(node, "late", "wild"))
     node.tutti("stop", "wild", "--all")
     settle(node, "wild")
@@ -178,7 +178,7 @@ def test_no_command_is_suggested_for_a_signal_that_only_steps_can_announce(node)
     start(node, "umlaut")
     found = reason(node, "umlaut", 1, "signal")
     assert "command" not in found
-    assert found["message"].endswith("only a step can announce a signal of this name")
+    assert found["message"].endswith("only a step can send a signal with this name")
     act(node, found)
     settle(node, "umlaut")
 
@@ -192,7 +192,7 @@ def test_a_loop_that_goes_on_after_a_failure_needs_attention_and_says_the_cause(
     [concern] = eventually(lambda: node.get("/attention?owner=search")["elements"])
     assert (concern["kind"], concern["step_id"], concern["count"]) == ("failing", "fit", 1)
     assert "no rates" in concern["message"]
-    assert "no more begin" not in concern["message"]
+    assert "no more will start" not in concern["message"]
     act(node, reason(node, "search", 1, "iterations"))
     settle(node, "search")
 

@@ -61,7 +61,7 @@ def restart(user, instance, **members):
     """A workflow learns of the end of a run a moment after the client."""
     def answer():
         got = user.call("POST", f"{instance}/actions/restart", AGAIN | members)
-        return b"has not ended yet" not in got.body and got
+        return b"has not finished" not in got.body and got
     return eventually(answer)
 
 

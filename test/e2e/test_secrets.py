@@ -86,7 +86,7 @@ def test_rotation_needs_no_push_and_files_are_read_as_people_save_them(node):
     push_job(node, "binary", secrets={"F": {"secret": "turn"}}, script="exit 0")
     assert "as: file" in Run(node, "binary").failure()
     node.tutti("secret", "delete", "turn")
-    assert "there is no secret [turn]" in Run(node, "rotated").failure()
+    assert "unknown secret [turn]" in Run(node, "rotated").failure()
 
 
 def test_a_value_comes_from_a_pipe_or_unseen_from_a_terminal(node):
@@ -161,7 +161,7 @@ def test_an_http_step_sends_a_header_and_masks_the_answer(node):
         set_secret(node, "api/token", MARK + "\r\nOther: header")
         assert "Authorization" in Run(node, "call").failure()
         node.ok("DELETE", "/secrets?name=api/token")
-        assert "there is no secret" in Run(node, "call").failure()
+        assert "unknown secret" in Run(node, "call").failure()
     assert seen == [f"Bearer {MARK}"]
     assert files_with(node, MARK) == []
 
@@ -197,7 +197,7 @@ def test_a_pod_gets_a_secret_that_is_masked_after_a_rotation_and_a_restart(start
         node = start_node("--shards", 2, "--kubernetes-api", url)
         push_job(node, "pod", type="kubernetes", kubernetes={"image": "busybox", "env": PASSWORD},
                  secrets={"F": {"secret": "db/password", "as": "file"}})
-        assert "there is no secret" in Run(node, "pod").failure()
+        assert "unknown secret" in Run(node, "pod").failure()
         set_secret(node, "db/password", VALUE)
         run = Run(node, "pod")
         pod = eventually(lambda: kubernetes.objects.get("pods"))

@@ -155,7 +155,7 @@ def test_jobs_beyond_the_queue_of_a_node_begin_as_soon_as_there_is_room(start_no
     start = {"initiator": {"type": "MANUAL"}, "run_params": {"large": {"type": "STRING", "value": "x" * 300_000}}}
     for _ in range(70):
         node.ok("POST", "/workflows/many/versions/latest/actions/start", start)
-    eventually(lambda: "no room" in node.tutti("why", "many", 70).stdout)
+    eventually(lambda: "process slots is full" in node.tutti("why", "many", 70).stdout)
     (tmp_path / "go").touch()
     # After a minute the steps would ask by themselves.
     eventually(lambda: not any(node.get("/workflows/many/overview")["nonterminal_instances"].values()), seconds=50)

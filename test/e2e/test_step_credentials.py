@@ -48,13 +48,13 @@ def report(node, job, status):
 def test_the_owner_needs_the_right_at_each_launch_whoever_starts(node):
     set_secret(node, "db/password", "hunter2")
     push_job(node, "reader", "bob", env={"PW": {"secret": "db/password"}}, script='echo "${#PW} $PW"')
-    assert "[bob] lacks the right [run on secret:db/password]" in Run(node, "reader").failure()
+    assert "[bob] lacks the permission [run on secret:db/password]" in Run(node, "reader").failure()
     refusal = node.get("/audit?outcome=refused")["elements"][0]
     assert (refusal["user"], refusal["via"], refusal["right"]) == ("bob", "reader/1/only", "run on secret:db/password")
     grant(node, "bob", "run secret:db/*")
     assert Run(node, "reader").log() == "7 ***\n"
     node.tutti("role", "revoke", "run", "user:bob", "--on", "secret:db/*")
-    assert "lacks the right" in Run(node, "reader").failure()
+    assert "lacks the permission" in Run(node, "reader").failure()
 
 
 def test_a_step_with_a_token_finds_the_command_line(node):

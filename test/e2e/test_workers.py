@@ -117,7 +117,7 @@ def test_capacity_and_labels_hold_jobs_back_and_why_says_so(node):
     jobs = worker.poll()["jobs"]
     assert (len(jobs), jobs[0]["workflow_instance_id"], worker.poll()["jobs"]) == (3, 1, [])
     waiting = max(set(range(1, 11)) - {x["workflow_instance_id"] for x in jobs})
-    assert "all 3 places are taken" in node.tutti("why", flow.name, waiting).stdout
+    assert "all 3 slots are in use" in node.tutti("why", flow.name, waiting).stdout
     assert [worker.own["worker"], flow.name, "1", "3", "3", "gpu,zone=eu"] in map(
         str.split, node.tutti("workers", "-o", "text").stdout.splitlines())
     assert len(worker.poll(reports=[ticket(x, status="succeeded") for x in jobs[:2]])["jobs"]) == 2
@@ -187,7 +187,7 @@ def test_a_heartbeat_moves_the_end_of_the_lease(node):
     flow = Flow(node).start()
     worker = Worker(flow)
     job = worker.take()
-    flow.says("has its job")
+    flow.says("is running the job")
     before = flow.get("/steps/a/why")["reasons"][0]["until"]
     assert worker.report(job) == "accepted"
     assert flow.get("/steps/a/why")["reasons"][0]["until"] > before
@@ -333,7 +333,7 @@ def test_a_node_that_cannot_open_the_secrets_of_a_job_fails_the_attempt_and_says
     (node.data / "secret.key").unlink()
     flow = Flow(start_node(folder=node.folder), "secrets: {PASSWORD: {secret: db/password}}, retry: {platform: 1, backoff: 1h}")
     worker = Worker(flow.start())
-    eventually(lambda: not worker.poll()["jobs"] and "no key for secrets" in str(flow.attempt()))
+    eventually(lambda: not worker.poll()["jobs"] and "no encryption key for secrets" in str(flow.attempt()))
     assert flow.attempt()["runtime_state"]["status"] == "PLATFORM_FAILED"
 
 
@@ -395,7 +395,7 @@ def test_the_example_worker_passes_over_a_dead_node_succeeds_fails_and_stops(nod
     assert node.tutti("logs", "enrich-customer", 1, "report").stdout == "found Ada\n"
     Flow(node, job="job: {id: a, type: enrich}").start().says("KeyError")
     flow = Flow(node, job="job: {id: a, type: enrich, customer: bo, seconds: 900}").start()
-    flow.says("has its job")
+    flow.says("is running the job")
     node.tutti("stop", flow.name, 1)
     flow.reaches("STOPPED")
     assert "expired" not in str(flow.attempt()["timeline"])

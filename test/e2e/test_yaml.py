@@ -115,7 +115,7 @@ def test_a_script_file_runs_as_it_is_and_only_the_client_reads_it(node):
     node.run(workflow("file", "who: ana", "{file: job.sh, references: true}"))
     assert printed(node, "file") == "ana"
     answer = node.call("POST", "/workflows/yaml", workflow("file", "", f"{{file: {script}}}"), YAML)
-    assert (answer.status, b"reads no files" in answer.body) == (400, True)
+    assert (answer.status, b"cannot read script files" in answer.body) == (400, True)
 
 
 @pytest.mark.parametrize(("keys", "name", "told"), [
@@ -190,7 +190,7 @@ def test_a_watched_run_says_why_it_waits(node):
     file, said = node.file(workflow("held") + "        wait_for: {db/late: {}}\n"), node.file("", "said")
     with said.open("w") as out, subprocess.Popen([BIN / "tutti", "-s", node.url, "run", file, "-w"], stdout=out) as watch:
         try:
-            eventually(lambda: "waits for signal [db/late]" in said.read_text())
+            eventually(lambda: "waiting for signal [db/late]" in said.read_text())
             node.tutti("signal", "db/late")
             assert watch.wait(PATIENCE) == 0
         finally:
@@ -247,7 +247,7 @@ def test_a_loop_walks_over_a_reference_without_braces(node):
 @pytest.mark.parametrize(("keys", "code", "said"), [
     ("day<long>: 010", 0, "read as 8"), ("days<array<long>>: [1, 010]", 0, "read as 8"),
     ("schedule: [{every: 6M}]", 0, "read as minutes"),
-    ("on_failure: {job: {type: noop}, timeout: 5s}", 4, "beside job")])
+    ("on_failure: {job: {type: noop}, timeout: 5s}", 4, "next to job")])
 def test_what_would_not_mean_what_it_says_is_named(node, keys, code, said):
     assert said in node.tutti("convert", node.file(workflow("named", keys)), code=code).stderr
 

@@ -543,5 +543,5 @@ TEST_CASE("E15: an iteration that has not run since the beginning cannot be aske
   REQUIRE(w.run({1, 2}) == "FAILED");
   CHECK(w.restart_step("s", iteration(w, 3)) == "CREATED");
   CHECK(w.steps() == "f#1 FATALLY_FAILED");
-  CHECK(w.step_tells("f", "which has not run since its loop began from the beginning"));
+  CHECK(w.step_tells("f", "which has not run since its loop was restarted from the beginning"));
 }

@@ -66,7 +66,7 @@ TEST_CASE("an expired run takes all its rows along, and leaves those of its neig
   CHECK(w.rows_of('s') == steps);
   CHECK(views::instance(w.reader(), {"wf", 1, 1}, {})
           .error()
-          .message.ends_with("removed by retention; ended runs are now kept for 1h"));
+          .message.ends_with("removed by retention; finished runs are now kept for 1h"));
   w.pass(3600);
   CHECK(w.row_count() - w.rows_of('D') == empty);
   CHECK(w.start() == 3);
@@ -183,9 +183,9 @@ TEST_CASE("the restart of a child whose parent has expired says why it is refuse
   REQUIRE_FALSE(point);
   CHECK(code(point.error()) == "404");
   CHECK(point.error().message
-        == "Cannot restart workflow instance [child][1], because its restart begins at its parent: "
-           "workflow instance [wf][1] had ended and was removed by retention; ended runs are now "
-           "kept for 10s. Start a new run instead");
+        == "Cannot restart workflow instance [child][1], because it must be restarted through its "
+           "parent: workflow instance [wf][1] finished and was removed by retention; finished runs "
+           "are now kept for 10s. Start a new run instead");
 }
 
 TEST_CASE("copies of a version go with its last run, and come back with the next") {

@@ -66,22 +66,22 @@ TEST_CASE("A11: a paused workflow lets nothing begin, what runs goes on, and the
   CHECK(pause(true) == "404");
   w.push(strategy("parallel", 2) + one_job());
   w.start();
-  CHECK(pause(true) == "Paused workflow [wf]: queued runs wait, running ones go on");
-  CHECK(pause(true) == "Nothing was done, as workflow [wf] is paused");
+  CHECK(pause(true) == "Paused workflow [wf]: queued runs wait, active runs continue");
+  CHECK(pause(true) == "Nothing changed, because workflow [wf] is paused");
   w.starts(3);
   CHECK(w.runs(4) == "IN_PROGRESS CREATED CREATED CREATED");
   w.done("a");
   CHECK(w.runs(4) == "SUCCEEDED CREATED CREATED CREATED");
   auto why = views::why(w.reader(), {"wf", 3, 1}, {});
   REQUIRE(why);
-  CHECK(model::to_text(*why).find("the workflow is paused; 'tutti resume wf' lets its runs begin, "
-                                  "and this one has place 2 of 3 in the queue")
+  CHECK(model::to_text(*why).find("the workflow is paused; resume it with 'tutti resume wf'. This "
+                                  "run is at position 2 of 3 in the queue")
         != std::string::npos);
   CHECK(views::overview(w.reader(), "wf")->at("paused") == true);
   CHECK(pause(false) == "Resumed workflow [wf], which has 3 queued runs");
   CHECK(w.runs(4) == "SUCCEEDED IN_PROGRESS IN_PROGRESS CREATED");
   CHECK_FALSE(views::overview(w.reader(), "wf")->as_object().contains("paused"));
-  CHECK(pause(false) == "Nothing was done, as workflow [wf] is not paused");
+  CHECK(pause(false) == "Nothing changed, because workflow [wf] is not paused");
 }
 
 TEST_CASE("A12: a long queue begins in order and as a whole when there is room") {

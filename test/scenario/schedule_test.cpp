@@ -424,7 +424,8 @@ TEST_CASE("whoever asks why a trigger does not fire is told") {
   };
   CHECK(reason(0).at("waits_for") == "time");
   CHECK(reason(0).at("until") == at("2026-01-01T13:00Z"));
-  CHECK(reason(0).at("message") == "cron 0 5 * * * in US/Pacific: the next run begins by itself");
+  CHECK(reason(0).at("message")
+        == "cron 0 5 * * * in US/Pacific: the next run starts automatically");
   CHECK(reason(1).at("waits_for") == "nothing");
   disable(w, true);
   CHECK(reason(0).at("waits_for") == "properties");

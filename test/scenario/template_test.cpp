@@ -107,7 +107,7 @@ TEST_CASE("templates whose paths of inheritance double with each level are refus
   push_step(w, R"("params":{})");
   auto got = views::workflow_definition(w.reader(), "wf", "latest", true);
   REQUIRE_FALSE(got);
-  CHECK(got.error().message.ends_with("inherits by more than 1000 paths"));
+  CHECK(got.error().message.ends_with("inherits through more than 1000 paths"));
 }
 
 TEST_CASE("a changed template reaches the next step of every workflow") {
@@ -193,10 +193,10 @@ TEST_CASE("validators of a template are checked with the values in force") {
   w.stop();
   push_step(w, R"("params":{"n":{"type":"LONG","value":2}})");
   w.start();
-  CHECK(w.step_tells("a", "the value of param [n] breaks the validator [param > 3]", 2));
+  CHECK(w.step_tells("a", "the value of param [n] violates the validator [param > 3]", 2));
   push_step(w, R"("params":{"t":{"type":"STRING","value":""}})");
   w.start();
-  CHECK(w.step_tells("a", "the value of param [t] breaks the validator [@NotEmpty]", 3));
+  CHECK(w.step_tells("a", "the value of param [t] violates the validator [@NotEmpty]", 3));
 }
 
 TEST_CASE("the tags of a template stand behind those of the step, as they were at the attempt") {

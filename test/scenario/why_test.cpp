@@ -55,9 +55,10 @@ TEST_CASE("why follows a subworkflow in a loop to its pause, breakpoint and fail
   w.add_breakpoint("a", "kid");
   REQUIRE(w.ask(engine::workflow_entity("kid"), engine::pause_workflow{true, "tester"}));
   w.start();
-  CHECK(why_step(w, "f") == doctest::Contains("the workflow is paused; 'tutti resume kid'"));
+  CHECK(why_step(w, "f")
+        == doctest::Contains("the workflow is paused; resume it with 'tutti resume kid'"));
   REQUIRE(w.ask(engine::workflow_entity("kid"), engine::pause_workflow{false, "tester"}));
-  CHECK(why_step(w, "f") == doctest::Contains("step [a]: the breakpoint of"));
+  CHECK(why_step(w, "f") == doctest::Contains("step [a]: the breakpoint set by"));
   w.kill_step("a", {1, 0, "kid"});
   CHECK(why_step(w, "f") == doctest::Contains("instance [kid][1], step [a] is FATALLY_FAILED"));
 }
@@ -74,16 +75,16 @@ TEST_CASE("steps behind a failure will not run, until it is restarted") {
   w.start();
   w.kill_step("a");
   for (const auto* step : {"b", "d"})
-    CHECK(why_step(w, step) == doctest::Contains("it will not run: [a] is FATALLY_FAILED"));
+    CHECK(why_step(w, step) == doctest::Contains("will not run: [a] is FATALLY_FAILED"));
   w.restart_step("a");
-  CHECK(why_step(w, "d") == doctest::Contains("not complete yet"));
+  CHECK(why_step(w, "d") == doctest::Contains("waiting for upstream steps"));
   w.kill_step("a");
   w.kill_step("c");
   w.restart_step("a");
-  CHECK(why_step(w, "e") == doctest::Contains("[c] needs a restart of its own"));
+  CHECK(why_step(w, "e") == doctest::Contains("[c] must be restarted separately"));
   w.jobs_obey = false;
   w.stop();
-  CHECK(why_step(w, "d") == "it will not run: the run is being ended");
+  CHECK(why_step(w, "d") == "will not run: the run is being stopped");
 }
 
 TEST_CASE("why of a time trigger tells what would keep its next run in the queue") {
@@ -92,11 +93,11 @@ TEST_CASE("why of a time trigger tells what would keep its next run in the queue
          {.time_triggers = R"([{"type":"CRON","cron":"0 5 * * *"}])"});
   auto why = [&] { return first_message(engine::views::why_workflow(w.reader(), "wf")); };
   w.start();
-  CHECK(why() == doctest::Contains("else run strategy STRICT_SEQUENTIAL queues it"));
+  CHECK(why() == doctest::Contains("otherwise run strategy STRICT_SEQUENTIAL queues it"));
   w.kill();
-  CHECK(why() == doctest::Contains("before the failed runs are restarted or unblocked"));
+  CHECK(why() == doctest::Contains("blocks it until the failed runs are restarted or unblocked"));
   REQUIRE(w.ask(engine::workflow_entity("wf"), engine::pause_workflow{true, "tester"}));
-  CHECK(why() == doctest::Contains("the next run is queued; the workflow is paused"));
+  CHECK(why() == doctest::Contains("the next run will be queued because the workflow is paused"));
 }
 
 TEST_CASE("the command that why offers for a signal runs nothing of its name") {

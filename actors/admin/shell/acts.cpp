@@ -35,14 +35,15 @@ std::string node_text(std::uint64_t node) {
 
 result<engine::answer> order_cluster(context& ctx, cluster::membership_command order) {
   if (!ctx.node.cluster())
-    return error{ec::precondition_failed, "this node is alone: no other node can take its work"};
+    return error{ec::precondition_failed,
+                 "this node is not part of a cluster, so no other node can take over its work"};
   const auto promise = std::make_shared<std::promise<result<engine::answer>>>();
   auto future = promise->get_future();
   ctx.node.ask(engine::cluster_entity(),
                engine::make_message(engine::cluster_order{std::move(order)}),
                [promise](result<engine::answer> x) { promise->set_value(std::move(x)); });
   if (future.wait_for(8s) != std::future_status::ready)
-    return error{ec::unavailable, "shard 0 does not answer; see 'cluster status'"};
+    return error{ec::unavailable, "shard 0 does not respond; see 'cluster status'"};
   return future.get();
 }
 
@@ -71,7 +72,7 @@ answer set_node_mode(context& ctx, const arguments& given) {
   const auto mode = drains ? cluster::node_mode::draining : cluster::node_mode::active;
   if (const auto ok = order_cluster(ctx, cluster::set_mode{member->node, mode}); !ok)
     return ok.error();
-  return done(name + (drains ? " is draining; 'cluster status' shows how far" : " is active"));
+  return done(name + (drains ? " is draining; 'cluster status' shows the progress" : " is active"));
 }
 
 /// Fails unless the node is up and has a full copy of the shard.
@@ -82,20 +83,20 @@ status check_candidate(context& ctx, engine::shard_no shard, const cluster::node
     promise->set_value(std::move(x));
   });
   if (future.wait_for(4s) != std::future_status::ready)
-    return error{ec::unavailable, "the nodes do not answer; try again"};
+    return error{ec::unavailable, "the nodes do not respond; try again"};
   const auto seen = future.get();
   const auto refuse = [&](const std::string& why) {
     return error{ec::conflict,
                  node_text(to.node) + " cannot lead shard " + std::to_string(shard) + ": " + why};
   };
   if (to.mode != cluster::node_mode::active)
-    return refuse("it is not active; 'uncordon' changes that");
+    return refuse("it is not active; run 'uncordon' first");
   if (std::none_of(seen.begin(), seen.end(),
                    [&](const auto& x) { return x.node == to.node && !x.read_only; }))
     return refuse("it is down, or its disk is full");
   for (const auto& view : actors::newest_views(seen))
     if (view.shard == shard && std::count(view.voters.begin(), view.voters.end(), to.node) == 0)
-      return refuse("it has no copy of it");
+      return refuse("it has no replica of the shard");
   return unit{};
 }
 
@@ -109,7 +110,7 @@ answer move_lead(context& ctx, const arguments& given) {
     return to.error();
   if (auto ok = check_candidate(ctx, shard, *to); !ok)
     return ok.error();
-  const auto lead = "the lead of shard " + std::to_string(shard);
+  const auto lead = "the leadership of shard " + std::to_string(shard);
   if (!given.confirmed)
     return question("Move " + lead + " from " + node_text(ctx.leader_of(shard)) + " to "
                     + node_text(to->node) + "?");
@@ -122,7 +123,7 @@ answer move_lead(context& ctx, const arguments& given) {
       ctx.node.cluster()->links().order(cluster::transfer_leader{shard, to->node});
     std::this_thread::sleep_for(10ms);
   }
-  return error{ec::conflict, node_text(to->node) + " has not taken " + lead + " within 5 s"};
+  return error{ec::conflict, node_text(to->node) + " has not taken over " + lead + " within 5 s"};
 }
 
 // -- the store ------------------------------------------------------------------------------------
@@ -212,10 +213,10 @@ std::vector<command> act_commands() {
   constexpr auto admin = access::role::admin;
   constexpr option period{"for", "TIME", "5m", {100, 86'400'000}};
   std::vector<command> all{
-    {"drain", {"[NODE]"}, admin, "move leads and new jobs off a node", set_node_mode},
-    {"uncordon", {"[NODE]"}, admin, "let a node take work again", set_node_mode},
+    {"drain", {"[NODE]"}, admin, "move shard leadership and new jobs off a node", set_node_mode},
+    {"uncordon", {"[NODE]"}, admin, "return a node to service", set_node_mode},
     {"move", {"SHARD", "NODE"}, admin, "move the lead of a shard", move_lead},
-    {"compact", {}, admin, "give the space of erased rows back", compact_store},
+    {"compact", {}, admin, "reclaim the disk space of deleted rows", compact_store},
     {"snapshot", {"NAME"}, admin, "copy the state to DATA/snapshots/NAME", take_snapshot},
     {"log-level", {"LEVEL"}, admin, "change the log level for a time", set_log_level, {period}},
   };

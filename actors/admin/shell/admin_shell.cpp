@@ -65,14 +65,14 @@ public:
     if (node != 0 && node != ctx_.node.id()) {
       if (relay_)
         return relay_->forward(node, std::move(call), reply);
-      return reply(
-        error{ec::not_found, "there is no node " + std::to_string(node) + ": this one is alone"});
+      return reply(error{ec::not_found, "there is no node " + std::to_string(node)
+                                          + ": this node is not part of a cluster"});
     }
     if (++running_ > commands_max) {
       --running_;
-      return reply(error{ec::overloaded, "the shell of this node has "
+      return reply(error{ec::overloaded, "the admin shell of this node has "
                                            + std::to_string(commands_max)
-                                           + " commands under way; try again"});
+                                           + " commands in progress; try again"});
     }
     pool_([this, call = std::move(call), reply = std::move(reply)] {
       try {
@@ -100,7 +100,7 @@ private:
     (*out)["node"] = ctx_.node.id();
     auto text = model::to_text(std::move(*out));
     if (text.size() > answer_bytes_max)
-      return error{ec::unprocessable, "the answer has more than 8 MB; ask for less"};
+      return error{ec::unprocessable, "the result exceeds 8 MB; narrow the request"};
     return text;
   }
 

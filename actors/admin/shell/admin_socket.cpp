@@ -36,7 +36,8 @@ std::unique_ptr<http::server> open_admin_socket(const std::string& data, std::si
   auto server = http::server::start(
     options, [api, account = own_account()](http::request asked, const http::responder& to) {
       if (asked.peer.uid != 0U && asked.peer.uid != ::geteuid())
-        return to(http::to_response({ec::forbidden, "this socket is for root and " + account}));
+        return to(
+          http::to_response({ec::forbidden, "this socket is restricted to root and " + account}));
       asked.caller = {.user = asked.peer.uid == 0U ? "root" : account,
                       .method = access::login_method::local_socket,
                       .admin = true};

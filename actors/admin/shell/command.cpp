@@ -18,7 +18,7 @@ status check_word_count(const command& of, std::size_t count) {
   if (count >= least && count <= of.words.size())
     return unit{};
   return bad_request(std::string{of.name} + " expects"
-                     + (expected.empty() ? " no word" : expected));
+                     + (expected.empty() ? " no arguments" : expected));
 }
 
 status complete_option(const option& declared, arguments& given) {
@@ -65,7 +65,7 @@ result<arguments> check_arguments(const command& of, const http::shell_call& cal
                      [&](const option& x) { return x.name == given.first; }))
       return bad_request(call.command + " has no option --" + given.first);
   if (call.confirmed && !of.acts)
-    return bad_request(call.command + " changes nothing; ask for it with GET");
+    return bad_request(call.command + " is read-only; use GET");
   arguments out{call};
   for (const auto& declared : of.options)
     if (auto ok = complete_option(declared, out); !ok)

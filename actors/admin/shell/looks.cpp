@@ -72,7 +72,7 @@ answer list_actors(context& ctx, const arguments& given) {
   const auto& type = given.text("type");
   const auto types = actor_types();
   if (!type.empty() && std::find(types.begin(), types.end(), type) == types.end())
-    return bad_request("--type " + type + ": no such type of actor"
+    return bad_request("--type " + type + ": unknown actor type"
                        + config::did_you_mean(type, types));
   return list_rows(ctx, given,
                    "select * from actors where actor glob ?1 and ?2 in ('', type) order by "
@@ -213,16 +213,16 @@ std::vector<command> look_commands() {
   constexpr option max{"max", "N", "20", {1, 10'000}};
   // clang-format off
   return {
-    {"help", {}, view, "this list; with a command, its options", show_help},
+    {"help", {}, view, "list the commands, or the options of one", show_help},
     {"status", {}, view, "version, uptime and health of the node", show_status},
-    {"types", {}, view, "how many actors of each type are in memory", list_types},
+    {"types", {}, view, "number of actors in memory, by type", list_types},
     {"actors", {"[PATTERN]"}, admin, "the actors in memory", list_actors,
      {{"type", "TYPE"}, {"top", "mailbox|age|idle|handled", "mailbox"}, max}},
     {"actor", {"ACTOR"}, admin, "the state of an actor, as JSON", show_actor},
     {"mailbox", {"[PATTERN]"}, admin, "unhandled messages, oldest first", list_mailbox, {max}},
-    {"slow", {}, admin, "recent decisions that took long", list_slow, {max}},
+    {"slow", {}, admin, "recent slow decisions", list_slow, {max}},
     {"shards", {}, view, "leader, term, lag and queue of each shard", list_table},
-    {"queues", {}, view, "where work waits, and for how long", list_table},
+    {"queues", {}, view, "length and wait time of each queue", list_table},
     {"timers", {}, admin, "the timers that are due next", list_timers, {max}},
     {"outboxes", {}, view, "messages between shards", list_outboxes, {max}},
     {"executors", {}, view, "process slots and connected workers", list_table},

@@ -112,9 +112,9 @@ void relay::forward(std::uint64_t node, http::shell_call call, const on_answer& 
                       "until all nodes are upgraded, attach to " + name + " directly"});
   const auto number = state_->add(done);
   if (number == 0)
-    return done(error{ec::overloaded, "too many commands wait for other nodes; try again"});
-  const auto silence = name + " does not answer"
-                       + (call.confirmed ? "; it may have acted, see its log" : "");
+    return done(error{ec::overloaded, "too many commands are waiting for other nodes; try again"});
+  const auto silence = name + " does not respond"
+                       + (call.confirmed ? "; the command may have run, see its log" : "");
   if (!cluster_.links().send(node, link::lane::normal, kind_of(shard_word::shell_call),
                              model::encode(relay_frame{number, std::move(call)})))
     return state_->finish(number, error{ec::unavailable, name + " cannot be reached"});

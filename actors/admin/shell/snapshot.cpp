@@ -38,7 +38,7 @@ status rename_durably(const fs::path& from, const fs::path& to) {
   if (parent && ::rename(from.c_str(), to.c_str()) == 0 && ::fsync(parent.get()) == 0)
     return unit{};
   const auto why = std::generic_category().message(errno);
-  return error{ec::io, "cannot make " + to.string() + ": " + why};
+  return error{ec::io, "cannot create " + to.string() + ": " + why};
 }
 
 } // namespace
@@ -50,8 +50,8 @@ result<fs::path> snapshot_folder(const fs::path& data, const std::string& name) 
   if (name.empty() || name.size() > 100 || name.front() == '.'
       || !std::all_of(name.begin(), name.end(), is_plain))
     return bad_request("'" + name
-                       + "' cannot name a snapshot: use up to 100 letters, digits, '-', "
-                         "'_' and '.', with no '.' in front");
+                       + "' is not a valid snapshot name: use up to 100 letters, digits, '-', '_' "
+                         "and '.', not starting with '.'");
   std::error_code ignored;
   auto folder = fs::absolute(data, ignored) / "snapshots" / name;
   if (fs::exists(folder, ignored))

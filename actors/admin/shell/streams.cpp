@@ -34,7 +34,7 @@ result<cursor_numbers> read_cursor(const std::string& text, std::size_t count) {
     if (const auto number = config::read_integer(part, {0, std::int64_t{1} << 52}))
       out.push_back(*number);
   if (out.size() != count || write_cursor(out) != text)
-    return bad_request("the cursor '" + text + "' is not from an answer of this command");
+    return bad_request("the cursor '" + text + "' is not from a response to this command");
   return out;
 }
 
@@ -116,7 +116,7 @@ result<actors::keeper_query> trace_target(context& ctx, const std::string& name)
     return id.error();
   if (const auto leader = ctx.leader_of(engine::shard_of(*id, ctx.node.shards()));
       leader != 0 && leader != ctx.node.id())
-    return error{ec::conflict, name + " lives on another node: attach " + std::to_string(leader)};
+    return error{ec::conflict, name + " is on another node: attach " + std::to_string(leader)};
   const auto is_it = [wanted = *id](const engine::entity_id& x) { return x == wanted; };
   return actors::keeper_query{.only = *id, .trace = actors::trace_query{.filter = is_it}};
 }
@@ -140,7 +140,7 @@ result<array> collect_trace(context& ctx, const actors::keeper_query& query) {
     if (!report.traced && query.trace->filter)
       return error{ec::overloaded, "too many traces are running on this node; try again in 10 s"};
     if (!report.traced)
-      return error{ec::not_found, "the trace has ended, since nobody read it for 10 s"};
+      return error{ec::not_found, "the trace has stopped, because it was not read for 10 s"};
     for (const auto& x : *report.traced)
       all.push_back(&x);
   }
@@ -195,7 +195,7 @@ std::vector<command> stream_commands() {
   constexpr config::bounds up_to_an_hour{100, 3'600'000};
   // clang-format off
   return {
-    {"stat", {}, access::role::view, "one line a second of what the node does", run_stat,
+    {"stat", {}, access::role::view, "node activity, one line per second", run_stat,
      {{"every", "TIME", "1s", up_to_an_hour}, {"count", "N", "0", {0, 1'000'000}}}},
     {"trace", {"PATTERN"}, access::role::admin, "the messages that actors get and send", run_trace,
      {{"for", "TIME", "10s", up_to_an_hour}, {"max", "N", "200", {1, 1000}}}},

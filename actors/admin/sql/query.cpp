@@ -61,14 +61,14 @@ int confine(sqlite3* db, scan_control& control) {
 }
 
 error not_a_select() {
-  return bad_request("sql only reads: expected one SELECT statement");
+  return bad_request("sql is read-only: expected one SELECT statement");
 }
 
 error failure_of(sqlite3* db, int code, const query& asked) {
   const std::string advice = "; narrow it, for example by workflow = '...' and instance = ...";
   if (code == SQLITE_INTERRUPT)
     return {ec::unprocessable,
-            "the query takes more than " + std::to_string(asked.timeout_ms) + " ms" + advice};
+            "the query took longer than " + std::to_string(asked.timeout_ms) + " ms" + advice};
   if (code == SQLITE_NOMEM)
     return {ec::unprocessable,
             "the query needs more than " + std::to_string(heap_mb_max) + " MB of memory" + advice};

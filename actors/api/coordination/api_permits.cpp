@@ -22,7 +22,7 @@ void change(const api_deps& deps, engine::change_tag_permit order, const respond
 /// Why a tag cannot have a limit; empty if it can.
 std::string flaw_of(const std::string& tag) {
   if (tag.find('\0') != std::string::npos)
-    return "tag has a zero byte";
+    return "tag contains a NUL byte";
   if (tag.size() > tag_bytes_max)
     return "tag has " + std::to_string(tag.size()) + " bytes, more than "
            + std::to_string(tag_bytes_max);

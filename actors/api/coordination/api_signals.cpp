@@ -43,8 +43,8 @@ std::optional<error> refuse_fractions(const request& asked) {
     for (const auto& [name, value] : params->get_object())
       if (value.is_double() && std::trunc(value.get_double()) != value.get_double())
         return error{ec::bad_request, "param [" + std::string{name}
-                                        + "] of the signal has decimals, expected a whole number "
-                                          "or a text; put it in quotes, or into the payload"};
+                                        + "] of the signal has decimals, expected an integer or a "
+                                          "string; put it in quotes, or into the payload"};
   return std::nullopt;
 }
 

@@ -168,8 +168,9 @@ void start(const api_deps& deps, const request& asked, const responder& to) {
     return to(to_response({ec::bad_request, validation_failure, std::move(found)}));
   auto& by = body->initiator;
   if (by.type > model::initiator_type::signal)
-    return to(to_response({ec::bad_request, "initiator.type [" + std::string{to_string(by.type)}
-                                              + "] is for steps that start runs; send manual"}));
+    return to(
+      to_response({ec::bad_request, "initiator.type [" + std::string{to_string(by.type)}
+                                      + "] is reserved for steps that start runs; use manual"}));
   engine::start_run order;
   if (by.type == model::initiator_type::manual)
     by.user = model::user{asked.user, {}, false};

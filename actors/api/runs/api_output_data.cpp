@@ -20,7 +20,7 @@ result<std::string> text_member(const model::step_output_data_request& from, con
   auto value = model::parse_text(*found);
   const auto* text = value ? value->if_string() : nullptr;
   if (!text)
-    return error{ec::bad_request, std::string{name} + ": expected a text, found " + *found};
+    return error{ec::bad_request, std::string{name} + ": expected a string, found " + *found};
   return std::string{text->data(), text->size()};
 }
 

@@ -35,12 +35,12 @@ error login_missing(const request& asked, const route* way) {
   const auto& failure = asked.login_failure;
   if (failure && failure->code != ec::unauthorized)
     return *failure;
-  auto text = (failure ? failure->message + "; " : "") + "this request needs a login";
+  auto text = (failure ? failure->message + "; " : "") + "this request requires authentication";
   if (way && way->needs.how != need::check::login)
-    text += " and the right [" + need_text(way->needs) + "]";
+    text += " and the permission [" + need_text(way->needs) + "]";
   return {ec::unauthorized, text
-                              + "; run 'tutti login', or send 'Authorization: Bearer TOKEN' with "
-                                "a token from an admin of the cluster"};
+                              + "; run 'tutti login', or send 'Authorization: Bearer TOKEN' with a "
+                                "token from a cluster admin"};
 }
 
 /// The iterations of an instance's loops are part of it, at any depth.
@@ -75,10 +75,9 @@ status check_need(const api_deps& deps, const request& asked, const route* way) 
   if (!in_scope)
     return in_scope.error();
   if (!*in_scope)
-    return error{ec::forbidden,
-                 "the token of a step may start workflows, announce signals and read its own "
-                 "instance; this request needs a user's token and ["
-                   + need_text(wanted) + "]"};
+    return error{ec::forbidden, "a step token may only start workflows, send signals and read its "
+                                "own instance; this request requires a user token and ["
+                                  + need_text(wanted) + "]"};
   if (wanted.how != need::check::right)
     return unit{};
   if (wanted.parameter.empty())

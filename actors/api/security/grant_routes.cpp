@@ -25,7 +25,7 @@ boost::json::object grant_json(const access::grant& x) {
 
 result<actors::record_table_ptr> all_grants(const api_deps& deps) {
   if (!deps.records)
-    return error{ec::unavailable, "this node keeps no grants"};
+    return error{ec::unavailable, "this node does not store grants"};
   return deps.records->table(grants_table);
 }
 
@@ -76,9 +76,9 @@ void give_grant(const api_deps& deps, const request& asked, const responder& to)
     return reply(to, grants.error());
   const auto key = grant_key(x->subject, x->what());
   if (!(*grants)->contains(key) && grants_on(**grants, x->what()).size() >= grants_per_scope_max)
-    return reply(to, bad_request("[" + scope_text(x->what()) + "] has "
-                                 + std::to_string(grants_per_scope_max)
-                                 + " grants, the most it may have; grant to a group"));
+    return reply(to, bad_request(
+                       "[" + scope_text(x->what()) + "] has " + std::to_string(grants_per_scope_max)
+                       + " grants, which is the limit; grant the role to a group instead"));
   if (x->on == access::resource::workflow) {
     const auto facts = read_access_facts(deps, x->name);
     if (!facts)
@@ -173,7 +173,8 @@ status require_of_subject(const deps_ptr& deps, const std::string& name,
     member.groups.push_back(subject.substr(group.size()));
   const auto allowed = permissions{deps, std::move(member)}.allows(wanted);
   if (allowed && !*allowed)
-    return error{ec::forbidden, "[" + subject + "] lacks the right [" + to_string(wanted) + "]"};
+    return error{ec::forbidden,
+                 "[" + subject + "] lacks the permission [" + to_string(wanted) + "]"};
   return allowed ? status{unit{}} : allowed.error();
 }
 
@@ -199,7 +200,7 @@ engine::views::json_result check_right(const deps_ptr& deps, const request& aske
   if (!verdict)
     out["message"] = verdict.error().message;
   else if (!asked.rights && !of_other)
-    out["message"] = "this node needs no login, so everybody may do everything";
+    out["message"] = "authentication is disabled on this node, so everyone has all permissions";
   return boost::json::value(std::move(out));
 }
 

@@ -92,7 +92,7 @@ void redeem_for_session(const gate_ptr& door, const http::request& asked, const 
 }
 
 std::string issuer_refusal(const http::request& asked) {
-  return "the issuer has refused the login: " + oidc_parameter(asked, "error") + " "
+  return "the issuer rejected the login: " + oidc_parameter(asked, "error") + " "
          + oidc_parameter(asked, "error_description");
 }
 
@@ -110,7 +110,7 @@ http::response code_for_command_line(const http::request& asked, const std::stri
   http::response page;
   page.content_type = "text/plain; charset=utf-8";
   page.headers = {{"X-Content-Type-Options", "nosniff"}, {"Cache-Control", "no-store"}};
-  page.body = "Paste this code into the 'tutti login' that you started. Give it to nobody else.\n\n"
+  page.body = "Paste this code into the 'tutti login' that you started. Do not share it.\n\n"
               + client::percent_encode(code) + "\n";
   return page;
 }
@@ -128,7 +128,7 @@ void finish_oidc(const gate_ptr& door, const http::request& asked, const http::r
     return to(failed_login_page(issuer_refusal(asked)));
   if (dot == std::string::npos || !same_secret(state, sha256_text(grant.verifier)))
     return to(
-      failed_login_page("this login did not begin in this browser, or took too long; try again"));
+      failed_login_page("this login did not start in this browser, or took too long; try again"));
   const auto next = page_of_this_site(from_base64(cookie.substr(dot + 1)).value_or(""));
   redeem_for_session(
     door, asked, grant, "browser", [door, to, origin, next](const result<issued_token>& made) {
@@ -148,7 +148,7 @@ void redeem_oidc(const gate_ptr& door, const http::request& asked, const http::r
                          origin_of(asked) + oidc_callback_path};
   if (grant.code.empty() || grant.verifier.empty() || asked.body.size() > body_max)
     return to(http::to_response(
-      {ec::unauthorized, "expected JSON of at most 16 KB with the texts [code] and [verifier]"}));
+      {ec::unauthorized, "expected JSON of at most 16 KB with the strings [code] and [verifier]"}));
   redeem_for_session(door, asked, grant, "tutti login",
                      [to](const result<issued_token>& made) { to(issued_response(made)); });
 }

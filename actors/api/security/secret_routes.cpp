@@ -41,7 +41,7 @@ result<std::string> secret_value_of(const request& asked) {
       if (auto bytes = from_base64(auth::text_claim(*body, "value_base64")))
         return std::move(*bytes);
   }
-  return bad_request("the body must be a JSON object with one member: 'value', a text, or "
+  return bad_request("the body must be a JSON object with one field: 'value', a string, or "
                      "'value_base64', any bytes in Base64");
 }
 

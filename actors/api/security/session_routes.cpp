@@ -38,8 +38,8 @@ boost::json::value who_asks(const gate& door, const http::request& asked) {
 
 void begin_session(const gate& door, const http::request& asked, const http::responder& to) {
   if (!has_stored_token(asked.caller) || !asked.caller.via.empty())
-    return to(http::to_response(bad_request("a session begins with a token of 'tutti token' in the "
-                                            "header Authorization, and for its own user")));
+    return to(http::to_response(bad_request("to start a session, send a token from 'tutti token' "
+                                            "in the Authorization header, for its own user")));
   auto session = session_of(door, asked.caller, "browser");
   if (auto ok = derive_from_caller(door, asked.caller, session); !ok)
     return to(http::to_response(ok.error()));

@@ -53,7 +53,7 @@ status check_token_member(const boost::json::object& body, const std::string& na
     return value.is_bool() ? status{unit{}} : bad_request("[" + name + "] must be true or false");
   if (name != "valid_seconds")
     return bad_request(
-      "unknown member [" + name
+      "unknown field [" + name
       + "]; a token has purpose, user, groups, valid_seconds, admin and speaks_for_others");
   if (!value.is_int64() || value.get_int64() < 1 || value.get_int64() > policy::token_max_s)
     return bad_request("[valid_seconds] must be an integer in 1.."
@@ -94,29 +94,30 @@ result<token_record> read_token_request(const http::request& asked, std::int64_t
 std::string beyond_caller(const token_record& token, const access::identity& caller) {
   const auto& holder = token.holder;
   if (holder.user != caller.user)
-    return "make a token for another user";
+    return "create a token for another user";
   if (holder.admin || holder.speaks_for_others)
-    return "make a token that is an admin or speaks for others";
+    return "create a token that has admin rights or may impersonate other users";
   if (holder.expires_at - token.created_at > own_token_max_s * 1000)
-    return "make a token for more than " + std::to_string(own_token_max_s / token_day_s) + " days";
+    return "create a token that is valid for more than "
+           + std::to_string(own_token_max_s / token_day_s) + " days";
   for (const auto& group : holder.groups)
     if (std::ranges::count(caller.groups, group) == 0)
-      return "make a token with the group [" + group + "], which this login lacks";
+      return "create a token with the group [" + group + "], which this login lacks";
   return {};
 }
 
 status permit_token(const gate& door, const http::request& asked, token_record& token) {
   const auto& caller = asked.caller;
   if (!caller.via.empty())
-    return error{ec::forbidden,
-                 caller.via + " speaks for " + caller.user + ", and makes no tokens that way"};
+    return error{ec::forbidden, caller.via + " is impersonating " + caller.user
+                                  + ", and cannot create tokens that way"};
   if (auto more = beyond_caller(token, caller);
       !more.empty() || http::may(asked, right_to_all_tokens()))
     return http::require(asked, right_to_all_tokens(), std::move(more));
   if (caller.method == access::login_method::certificate)
     token.holder.expires_at = std::min(token.holder.expires_at, caller.expires_at);
   if (caller.method == access::login_method::service)
-    return error{ec::forbidden, "a service link makes no tokens; ask an admin of the cluster"};
+    return error{ec::forbidden, "a service link cannot create tokens; ask a cluster admin"};
   return caller.method == access::login_method::token ? derive_from_caller(door, caller, token)
                                                       : unit{};
 }

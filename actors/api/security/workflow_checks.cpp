@@ -189,13 +189,13 @@ status check_initiator_rights(const request& asked, const std::string& workflow_
                               const model::initiator& by) {
   // Ancestors would tie the run to steps of other workflows.
   if (!by.ancestors.empty())
-    return bad_request("initiator.ancestors is for steps that start runs; leave it out");
+    return bad_request("initiator.ancestors is reserved for steps that start runs; remove it");
   if (by.signal_id_map)
     for (const auto& x : *by.signal_id_map)
       if (auto ok = require(asked, {access::role::view, access::resource::signal, x.first}); !ok)
         return ok;
   if (by.type != model::initiator_type::manual || by.params || by.timezone)
-    return require_edit(asked, workflow_id, "start a run in the name of a trigger");
+    return require_edit(asked, workflow_id, "start a run on behalf of a trigger");
   return unit{};
 }
 

@@ -59,7 +59,7 @@ struct change_page_reader {
     if (!last)
       return last.error();
     if (!*last || **last < seq)
-      return bad_request("the cursor is not one of this cluster; subscribe without it");
+      return bad_request("the cursor does not belong to this cluster; subscribe without it");
     deps.changes->heads.verified(shard, **last);
     if (**last == seq)
       return unit{};

@@ -35,7 +35,7 @@ public:
       if (workflow.empty() || shard == shard_of(engine::workflow_entity(workflow), shards))
         cursor_[shard] = 0;
     if (!given.empty() && !read_cursor(given, cursor_))
-      read.refuse("cursor", given, "that of an answer for the same workflow filter");
+      read.refuse("cursor", given, "a cursor from a response with the same workflow filter");
     auto ok = read.check();
     if (ok && !workflow.empty())
       ok = require(asked_, {access::role::view, access::resource::workflow, workflow});
@@ -136,7 +136,7 @@ void add_change_routes(route_table& to, const deps_ptr& deps) {
   to.add(needs::filtered(access::resource::workflow),
          {"GET", "/api/v3/changes", [deps](request asked, const responder& answer) {
             if (!deps->changes)
-              return reply(answer, error{ec::unavailable, "this node follows no changes"});
+              return reply(answer, error{ec::unavailable, "this node has no change feed"});
             std::make_shared<change_poll>(deps, std::move(asked), answer)->begin();
           }});
 }

@@ -94,11 +94,13 @@ result<std::string> client_registry::enrol(const std::string& secret,
   if (!link::same_secret(client.digest, *digest))
     return error{ec::unauthorized, "the token is unknown"};
   if (now > client.token_end)
-    return error{ec::unauthorized, "the token has expired; 'tutti client token' makes a new one"};
+    return error{ec::unauthorized,
+                 "the token has expired; create a new one with 'tutti client token'"};
   if (std::ranges::count(client.uses, *use) == 0)
     client.uses.push_back(*use);
   if (std::ssize(client.uses) > client.uses_max)
-    return error{ec::unauthorized, "the token is used up; 'tutti client token' makes a new one"};
+    return error{ec::unauthorized,
+                 "the token is used up; create a new one with 'tutti client token'"};
   return certify(std::move(*found), key_request, now);
 }
 
@@ -138,9 +140,9 @@ result<client_registry::versioned> client_registry::find(const std::string& id) 
   if (!stored)
     return stored.error();
   if (!*stored)
-    return error{ec::unauthorized, "client [" + id
-                                     + "] is revoked or unknown; 'tutti client token' makes a new "
-                                       "token"};
+    return error{ec::unauthorized,
+                 "client [" + id
+                   + "] is revoked or unknown; create a new token with 'tutti client token'"};
   auto one = model::decode<client_record>((*stored)->value);
   if (!one)
     return one.error();
@@ -164,7 +166,8 @@ result<link::credential> client_registry::authority(std::int64_t now) const {
   if (!table)
     return table.error();
   if (!(*table)->contains("certificate") || !(*table)->contains("key"))
-    return error{ec::unavailable, "the authority for services is being made; try again"};
+    return error{ec::unavailable,
+                 "the certificate authority for services is being created; try again"};
   return link::credential{(*table)->at("certificate").value, (*table)->at("key").value};
 }
 

@@ -47,9 +47,9 @@ json_result make_client_token(const api_deps& deps, const request& asked) {
     .uses_max = read.number("uses", 1, 1, 1000),
     .certificate_ms = read.number("certificate_s", 90 * day_s, 5, longest_s) * ms_per_s};
   if (!is_service_name(wanted.name))
-    return bad_request("the name [" + wanted.name
-                       + "] must have 1 to 64 letters, digits, '.', '_' and '-', and begin with a "
-                         "letter or digit");
+    return bad_request(
+      "the name [" + wanted.name
+      + "] must have 1 to 64 letters, digits, '.', '_' and '-', and start with a letter or digit");
   if (const auto ok = read.check(); !ok)
     return ok.error();
   const auto token = actors::client_registry{deps.records}.make_token(wanted);

@@ -31,7 +31,7 @@ struct served_link final : http::connection {
   void answer(std::uint64_t request, http::response with) override {
     open.erase(request);
     if (with.body.size() + request_head_max > link::service_frame_max)
-      with = http::to_response({ec::too_large, "the answer is too large for a service link"});
+      with = http::to_response({ec::too_large, "the response is too large for a service link"});
     hub->send(number, link::service_word::answer,
               model::encode(link::service_answer{request, with.status, std::move(with.body)}));
     if (with.status == http::http_status(ec::unauthorized))
@@ -40,7 +40,8 @@ struct served_link final : http::connection {
 
   void start_stream(std::uint64_t request, std::shared_ptr<http::stream_state> state) override {
     state->gone = true;
-    answer(request, http::to_response(bad_request("a service link carries no event streams")));
+    answer(request,
+           http::to_response(bad_request("a service link does not support event streams")));
   }
 
   void send_events(std::string_view) override {}
@@ -71,7 +72,7 @@ public:
     box_->close();
     hub_.stop();
     while (!links_.empty())
-      on_down(links_.begin()->first, "this node ends");
+      on_down(links_.begin()->first, "this node is shutting down");
   }
 
   status listen() {
@@ -191,10 +192,10 @@ private:
   status check_room(const served_link& from, std::size_t body_bytes, std::size_t bytes) const {
     if (body_bytes > deps_.body_max || bytes - body_bytes > request_head_max)
       return error{ec::too_large, "the request has " + std::to_string(bytes)
-                                    + " bytes, more than this node takes (request-body-max)"};
+                                    + " bytes, more than this node accepts (request-body-max)"};
     if (from.open.size() >= link_requests_max || count_->in_flight >= port_requests_max
         || count_->body_bytes + bytes > port_bytes_max)
-      return error{ec::overloaded, "too many requests of services are under way; try again later"};
+      return error{ec::overloaded, "too many service requests are in progress; try again later"};
     return unit{};
   }
 
@@ -219,7 +220,7 @@ private:
   void renew(served_link& from, const std::string& key_request,
              const std::shared_ptr<http::reply_token>& token) const {
     if (!from.renewal.expired())
-      return token->answer(http::to_response({ec::overloaded, "a renewal is under way"}));
+      return token->answer(http::to_response({ec::overloaded, "a renewal is in progress"}));
     from.renewal = token;
     deps_.in_background(
       [token, key_request, id = from.client_id, clients = deps_.clients, now = deps_.now()] {

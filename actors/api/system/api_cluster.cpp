@@ -19,7 +19,7 @@ constexpr std::int64_t uses_max = 64;
 
 error alone() {
   return {ec::precondition_failed,
-          "this node is alone; a cluster begins with 'tuttid --listen HOST:PORT'"};
+          "this node is not part of a cluster; start one with 'tuttid --listen HOST:PORT'"};
 }
 
 void describe(const api_deps& deps, const responder& to) {
@@ -76,9 +76,8 @@ void set_mode(const api_deps& deps, const request& asked, const responder& to) {
     return to(to_response(alone()));
   auto mode = modes.find(action);
   if (mode == modes.end())
-    return to(to_response({ec::bad_request, "there is no action '" + action
-                                              + "' for a node; there are cordon, drain, remove "
-                                                "and uncordon"}));
+    return to(to_response({ec::bad_request, "unknown node action '" + action
+                                              + "'; expected cordon, drain, remove or uncordon"}));
   if (node < 1)
     return to(to_response({ec::not_found, "there is no node " + std::to_string(node)}));
   deps.ask(engine::cluster_entity(),

@@ -39,7 +39,7 @@ public:
   poll_members(const json::value& x, std::initializer_list<std::string_view> known)
     : members_(x.if_object()) {
     if (!members_) {
-      expect(*known.begin(), "an object with this member");
+      expect(*known.begin(), "an object with this field");
       return;
     }
     for (const auto& member : *members_) {
@@ -47,7 +47,7 @@ public:
       if (!mistake_.empty() || std::find(known.begin(), known.end(), name) != known.end())
         continue;
       mistake_.append(name.substr(0, engine::worker_name_max))
-        .append(": unknown member, expected one of");
+        .append(": unknown field, expected one of");
       for (const auto one : known)
         mistake_.append(" ").append(one);
     }
@@ -68,7 +68,7 @@ public:
     if (x && x->is_int64() && x->get_int64() >= least && x->get_int64() <= most)
       return x->get_int64();
     if (x)
-      expect(name, "a whole number from " + std::to_string(least)
+      expect(name, "an integer from " + std::to_string(least)
                      + (most == any_reported_number ? "" : " to " + std::to_string(most)));
     return std::nullopt;
   }

@@ -39,9 +39,9 @@ struct poll_client {
     for (const auto& one : what.handed)
       tickets.push_back({one.job.step, one.job.fence});
     deps->broker->give_back(demand, std::move(tickets));
-    to(to_response(is_allowed ? bad_request("a client that has closed its side gets no jobs")
-                              : error{ec::forbidden, "the right to work on " + demand.type
-                                                       + " has ended during the wait"}));
+    to(to_response(is_allowed ? bad_request("a client that has closed its connection gets no jobs")
+                              : error{ec::forbidden, "the permission to work on " + demand.type
+                                                       + " was revoked during the wait"}));
   }
 };
 
@@ -52,7 +52,7 @@ void serve_poll(const deps_ptr& deps, const request& asked, const responder& to)
     return to(to_response(poll.error()));
   const auto& broker = deps->broker;
   if (!broker)
-    return to(to_response({ec::unavailable, "this node takes no workers"}));
+    return to(to_response({ec::unavailable, "this node does not accept workers"}));
   // A node that is short of connections still takes the reports of a request that wants to wait.
   if (!poll->reports.empty() && !to.can_wait())
     poll->demand.wait_ms = 0;

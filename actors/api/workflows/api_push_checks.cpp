@@ -135,7 +135,7 @@ private:
     if (!strict_)
       return;
     if (auto ok = language_.check(expression); !ok)
-      add(place + ": the expression [" + expression + "] is not readable: " + ok.error().message);
+      add(place + ": the expression [" + expression + "] cannot be parsed: " + ok.error().message);
   }
 
   const params::expression_evaluator& language_;

@@ -42,8 +42,9 @@ void put_template(const api_deps& deps, template_source read, const request& ask
     return to(to_response(argument_failure(std::move(found))));
   for (std::string_view name : {"version_author", "create_time"})
     if (body->extras.contains(name))
-      return to(to_response(
-        {ec::bad_request, "[" + std::string{name} + "] is set by the server and cannot be given"}));
+      return to(
+        to_response({ec::bad_request,
+                     "[" + std::string{name} + "] is set by the server and cannot be specified"}));
   model::job_template made;
   auto& about = made.metadata.emplace();
   about.owner = std::move(body->owner);

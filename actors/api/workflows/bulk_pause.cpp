@@ -68,7 +68,7 @@ void pause_matching(const api_deps& deps, const request& asked, bool paused, con
     return reply(to, ok.error());
   if (!all && query.filter == engine::views::survey::workflow_filter{} && query.statuses.empty()
       && !query.inactive)
-    return reply(to, bad_request("no filter is given; name q, owner, tag or status, or all=true"));
+    return reply(to, bad_request("no filter is set; use q, owner, tag or status, or all=true"));
   auto rows = deps.rows;
   rows.visible = visibility_for(asked.rights);
   auto page = engine::views::survey::match_workflows(rows, query);

@@ -36,7 +36,7 @@ void hint_at_time(const std::string& owner, const std::optional<model::parsable_
   if (read && meant != *read && (meant || *read != 0))
     out.push_back(owner + " " + model::written(*x) + " is read as " + model::duration_words(*read)
                   + ", as in Maestro; write "
-                  + (meant ? model::duration_words(*meant) : "whole numbers with d, h, min or s"));
+                  + (meant ? model::duration_words(*meant) : "integers with d, h, min or s"));
 }
 
 void hint_at_steps(const std::vector<model::step>& steps, sentences& out) {
@@ -52,8 +52,8 @@ void hint_at_steps(const std::vector<model::step>& steps, sentences& out) {
     if (x.kind == model::step_kind::foreach && x.failure_mode == model::failure_mode::ignore_failure
         && !x.max_failures)
       out.push_back(owner
-                    + "failure_mode]: no iteration begins after the first failure, and the run "
-                      "succeeds all the same; max_failures: all runs the rest");
+                    + "failure_mode]: no iteration starts after the first failure, but the run "
+                      "still succeeds; to run the remaining iterations, set max_failures: all");
     warn_about_pod_entries(x, out);
     if (const auto hint = model::step_types::worker_type_hint(x); !hint.empty())
       out.emplace_back(owner).append("type]: ").append(hint);
@@ -69,10 +69,9 @@ void hint_at_triggers(const std::vector<model::time_trigger>& all, sentences& ou
     if (x.interval)
       hint_at_time(trigger_path(i) + ".interval", model::parsable_long{*x.interval}, out);
     else if (!x.run_in_gap && cron::meets_gap(cron::trigger_of(x)))
-      out.push_back(
-        trigger_path(i)
-        + " has no run on the day when the clock change (daylight saving) skips its time, as in "
-          "Maestro; with run_in_gap: true it runs when the clock has jumped");
+      out.push_back(trigger_path(i)
+                    + " does not run on the day when daylight saving time skips its time, as in "
+                      "Maestro; set run_in_gap: true to run it right after the clock change");
   }
 }
 
@@ -170,7 +169,7 @@ std::string dollar_advice(std::string_view message) {
   if (at == std::string_view::npos)
     return {};
   message.remove_prefix(at + head.size());
-  return "; for a dollar in a text write $$" + std::string{message.substr(0, message.find(']'))};
+  return "; for a literal dollar sign write $$" + std::string{message.substr(0, message.find(']'))};
 }
 
 } // namespace tutti::http

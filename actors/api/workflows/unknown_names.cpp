@@ -142,14 +142,14 @@ private:
 
   void look(const std::string& owner, const std::string& param,
             const std::vector<std::string>& names, bool in_text) {
-    const auto head = owner + ", param [" + param + "]: nothing here gives a value to [";
+    const auto head = owner + ", param [" + param + "]: no param is defined for [";
     for (const auto& name : names) {
       if (name == "params" || sight_.has(name) || found_.size() >= limit_)
         continue;
       auto& text = found_.emplace_back(head);
-      text.append(name).append("], so a start must bring it, or it fails there");
+      text.append(name).append("], so it must be set when the run starts, or the step fails");
       if (in_text && name.find("__") == std::string::npos)
-        text.append("; for the shell's own variable, or a dollar, write $$").append(name);
+        text.append("; for a shell variable or a literal dollar sign, write $$").append(name);
       text += sight_.guess(name);
     }
   }

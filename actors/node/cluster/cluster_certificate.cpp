@@ -63,7 +63,7 @@ void cluster_part::look_at_certificate() {
   if (*last_end - now_s < renew_certificate_days * day_s)
     log::warning("authority-ends",
                  {{"days", std::to_string((*last_end - now_s) / day_s)},
-                  {"do", "begin a new cluster before that: no certificate outlives it"}});
+                  {"do", "start a new cluster before that: no certificate outlives it"}});
   if (*own_end - now_s < renew_certificate_days * day_s && *own_end < *last_end)
     renew_certificate(*own_end - now_s);
   else
@@ -82,11 +82,11 @@ void cluster_part::renew_certificate(std::int64_t left_s) {
       log::warning("certificate-not-renewed",
                    {{"days-left", std::to_string(left_s / day_s)}, {"why", why}});
     else
-      log::error("certificate-ended",
-                 {{"why", "no other node speaks to this one any more"},
-                  {"do", "'tutti node remove " + std::to_string(links_->self())
-                           + "' at another node, then join with an empty data folder and a new "
-                             "token"}});
+      log::error(
+        "certificate-ended",
+        {{"why", "other nodes no longer accept connections from this node"},
+         {"do", "'tutti node remove " + std::to_string(links_->self())
+                  + "' at another node, then join with an empty data directory and a new token"}});
     host_->call_after(left_s > 0 ? std::chrono::milliseconds{retry_pause}
                                  : std::chrono::milliseconds{ended_pause},
                       [this] { look_at_certificate(); });

@@ -76,7 +76,8 @@ void cluster_part::on_removed() {
   keep_seat([this] {
     log::warning("node-removed",
                  {{"node", std::to_string(links_->self())},
-                  {"what", "this node was taken out of the cluster for ever, and ends now"}});
+                  {"what",
+                   "this node was permanently removed from the cluster, and is shutting down"}});
     host_->shut_down();
   });
 }
@@ -126,8 +127,8 @@ void cluster_part::follow_login(const engine::cluster_changed& members) {
     keep_seat();
   if (required && !login_required_.exchange(true))
     log::warning("login-required-by-cluster",
-                 {{"what", "another member requires a login, so this node does, too; restart it "
-                           "with the same options of login"}});
+                 {{"what", "another member requires authentication, so this node does too; restart "
+                           "it with the same authentication options"}});
 }
 
 /// `first_hand`: from the entity itself, not from another node.
@@ -278,9 +279,8 @@ void cluster_part::on_join(const link::join_request& asked, link::join_reply ans
 void cluster_part::make_token(std::int64_t valid_ms, std::int64_t uses, const std::string& caller,
                               std::function<void(result<std::string>)> done) {
   if (seat_.authority.empty()) {
-    done(error{ec::precondition_failed,
-               "the links of this cluster are in the clear: nodes join without a token, with "
-               "--insecure"});
+    done(error{ec::precondition_failed, "the connections of this cluster are not encrypted: nodes "
+                                        "join without a token, with --insecure"});
     return;
   }
   auto secret = link::make_secret();

@@ -82,7 +82,7 @@ boost::json::object member_json(const cluster::node_record& x, const node_tally&
 
 std::string link_error(const std::vector<link::peer_state>& peers, cluster::node_no to) {
   const auto peer = std::find_if(peers.begin(), peers.end(), [&](auto& x) { return x.node == to; });
-  return peer != peers.end() ? peer->last_error : "no link to it yet";
+  return peer != peers.end() ? peer->last_error : "not connected yet";
 }
 
 bool is_moving_shard(const cluster::shard_view& x) {

@@ -57,7 +57,7 @@ file_budget budget_of_process(const config::node_options& options, optional_part
                   {"process-slots", std::to_string(out.process_slots)},
                   {"http-calls", std::to_string(out.http_calls)},
                   {"store-files", std::to_string(out.store_files)},
-                  {"what", "for more, raise the limit of open files (ulimit -n, LimitNOFILE)"}});
+                  {"what", "for more, raise the open file limit (ulimit -n, LimitNOFILE)"}});
   return out;
 }
 

@@ -116,9 +116,10 @@ void resource_watch::look_at_disk() {
 
 std::optional<error> resource_watch::shortage_of(const disk_space& space) const {
   const auto full = [&](std::uint64_t left, std::uint64_t needed, const std::string& measure) {
-    return error{ec::disk_full, "disk full: " + std::to_string(left) + measure + " free of folder "
-                                  + data_.string() + ", " + std::to_string(needed) + measure
-                                  + " needed; free some space, writing goes on by itself then"};
+    return error{ec::disk_full, "disk full: " + std::to_string(left) + measure
+                                  + " free in directory " + data_.string() + ", "
+                                  + std::to_string(needed) + measure
+                                  + " needed; free some space, and writes resume automatically"};
   };
   if (has_less_than(space.free_bytes, reserve_bytes_))
     return full(*space.free_bytes / one_mib, (reserve_bytes_ + one_mib - 1) / one_mib, " MB");

@@ -232,14 +232,15 @@ result<std::string> credential_part::secret_for(const engine::credential_request
                  .status = 403});
   auto value = allowed ? secrets_->open(wanted.secret) : allowed.error();
   if (value && wanted.as != model::secret_form::file && value->find('\0') != std::string::npos)
-    return bad_request("it has a zero byte, which no variable can hold; write 'as: file'");
+    return bad_request(
+      "it contains a NUL byte, which is not allowed in an environment variable; write 'as: file'");
   return value;
 }
 
 status credential_part::add_token(const engine::credential_request& request,
                                   engine::credentials& to) {
   if (port_ == 0)
-    return error{ec::unavailable, "the API of the node does not listen yet"};
+    return error{ec::unavailable, "the API of the node is not listening yet"};
   auto token = tokens_->issue(request);
   if (!token)
     return token.error();

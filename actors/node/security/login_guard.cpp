@@ -45,11 +45,11 @@ result<login_history> settle_login(config::node_options& options, bool loopback)
     return error{
       ec::bad_request,
       "http is " + config::print_endpoint(options.http)
-        + ", which other machines can reach, and nothing says who may come in; add one of these "
-          "(docs/operate/login.md):",
-      {"--login required    tokens, made with 'tutti token create'",
-       "--oidc-issuer, --tls-client-ca or --trusted-proxies    other ways to log in",
-       "--login none        all who reach the port may do everything, as behind a proxy"}};
+        + ", which other machines can reach, but authentication is not configured; add one of "
+          "these (docs/operate/login.md):",
+      {"--login required    tokens, created with 'tutti token create'",
+       "--oidc-issuer, --tls-client-ca or --trusted-proxies    other authentication methods",
+       "--login none        no authentication, for example behind a proxy"}};
   if (history)
     return *history;
   // Before the store exists, or the next start would take the folder for one of an earlier release.
@@ -70,14 +70,14 @@ status record_login(const config::node_options& options, bool loopback, login_hi
     if (!loopback && options.tls_cert.empty())
       log::warning("login-without-tls",
                    {{"http", address},
-                    {"why", "tokens cross the network in the clear; set tls-cert and tls-key"}});
+                    {"why", "tokens are sent unencrypted; set tls-cert and tls-key"}});
   } else if (!loopback) {
     // One start with `none` does not make a folder forget that it had a login.
     if (before != login_history::required)
       now = login_history::open;
     log::warning("api-open", {{"http", address},
-                              {"why", "there is no login: all who reach this port may run commands "
-                                      "here; see docs/operate/login.md"}});
+                              {"why", "authentication is disabled: anyone who can reach this port "
+                                      "can run commands here; see docs/operate/login.md"}});
   }
   return now == before ? unit{} : write_login_history(options.data, now);
 }

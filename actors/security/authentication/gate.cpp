@@ -52,7 +52,7 @@ status gate::check(const config::login_options& options) {
     return proxies.error();
   if (proxies->names_certificates() && options.tls_client_ca.empty())
     return bad_request(
-      "trusted-proxies names a certificate, so tls-client-ca must name its authority");
+      "trusted-proxies names a certificate, so tls-client-ca must name its certificate authority");
   if (options.oidc_issuer.empty())
     return unit{};
   if (const auto required = parse_required_claims(options.oidc_required_claims); !required)
@@ -125,7 +125,7 @@ void gate::pass(const http::handler& api, http::request asked, http::responder a
   const auto applied = apply_user_header(asked);
   if (applied)
     return api(std::move(asked), std::move(answer));
-  audit(asked, asked.caller, http::to_response(applied.error()), "speak for others", answer);
+  audit(asked, asked.caller, http::to_response(applied.error()), "impersonate other users", answer);
 }
 
 void gate::audit(http::request asked, const identity& who, http::response answer,
@@ -155,8 +155,8 @@ status gate::apply_user_header(http::request& asked) const {
     if (!caller.speaks_for_others)
       return error{
         ec::forbidden,
-        caller.user + " may not speak for others, and the header 'user' names " + asked.user
-          + "; leave it out, or ask an admin of the cluster for a token with --speaks-for-others"};
+        caller.user + " may not impersonate other users, and the header 'user' names " + asked.user
+          + "; remove the header, or ask a cluster admin for a token with --speaks-for-others"};
     if (auto ok = check_name("the header 'user'", asked.user); !ok)
       return ok;
     auto named = http::absent_user(*deps_.records, asked.user);

@@ -74,7 +74,7 @@ result<jwt_key> jwt_key::generate() {
 result<jwt_key> jwt_key::from_jwk(std::string_view json) {
   auto* read = cjose_jwk_import(json.data(), json.size(), nullptr);
   if (!read)
-    return bad_request("the key is no JWK");
+    return bad_request("the key is not a JWK");
   const jwt_key key{read};
   const auto type = cjose_jwk_get_kty(read, nullptr);
   if (type != CJOSE_JWK_KTY_EC
@@ -154,14 +154,14 @@ std::string write_jwks(const std::vector<jwt_key>& keys) {
 
 result<unverified_jwt> peek_jwt(std::string_view token) {
   if (std::count(token.begin(), token.end(), '.') != 2)
-    return bad_request("the token is no JWT");
+    return bad_request("the token is not a JWT");
   const auto first = token.find('.');
   const auto header = jwt_part(token.substr(0, first));
   auto claims = jwt_part(token.substr(first + 1, token.rfind('.') - first - 1));
   if (!header || !claims)
-    return bad_request("the token is no JWT");
+    return bad_request("the token is not a JWT");
   if (header->contains("crit"))
-    return bad_request("the token demands extensions ('crit') that are not supported");
+    return bad_request("the token requires extensions ('crit') that are not supported");
   if (std::count(jwt_algorithms.begin(), jwt_algorithms.end(), text_claim(*header, "alg")) == 0
       || token.ends_with('.'))
     return bad_request("the token is not signed with RSA or ECDSA");

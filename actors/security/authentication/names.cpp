@@ -11,9 +11,9 @@ status check_name(std::string_view what, std::string_view name) {
   const auto is_control = [](unsigned char c) { return c < 0x20 || c == 0x7f; };
   if (name.empty() || name.size() > 255 || name != trimmed(name)
       || std::any_of(name.begin(), name.end(), is_control))
-    return bad_request(std::string{what}
-                       + " must be a text of 1 to 255 bytes, without control characters and "
-                         "without blanks at its ends");
+    return bad_request(
+      std::string{what}
+      + " must be a string of 1 to 255 bytes, without control characters or surrounding spaces");
   return unit{};
 }
 

@@ -23,11 +23,11 @@ constexpr std::size_t warned_users_max = 1000;
 
 status check_token_response(const result<remote::http_response>& got) {
   if (!got)
-    return error{ec::unavailable, "the issuer does not answer: " + got.error().message};
+    return error{ec::unavailable, "the issuer does not respond: " + got.error().message};
   const auto said = read_object(got->body).value_or(boost::json::object{});
   if (got->status == 200 && !text_claim(said, "id_token").empty())
     return unit{};
-  return error{ec::unauthorized, "the issuer gives no ID token for the code (status "
+  return error{ec::unauthorized, "the issuer returned no ID token for the code (status "
                                    + std::to_string(got->status) + "): " + text_claim(said, "error")
                                    + " " + text_claim(said, "error_description")};
 }

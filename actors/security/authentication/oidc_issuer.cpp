@@ -59,7 +59,7 @@ void oidc_issuer::send(remote::http_request what, const answer_handler& done) {
                                      });
   guard.unlock();
   if (!sent)
-    done(error{ec::unavailable, "too many requests wait for the issuer"});
+    done(error{ec::unavailable, "too many requests are waiting for the issuer"});
 }
 
 void oidc_issuer::facts(bool again, facts_handler done) {
@@ -86,7 +86,7 @@ result<issuer_facts_ptr> oidc_issuer::known() const {
   if (facts_ && clock::now() - fetched_at_ < issuer_keys_usable)
     return facts_;
   return error{ec::unavailable, "the keys of the issuer " + url_ + " are not known: "
-                                  + failure_.value_or("it has not answered yet")};
+                                  + failure_.value_or("it has not responded yet")};
 }
 
 void oidc_issuer::discover() {

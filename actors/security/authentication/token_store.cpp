@@ -95,7 +95,7 @@ result<std::vector<token_record>> token_store::list(std::int64_t now) const {
 void token_store::issue(token_record wanted, std::function<void(result<issued_token>)> done) const {
   if (wanted.parents.size() > token_parents_max)
     return done(bad_request("this token derives from " + std::to_string(token_parents_max)
-                            + " others and makes no further ones; use one of those"));
+                            + " others and cannot create more; use one of those"));
   const auto all = records_->table(token_table);
   if (!all)
     return done(all.error());

@@ -78,7 +78,7 @@ result<key_ring> key_ring::read(const std::string& file) {
       continue;
     const auto bytes = from_base64(line);
     if (!bytes || bytes->size() != sealing_key_bytes)
-      return wrong(", line " + std::to_string(number) + ": this is no key");
+      return wrong(", line " + std::to_string(number) + ": this is not a valid key");
     out.keys_.push_back({auth::sha256_text("tutti secret key " + *bytes).substr(0, 10), *bytes});
   }
   if (out.keys_.empty())

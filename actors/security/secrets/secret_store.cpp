@@ -18,7 +18,7 @@ constexpr std::size_t resealed_max = 100;
 
 error no_such_secret(const std::string& name) {
   return with_reason({ec::not_found,
-                      "there is no secret [" + name + "]; 'tutti secret list' shows the names"},
+                      "unknown secret [" + name + "]; list the secrets with 'tutti secret list'"},
                      error_reason::secret_not_found, {{"name", name}});
 }
 
@@ -143,9 +143,9 @@ result<key_ring> secret_store::keys() const {
     return key_ring::read(key_.file);
   return error{ec::precondition_failed,
                "node " + std::to_string(key_.node)
-                 + " has no key for secrets: give all nodes the same key by the option "
-                   "secret-key-file or the systemd credential secret-key; 'tutti secret keygen' "
-                   "makes a new one"};
+                 + " has no encryption key for secrets: give all nodes the same key with the "
+                   "option secret-key-file or the systemd credential secret-key; create one with "
+                   "'tutti secret keygen'"};
 }
 
 status secret_store::create_key() {
@@ -157,14 +157,14 @@ status secret_store::create_key() {
     return line.error();
   log::warning("secret-key-in-data-folder",
                {{"file", key_.file},
-                {"advice", "beyond a trial, move it and set secret-key-file"}});
+                {"advice", "for production use, move it and set secret-key-file"}});
   return write_durable_file(key_.file, *line);
 }
 
 error secret_store::lacks_key(const std::string& name, const sealed_secret& x) const {
   return {ec::precondition_failed,
           (name.empty() ? "a stored secret" : "the secret [" + name + "]")
-            + " is sealed with the key " + x.key_id + ", which node " + std::to_string(key_.node)
+            + " is encrypted with the key " + x.key_id + ", which node " + std::to_string(key_.node)
             + " does not have in " + key_.file
             + "; give it that key, or delete the secrets of a key that is lost"};
 }

@@ -86,7 +86,8 @@ result<step_token> step_tokens::issue(const engine::credential_request& request)
 
 result<step_token> step_tokens::renew(const access::identity& caller, const std::string& audience) {
   if (!caller.step)
-    return bad_request("only a running step behind a login has a token to renew, its $TUTTI_TOKEN");
+    return bad_request(
+      "only a running step on a server with authentication has a token to renew, its $TUTTI_TOKEN");
   return sign(attempt_of_caller(caller), audience.empty() ? step_token_issuer : audience);
 }
 
@@ -98,9 +99,9 @@ result<access::identity> step_tokens::verify(std::string_view token) const {
   if (!said || std::none_of(keys->begin(), keys->end(), [&](const auth::jwt_key& key) {
         return key.id() == said->key_id && key.has_signed(token);
       }))
-    return error{ec::unauthorized, "no node of this cluster has signed the token of the step"};
+    return error{ec::unauthorized, "the step token was not signed by a node of this cluster"};
   if (auth::text_claim(said->claims, "aud") != step_token_issuer)
-    return error{ec::unauthorized, "the token of the step was made for another audience"};
+    return error{ec::unauthorized, "the step token was issued for another audience"};
   auto caller = identity_of_step(said->claims);
   if (auto ok = check_running(attempt_of_caller(caller)); !ok)
     return ok.error();
@@ -135,7 +136,7 @@ status step_tokens::check_running(const engine::credential_request& request) con
   if (attempt->attempt == 0 || attempt->step_uuid != request.step_uuid
       || model::is_terminal(attempt->state.status))
     return error{ec::unauthorized, "the token belongs to an attempt of step "
-                                     + to_string(request.step) + " that has ended"};
+                                     + to_string(request.step) + " that has finished"};
   return unit{};
 }
 

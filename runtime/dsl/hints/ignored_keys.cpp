@@ -63,8 +63,9 @@ std::string ignored_setting_text(const entry& item, std::optional<model::step_ki
     return cause.empty() ? cause : cause + ", so the job has the default retries";
   }
   if (is_process_setting(item) || (key == "secrets" && has_secret_references(item.value)))
-    return "here this is an ordinary param that no job applies; write " + quoted(key)
-           + " on each job that needs it (jobs share keys by an anchor and <<: *defaults)";
+    return "at this level the key is an ordinary param and has no effect; write " + quoted(key)
+           + " on each job that needs it (to share keys between jobs, use an anchor and <<: "
+             "*defaults)";
   return kind ? std::string{} : ignored_in_workflow(item);
 }
 

@@ -99,7 +99,7 @@ std::optional<error> backfill_strategy_conflict(const workflow_state& workflow) 
     return std::nullopt;
   return error{ec::conflict, "cannot backfill workflow [" + workflow.workflow_id
                                + "]: under its run strategy " + std::string{to_string(rule)}
-                               + " runs stop one another; change it to SEQUENTIAL or PARALLEL"};
+                               + " runs stop each other; change it to SEQUENTIAL or PARALLEL"};
 }
 
 error backfill_still_stopping(std::int64_t id) {

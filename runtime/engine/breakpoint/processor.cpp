@@ -35,9 +35,9 @@ public:
     }
     if (mem_.state.changes.size() >= changes_max)
       return refuse_client(x.client,
-                           {ec::overloaded, "workflow [" + mem_.id.workflow_id
-                                              + "] has too many changes of breakpoints under "
-                                                "way; please try again"});
+                           {ec::overloaded,
+                            "workflow [" + mem_.id.workflow_id
+                              + "] has too many breakpoint changes in progress; please try again"});
     auto known = std::find_if(all.begin(), all.end(),
                               [&](auto& y) { return y.step_id == x.step_id; });
     if (x.remove && known == all.end())

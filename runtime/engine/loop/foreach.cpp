@@ -92,7 +92,7 @@ status keep_ended(foreach_state& loop, foreach_state before, std::int64_t target
   if (target > launched)
     return error{ec::bad_request,
                  "the restart asks for iteration " + std::to_string(target)
-                   + ", which has not run since its loop began from the beginning"};
+                   + ", which has not run since its loop was restarted from the beginning"};
   for (auto set : ended_sets) {
     if (target == 0 && chosen == nullptr && set != &foreach_state::succeeded)
       continue;
@@ -120,7 +120,7 @@ status continue_foreach(foreach_state& loop, const step_memory& mem, const model
     return below.error();
   const auto target = target_of(*below);
   if (target != 0 && !*before)
-    return error{ec::bad_request, "the restart asks for an iteration of a loop that never began"};
+    return error{ec::bad_request, "the restart asks for an iteration of a loop that never started"};
   if (!*before)
     return unit{};
   auto reason = reason_to_start_over(mem, **before, reader);
@@ -133,7 +133,7 @@ status continue_foreach(foreach_state& loop, const step_memory& mem, const model
   if (!changed)
     return changed.error();
   if (!changed->empty())
-    note = "Earlier results do not count for the iterations whose loop values have changed: "
+    note = "Earlier results are discarded for the iterations whose loop values have changed: "
            + intervals_text(*changed) + ".";
   auto& earlier = *(*before)->state.loop;
   const auto complete = target != 0 && earlier.succeeded.contains(target);

@@ -29,7 +29,7 @@ std::optional<error> refuse_again(const step_memory& mem, const restart_below& b
   if (loop.again.count() >= around.options->foreach_concurrency_max)
     return error{ec::overloaded, std::to_string(loop.again.count()) + " iterations of foreach step "
                                    + to_string(mem.id)
-                                   + " are being restarted, the most at a time; please try again"};
+                                   + " are being restarted, which is the limit; please try again"};
   return std::nullopt;
 }
 

@@ -42,7 +42,7 @@ result<std::optional<earlier_run>> read_earlier(const loop_ptr& loop, std::int64
     return std::optional<earlier_run>{};
   auto name = to_string(instance_entity(inline_id, iteration, at));
   if (!is_terminal(state->status))
-    return error{ec::unavailable, "run " + name + " is not over yet"};
+    return error{ec::unavailable, "run " + name + " has not finished yet"};
   auto spec = load_run_spec(instance_entity(inline_id, iteration, at), reader);
   if (!spec)
     return spec.error();

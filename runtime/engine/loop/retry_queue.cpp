@@ -59,10 +59,10 @@ std::optional<error> refuse_retries(const step_memory& mem, const model::restart
     return refusal("it is " + std::string{to_string(mem.state.state.status)});
   // Its parts may have been told to end whatever they launch.
   if (mem.state.ending || mem.definition().failure_mode == model::failure_mode::fail_immediately)
-    return refusal("it has to end first");
+    return refusal("it must finish first");
   if (loop->retries && !loop->retries->waiting.empty()
       && loop->retries->kind != retry_kind_of(restart))
-    return refusal("others still wait for a restart with another policy");
+    return refusal("other iterations are still waiting for a restart with another policy");
   return std::nullopt;
 }
 

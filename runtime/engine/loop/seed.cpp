@@ -113,7 +113,7 @@ result<restart_below> restart_of_loop(const step_memory& mem, const std::string&
   if (target_of(below) != 0
       && below.restart->restart_path.back().workflow_id.value_or("") != inline_id)
     return error{ec::bad_request,
-                 "the restart asks for an iteration of another loop than [" + inline_id + "]"};
+                 "the restart asks for an iteration of a loop other than [" + inline_id + "]"};
   return below;
 }
 

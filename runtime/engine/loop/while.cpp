@@ -91,7 +91,7 @@ result<while_state> begin_repeat(const step_memory& mem, const surroundings& aro
     return below.error();
   auto target = target_of(*below);
   if (target != 0 && !*before)
-    return error{ec::bad_request, "the restart asks for an iteration of a loop that never began"};
+    return error{ec::bad_request, "the restart asks for an iteration of a loop that never started"};
   if (!*before)
     return loop;
   auto reason = reason_to_start_over(mem, **before, *around.rows);
@@ -125,7 +125,7 @@ result<bool> launch_next(step_memory& mem, const step_scope& scope, const surrou
   if (loop.last >= around.options->foreach_iterations_max)
     return error{ec::bad_request,
                  "while step " + to_string(mem.id) + " has run " + std::to_string(loop.last)
-                   + " iterations, the most it may (option foreach-iterations-max)"};
+                   + " iterations, which is the limit (option foreach-iterations-max)"};
   if (loop.first > 1)
     tell_first_part(mem, around, out);
   auto number = ++loop.last;

@@ -169,10 +169,10 @@ bool all_speak(std::uint64_t protocol, const surroundings& around) {
 }
 
 error not_all_know() {
-  return with_reason({ec::unavailable,
-                      "not all nodes of the cluster know this request yet; upgrade them, and "
-                      "try again"},
-                     error_reason::upgrade_pending);
+  return with_reason(
+    {ec::unavailable,
+     "not all nodes of the cluster support this request yet; upgrade them and try again"},
+    error_reason::upgrade_pending);
 }
 
 } // namespace tutti::engine

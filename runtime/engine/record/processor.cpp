@@ -36,7 +36,7 @@ status check_record_changes(const std::vector<record_change>& changes) {
 status count_record_change(records_memory& head, const record_change& x,
                            const std::optional<record>& old) {
   if (x.expected && *x.expected != (old ? old->version : 0))
-    return error{ec::conflict, record_name(x) + " has been changed meanwhile; try again"};
+    return error{ec::conflict, record_name(x) + " was changed concurrently; try again"};
   const auto* known = head.tables.find(x.table);
   auto table = known ? *known : record_table_head{};
   table.version = head.version;
@@ -45,7 +45,7 @@ status count_record_change(records_memory& head, const record_change& x,
   table.bytes -= old ? std::ssize(x.key) + std::ssize(old->value) : 0;
   invariant(table.count >= 0 && table.bytes >= 0, "the head of a table counts its records");
   if (table.count > table_records_max || table.bytes > table_bytes_max)
-    return error{ec::too_large, "there is no room for more " + x.table + ": at most "
+    return error{ec::too_large, "cannot store more " + x.table + ": the limit is "
                                   + std::to_string(table_records_max) + " with "
                                   + std::to_string(table_bytes_max) + " bytes; remove some"};
   head.tables.set(x.table, table);

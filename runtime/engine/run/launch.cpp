@@ -89,7 +89,7 @@ void run_processor::begin() {
   }
   if (spec.versions == version_history::changed_now)
     note(model::log_level::info,
-         "The restart runs version " + std::to_string(spec.version_id) + " of the definition.");
+         "The restart uses version " + std::to_string(spec.version_id) + " of the definition.");
   if (const auto limit = spec.properties.step_concurrency;
       spec.shown_properties && spec.shown_properties->step_concurrency != limit)
     note(model::log_level::info, "The restart uses the current step_concurrency of the workflow: "
@@ -97,8 +97,9 @@ void run_processor::begin() {
   for (const auto& warning : spec.warnings)
     note(model::log_level::warn, warning);
   if (spec.partial && spec.start_steps.empty())
-    note(model::log_level::info,
-         "All steps are complete, so none runs again. Restart a step, or from the beginning.");
+    note(
+      model::log_level::info,
+      "All steps are complete, so none runs again. Restart a step, or restart from the beginning.");
   start_all_ready();
 }
 

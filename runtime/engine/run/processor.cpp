@@ -59,7 +59,7 @@ entity_id run_processor::step_at(std::size_t at) const {
 }
 
 error run_processor::not_here_yet() const {
-  return {ec::unavailable, "run " + to_string(mem_.id) + " is not made yet"};
+  return {ec::unavailable, "run " + to_string(mem_.id) + " has not been created yet"};
 }
 
 } // namespace tutti::engine

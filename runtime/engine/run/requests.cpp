@@ -29,7 +29,7 @@ status run_processor::on(const await_end&) {
   if (over())
     out_.answer = ended_answer();
   else if (mem_.waiters.size() >= waiters_max)
-    return refuse({ec::overloaded, "too many clients wait for run " + to_string(mem_.id)});
+    return refuse({ec::overloaded, "too many clients are waiting for run " + to_string(mem_.id)});
   else
     mem_.waiters.push_back(ctx_.client);
   return unit{};
@@ -63,7 +63,7 @@ status run_processor::on(const ask_values& x) {
     return applied.error();
   // An error drops the memory, so the next try finds out if the rows were deleted meanwhile.
   if (!*applied)
-    return error{ec::unavailable, "the end of run " + to_string(mem_.id) + " is not on disk yet"};
+    return error{ec::unavailable, "the result of run " + to_string(mem_.id) + " is not stored yet"};
   auto value = value_of_step(mem_.id, x.step_id, x.param, *ctx_.rows);
   if (!value)
     return value.error();

@@ -80,19 +80,19 @@ status run_processor::on(const restart_instance& x) {
   if (!over())
     return refuse(with_reason(bad("Cannot restart workflow instance " + to_string(mem_.id)
                                   + " in status " + std::string{to_string(mem_.state.status)}
-                                  + "; stop it first or wait for its end"),
+                                  + "; stop it first or wait until it has finished"),
                               error_reason::invalid_state));
   if (mem_.run->loop || (mem_.run->spec.is_child && !x.child))
     return refuse(
-      {ec::conflict, "Workflow instance " + to_string(mem_.id)
-                       + " has ended by now, so that its restart begins at the instance "
-                         "above; please try again"});
+      {ec::conflict,
+       "Workflow instance " + to_string(mem_.id)
+         + " has just finished, so it must be restarted through its parent; please try again"});
   // The next run reads what this one and its loops left: that must have reached the rows.
   auto applied = end_is_applied();
   if (!applied)
     return applied.error();
   if (!*applied)
-    return error{ec::unavailable, "the end of run " + to_string(mem_.id) + " is not on disk yet"};
+    return error{ec::unavailable, "the result of run " + to_string(mem_.id) + " is not stored yet"};
   const auto nothing_left = x.child && x.policy == model::run_policy::restart_from_incomplete
                             && mem_.state.status == run_status::succeeded;
   if (nothing_left && (!x.version || x.version->number == mem_.run->spec.version_id))
@@ -153,7 +153,7 @@ status run_processor::restart_step(const restart_instance& x) {
                       + " as it is not in the graph of its run"));
   if (mem_.state.ending || mem_.state.verdict)
     return refuse({ec::conflict, "Cannot manually RESTART the step " + to_string(step)
-                                   + " as its run is being ended; please try again"});
+                                   + " as its run is being stopped; please try again"});
   auto& progress = mem_.steps[at];
   if (!progress.started) {
     auto status = progress.dormant && mem_.state.launched ? status_before(mem_.run->spec, id)
@@ -181,8 +181,9 @@ status run_processor::restart_step(const restart_instance& x) {
     return postpone();
   }
   if (ends_others(mem_.run->workflow->workflow.steps[at]))
-    return refuse(bad("Cannot manually RESTART the step " + to_string(step)
-                      + " while its run goes on as its failure mode is not FAIL_AFTER_RUNNING"));
+    return refuse(
+      bad("Cannot manually RESTART the step " + to_string(step)
+          + " while its run is in progress, because its failure mode is not FAIL_AFTER_RUNNING"));
   begin_again(at, latest->state, x);
   return unit{};
 }

@@ -66,7 +66,7 @@ status run_processor::on(const terminate_run& x) {
     done.status = target;
     done.completed = true;
   } else if (mem_.state.verdict && !is_direct_action(x)) {
-    note(model::log_level::info, "The result is fixed, so the hooks keep running: "
+    note(model::log_level::info, "The result of the run is final, so the hooks keep running: "
                                    + (x.reason.empty() ? done.event.message : x.reason));
   } else if (!mem_.state.ending || x.kind == stop_kind::kill) {
     if (!mem_.state.verdict)
@@ -107,7 +107,7 @@ void run_processor::limit_leaves() {
   if (!mem_.run->initiator().ancestors.empty() || mem_.state.ending || mem_.leaves.total() <= most)
     return;
   note(model::log_level::error, "The run has more than " + std::to_string(most)
-                                  + " leaf steps (option leaf-steps-max): it is stopped");
+                                  + " leaf steps (option leaf-steps-max), so it is being stopped");
   stop_steps({.caller = "maestro_end", .reason = "The run has too many leaf steps."});
 }
 

@@ -44,9 +44,10 @@ public:
     if (std::find(above_.begin(), above_.end(), name) != above_.end()
         || above_.size() == inherit_max)
       return error{ec::bad_request, "job template " + above_.front()
-                                      + " inherits from itself, or too deep: " + name};
+                                      + " inherits from itself, or is nested too deeply: " + name};
     if (++path_count_ > inherit_paths_max)
-      return error{ec::bad_request, "job template " + above_.front() + " inherits by more than "
+      return error{ec::bad_request, "job template " + above_.front()
+                                      + " inherits through more than "
                                       + std::to_string(inherit_paths_max) + " paths"};
     above_.push_back(name);
     if (definition.inherit_from)
@@ -149,7 +150,7 @@ status check_template_params(const template_schema& schema, const model::param_m
     if (!good)
       return good.error();
     if (!*good)
-      return error{ec::bad_request, "the value of param [" + name + "] breaks the validator ["
+      return error{ec::bad_request, "the value of param [" + name + "] violates the validator ["
                                       + rule + "] of job template "
                                       + name_of(schema.job_type, schema.version)};
   }

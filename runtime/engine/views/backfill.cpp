@@ -46,10 +46,9 @@ result<local_span> read_local_span(const std::string& name, const std::string& w
   std::int64_t day = 0;
   if (length == 0 || !model::day_number(part(0, 8), day) || day < 1 || part(8, 2) > 23
       || part(10, 2) > 59 || part(12, 2) > 59)
-    return error{ec::bad_request,
-                 name + " [" + written
-                   + "] must be a day such as 2026-01-31, or a time without a zone "
-                     "such as 2026-01-31T06:30, after 1970-01-01"};
+    return error{ec::bad_request, name + " [" + written
+                                    + "] must be a date such as 2026-01-31, or a time without a "
+                                      "zone such as 2026-01-31T06:30, after 1970-01-01"};
   const auto begin = day * backfill_day_s + part(8, 2) * 3600 + part(10, 2) * 60 + part(12, 2);
   return local_span{.begin = begin, .end = begin + length};
 }
@@ -181,8 +180,8 @@ status add_backfill_slots(const shard_reader& from, backfill_plan& plan,
     asked.timezone = first_timezone_of(definition);
   const auto zone = cron::find_zone(asked.timezone);
   if (!zone)
-    return error{ec::bad_request,
-                 "timezone [" + asked.timezone + "] is no zone such as Europe/Berlin or +05:30"};
+    return error{ec::bad_request, "timezone [" + asked.timezone
+                                    + "] is not a time zone, such as Europe/Berlin or +05:30"};
   asked.daily = asked.daily || !definition.time_triggers || definition.time_triggers->empty();
   plan.begin = backfill_instant(*zone, span.begin);
   plan.end = backfill_instant(*zone, span.end);
@@ -219,7 +218,7 @@ result<workflow_state> backfilled_workflow(const shard_reader& from, const std::
 
 result<backfill_plan> plan_backfill(const shard_reader& from, backfill_request asked, time_ms now) {
   if (asked.run_params.contains("RUN_TS"))
-    return error{ec::bad_request, "a backfill sets RUN_TS itself; leave that param out"};
+    return error{ec::bad_request, "a backfill sets RUN_TS itself; remove that param"};
   if (asked.name.size() > backfill_name_max)
     return error{ec::bad_request, "name has " + std::to_string(asked.name.size())
                                     + " bytes; the limit is " + std::to_string(backfill_name_max)};
@@ -240,8 +239,8 @@ result<backfill_plan> plan_backfill(const shard_reader& from, backfill_request a
     return added.error();
   if (plan.slots.size() > backfill_times_max)
     return error{ec::bad_request, "from [" + plan.asked.from + "] to [" + plan.asked.to
-                                    + "] are more than " + std::to_string(backfill_times_max)
-                                    + " runs; backfill it in parts"};
+                                    + "] covers more than " + std::to_string(backfill_times_max)
+                                    + " runs; split the backfill into smaller ranges"};
   for (auto& slot : plan.slots) {
     if (!plan.variant.empty())
       slot.time.request_id = model::name_uuid(slot.time.request_id + plan.variant);

@@ -44,7 +44,7 @@ result<std::vector<displacing_child>> find_displacing_children(const shard_reade
                      .warning = "subworkflow [" + ids[i] + "] has the run strategy "
                                 + std::string{to_string(strategy->rule)}
                                 + ", so the runs that this backfill starts there and its other "
-                                  "runs can stop one another"});
+                                  "runs can stop each other"});
     const auto version = read_version(
       from, ids[i], state.active_version != 0 ? state.active_version : state.latest_version);
     if (!version)

@@ -171,7 +171,7 @@ private:
         [&](const backfill_slot& slot) {
           return slot.time.run_ts > (*schedule)->subscribed && slot.time.run_ts < (*schedule)->due;
         },
-        "the schedule has probably run it, and retention has removed that run");
+        "the schedule probably ran it, and retention has removed that run");
     return unit{};
   }
 

@@ -73,9 +73,9 @@ std::string breakpoint_text(const shard_reader& from, const run_view& view,
   auto row = read_row<breakpoints_state>(from.of(workflow_entity(workflow)),
                                          rows::breakpoints(workflow));
   auto* known = row && *row ? find_breakpoint(**row, step_id) : nullptr;
-  return (known ? "the breakpoint of [" + known->created_by.name + "]"
-                : std::string{"a breakpoint that is gone by now"})
-         + " holds it; it goes on with: tutti resume " + view.name.workflow_id + " "
+  return (known ? "the breakpoint set by [" + known->created_by.name + "]"
+                : std::string{"a breakpoint that has since been deleted"})
+         + " has paused the step; continue with: tutti resume " + view.name.workflow_id + " "
          + std::to_string(view.name.instance_id) + " " + step_id;
 }
 

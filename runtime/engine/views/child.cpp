@@ -24,23 +24,24 @@ result<json::object> subworkflow_artifact(const shard_reader& from, const child_
 namespace {
 
 std::string question_text(const step_question& question) {
-  auto out = "params." + question.function + " asks for the values of [" + question.args[0] + "]";
+  auto out = "params." + question.function + " is fetching the values of [" + question.args[0]
+             + "]";
   if (question.located)
     out += ", " + std::to_string(question.told) + " of " + std::to_string(question.parts)
-           + " parts have answered";
+           + " parts have responded";
   return out;
 }
 
 std::string child_text(const child_state& child) {
   if (child.instance_id == 0)
-    return "workflow [" + child.workflow_id + "] has not answered yet";
+    return "workflow [" + child.workflow_id + "] has not responded yet";
   return "workflow instance [" + child.workflow_id + "][" + std::to_string(child.instance_id)
          + "], run " + std::to_string(child.run_id) + ", has not ended yet";
 }
 
 std::string while_text(const while_state& loop) {
-  return "iteration " + std::to_string(loop.last) + " of a while, instance [" + loop.inline_id
-         + "][" + std::to_string(loop.last) + "], has not ended yet";
+  return "iteration " + std::to_string(loop.last) + " of the while loop, instance ["
+         + loop.inline_id + "][" + std::to_string(loop.last) + "], is still running";
 }
 
 } // namespace

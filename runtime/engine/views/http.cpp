@@ -20,15 +20,16 @@ std::string calls_text(const step_state& attempt) {
   auto& calls = *attempt.http;
   std::string out;
   if (!calls.wait_reason.empty())
-    out = "call " + std::to_string(calls.calls) + " waits for room: " + calls.wait_reason;
+    out = "request " + std::to_string(calls.calls)
+          + " is waiting for a free slot: " + calls.wait_reason;
   else if (attempt.external)
-    out = "call " + std::to_string(calls.calls) + " has not been answered yet";
+    out = "request " + std::to_string(calls.calls) + " is waiting for a response";
   else if (calls.status_code != 0 && attempt.timeout_due != 0)
-    out = "its state_expr wants another call, at the time told";
+    out = "waiting to send the next request, as state_expr requires";
   else
-    out = "there was no room for its call; it is made at the time told";
+    out = "no request slot was free; waiting to try again";
   if (calls.status_code != 0)
-    out += "; the last answer had status code " + std::to_string(calls.status_code);
+    out += "; the last response had status code " + std::to_string(calls.status_code);
   return calls.request.empty() ? out : out + "; " + calls.request;
 }
 

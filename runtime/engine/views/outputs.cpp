@@ -75,8 +75,7 @@ json_result run_outputs(const shard_reader& from, const run_name& name) {
     if (!found->values.empty())
       bytes += written_bytes(all[view->steps()[at].id] = std::move(found->values));
     if (bytes > list_bytes_max)
-      return error{ec::too_large, "the outputs of this run have more than "
-                                    + std::to_string(list_bytes_max)
+      return error{ec::too_large, "the outputs of this run exceed " + std::to_string(list_bytes_max)
                                     + " bytes; read them step by step, at steps/STEP/outputs"};
   }
   return json::value(json::object{{"workflow_id", text(name.workflow_id)},

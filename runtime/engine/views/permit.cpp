@@ -46,9 +46,9 @@ result<std::string> ahead_text(const row_reader& reader, const tag_request& wish
   if (!ok)
     return ok.error();
   if (ahead == 0)
-    return std::string{"it is the next one"};
+    return std::string{"this step is next"};
   return (ahead == ahead_told_max ? "at least " : "")
-         + steps(ahead, "step is ahead of it", "steps are ahead of it");
+         + steps(ahead, "step is ahead in the queue", "steps are ahead in the queue");
 }
 
 json::object tag_json(std::string_view tag, const tag_use& x) {
@@ -105,22 +105,22 @@ std::string permits_text(const shard_reader& from, const entity_id& step, std::i
   if (!wish)
     return wish.error().message;
   if (!*wish)
-    return "it has just asked for its tags";
+    return "requesting permits for its tags";
   if ((*wish)->held)
-    return "it has got its tags, and is about to start";
+    return "permits acquired; about to start";
   auto& tag = (*wish)->missing;
   auto use = read_row<tag_use>(reader, rows::tag_use(tag));
   auto holders = use && *use ? holders_text(reader, tag, (*use)->used) : result<std::string>{""};
   auto ahead = ahead_text(reader, **wish);
   if (!use || !holders || !ahead)
-    return "it waits for tag [" + tag + "]";
+    return "waiting for a permit for tag [" + tag + "]";
   auto limit = *use ? (*use)->limit().value_or(0) : 0;
   auto out = "at most " + steps(limit, "step", "steps") + " with tag [" + tag
              + "] may run at a time";
   if (summary)
     *summary = out;
   if (!holders->empty() && !from.visible)
-    out += "; now " + *holders;
+    out += "; held by " + *holders;
   return out + "; " + *ahead;
 }
 

@@ -36,10 +36,10 @@ void add_job_artifacts(json::object& out, const model::step& step, const step_st
 
 std::string pod_text(const pod_state& pod) {
   if (pod.ended)
-    return "its pod has ended; what its job uploaded is being looked up";
-  auto out = pod.created ? "its pod [" + pod.name + "] is there"
-                         : "its pod [" + pod.name + "] is not created yet";
-  return pod.message.empty() ? out : out + ", and waits: " + pod.message;
+    return "the pod has finished; fetching its outputs";
+  auto out = pod.created ? "pod [" + pod.name + "] exists"
+                         : "pod [" + pod.name + "] is not created yet";
+  return pod.message.empty() ? out : out + ", and is waiting: " + pod.message;
 }
 
 } // namespace tutti::engine::views

@@ -208,12 +208,12 @@ result<json::object> active_json(const shard_reader& from, const listed_run& run
   put_time(out, "create_time", *summary ? (*summary)->create_time : 0);
   put_time(out, "start_time", now.start_time);
   if (run.place != 0)
-    out["message"] = text("waits in the queue at place " + std::to_string(run.place));
+    out["message"] = text("queued at position " + std::to_string(run.place));
   else if (now.ending)
     out["message"] = text("ends: " + std::string{to_string(now.ending->kind)} + " by ["
                           + now.ending->caller + "]");
   else
-    out["message"] = now.launched ? "runs" : "is about to begin";
+    out["message"] = now.launched ? "running" : "about to start";
   if (run.place != 0) {
     const auto workflow = read_workflow(from, name.workflow_id);
     if (workflow && *workflow && (*workflow)->paused)

@@ -21,9 +21,10 @@ result<step_status> status_over_runs(const shard_reader& from, const run_view& v
                                      const std::string& step_id) {
   if (const auto at = view.run->workflow->position(step_id);
       at != compiled_workflow::npos && view.steps()[at].runs_on)
-    return error{ec::bad_request,
-                 "Cannot restart or skip " + name_of_step(view.name, step_id)
-                   + ": it runs once at the end of each run, and can only be stopped"};
+    return error{
+      ec::bad_request,
+      "Cannot restart or skip " + name_of_step(view.name, step_id)
+        + ": it is a hook, which runs once at the end of each run and can only be stopped"};
   auto briefs = view.state.steps;
   if (!is_terminal(view.state.status)) {
     auto latest = latest_attempts(from, view);
@@ -58,7 +59,7 @@ status check_node(const shard_reader& from, const run_view& view, const model::r
                  "Cannot restart workflow instance "
                    + to_string(instance_entity(name.workflow_id, name.instance_id, name.run_id))
                    + " in status " + std::string{model::to_string(view.state.status)}
-                   + "; stop it first or wait for its end"};
+                   + "; stop it first or wait until it has finished"};
   }
   auto status = status_over_runs(from, view, *node.step_id);
   if (!status)
@@ -77,7 +78,7 @@ error explain_lost_parent(error why, const std::vector<model::restart_node>& pat
   const auto& child = path.front();
   why.message = "Cannot restart workflow instance [" + child.workflow_id.value_or("") + "]["
                 + std::to_string(child.instance_id)
-                + "], because its restart begins at its parent: " + why.message
+                + "], because it must be restarted through its parent: " + why.message
                 + ". Start a new run instead";
   return why;
 }
@@ -177,9 +178,9 @@ result<restart_point> find_inline_root(const shard_reader& from, model::restart_
   if (!status)
     return status.error();
   if (!is_terminal(view->state.status) || !model::is_terminal(*status))
-    return error{ec::bad_request, "Cannot restart " + name_of_step(view->name, *node.step_id)
-                                    + " from its inline root: it, or its workflow instance, has "
-                                      "not ended"};
+    return error{ec::bad_request,
+                 "Cannot restart " + name_of_step(view->name, *node.step_id)
+                   + " from its inline root: it, or its workflow instance, has not finished"};
   auto& who = view->run->initiator();
   if (who.type == model::initiator_type::foreach) {
     auto up = std::find_if(who.ancestors.rbegin(), who.ancestors.rend(),

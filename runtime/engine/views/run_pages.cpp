@@ -134,7 +134,7 @@ result<std::int64_t> newest_instance(const shard_reader& from, const std::string
   if (auto ok = check_not_expired(from, workflow_id, ids->highest); !ok)
     return ok.error();
   return with_reason({ec::not_found,
-                      "workflow [" + workflow_id + "] has no instance, or does not exist"},
+                      "workflow [" + workflow_id + "] has no instances or does not exist"},
                      error_reason::instance_not_found, {{"workflow_id", workflow_id}});
 }
 

@@ -34,27 +34,28 @@ std::string name_of_trigger(const time_trigger& x) {
 /// What keeps all triggers from firing; empty = nothing.
 std::string obstacle(const workflow_state& state) {
   if (state.active_version == 0)
-    return "no version of the workflow is active; activate one and it fires from then on";
+    return "the workflow has no active version; activate one to enable this trigger";
   if (is_disabled(state))
-    return "the property time_trigger_disabled is true; set it to false and it fires from then on";
+    return "the property time_trigger_disabled is true; set it to false to enable this trigger";
   return {};
 }
 
 /// What becomes of the next run that a trigger starts.
 std::string next_run_text(const workflow_state& state) {
   if (state.paused)
-    return "the next run is queued; the workflow is paused, 'tutti resume " + state.workflow_id
-           + "' lets its runs begin";
+    return "the next run will be queued because the workflow is paused; resume it with 'tutti "
+           "resume "
+           + state.workflow_id + "'";
   const auto strategy = state.snapshot.properties.run_strategy.value_or(model::run_strategy{});
   const auto rule = strategy.rule;
   const auto by = "run strategy " + std::string{to_string(rule)};
   if (rule == model::run_rule::strict_sequential && state.blocking_failures > 0)
-    return "the next run is queued; " + by
-           + " lets nothing begin before the failed runs are restarted or unblocked";
+    return "the next run will be queued; " + by
+           + " blocks it until the failed runs are restarted or unblocked";
   const auto limit = rule == model::run_rule::parallel ? strategy.workflow_concurrency : 1;
   if (rule == model::run_rule::last_only || state.active_count + state.queued_count < limit)
-    return "the next run begins by itself";
-  return "the next run begins by itself if earlier runs have made room; else " + by
+    return "the next run starts automatically";
+  return "the next run starts automatically if earlier runs have finished; otherwise " + by
          + (rule == model::run_rule::first_only ? " stops it" : " queues it");
 }
 
@@ -73,18 +74,18 @@ json::object trigger_reason(const workflow_state& state, const time_trigger& tri
     return out;
   }
   if (!schedule || at >= schedule->triggers.size()) {
-    say("time", wait_reason::scheduled, "it begins now");
+    say("time", wait_reason::scheduled, "the schedule is being activated");
     return out;
   }
   auto& x = schedule->triggers[at];
   if (x.next == 0) {
-    say("nothing", wait_reason::completed, "there is no run behind the last one");
+    say("nothing", wait_reason::completed, "the schedule has no further runs");
     return out;
   }
   auto held = !schedule->held_up.empty() && x.next <= schedule->due;
   if (held)
     say("room", wait_reason::trigger_delayed,
-        "a run is due and could not begin: " + schedule->held_up);
+        "a run is due and could not start: " + schedule->held_up);
   else
     say("time", wait_reason::scheduled, next_run_text(state));
   put_time(out, "since", x.last > schedule->subscribed ? x.last : 0);

@@ -465,16 +465,16 @@ no_log why_no_log(const shard_reader& from, const run_name& name, const std::str
   if (state->loop || state->repeat)
     return {false,
             {ec::not_found, out
-                              + ": it has no process and no logs, the steps of its iterations "
-                                "may have; these are the instances of workflow ["
+                              + " and has no logs of its own; see the steps of its iterations, "
+                                "which are the instances of workflow ["
                               + (state->loop ? state->loop->inline_id : state->repeat->inline_id)
                               + "]"}};
   if (state->child)
     return {false,
             {ec::not_found, out
-                              + ": it has no process and no logs, the steps of workflow instance ["
+                              + " and has no logs of its own; see the steps of workflow instance ["
                               + state->child->workflow_id + "]["
-                              + std::to_string(state->child->instance_id) + "] may have"}};
+                              + std::to_string(state->child->instance_id) + "]"}};
   if (state->pod)
     return {!model::is_terminal(state->state.status),
             {ec::not_found, out
@@ -482,13 +482,13 @@ no_log why_no_log(const shard_reader& from, const run_name& name, const std::str
                                 "still exists, run 'kubectl logs "
                               + state->pod->name + "'"}};
   if (state->http || (!model::step_types::runs_process(type) && type != model::step_type::worker))
-    return {false, {ec::not_found, out + ": it has no process and no logs"}};
+    return {false, {ec::not_found, out + ", which has no process and no logs"}};
   auto over = model::is_terminal(state->state.status);
   return {!over,
           {ec::not_found, "attempt " + std::to_string(state->attempt) + " of step [" + step_id
                             + "] has no logs"
-                            + (over ? ": no process was started, or its logs are not kept any more"
-                                    : " yet: its process has not begun")}};
+                            + (over ? ": no process was started, or its logs are no longer kept"
+                                    : " yet: its process has not started")}};
 }
 
 } // namespace tutti::engine::views

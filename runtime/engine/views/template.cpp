@@ -83,9 +83,9 @@ json_result job_templates(const shard_reader& from, const std::string& version) 
       return json::value(std::move(out));
     cursor = std::string_view{info.at("end_cursor").as_string()};
   }
-  return error{ec::too_large, "the job templates of version [" + version + "] have more than "
+  return error{ec::too_large, "the job templates of version [" + version + "] exceed "
                                 + std::to_string(answer_bytes_max)
-                                + " bytes; ask for pages with first and cursor"};
+                                + " bytes; request pages with first and cursor"};
 }
 
 } // namespace tutti::engine::views

@@ -56,9 +56,9 @@ std::string ended_from_outside(const std::vector<model::timeline_event>& timelin
 reason ended_run(const run_view& view, const std::vector<step_state>& attempts) {
   reason out{"run", {}, "nothing", {}, view.state.end_time, 0};
   out.code = final_code(view.state.status);
-  out.message = "it ended as " + std::string{to_string(view.state.status)};
+  out.message = "finished as " + std::string{to_string(view.state.status)};
   if (view.state.own_status)
-    out.message += " over all runs; this run alone "
+    out.message += " across all runs; this run alone is "
                    + std::string{to_string(*view.state.own_status)};
   if (view.state.status == model::run_status::succeeded)
     return out;
@@ -76,7 +76,7 @@ reason ending_run(const run_view& view) {
   reason out{"run", {}, "ending", {}, 0, 0};
   out.code = wait_reason::stopping;
   out.message = std::string{to_string(how.kind)} + " by [" + how.caller
-                + "]: its steps have not ended yet";
+                + "]: waiting for its steps to stop";
   if (!view.state.timeline.empty())
     out.since = view.state.timeline.back().timestamp;
   return out;
@@ -179,7 +179,7 @@ result<reason> main_reason(const shard_reader& from, const run_view& view,
     return ended_run(view, attempts);
   if (weight == 0)
     return reason{
-      .subject = "run", .step_id = {}, .message = "it runs", .code = wait_reason::running};
+      .subject = "run", .step_id = {}, .message = "running", .code = wait_reason::running};
   return std::move(of_steps(from, view, attempts, {best}, reads_max).front());
 }
 

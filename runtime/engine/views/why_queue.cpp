@@ -37,17 +37,17 @@ result<std::int64_t> position_in_queue(const shard_reader& from, const run_name&
 
 std::string queue_text(const workflow_state& state, const std::string& place) {
   if (state.paused)
-    return "the workflow is paused; 'tutti resume " + state.workflow_id
-           + "' lets its runs begin, and this one has " + place + " of "
-           + std::to_string(state.queued_count) + " in the queue";
+    return "the workflow is paused; resume it with 'tutti resume " + state.workflow_id
+           + "'. This run is at " + place + " of " + std::to_string(state.queued_count)
+           + " in the queue";
   auto strategy = state.snapshot.properties.run_strategy.value_or(model::run_strategy{});
   auto limit = strategy.rule == model::run_rule::parallel ? strategy.workflow_concurrency : 1;
-  auto out = "run strategy " + std::string{to_string(strategy.rule)} + " lets "
-             + number(limit, "run", "runs") + " go on at a time; "
-             + number(state.active_count, "run is", "runs are") + " running, and this one has "
+  auto out = "run strategy " + std::string{to_string(strategy.rule)} + " allows "
+             + number(limit, "run", "runs") + " at a time; "
+             + number(state.active_count, "run is", "runs are") + " running, and this one is at "
              + place + " of " + std::to_string(state.queued_count) + " in the queue";
   if (strategy.rule == model::run_rule::strict_sequential && state.blocking_failures > 0)
-    out += "; nothing may begin before "
+    out += "; the queue is blocked until "
            + number(state.blocking_failures, "failed run is", "failed runs are")
            + " restarted or unblocked";
   return out;
@@ -72,7 +72,7 @@ result<reason> queue_reason(const shard_reader& from, const run_view& view) {
   if (!queued)
     return queued.error();
   if (!*queued) {
-    out.message = "its turn has come, and it is about to begin";
+    out.message = "about to start";
     return out;
   }
   auto state = read_workflow(from, view.name.workflow_id);
@@ -87,13 +87,13 @@ result<reason> queue_reason(const shard_reader& from, const run_view& view) {
   out.position = *place;
   out.message = queue_text(state->value_or(workflow_state{}),
                            *place != 0
-                             ? "place " + std::to_string(*place)
-                             : "a place behind the first " + std::to_string(places_counted_max));
+                             ? "position " + std::to_string(*place)
+                             : "a position after the first " + std::to_string(places_counted_max));
   if (const auto backfill = view.run->spec.backfill_id; backfill != 0)
     out.message += "; it belongs to backfill " + std::to_string(backfill)
-                   + ", which yields to other runs and may have a concurrency of its own";
+                   + ", which yields to other runs and may have its own concurrency limit";
   else if (*state && (*state)->backfills.queued > 0)
-    out.message += "; it overtakes the "
+    out.message += "; it has priority over the "
                    + number((*state)->backfills.queued, "queued run", "queued runs")
                    + " of backfills";
   return out;

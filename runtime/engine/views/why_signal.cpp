@@ -51,8 +51,8 @@ std::string command_text(const model::signal_dependency& x) {
 
 /// Steps announce signals of any name; the API does not.
 std::string advice_text(const model::signal_dependency& x) {
-  return model::name_flaw(x.name) ? "only a step can announce a signal of this name"
-                                  : "'tutti signal " + command_text(x) + "' announces one";
+  return model::name_flaw(x.name) ? "only a step can send a signal with this name"
+                                  : "send one with 'tutti signal " + command_text(x) + "'";
 }
 
 } // namespace
@@ -84,7 +84,7 @@ std::string signals_text(const step_state& attempt, bool with_commands) {
   std::size_t count = 0;
   for (auto& x : *attempt.dependencies->dependencies)
     if (x.status == model::signal_match_status::pending && ++count <= shown_max)
-      out += (out.empty() ? "it waits for signal [" : "; and for signal [") + x.name + "]"
+      out += (out.empty() ? "waiting for signal [" : "; and for signal [") + x.name + "]"
              + conditions_text(x) + (with_commands ? "; " + advice_text(x) : "");
   if (count > shown_max)
     out += "; and for " + std::to_string(count - shown_max) + " more";

@@ -92,7 +92,7 @@ public:
 private:
   static void pending_hook(reason& out, std::string_view condition) {
     out.code = wait_reason::hook_pending;
-    out.message = "it runs after all other steps, on " + std::string{condition};
+    out.message = "this hook runs after all other steps, on " + std::string{condition};
   }
 
   /// The code of an attempt that has started and is not being stopped.
@@ -143,34 +143,34 @@ private:
   }
 
   void blocked(reason& out, std::size_t at) const {
-    out.message = "it will not run: ";
+    out.message = "will not run: ";
     const auto by = blockers_[at];
     if (by == compiled_workflow::npos) {
-      out.message += "the run is being ended";
+      out.message += "the run is being stopped";
       return;
     }
     auto& step = view_.steps()[by];
     if (attempts_[by].attempt == 0) {
       out.message += "this run restarts another step, and [" + step.id
-                     + "] needs a restart of its own";
+                     + "] must be restarted separately";
       return;
     }
     out.code = {wait_reason::upstream_failed, {{"step_id", text(step.id)}}};
     const auto usual = model::failure_mode::fail_after_running;
     const auto in_place = !view_.state.ending && step.failure_mode.value_or(usual) == usual;
     out.message += "[" + step.id + "] is " + std::string{to_string(attempts_[by].state.status)}
-                   + "; restart " + (in_place ? "that step while the run goes on, or " : "")
-                   + "the run when it has ended";
+                   + "; restart " + (in_place ? "that step while the run is in progress, or " : "")
+                   + "the run after it has finished";
   }
 
   void outside(reason& out) const {
     auto& all = view_.run->spec.carried;
     auto old = std::find_if(all.begin(), all.end(),
                             [&](auto& x) { return x.step_id == out.step_id; });
-    out.message = "this run does not run it";
+    out.message = "not part of this run";
     if (old == all.end() || old->status == step_status::not_created)
       return;
-    out.message += ": it ended as " + std::string{to_string(old->status)} + " in run "
+    out.message += ": it finished as " + std::string{to_string(old->status)} + " in run "
                    + std::to_string(old->run_id);
     out.since = old->end_time;
   }
@@ -191,21 +191,21 @@ private:
       out.code = view_.state.launched ? wait_reason::upstream_pending : wait_reason::queued;
     }
     if (!names.empty())
-      out.message = over ? "it never started: " + names : "not complete yet: " + names;
+      out.message = over ? "never started: " + names : "waiting for upstream steps: " + names;
     else if (over)
-      out.message = "it never started, as the run ended before";
+      out.message = "never started, because the run finished first";
     else
-      out.message = view_.state.launched ? "all predecessors are complete; it is about to start"
-                                         : "the run has not begun";
+      out.message = view_.state.launched ? "all upstream steps are complete; about to start"
+                                         : "the run has not started";
   }
 
   static void in_back_off(reason& out, const step_state& attempt) {
     out.waits_for = "retry";
-    out.message = with_detail("attempt " + std::to_string(attempt.attempt) + " ended as "
+    out.message = with_detail("attempt " + std::to_string(attempt.attempt) + " finished as "
                                 + std::string{to_string(attempt.state.status)},
                               failure_message(attempt));
     const auto left = retries_left(attempt.retry, attempt.state.status);
-    out.message += "; " + number(left, "try is", "tries are") + " left";
+    out.message += "; " + number(left, "retry", "retries") + " left";
     out.code = failure_code(attempt);
     out.code.fields["failure_reason"] = text(out.code.reason);
     out.code.fields["attempt"] = attempt.attempt;
@@ -217,7 +217,7 @@ private:
 
   void ended(reason& out, const step_state& attempt) const {
     const auto status = attempt.state.status;
-    const auto lead = "it ended as " + std::string{to_string(status)};
+    const auto lead = "finished as " + std::string{to_string(status)};
     const auto detail = status == step_status::succeeded ? std::string{} : failure_message(attempt);
     const auto has_failed = !model::is_complete(status)
                             || status == step_status::completed_with_error;
@@ -244,11 +244,11 @@ private:
       out += "; timed out: " + intervals_text(loop.timed_out);
     if (!loop.with_errors.empty())
       out += "; " + number(loop.with_errors.count(), "iteration has", "iterations have")
-             + " failed and IGNORE_FAILURE lets that pass: " + intervals_text(loop.with_errors);
+             + " failed with IGNORE_FAILURE: " + intervals_text(loop.with_errors);
     const auto left = loop.total - loop.succeeded.count() - loop.failed.count()
                       - loop.stopped.count() - loop.timed_out.count();
     if (left > 0 && !loop.failed.empty())
-      out += "; " + std::to_string(left) + " never began (see max_failures)";
+      out += "; " + std::to_string(left) + " never started (see max_failures)";
     return out;
   }
 
@@ -259,18 +259,18 @@ private:
                   + "]: ";
     if (attempt.loop)
       out.message += number(running_count(*attempt.loop), "iteration has", "iterations have")
-                     + " not ended yet";
+                     + " not stopped yet";
     else if (auto below = wait_below(attempt))
       out.message += below->message;
     else if (attempt.worker)
       out.message += "worker [" + attempt.worker->holder
-                     + "] has until the end of its lease to stop";
+                     + "] has until its lease expires to stop the job";
     else if (attempt.pod)
       out.message += attempt.pod->message.empty()
-                       ? "its pod is being deleted; if its Kubernetes node is down, kill the step"
-                       : "its pod waits: " + attempt.pod->message;
+                       ? "the pod is being deleted; if its Kubernetes node is down, kill the step"
+                       : "the pod is waiting: " + attempt.pod->message;
     else
-      out.message += "the process has not ended yet";
+      out.message += "the process has not exited yet";
     if (!attempt.timeline.empty())
       out.since = attempt.timeline.back().timestamp;
   }
@@ -300,7 +300,7 @@ private:
       waiting_for_permit(out, attempt);
     } else if (state.status == step_status::finishing && attempt.outputs) {
       out.waits_for = "signal";
-      out.message = "its work is done; the signals that it announces have not answered yet";
+      out.message = "the job has finished; sending its output signals";
       out.since = state.finish_time.value_or(0);
     } else if (auto below = wait_below(attempt)) {
       out.waits_for = below->waits_for;
@@ -326,34 +326,34 @@ private:
       out.until = attempt.external ? attempt.timeout_due : attempt.wake_due;
     } else if (view_.steps()[at].type == model::step_type::sleep) {
       out.waits_for = "timer";
-      out.message = "it sleeps";
+      out.message = "sleeping";
       out.until = attempt.wake_due;
     } else if (attempt.wake_due != 0) {
       out.waits_for = "process";
-      out.message = "the executor has no room; it is asked again";
+      out.message = "the queue for process slots is full; waiting to try again";
       out.until = attempt.wake_due;
     } else {
       out.waits_for = "process";
       out.message = state.status == step_status::starting
-                      ? "its process has not begun yet: it waits for a process slot or for memory"
-                      : "its process runs";
+                      ? "waiting for a process slot or for memory"
+                      : "the process is running";
       out.until = attempt.timeout_due;
       if (out.until != 0)
-        out.message += "; the step times out at the time told";
+        out.message += "; it is stopped if it exceeds its timeout";
       else if (state.status == step_status::starting)
-        out.message += "; the timeout of the step counts from its begin";
+        out.message += "; the timeout starts when the process starts";
     }
   }
 
   static std::string loop_text(const foreach_state& loop) {
     auto running = running_count(loop);
-    auto out = number(running, "iteration runs", "iterations run") + ", "
+    auto out = number(running, "iteration is running", "iterations are running") + ", "
                + std::to_string(loop.total - loop.next) + " of " + std::to_string(loop.total)
-               + " are left to begin; at most " + std::to_string(loop.limit) + " run at a time"
+               + " have not started; at most " + std::to_string(loop.limit) + " run at a time"
                + (loop.strict ? " in strict order" : "");
     if (!loop.failed.empty())
       out += "; " + std::to_string(loop.failed.count())
-             + (failure_limit_reached(loop) ? " failed, so no more begin" : " failed");
+             + (failure_limit_reached(loop) ? " failed, so no more will start" : " failed");
     return out;
   }
 
@@ -364,24 +364,24 @@ private:
                           std::clamp<std::int64_t>(reads_left_ / 2, 1, iterations_looked_at_max));
     reads_left_ -= waits.looked_at;
     auto part = waits.looked_at < running_count(loop)
-                  ? " of the first " + std::to_string(waits.looked_at) + " that run"
+                  ? " of the first " + std::to_string(waits.looked_at) + " running"
                   : std::string{};
     auto say = [&](std::int64_t n, const std::string& what) {
       out.message += "; " + number(n, "iteration", "iterations") + part
-                     + (n == 1 ? " waits " : " wait ") + what;
+                     + (n == 1 ? " is waiting " : " are waiting ") + what;
       out.held_up = true;
     };
     auto add_example = [&](std::int64_t i) {
       add_cause(out, run_of_iteration(loop, i), "iteration " + std::to_string(i) + ", ");
     };
     if (waits.waiting > 0) {
-      say(waits.waiting, "for a retry, the next one at the time told; " + waits.example);
+      say(waits.waiting, "for a retry; " + waits.example);
       out.until = waits.next;
     }
     for (const auto& [held_as, numbers] : waits.held) {
       say(std::ssize(numbers), held_as == step_status::paused                ? "at a breakpoint"
                                : held_as == step_status::waiting_for_signals ? "for a signal"
-                                                                             : "for a tag");
+                                                                             : "for a permit");
       add_example(numbers.front());
     }
     if (!out.held_up && !waits.others.empty())
@@ -411,7 +411,7 @@ std::string cause_in(const shard_reader& from, const run_name& name, std::int64_
   if (!view->state.launched) {
     reads_left -= queue_cost;
     auto queue = queue_reason(from, *view);
-    return queue && queue->held_up ? "it has not begun: " + queue->message : std::string{};
+    return queue && queue->held_up ? "not started: " + queue->message : std::string{};
   }
   auto attempts = latest_attempts(from, *view);
   if (!attempts)

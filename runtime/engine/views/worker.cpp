@@ -27,23 +27,23 @@ std::string worker_text(const shard_reader& from, const std::string& type,
                         const step_state& attempt) {
   const auto& job = *attempt.worker;
   if (job.holder.empty() && !attempt.external && job.release_count > 0)
-    return "workers have released its job " + std::to_string(job.release_count)
-           + " times; it is offered again at the time told";
+    return "workers have released the job " + std::to_string(job.release_count)
+           + " times; waiting before it is offered again";
   if (job.holder.empty()) {
     auto out = from.describe_workers ? from.describe_workers(type, job.labels)
-                                     : "it waits for a worker for " + type;
+                                     : "waiting for a worker for " + type;
     if (attempt.wake_due != 0)
-      out += "; its job is offered again at the time told";
+      out += "; waiting before the job is offered again";
     return out;
   }
-  auto out = "worker [" + job.holder + "] has its job";
+  auto out = "worker [" + job.holder + "] is running the job";
   if (job.progress_permille)
     out += ", " + std::to_string(*job.progress_permille / 10) + " % done";
   if (!job.message.empty())
     out += ": " + job.message;
   if (!job.external_id.empty())
-    out += "; it has started [" + job.external_id + "]";
-  return out + "; without a heartbeat the lease ends at the time told";
+    out += "; external id [" + job.external_id + "]";
+  return out + "; the lease expires unless the worker sends a heartbeat";
 }
 
 result<worker_log_text> worker_log(const shard_reader& from, const attempt_brief& attempt,

@@ -14,9 +14,10 @@ status workflow_processor::on(const pause_workflow& x) {
   event.author = x.caller;
   auto name = "workflow [" + state.workflow_id + "]";
   if (x.paused == state.paused)
-    event.message = "Nothing was done, as " + name + " is " + (x.paused ? "" : "not ") + "paused";
+    event.message = "Nothing changed, because " + name + " is " + (x.paused ? "" : "not ")
+                    + "paused";
   else if (x.paused)
-    event.message = "Paused " + name + ": queued runs wait, running ones go on";
+    event.message = "Paused " + name + ": queued runs wait, active runs continue";
   else
     event.message = "Resumed " + name + ", which has " + std::to_string(state.queued_count)
                     + " queued runs";

@@ -67,7 +67,7 @@ status workflow_processor::start(const start_run& x, arrival order) {
   if (state.queued_count >= ctx_.options->queued_starts_max)
     return refuse({ec::overloaded, "workflow [" + state.workflow_id + "] has "
                                      + std::to_string(state.queued_count)
-                                     + " queued runs, the most it may have; start again later"});
+                                     + " queued runs, which is the limit; try again later"});
   auto definition = definition_of(*number);
   if (!definition)
     return definition.error();
@@ -137,14 +137,14 @@ status workflow_processor::on(const admit_restart& x) {
     return refuse(with_reason({ec::bad_request,
                                "Cannot restart workflow instance [" + state.workflow_id + "]["
                                  + std::to_string(x.spec.instance_id)
-                                 + "]: its latest run has not ended yet; stop it first or wait"},
+                                 + "]: its latest run has not finished; stop it first or wait"},
                               error_reason::invalid_state));
   // It was prepared from another run than the latest one: somebody else was faster.
   if (x.spec.run_id != (*latest)->second)
     return refuse({ec::conflict, "Cannot restart workflow instance [" + state.workflow_id + "]["
-                                   + std::to_string(x.spec.instance_id) + "]: it has the run ["
-                                   + std::to_string((*latest)->second)
-                                   + "] by now; please try again"});
+                                   + std::to_string(x.spec.instance_id)
+                                   + "]: it was restarted concurrently as run ["
+                                   + std::to_string((*latest)->second) + "]; please try again"});
   if (auto ok = ctx_.options->checks_rights() ? check_restart_rights(x, **summary) : unit{}; !ok)
     return ok.error().code == ec::unavailable ? postpone() : refuse(ok.error());
   auto spec = x.spec;

@@ -97,11 +97,11 @@ result<std::optional<error>> expiry_of(const workflow_state& state, std::int64_t
     return std::optional<error>{};
   const auto& policy = state.retention.policy;
   auto text = "workflow instance [" + state.workflow_id + "][" + std::to_string(instance)
-              + "] had ended and was removed by retention";
+              + "] finished and was removed by retention";
   if (policy.max_age_ms != model::forever_ms)
-    text += "; ended runs are now kept for " + retention_age_text(policy.max_age_ms);
+    text += "; finished runs are now kept for " + retention_age_text(policy.max_age_ms);
   if (policy.max_runs != 0)
-    text += "; only the newest " + std::to_string(policy.max_runs) + " stay";
+    text += "; only the newest " + std::to_string(policy.max_runs) + " are kept";
   return std::optional{
     with_reason({ec::not_found, std::move(text)}, error_reason::run_expired,
                 {{"workflow_id", state.workflow_id}, {"instance_id", instance}})};

@@ -26,9 +26,9 @@ std::string clipped_caller(const std::string& name) {
 status workflow_processor::on(const stop_workflow& x) {
   auto& state = mem_.state;
   if (state.stops && state.stops->orders.size() >= queue_stops_max)
-    return refuse({ec::overloaded, "workflow [" + state.workflow_id + "] is carrying out "
+    return refuse({ec::overloaded, "workflow [" + state.workflow_id + "] is processing "
                                      + std::to_string(state.stops->orders.size())
-                                     + " orders to end its queue; try again later"});
+                                     + " requests to stop its queued runs; try again later"});
   auto as = x.kind == stop_kind::kill ? run_status::failed : run_status::stopped;
   auto caller = clipped_caller(x.caller);
   auto why = "All workflow instances of workflow id [" + state.workflow_id

@@ -38,7 +38,7 @@ std::optional<std::string> workflow_processor::refusal_of_strategy(const run_spe
   auto rule = strategy().rule;
   if (order == arrival::superseded && favours_latest())
     return "With " + std::string{to_string(rule)}
-           + " run strategy, this run is stopped because a later one is due as well.";
+           + " run strategy, this run is stopped because a later run is also due.";
   if (rule != run_rule::first_only || mem_.state.queued_count + mem_.state.active_count == 0)
     return std::nullopt;
   auto other = mem_.running.empty() ? first_queued().value_or(run_ref{}) : mem_.running.front();

@@ -47,12 +47,12 @@ std::string why_no_worker(const broker_counts& counts, const std::string& type,
       wanted.append(wanted.empty() ? "" : ", ").append(label);
     return "no worker for " + type + " has the labels [" + wanted + "]";
   }
-  const auto head = "it waits for a worker for " + type + ": ";
+  const auto head = "waiting for a worker for " + type + ": ";
   if (taken < places)
-    return head + "there is a free place, but its worker has not asked for this job yet";
+    return head + "a worker has a free slot, but has not polled for this job yet";
   return head
-         + (places == 1 ? "the only place is taken"
-                        : "all " + std::to_string(places) + " places are taken");
+         + (places == 1 ? "the only slot is in use"
+                        : "all " + std::to_string(places) + " slots are in use");
 }
 
 } // namespace tutti::jobs

@@ -12,7 +12,7 @@ using engine::report_verdict;
 status broker::admit(const worker_demand& who) {
   if (worker_count_ >= setup_.limits.workers_max && !types_[who.type].workers.contains(who.worker))
     return error{ec::overloaded,
-                 "this node has " + std::to_string(worker_count_) + " workers, the most it takes"};
+                 "this node has " + std::to_string(worker_count_) + " workers, which is the limit"};
   auto& worker = session_of(who);
   if (worker.last.labels != who.labels)
     worker.drained.clear();

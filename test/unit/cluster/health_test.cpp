@@ -26,9 +26,9 @@ TEST_CASE("too few nodes for all copies are told with what that risks") {
   const std::vector<node_view> nodes{{1}, {2}};
   auto two = assess_health(nodes, one_shard_on({1, 2}), {});
   CHECK(two.replicas_wanted == 2);
-  CHECK(two.warnings.at(0).starts_with("shards keep only two copies"));
+  CHECK(two.warnings.at(0).starts_with("shards keep only two replicas"));
   auto one = assess_health(nodes, one_shard_on({1}), {});
-  CHECK(one.warnings.at(0).starts_with("shards keep only one copy: a lost disk is lost data"));
+  CHECK(one.warnings.at(0).starts_with("shards keep only one replica: a disk failure loses data"));
 }
 
 TEST_CASE("a removal warns only if it costs a copy") {
@@ -36,9 +36,9 @@ TEST_CASE("a removal warns only if it costs a copy") {
   CHECK(removal_warning(nodes, {}).empty());
   CHECK(removal_warning(nodes, {.replicas = 4}).empty());
   nodes[2].mode = node_mode::leaving;
-  CHECK(removal_warning(nodes, {}).starts_with("shards will keep only two copies"));
+  CHECK(removal_warning(nodes, {}).starts_with("shards will keep only two replicas"));
   nodes[1].mode = node_mode::leaving;
-  CHECK(removal_warning(nodes, {}).starts_with("shards will keep only one copy"));
+  CHECK(removal_warning(nodes, {}).starts_with("shards will keep only one replica"));
 }
 
 } // namespace tutti::cluster

@@ -66,7 +66,7 @@ TEST_CASE("the first node makes the cluster, and only once") {
   CHECK(h.changed == 0);
   cluster.name = "test";
   CHECK(h.refusal(found_cluster{cluster, node_at("a:1")})
-        == "this data folder belongs to the cluster 'prod', not to 'test'");
+        == "this data directory belongs to the cluster 'prod', not to 'test'");
 }
 
 TEST_CASE("rows alone give the same members as the decisions did") {
@@ -95,7 +95,7 @@ TEST_CASE("a token serves as often and as long as it says") {
   for (auto& text :
        {h.refusal(join_node{"two", node_at("d:1")}), h.refusal(join_node{"other", node_at("d:1")}),
         h.refusal(join_node{"d", node_at("d:1")}, now + 1000)})
-    CHECK(text.find("unknown, has ended or is used up") != std::string::npos);
+    CHECK(text.find("unknown, expired or used up") != std::string::npos);
   h.must(revoke_token{"d"});
   CHECK(h.state.tokens.empty());
   CHECK(h.refusal(revoke_token{"d"}) == "there is no such join token");
@@ -145,8 +145,9 @@ TEST_CASE("numbers of nodes are never used again") {
 TEST_CASE("an address belongs to one node") {
   history h;
   h.found();
-  CHECK(h.refusal(join_node{"d", node_at("a:1")})
-        == "node 1 has the address a:1 already; if it is gone for ever: tutti node remove 1");
+  CHECK(
+    h.refusal(join_node{"d", node_at("a:1")})
+    == "node 1 already has the address a:1; if it is permanently gone, run: tutti node remove 1");
   for (auto bad : {"", "host"})
     CHECK(h.refusal(join_node{"d", node_at(bad)}).find("must be HOST:PORT") != std::string::npos);
   auto labelled = node_at("b:1");
@@ -157,14 +158,14 @@ TEST_CASE("an address belongs to one node") {
 TEST_CASE("a node that leaves does not come back, and goes when it has nothing any more") {
   history h;
   h.found();
-  CHECK(h.refusal(set_mode{1, node_mode::leaving}).find("the last that stays")
-        != std::string::npos);
+  CHECK(h.refusal(set_mode{1, node_mode::leaving}).find("the last node of") != std::string::npos);
   h.must(join_node{"d", node_at("b:1")});
-  CHECK(h.refusal(forget_node{2, 0}) == "node 2 is not leaving; first: tutti node remove 2");
+  CHECK(h.refusal(forget_node{2, 0})
+        == "node 2 is not being removed; first run: tutti node remove 2");
   h.must(set_mode{2, node_mode::leaving});
-  CHECK(h.refusal(set_mode{2, node_mode::active}).find("is leaving for ever") != std::string::npos);
-  CHECK(h.refusal(set_mode{1, node_mode::leaving}).find("the last that stays")
+  CHECK(h.refusal(set_mode{2, node_mode::active}).find("is being removed permanently")
         != std::string::npos);
+  CHECK(h.refusal(set_mode{1, node_mode::leaving}).find("the last node of") != std::string::npos);
   CHECK(h.refusal(forget_node{2, 3}) == "node 2 still has 3 replicas");
   h.must(forget_node{2, 0});
   CHECK(h.state.nodes.size() == 1);
@@ -174,7 +175,7 @@ TEST_CASE("a node that leaves does not come back, and goes when it has nothing a
     auto x = node_at("b:1");
     x.node = 2;
     return x;
-  }()}) == "node 2 is no member of this cluster (any more)");
+  }()}) == "node 2 is not a member of this cluster");
 }
 
 TEST_CASE("modes are set once, and of known nodes") {
@@ -189,7 +190,7 @@ TEST_CASE("modes are set once, and of known nodes") {
 
 TEST_CASE("what holds for the whole cluster is kept by it, and begins with what its founder said") {
   history h;
-  CHECK(h.refusal(set_cluster{3, 0}) == "the cluster is being founded; try again");
+  CHECK(h.refusal(set_cluster{3, 0}) == "the cluster is being initialized; try again");
   h.found();
   placement_rules configured;
   configured.replicas = 5;
@@ -227,10 +228,11 @@ TEST_CASE("the protocol rises when the last node speaks the newer one") {
   CHECK(h.state.nodes.at(2).mode == node_mode::active);
   h.must(upgraded(2, "b:1"));
   CHECK(h.changed == 0);
-  CHECK(h.refusal(join_node{"d", node_at("x:1", 1)})
-        == "the cluster writes the protocol 2, this program speaks 1 to 1; install a newer one");
+  CHECK(
+    h.refusal(join_node{"d", node_at("x:1", 1)})
+    == "the cluster uses protocol 2, but this program supports 1 to 1; install a newer release");
   CHECK(h.refusal(join_node{"d", node_at("x:1", 4)})
-        == "the cluster writes the protocol 2, this program speaks 3 to 4; upgrade the other nodes "
+        == "the cluster uses protocol 2, but this program supports 3 to 4; upgrade the other nodes "
            "first, one release at a time");
 }
 

@@ -139,7 +139,7 @@ TEST_CASE("an unknown flag is refused with a guess") {
 }
 
 TEST_CASE("a bare argument is refused") {
-  CHECK(contains(refusal({"--data", "d", "start"}), "argument 'start' is not expected"));
+  CHECK(contains(refusal({"--data", "d", "start"}), "unexpected argument 'start'"));
 }
 
 TEST_CASE("a flag without its value is refused") {
@@ -167,7 +167,7 @@ TEST_CASE("an unknown key is refused with its line and a guess") {
 TEST_CASE("a key under the wrong section is told where it belongs") {
   auto found = read_toml(names_of(node_table()), "shards = 4\n", "a.toml");
   REQUIRE_FALSE(found.has_value());
-  CHECK(contains(found.error().message, "a.toml:1: 'shards' is written in [engine]"));
+  CHECK(contains(found.error().message, "a.toml:1: 'shards' belongs in [engine]"));
 }
 
 TEST_CASE("an unknown section is refused with a guess") {
@@ -221,7 +221,8 @@ TEST_CASE("a boolean flag without a value means true") {
 
 TEST_CASE("listen is an IP address with a port of its own") {
   CHECK(contains(refusal({"--data", "d", "--listen", "localhost:7070"}), "IP address"));
-  CHECK(contains(refusal({"--data", "d", "--listen", "127.0.0.1:8080"}), "a port each"));
+  CHECK(
+    contains(refusal({"--data", "d", "--listen", "127.0.0.1:8080"}), "a different port for each"));
   CHECK(load_with({"--data", "d", "--listen", "[::1]:7070"}).has_value());
 }
 

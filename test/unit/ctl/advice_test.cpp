@@ -16,7 +16,7 @@ constexpr std::string_view yaml
     "  jobs:\n    - job: {id: a, type: noop}\n";
 
 constexpr std::string_view hint
-  = "hint: line 5, column 3: workflow.retryPolicy: found a key that becomes a param";
+  = "hint: line 5, column 3: workflow.retryPolicy: unknown key is treated as a param";
 
 } // namespace
 
@@ -71,7 +71,7 @@ TEST_CASE("validate hints at names in expressions that nothing gives a value to"
       "n": {"type": "LONG", "expression": "return dais + days;"}}}}]}})"};
   shell sh;
   CHECK(sh.run({"validate", file.name()}) == exit_code::ok);
-  CHECK(sh.complained().find("step [a], param [n]: nothing here gives a value to [dais]")
+  CHECK(sh.complained().find("step [a], param [n]: no param is defined for [dais]")
         != std::string::npos);
   CHECK(sh.complained().find("[days],") == std::string::npos);
 }
@@ -92,12 +92,12 @@ TEST_CASE("a reference to what nothing gives a value to is a hint with a guess")
                              "          - job: {id: fill, type: noop, text: "
                              "\"${regoin} ${region} ${make__x} ${workflow_id} ${mke__x}\"}\n"};
   CHECK(sh.run({"validate", file.name()}) == exit_code::ok);
-  CHECK(contains(sh.complained(), "step [fill], param [text]: nothing here gives a value to "
-                                  "[regoin], so a start must bring it, or it fails there"));
+  CHECK(contains(sh.complained(), "step [fill], param [text]: no param is defined for [regoin], so "
+                                  "it must be set when the run starts, or the step fails"));
   CHECK(contains(sh.complained(), "write $$regoin; did you mean 'region'?"));
-  CHECK(contains(sh.complained(), "gives a value to [mke__x]"));
+  CHECK(contains(sh.complained(), "no param is defined for [mke__x]"));
   for (auto known : {"[region]", "[make__x]", "[workflow_id]"})
-    CHECK_FALSE(contains(sh.complained(), std::string{"gives a value to "} + known));
+    CHECK_FALSE(contains(sh.complained(), std::string{"no param is defined for "} + known));
 }
 
 TEST_CASE("push and run give hints on standard error") {

@@ -66,15 +66,15 @@ TEST_CASE("a hint names a setting that has no effect in its place") {
   for (const std::string keys : {"env: {STAGE: prod}", "working_dir: /usr", "node_labels: [gpu]",
                                  "secrets: {A: {secret: a}}"}) {
     CAPTURE(keys);
-    CHECK(hints_at(workflow_with(keys), "no job applies"));
+    CHECK(hints_at(workflow_with(keys), "no effect"));
     CHECK(hints_at(jobs_with("- foreach: {id: l, ranges: {i: {to: 2}}, " + keys
                              + ", jobs: [job: {id: a, type: noop}]}"),
-                   "no job applies"));
+                   "no effect"));
     CHECK(all_hints(jobs_with("- job: {id: a, type: shell, " + keys + "}")).empty());
   }
   CHECK(all_hints(workflow_with("env: prod")).empty());
   CHECK(hints_at(jobs_with("- job: {id: a, type: kubernetes, env: {A: b}}"),
-                 "only jobs that run a process"));
+                 "only to jobs that run a process"));
   CHECK(hints_at(workflow_with("workflow_concurrency: 5"), "no effect"));
 }
 

@@ -33,10 +33,10 @@ TEST_CASE("nesting above the limit is refused, whatever the depth") {
     auto found = mistakes_of(nested_lists(depth));
     REQUIRE(found.size() == 1);
     // The map of the document and that of the workflow are levels too.
-    CHECK(found[0].find("line 1, column 130: the document nests deeper than 100 levels")
+    CHECK(found[0].find("line 1, column 130: the document is nested deeper than 100 levels")
           != std::string::npos);
   }
-  CHECK(mistakes_of(nested_lists(98))[0].find("nests deeper") == std::string::npos);
+  CHECK(mistakes_of(nested_lists(98))[0].find("is nested deeper") == std::string::npos);
 }
 
 TEST_CASE("maps and blocks nest no deeper than lists") {
@@ -44,7 +44,7 @@ TEST_CASE("maps and blocks nest no deeper than lists") {
                            repeated("- ? ", 20'000)}) {
     auto found = mistakes_of("workflow:\n " + part);
     REQUIRE(found.size() == 1);
-    CHECK(found[0].find("the document nests deeper than 100 levels") != std::string::npos);
+    CHECK(found[0].find("the document is nested deeper than 100 levels") != std::string::npos);
   }
 }
 
@@ -70,9 +70,8 @@ TEST_CASE("aliases that stand for too much are refused") {
   const auto deep = "a: &a " + std::string(60, '[') + std::string(60, ']')
                     + "\nb: " + std::string(60, '[') + "*a " + std::string(60, ']');
   for (const auto& text : {keys, long_texts, deep})
-    CHECK(mistakes_of(workflow_with(text)).front().find("aliases written out")
-          != std::string::npos);
-  CHECK(mistakes_of(workflow_with("a: &a [*a]")).front().ends_with("inside of its own anchor"));
+    CHECK(mistakes_of(workflow_with(text)).front().find("aliases expanded") != std::string::npos);
+  CHECK(mistakes_of(workflow_with("a: &a [*a]")).front().ends_with("inside its own anchor"));
 }
 
 TEST_CASE("very many params, jobs and transitions are read in good time") {

@@ -97,22 +97,21 @@ TEST_CASE("broken YAML is refused with its place and a hint") {
   auto why = [](const std::string& line) {
     return mistakes_of("workflow:\n  id: w\n  " + line + "\n  jobs: []\n");
   };
-  CHECK(begins_with(why("a: b: c"), "line 3, column 7: the text is not valid YAML: "));
+  CHECK(begins_with(why("a: b: c"), "line 3, column 7: invalid YAML: "));
   CHECK(begins_with(why("\ta: b"), "line 3, column "));
-  CHECK(why("a: @b")[0].ends_with("; a text that begins with @ must be put in quotes"));
-  CHECK(why("a: *b")[0].ends_with("; a text that begins with * must be put in quotes"));
-  CHECK(
-    why("a: {x: ${b}}")[0].ends_with("a text that has one of []{}, in it must be put in quotes"));
-  CHECK(why("!next: day")[0].ends_with("; a key that begins with ! must be put in quotes"));
-  CHECK(why("!next<long>: day")[0].ends_with("; a key that begins with ! must be put in quotes"));
-  CHECK(why("b:\u00A0x")[0].find("; line 3 has a no-break space") != std::string::npos);
+  CHECK(why("a: @b")[0].ends_with("; a string that starts with @ must be put in quotes"));
+  CHECK(why("a: *b")[0].ends_with("; a string that starts with * must be put in quotes"));
+  CHECK(why("a: {x: ${b}}")[0].ends_with("a string that contains one of []{}, in quotes"));
+  CHECK(why("!next: day")[0].ends_with("; a key that starts with ! must be put in quotes"));
+  CHECK(why("!next<long>: day")[0].ends_with("; a key that starts with ! must be put in quotes"));
+  CHECK(why("b:\u00A0x")[0].find("; line 3 contains a no-break space") != std::string::npos);
   CHECK(mistakes_of("```yaml\nworkflow:\n  id: w\n```")[0].ends_with(
-    "; leave out the ``` of Markdown"));
+    "; remove the Markdown ``` lines"));
 }
 
 TEST_CASE("a quote that is never closed is found") {
   CHECK(mistakes_of("workflow:\n  id: w\n  a: \"b\n  jobs: []\n")
-        == texts{"line 3, column 6: the text is not valid YAML: this quote is never closed"});
+        == texts{"line 3, column 6: invalid YAML: this quote is never closed"});
   CHECK(mistakes_of("workflow:\n  id: w\n  jobs: []\n  a: &k 'it''s\n")[0].ends_with(
     "this quote is never closed"));
 }
@@ -124,23 +123,21 @@ TEST_CASE("a text that is closed on the last line is fine") {
 
 TEST_CASE("bytes that are no text are refused") {
   CHECK(mistakes_of("workflow: {id: w, jobs: [], a: \"\xFF\"}")
-        == texts{"line 1, column 33: the text is not UTF-8 from here on"});
+        == texts{"line 1, column 33: the file is not valid UTF-8 from here on"});
   CHECK(mistakes_of("workflow: {id: w, jobs: []}\n\x04 more")
         == texts{"line 2, column 1: found the control character 4, which YAML does not allow"});
 }
 
 TEST_CASE("a second document is refused, an end mark is not") {
   CHECK(begins_with(mistakes_of("workflow: {id: w, jobs: []}\n---\na: 1\n"),
-                    "line 3, column 1: a second document begins here"));
+                    "line 3, column 1: a second document starts here"));
   CHECK(mistakes_of("---\nworkflow: {id: w, jobs: []}\n...\n") == texts{"none"});
 }
 
 TEST_CASE("keys that are used twice are found at every level") {
-  CHECK(
-    of_keys("a: 1\na: 2\nb: {c: 1, c: 2}")
-    == texts{"line 5, column 3: workflow: the key \"a\" is used twice; it stands already in line 4",
-             "line 6, column 13: workflow.b: the key \"c\" is used twice; it stands already in "
-             "line 6"});
+  CHECK(of_keys("a: 1\na: 2\nb: {c: 1, c: 2}")
+        == texts{"line 5, column 3: workflow: duplicate key \"a\"; it is first used on line 4",
+                 "line 6, column 13: workflow.b: duplicate key \"c\"; it is first used on line 6"});
 }
 
 TEST_CASE("tags, merges of what is no map, and keys that are no names are refused") {
@@ -148,9 +145,8 @@ TEST_CASE("tags, merges of what is no map, and keys that are no names are refuse
         == texts{"line 4, column 6: workflow.a: the YAML tag !!python/tuple is not supported"});
   CHECK(begins_with(of_keys("<<: 1"), "line 4, column 3: workflow: a merge key (<<) takes"));
   CHECK(
-    begins_with(of_keys("? [a]\n: 1"), "line 4, column 5: workflow: found a list or map in place"));
-  CHECK(
-    begins_with(of_keys("~: 1"), "line 4, column 3: workflow: found nothing in place of a key"));
+    begins_with(of_keys("? [a]\n: 1"), "line 4, column 5: workflow: found a list or map instead"));
+  CHECK(begins_with(of_keys("~: 1"), "line 4, column 3: workflow: found nothing instead of a key"));
 }
 
 // -- params ---------------------------------------------------------------------------------------
@@ -175,9 +171,8 @@ TEST_CASE("keys that do not parse show the form of keys") {
 
 TEST_CASE("two keys that give one name are a mistake") {
   CHECK(of_keys("x: 1\n'!x<long>': 2")
-        == texts{
-          "line 5, column 3: workflow.!x<long>: the param \"x\" is given twice in this map, here "
-          "and as \"x\""});
+        == texts{"line 5, column 3: workflow.!x<long>: the param \"x\" is defined twice in this "
+                 "map, here and as \"x\""});
 }
 
 TEST_CASE("a given type must be the type of the value") {
@@ -186,10 +181,10 @@ TEST_CASE("a given type must be the type of the value") {
                  "[LONG] does not match implied type [DOUBLE] of number 1.5"});
   CHECK(begins_with(of_keys("w<map>: {}"), "line 4, column 11: workflow.w<map>: Type mismatch"));
   CHECK(begins_with(of_keys("x<string_map>: {a: 1}"), "line 4, column 18: "));
-  CHECK(of_keys("x<double>: 1")[0].ends_with("write it with a point, such as 1.0"));
+  CHECK(of_keys("x<double>: 1")[0].ends_with("write it with a decimal point, such as 1.0"));
   CHECK(of_keys("x<array<double>>: [1]")[0].ends_with(
-    "write the first item with a point, such as 1.0"));
-  CHECK(of_keys("x<long>: a + 1")[0].ends_with("if it is an expression, begin the key with !"));
+    "write the first item with a decimal point, such as 1.0"));
+  CHECK(of_keys("x<long>: a + 1")[0].ends_with("if it is an expression, start the key with !"));
 }
 
 TEST_CASE("values of params that have no type are refused") {
@@ -205,9 +200,8 @@ TEST_CASE("values of params that have no type are refused") {
 
 TEST_CASE("items that do not fit their list are refused") {
   CHECK(of_keys("x: [1, a]")
-        == texts{
-          "line 4, column 10: workflow.x[1]: found text \"a\", expected an integer like the first "
-          "item of the list; for a list of texts put all items in quotes"});
+        == texts{"line 4, column 10: workflow.x[1]: found text \"a\", expected an integer like the "
+                 "first item of the list; for a list of strings put all items in quotes"});
   CHECK(begins_with(of_keys("x: [a, 1]"), "line 4, column 10: workflow.x[1]: found integer 1"));
   CHECK(begins_with(of_keys("x: [a, ~]"), "line 4, column 10: workflow.x[1]: found nothing"));
   CHECK(
@@ -234,9 +228,10 @@ TEST_CASE("a workflow needs an id and jobs") {
 TEST_CASE("members of the workflow are checked") {
   CHECK(of_keys("owner: {team: a}")
         == texts{"line 4, column 10: workflow.owner: found a map, expected a text"});
-  CHECK(of_keys("owner: 5")
-        == texts{"line 4, column 10: workflow.owner: found integer 5, expected a text; put it in "
-                 "quotes"});
+  CHECK(
+    of_keys("owner: 5")
+    == texts{
+      "line 4, column 10: workflow.owner: found integer 5, expected a string; put it in quotes"});
   CHECK(ends_with_hint(of_keys("run_strategy: paralel"), "PARALLEL"));
   CHECK(ends_with_hint(of_keys("criticality: hig"), "HIGH"));
   CHECK(begins_with(of_keys("workflow_concurrency: many"), "line 4, column 25: "));
@@ -278,11 +273,9 @@ TEST_CASE("a job needs an id and a type") {
 }
 
 TEST_CASE("an unknown type of a job may have a hint") {
-  CHECK(
-    of_jobs("- job: {id: a, type: Slep}")
-    == texts{"line 4, column 26: workflow.jobs[0].job.type: found text \"Slep\", which is no step "
-             "type, and there is no job template of that name in version \"default\"; did you mean "
-             "\"Sleep\"?"});
+  CHECK(of_jobs("- job: {id: a, type: Slep}")
+        == texts{"line 4, column 26: workflow.jobs[0].job.type: unknown step type or job template "
+                 "\"Slep\"; did you mean \"Sleep\"?"});
 }
 
 TEST_CASE("a type that has a key of its own is refused as the type of a job") {
@@ -292,10 +285,9 @@ TEST_CASE("a type that has a key of its own is refused as the type of a job") {
 }
 
 TEST_CASE("an id that is used twice is found, in other levels too") {
-  CHECK(
-    of_jobs("- foreach:\n    id: a\n    jobs:\n    - job: {id: a, type: noop}")
-    == texts{"line 7, column 21: workflow.jobs[0].foreach.jobs[0].job.id: the job id \"a\" is used "
-             "already in line 5"});
+  CHECK(of_jobs("- foreach:\n    id: a\n    jobs:\n    - job: {id: a, type: noop}")
+        == texts{"line 7, column 21: workflow.jobs[0].foreach.jobs[0].job.id: duplicate job id "
+                 "\"a\"; it is first used on line 5"});
 }
 
 TEST_CASE("members of jobs are checked") {
@@ -348,8 +340,7 @@ TEST_CASE("entries of a transition that do not parse say what is expected") {
   CHECK(entry("OTHRWISE b").ends_with("did you mean \"OTHERWISE\"?"));
   CHECK(entry("b c").ends_with(
     R"(expected "job_id", "IF condition THEN job_id" or "OTHERWISE job_id")"));
-  CHECK(entry("{IF x: y}").find("put the text in quotes if it has a colon in it")
-        != std::string::npos);
+  CHECK(entry("{IF x: y}").find("put it in quotes if it contains a colon") != std::string::npos);
 }
 
 TEST_CASE("OTHERWISE that is not the last entry is a mistake") {
@@ -366,10 +357,10 @@ TEST_CASE("a dag is a known word or a map of known jobs to lists") {
   CHECK(begins_with(of_keys("dag: [a]"), "line 4, column 8: workflow.dag: found a list"));
   CHECK(begins_with(of_keys("dag: {a: a}"),
                     "line 4, column 12: workflow.dag.a: found text \"a\", expected a list"));
-  CHECK(mistakes_of("workflow: {id: w, jobs: [job: {id: load, type: noop}], dag: {laod: [load]}}")
-        == texts{
-          "line 1, column 62: workflow.dag.laod: there is no job \"laod\" among the jobs of this "
-          "dag; did you mean \"load\"?"});
+  CHECK(
+    mistakes_of("workflow: {id: w, jobs: [job: {id: load, type: noop}], dag: {laod: [load]}}")
+    == texts{
+      "line 1, column 62: workflow.dag.laod: unknown job \"laod\" in dag; did you mean \"load\"?"});
 }
 
 } // namespace tutti::test

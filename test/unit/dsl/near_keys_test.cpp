@@ -26,7 +26,7 @@ std::string in_job(std::string_view key) {
 }
 
 std::string meant(std::string_view key) {
-  return "found a key that becomes a param; did you mean \"" + std::string{key} + "\"?";
+  return "unknown key is treated as a param; did you mean \"" + std::string{key} + "\"?";
 }
 
 } // namespace
@@ -104,15 +104,14 @@ TEST_CASE("names that params may well have get no hint") {
 }
 
 TEST_CASE("a transition to a job that does not exist gets a hint with its place") {
-  CHECK(
-    hints_of(jobs_with("- job: {id: load, type: noop, transition: [IF x THEN sore]}\n"
-                       "- job: {id: store, type: noop}"))
-    == texts{"line 4, column 48: workflow.jobs[0].job.transition[0]: there is no job \"sore\" at "
-             "this level, expected one of load, store; did you mean \"store\"?"});
+  CHECK(hints_of(jobs_with("- job: {id: load, type: noop, transition: [IF x THEN sore]}\n"
+                           "- job: {id: store, type: noop}"))
+        == texts{"line 4, column 48: workflow.jobs[0].job.transition[0]: unknown job \"sore\" at "
+                 "this level, expected one of load, store; did you mean \"store\"?"});
   CHECK(
     hints_of("workflow:\n  id: w\n  jobs: [job: {id: a, type: noop}]\n  dag: {a: [b]}")
-    == texts{"line 4, column 13: workflow.dag.a[0]: there is no job \"b\" at this level, expected "
-             "one of a"});
+    == texts{
+      "line 4, column 13: workflow.dag.a[0]: unknown job \"b\" at this level, expected one of a"});
 }
 
 TEST_CASE("jobs are known at their own level only, and not where one has no id") {
@@ -138,10 +137,10 @@ TEST_CASE("hints are given beside mistakes, and the first hundred at most") {
 TEST_CASE("a key that is missing names the one that was probably meant") {
   CHECK(mistakes_of("workflow:\n  id: w\n  Jobs: []\n")
         == texts{"line 1, column 1: workflow.jobs: missing, expected a list of jobs; found the key "
-                 "\"Jobs\" in line 3, did you mean \"jobs\"?"});
+                 "\"Jobs\" on line 3, did you mean \"jobs\"?"});
   CHECK(mistakes_of(jobs_with("- job: {ID: a, type: noop}"))
         == texts{"line 4, column 7: workflow.jobs[0].job.id: missing, expected a text; found the "
-                 "key \"ID\" in line 4, did you mean \"id\"?"});
+                 "key \"ID\" on line 4, did you mean \"id\"?"});
 }
 
 TEST_CASE("step_concurrency is a key of the workflow") {

@@ -221,7 +221,7 @@ TEST_CASE("the place of a run is found without counting all of a long queue") {
   };
   CHECK(why_with_more_of(1).find("place 15001 of 15001") != std::string::npos);
   CHECK(shard.visited < 11'000);
-  CHECK(why_with_more_of(3).find("a place behind the first 10000 of 30001") != std::string::npos);
+  CHECK(why_with_more_of(3).find("a position after the first 10000 of 30001") != std::string::npos);
 }
 
 TEST_CASE("pages of active runs go through all that run, then all that wait") {
@@ -240,7 +240,7 @@ TEST_CASE("pages of active runs go through all that run, then all that wait") {
     cursor = page.at("page_info").at("end_cursor").as_string().c_str();
   }
   CHECK(good(active_runs(world.reader(), 6)).at("elements") == seen);
-  CHECK(seen.back().at("message") == "waits in the queue at place 2");
+  CHECK(seen.back().at("message") == "queued at position 2");
   CHECK(active_runs(world.reader(), 1, "1:x").error().code == ec::bad_request);
 }
 

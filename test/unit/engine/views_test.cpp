@@ -424,8 +424,8 @@ TEST_CASE("outputs that cannot be used are told as such, not as an exit code") {
   world.settle();
   auto why = object(views::why(world.reader(), {"job", 1, 1}, "run"))["reasons"].as_array();
   CHECK(why[0].as_object()["message"]
-        == "it ended as FATALLY_FAILED: The process ended well, but its outputs cannot be "
-           "used: outputs from the output file are not JSON");
+        == "finished as FATALLY_FAILED: The process ended well, but its outputs cannot be used: "
+           "outputs from the output file are not JSON");
 }
 
 TEST_CASE("conditions are told with their results") {
@@ -475,28 +475,29 @@ TEST_CASE("a failing job is told attempt by attempt") {
   auto reasons = [&](const std::string& id = {}) {
     return object(views::why(world.reader(), {"job", 1, 1}, id))["reasons"].as_array();
   };
-  CHECK(reasons("run")[0].as_object()["message"].as_string().starts_with(
-    "its process has not begun yet"));
+  CHECK(
+    reasons("run")[0].as_object()["message"].as_string().starts_with("waiting for a process slot"));
   world.job(step, phase::started);
   CHECK(reasons()[0].as_object()["waits_for"] == "process");
   CHECK(text(reasons()[1])
         == R"({"subject":"step","step_id":"after","waits_for":"predecessors",)"
-           R"("message":"not complete yet: [run] is RUNNING"})");
+           R"("reason":"upstream_pending","fields":{},)"
+           R"("message":"waiting for upstream steps: [run] is RUNNING"})");
   world.job(step, phase::ended, 2);
   auto waits = reasons("run")[0].as_object();
   CHECK(waits["waits_for"] == "retry");
   CHECK(waits["until"] == world.now + 7000);
   CHECK(waits["message"]
-        == "attempt 1 ended as USER_FAILED: The process ended with exit code 2; 1 try is left");
+        == "attempt 1 finished as USER_FAILED: The process ended with exit code 2; 1 retry left");
   world.pass(7000);
   world.job(step, phase::ended, 3);
   auto ended = reasons();
   CHECK(ended[0].as_object()["subject"] == "run");
   CHECK(ended[0].as_object()["waits_for"] == "nothing");
-  CHECK(ended[0].as_object()["message"] == "it ended as FAILED: [run] is FATALLY_FAILED");
+  CHECK(ended[0].as_object()["message"] == "finished as FAILED: [run] is FATALLY_FAILED");
   CHECK(ended[1].as_object()["message"]
-        == "it ended as FATALLY_FAILED: The process ended with exit code 3");
-  CHECK(ended[2].as_object()["message"] == "it never started: [run] is FATALLY_FAILED");
+        == "finished as FATALLY_FAILED: The process ended with exit code 3");
+  CHECK(ended[2].as_object()["message"] == "never started: [run] is FATALLY_FAILED");
 
   auto first = object(views::step(world.reader(), {"job", 1, 1}, "run", 1, true));
   CHECK(text(first["runtime_state"].as_object()["status"]) == R"("USER_FAILED")");
@@ -521,7 +522,8 @@ TEST_CASE("progress names the failure of a step") {
                  "start_time", "now", "steps"});
   auto& step = out["steps"].as_array()[0].as_object();
   CHECK(keys(step)
-        == names{"step_id", "type", "status", "attempt", "start_time", "end_time", "message"});
+        == names{"step_id", "type", "status", "attempt", "start_time", "end_time", "message",
+                 "reason", "fields"});
   CHECK(step["status"] == "USER_FAILED");
   CHECK(text(out["steps"].as_array()[1])
         == R"({"step_id":"after","type":"NoOp","status":"NOT_CREATED"})");
@@ -586,15 +588,16 @@ TEST_CASE("a queued run knows its place and what it waits for") {
   CHECK(keys(why)
         == names{"workflow_id", "workflow_instance_id", "workflow_run_id", "status", "reasons"});
   CHECK(text(why["reasons"])
-        == R"([{"subject":"run","waits_for":"queue","message":"run strategy SEQUENTIAL lets 1 )"
-           R"(run go on at a time; 1 run is running, and this one has place 2 of 2 in the )"
+        == R"([{"subject":"run","waits_for":"queue","reason":"queued","fields":{},)"
+           R"("message":"run strategy SEQUENTIAL allows 1 )"
+           R"(run at a time; 1 run is running, and this one is at position 2 of 2 in the )"
            R"(queue","since":1700000000000,"position":2,"ahead":[)"
            R"({"workflow_id":"chain","workflow_instance_id":1,"workflow_run_id":1},)"
            R"({"workflow_id":"chain","workflow_instance_id":2,"workflow_run_id":1}]}])");
   auto active = object(views::active_runs(world.reader(), 10))["elements"];
   CHECK(ids(active, "workflow_instance_id") == names{"1", "2", "3"});
   CHECK(ids(active, "status") == names{R"("IN_PROGRESS")", R"("CREATED")", R"("CREATED")"});
-  CHECK(active.as_array()[2].as_object()["message"] == "waits in the queue at place 2");
+  CHECK(active.as_array()[2].as_object()["message"] == "queued at position 2");
   CHECK(object(views::active_runs(world.reader(), 2))["elements"].as_array().size() == 2);
 }
 
@@ -604,7 +607,8 @@ TEST_CASE("a sleeping step says until when") {
   world.start("chain");
   auto why = object(views::why(world.reader(), {"chain", 1, 1}, ""));
   CHECK(text(why["reasons"])
-        == R"([{"subject":"step","step_id":"b","waits_for":"timer","message":"it sleeps",)"
+        == R"([{"subject":"step","step_id":"b","waits_for":"timer","reason":"sleeping",)"
+           R"("fields":{},"message":"sleeping",)"
            R"("since":1700000000000,"until":1700000005000}])");
   CHECK(refusal(views::why(world.reader(), {"chain", 1, 1}, "zz")).starts_with("NOT_FOUND step"));
 }
@@ -635,7 +639,7 @@ TEST_CASE("a loop tells its window while it runs") {
   CHECK(text(shown["counts"]) == R"({"IN_PROGRESS":2,"SUCCEEDED":2})");
   auto why = object(views::why(world.reader(), {"loop", 1, 1}, ""));
   CHECK(why["reasons"].as_array()[0].as_object()["message"]
-        == "2 iterations run, 1 of 5 are left to begin; at most 2 run at a time");
+        == "2 iterations are running, 1 of 5 have not started; at most 2 run at a time");
 }
 
 /// The id under which the iterations of a running loop are instances.
@@ -682,9 +686,9 @@ TEST_CASE("a loop tells which iterations wait for a retry, and until when") {
   CHECK(reason["waits_for"] == "iterations");
   CHECK(reason["until"] == first_retry);
   CHECK(reason["message"]
-        == "3 iterations run, 0 of 3 are left to begin; at most 20 run at a time; 2 iterations "
-           "wait for a retry, the next one at the time told; iteration 2, step [run] is "
-           "USER_FAILED: The process ended with exit code 5: boom");
+        == "3 iterations are running, 0 of 3 have not started; at most 20 run at a time; 2 "
+           "iterations are waiting for a retry; iteration 2, step [run] is USER_FAILED: The "
+           "process ended with exit code 5: boom");
 }
 
 TEST_CASE("a loop that failed tells which iterations and why") {
@@ -699,9 +703,9 @@ TEST_CASE("a loop that failed tells which iterations and why") {
   end_iteration(world, id, 2, 4);
   end_iteration(world, id, 3, 4);
   auto reasons = object(views::why(world.reader(), {"jl", 1, 1}, ""))["reasons"].as_array();
-  CHECK(reasons[0].as_object()["message"] == "it ended as FAILED: [f] is FATALLY_FAILED");
+  CHECK(reasons[0].as_object()["message"] == "finished as FAILED: [f] is FATALLY_FAILED");
   CHECK(reasons[1].as_object()["message"]
-        == "it ended as FATALLY_FAILED: 2 iterations have failed: 2-3 of 3; iteration 2, step "
+        == "finished as FATALLY_FAILED: 2 iterations have failed: 2-3 of 3; iteration 2, step "
            "[run] is FATALLY_FAILED: The process ended with exit code 4: boom");
 }
 
@@ -712,7 +716,7 @@ TEST_CASE("a step without a process says so when it is asked for its log") {
   auto none = views::why_no_log(world.reader(), {"chain", 1, 0}, "a", 0);
   CHECK_FALSE(none.may_come);
   CHECK(none.why.code == ec::not_found);
-  CHECK(none.why.message == "step [a] is of type NoOp: it has no process and no logs");
+  CHECK(none.why.message == "step [a] is of type NoOp, which has no process and no logs");
   world.push(job_loop);
   world.start("jl");
   auto loop_says = views::why_no_log(world.reader(), {"jl", 1, 1}, "f", 0).why.message;
@@ -725,7 +729,7 @@ TEST_CASE("the log of a process that has not begun may come") {
   world.start("job");
   auto none = views::why_no_log(world.reader(), {"job", 1, 1}, "run", 0);
   CHECK(none.may_come);
-  CHECK(none.why.message.find("has not begun") != std::string::npos);
+  CHECK(none.why.message.find("has not started") != std::string::npos);
 }
 
 TEST_CASE("a run that was ended by an action tells the action") {

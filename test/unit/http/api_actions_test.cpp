@@ -73,7 +73,7 @@ TEST_CASE("a bad start is refused before the engine is asked") {
   CHECK(refused(R"({"initiator":{"type":"manual"},"request_id":"x"})")
           .starts_with(R"({"status":"BAD_REQUEST","message":"JSON parse error: )"));
   auto upstream = R"({"type":"foreach","ancestors":[{"workflow_id":"x","instance_id":1}]})";
-  CHECK(refused(std::string{R"({"initiator":)"} + upstream + "}").find("is for steps")
+  CHECK(refused(std::string{R"({"initiator":)"} + upstream + "}").find("is reserved for steps")
         != std::string::npos);
   CHECK(refused(R"({"initiator":{"type":"time"}})")
           .ends_with(R"("errors":["initiator.triggerUuid may not be null",)"

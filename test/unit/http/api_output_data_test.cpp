@@ -38,7 +38,7 @@ TEST_CASE("output data is stored by the id of the job, without a caller") {
 
 TEST_CASE("output data that no step could find is refused") {
   CHECK(contains(why_refused("{}"), "External job id cannot be null"));
-  CHECK(contains(why_refused(R"({"external_job_id":5})"), "expected a text, found 5"));
+  CHECK(contains(why_refused(R"({"external_job_id":5})"), "expected a string, found 5"));
   CHECK(contains(why_refused(R"({"external_job_id":"j","external_job_type":"Shell"})"),
                  "expected Kubernetes or Notebook, found Shell"));
   CHECK(contains(why_refused(R"({"external_job_id":"j","artifacts":{"a":{"x":")"

@@ -142,10 +142,10 @@ TEST_CASE("what this version cannot run is refused with its place") {
   CHECK(has(why_refused(with_steps(
               R"-({"step":{"id":"a","type":"NoOp","transition":{"successors":{"b":"x.y("}}}},)-"
               R"({"step":{"id":"b","type":"NoOp"}})")),
-            "step [a], condition of successor [b]: the expression [x.y(] is not readable"));
+            "step [a], condition of successor [b]: the expression [x.y(] cannot be parsed"));
   CHECK(has(why_refused(with_steps(
               noop, R"-("params":{"p":{"expression":"new DateTime(","type":"LONG"}},)-")),
-            "workflow [w], param [p]: the expression [new DateTime(] is not readable"));
+            "workflow [w], param [p]: the expression [new DateTime(] cannot be parsed"));
 }
 
 TEST_CASE("an empty condition is refused") {

@@ -76,7 +76,7 @@ TEST_CASE("names and params of a signal are checked") {
   auto large = R"({"name":"s","params":{"a":")" + std::string(3000, 'x') + "\"}}";
   CHECK(contains(api.send("POST", base, large).body, "has 3000 bytes, more than 2048"));
   CHECK(contains(api.send("POST", base, R"({"name":"s","params":{"a":"x\u0000y"}})").body,
-                 "has a zero byte"));
+                 "contains a NUL byte"));
 }
 
 TEST_CASE("instances of a signal are listed in pages, also of names that no path can hold") {
@@ -98,7 +98,7 @@ TEST_CASE("a waiting step tells which signal it waits for, and a command that an
   api.world.start("w");
   auto why = api.get("/api/v3/workflows/w/instances/1/runs/1/steps/a/why").body;
   CHECK(contains(why, R"("waits_for":"signal")"));
-  CHECK(contains(why, "it waits for signal [s] with n > 2"));
+  CHECK(contains(why, "waiting for signal [s] with n > 2"));
   CHECK(contains(why, "'tutti signal s -p n=3'"));
 }
 

@@ -127,7 +127,7 @@ TEST_CASE("a literal that breaks the validator of a template is refused at the p
   };
   const auto refused = push(R"({"type":"LONG","value":1})");
   CHECK(refused.status == 400);
-  CHECK(refused.body.find("[n] breaks the validator [param > 3]") != std::string::npos);
+  CHECK(refused.body.find("[n] violates the validator [param > 3]") != std::string::npos);
   CHECK(push(R"({"type":"LONG","value":4})").status == 200);
   // What is not known yet is checked when the step runs.
   CHECK(push(R"({"type":"LONG","expression":"1 + 1"})").status == 200);

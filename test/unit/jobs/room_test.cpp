@@ -51,8 +51,8 @@ TEST_CASE("a job finds the node with all of its labels") {
     == "no node has all of the labels [gpu, zone=a]; `tutti cluster status` lists those of each "
        "node");
   CHECK(why_nowhere(what, node(1, 2, 0, {"gpu"}), {})
-        == "this node does not have all of the labels [gpu, zone=a]; its option `labels` gives it "
-           "some");
+        == "this node does not have all of the labels [gpu, zone=a]; set them with the option "
+           "`labels`");
 }
 
 TEST_CASE("memory that jobs keep is not given twice") {

@@ -161,7 +161,8 @@ result<iteration_page> choose_page(const shard_reader& from, const loop_snapshot
     return page_by_number(which, asked, loop.total);
   if (asked.sort != "duration" && asked.sort != "-duration")
     return error{ec::bad_request,
-                 "sort [" + asked.sort + "] is none of iteration, -iteration, duration, -duration"};
+                 "sort [" + asked.sort
+                   + "] must be one of iteration, -iteration, duration, -duration"};
   const auto skip = std::min(asked.cursor.value_or(0), loop.total)
                     + std::min(asked.offset, loop.total);
   auto numbers = by_duration(from, loop, which, asked.sort.starts_with('-'), skip, asked.first);

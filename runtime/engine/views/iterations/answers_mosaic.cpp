@@ -102,7 +102,7 @@ views::json_result status_json(const shard_reader& from, loop_snapshot loop) {
 views::json_result durations_json(const shard_reader& from, const loop_snapshot& loop,
                                   std::int64_t first, std::int64_t last) {
   if (first < 1 || last < first)
-    return error{ec::bad_request, "from must be 1 or more, and to must not be below it"};
+    return error{ec::bad_request, "from must be 1 or more, and to must not be less than from"};
   last = std::min(last, loop.total);
   const auto read = read_durations(from, loop, first, last);
   if (!read)

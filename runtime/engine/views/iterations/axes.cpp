@@ -27,7 +27,8 @@ result<std::vector<axis>> read_axes(const shard_reader& from, const loop_snapsho
   if (!own)
     return own.error();
   if (!*own)
-    return error{ec::not_found, "the params of step " + to_string(loop.step) + " are deleted"};
+    return error{ec::not_found,
+                 "the params of step " + to_string(loop.step) + " have been deleted"};
   auto lists = params::loop_values(**own, loop.step.step_id);
   if (!lists)
     return lists.error();

@@ -127,8 +127,8 @@ result<interval_set> with_cause(const shard_reader& from, const loop_snapshot& l
   for (auto& x : all->causes)
     if (name == std::to_string(x.number) || name == x.id())
       return std::move(x.members);
-  return error{ec::not_found,
-               "no iteration of step " + to_string(loop.step) + " has cause [" + name + "] now"};
+  return error{ec::not_found, "no iteration of step " + to_string(loop.step)
+                                + " has the failure cause [" + name + "]"};
 }
 
 } // namespace tutti::engine::iterations

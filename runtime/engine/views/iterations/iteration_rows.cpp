@@ -154,9 +154,10 @@ read_while_values(const shard_reader& from, const loop_snapshot& loop, const int
   if (!whole)
     return whole.error();
   if (!*whole)
-    return error{ec::bad_request, "a while of more than " + std::to_string(scanned_rows_max)
-                                    + " iterations cannot be searched by its params; name the "
-                                      "iteration by its number"};
+    return error{
+      ec::bad_request,
+      "a while loop with more than " + std::to_string(scanned_rows_max)
+        + " iterations cannot be searched by params; select the iteration by its number"};
   return out;
 }
 

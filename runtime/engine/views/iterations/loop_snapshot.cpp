@@ -129,7 +129,7 @@ result<loop_snapshot> read_loop(const shard_reader& from, const views::run_name&
   if (at == compiled_workflow::npos)
     return error{ec::not_found, name + " is not in the definition of its run"};
   if (!view->steps()[at].steps)
-    return error{ec::bad_request, name + " has no iterations: it is no foreach and no while"};
+    return error{ec::bad_request, name + " has no iterations: it is not a foreach or while step"};
 
   auto attempt = views::read_attempt(from, step, 0);
   const auto* kept = find_carried(view->run->spec, step_id);
@@ -140,7 +140,7 @@ result<loop_snapshot> read_loop(const shard_reader& from, const views::run_name&
   if (!attempt)
     return attempt.error();
   if (!attempt->loop && !attempt->repeat)
-    return error{ec::not_found, name + " has not begun its loop: it is "
+    return error{ec::not_found, name + " has not started its loop: it is "
                                   + std::string{to_string(attempt->state.status)}};
   auto loop = snapshot_of(std::move(step), std::move(*attempt));
   if (auto found = find_ignored_failures(from, loop); !found)
@@ -185,7 +185,7 @@ result<interval_set> with_status(const status_sets& statuses, std::string_view n
     else
       return error{ec::bad_request,
                    "status [" + std::string{word}
-                     + "] is none of failed, running, succeeded, stopped, timed_out, "
+                     + "] must be one of failed, running, succeeded, stopped, timed_out, "
                        "completed_with_error, waiting, retrying, not_created"};
   }
   return out;

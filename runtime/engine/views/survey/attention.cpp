@@ -231,7 +231,7 @@ private:
     reasons::offer_resume(*out,
                           step_entity(run.workflow_id, run.instance_id, run.run_id, x->step_id),
                           x->step_attempt_id);
-    auto message = "held at a breakpoint, attempt " + std::to_string(x->step_attempt_id);
+    auto message = "paused at a breakpoint, attempt " + std::to_string(x->step_attempt_id);
     if (is_inline(run.workflow_id))
       if (const auto view = read_.take(read_run(read_.from, run))) {
         message += " in iteration " + std::to_string(run.instance_id);
@@ -254,8 +254,8 @@ private:
     if (!state.paused_by.empty())
       (*out)["by"] = text(state.paused_by);
     (*out)["count"] = state.queued_count;
-    (*out)["message"]
-      = text(reasons::number(state.queued_count, "start waits", "starts wait") + " in its queue");
+    (*out)["message"] = text(
+      reasons::number(state.queued_count, "run is waiting", "runs are waiting") + " in its queue");
     reasons::offer_resume(*out, id);
   }
 

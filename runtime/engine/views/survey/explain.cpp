@@ -73,9 +73,9 @@ void add_failed_hooks(json::object& out, const run_view& view,
         || model::is_retryable(now) || now == model::step_status::stopped)
       continue;
     const auto timed_out = now == model::step_status::timed_out;
-    hooks.push_back(
-      json::object{{"step_id", text(view.steps()[i].id)},
-                   {"message", text(timed_out ? "It timed out" : failure_text(attempts[i]))}});
+    hooks.push_back(json::object{{"step_id", text(view.steps()[i].id)},
+                                 {"message", text(timed_out ? "The hook timed out"
+                                                            : failure_text(attempts[i]))}});
   }
   if (!hooks.empty())
     out["failed_hooks"] = std::move(hooks);

@@ -189,7 +189,7 @@ private:
       if (has_failed(run.summary.status) && run.name.instance_id > announced_by
           && run.summary.create_time >= known_since)
         mark_missing(out, edge.workflow_id + "/" + std::to_string(run.name.instance_id)
-                            + " failed and did not announce it");
+                            + " failed and did not send it");
   }
 
   bool has_candidate(const std::string& id, const std::string& uuid, const trigger_signal& x) {
@@ -218,7 +218,8 @@ private:
         continue;
       for (const auto& other : trigger.signals)
         if (!out.contains("missing") && has_candidate(edge.workflow_id, uuid, other))
-          mark_missing(out, other.name + " has come, and the trigger waits for this signal too");
+          mark_missing(out,
+                       other.name + " has arrived, and the trigger is waiting for this signal too");
     }
   }
 

@@ -41,7 +41,7 @@ std::string cursor_text(const merged_scan::item& at) {
 result<run_cursor> parse_cursor(const std::string& cursor, std::string_view tables) {
   if (cursor.empty())
     return run_cursor{tables.front(), {}};
-  auto bad = bad_request("cursor [" + cursor + "] is not the end_cursor of such a page");
+  auto bad = bad_request("cursor [" + cursor + "] is not the end_cursor of an earlier page");
   if (cursor.size() < 2 || tables.find(cursor[0]) == std::string_view::npos)
     return bad;
   std::int64_t numbers[3] = {};
