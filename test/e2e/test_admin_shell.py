@@ -211,7 +211,7 @@ def test_a_query_over_a_limit_fails_and_gives_no_partial_aggregate(node):
     for query, count in ((f"--max 3 {ENDLESS} select i from n", 3), (f"{ENDLESS} select hex(zeroblob(9000)) from n", 232)):
         cut = shell(node, "-e", "sql " + query, code=4)
         assert len(json.loads(cut.stdout)) == count
-        assert f"cut off after {count} rows" in cut.stderr
+        assert f"truncated after {count} rows" in cut.stderr
     assert rows(node, "sql --max 1 select count(*) from steps where workflow = 'etl'") == [(144,)]
 
 
@@ -250,7 +250,7 @@ def test_the_manual_has_all_commands_and_tables_and_its_queries_run(node):
     ("actor signal:nope", 4, "no actor signal:nope"),
     ("actor schedule:nope", 4, "no actor schedule:nope"),
     ("status; shards", 2, "one command"),
-    ("where workflow = 'etl'", 2, "after a backslash"),
+    ("where workflow = 'etl'", 2, "end the line with a backslash"),
     ("--yes", 2, "unknown command"),
     ("select stauts from steps", 4, "no such column: stauts (at byte 8)"),
     ("attach 2", 4, "no node 2"),

@@ -70,8 +70,8 @@ def test_running_a_file_says_what_it_activates(node):
 
 def test_validate_names_two_files_with_one_id(node):
     first, second = (node.file(document("orders"), name) for name in ("a.yaml", "b.yaml"))
-    assert f"{second}: hint: {first} has the workflow id" in node.tutti("validate", first, second).stderr
-    assert "hint" not in node.tutti("validate", first, first).stderr
+    assert f"{second}: warning: {first} also has the workflow id" in node.tutti("validate", first, second).stderr
+    assert "warning" not in node.tutti("validate", first, first).stderr
 
 
 @pytest.mark.parametrize("command", [["validate"], ["validate", "--remote"], ["push"]])

@@ -73,7 +73,7 @@ def test_a_restart_names_the_newer_version_and_takes_it_when_asked(node):
     node.push(text.replace("ehco", "echo"))
     assert "runs version 1; version 2 is newer" in node.tutti("restart", "typo", 1).stderr
     assert ended(node, "typo", 2)["status"] == "FAILED"
-    assert "version [9]" in node.tutti("restart", "typo", 1, "--version", 9, code=None).stderr
+    assert "version_not_found" in node.tutti("restart", "typo", 1, "--version", 9, "-o", "json", code=None).stderr
     node.tutti("restart", "typo", 1, "--version", "latest", "-p", "python=3.10")
     assert ended(node, "typo", 3)["status"] == "SUCCEEDED"
     assert printed(node, "typo", "report") == "3.10"

@@ -103,7 +103,8 @@ def test_a_name_in_a_body_is_not_believed(node):
     node.ok("POST", "/workflows/one/versions/active/actions/start", {"initiator": {"type": "manual", "user": "boss"}})
     assert "boss" not in json.dumps(node.get("/workflows/one/instances/1/runs/1?wait_ms=60000"))
     node.ok("POST", "/grants", {"subject": "user:dan", "role": "edit", "scope": "cluster"})
-    assert "403" in node.tutti("push", node.file(NOOP.replace("one", "two")), token=node.token("dan"), code=4).stderr
+    denied = node.tutti("push", node.file(NOOP.replace("one", "two")), "-o", "json", token=node.token("dan"), code=4)
+    assert "permission_denied" in denied.stderr
 
 
 def test_a_session_cookie_serves_its_own_site_until_it_or_its_token_ends(node):

@@ -119,9 +119,9 @@ def test_a_script_file_runs_as_it_is_and_only_the_client_reads_it(node):
 
 
 @pytest.mark.parametrize(("keys", "name", "told"), [
-    ("", "absent.sh", "line 9, column 24: workflow.jobs[0].job.script: there is no file"),
+    ("", "absent.sh", ":9:24: error: "),
     ("", "huge.sh", "size limit"),
-    ("criticality: some", "small.sh", "line 4, column 16: workflow.criticality"),
+    ("criticality: some", "small.sh", ":4:16: error: "),
 ])
 def test_mistakes_beside_script_files_have_their_lines(node, keys, name, told):
     node.file("#" * 2_000_000, "huge.sh")

@@ -13,7 +13,7 @@ constexpr std::string_view completion_head
 _tutti_ids() {
   # The server is asked, but not for long; compgen would run what is no plain id.
   timeout 1 "$1" ps --all -n 200 -o text 2>/dev/null |
-    awk 'NR > 1 && $1 != "Shown" && $1 ~ /^[A-Za-z0-9_.-]+$/ { print $1 }'
+    awk 'NR > 1 && $1 != "Showing" && $1 != "More" && $1 ~ /^[A-Za-z0-9_.-]+$/ { print $1 }'
 }
 
 )bash";

@@ -69,7 +69,8 @@ void apply_login_variables(const config::environment& variables, client::credent
 } // namespace
 
 error unknown_context(const std::string& name) {
-  return {ec::not_found, "there is no context '" + name + "'; 'tutti context' lists them"};
+  return {ec::not_found,
+          "context '" + name + "' does not exist; 'tutti context' lists the contexts"};
 }
 
 result<context_file> read_contexts(const config::environment& variables) {
@@ -82,8 +83,8 @@ result<context_file> read_contexts(const config::environment& variables) {
   const auto said
     = read_json(std::string_view{text}.substr(text.starts_with("\xEF\xBB\xBF") ? 3 : 0));
   if (!said || !member(*said, "contexts").is_object())
-    return bad_request(
-      path.string() + " cannot be read as JSON with the member 'contexts'; correct or remove it");
+    return bad_request(path.string()
+                       + " is not valid JSON with the field 'contexts'; correct or remove it");
   context_file file{text_of(*said, "current")};
   for (const auto& [name, x] : object_of(*said, "contexts"))
     file.contexts[name] = {text_of(x, "server"),
@@ -98,7 +99,7 @@ status change_contexts(const config::environment& variables,
                        const std::function<status(context_file&)>& change) {
   const auto path = contexts_path(variables);
   if (path.empty())
-    return bad_request("neither HOME nor XDG_CONFIG_HOME says where to keep contexts");
+    return bad_request("cannot store contexts: neither HOME nor XDG_CONFIG_HOME is set");
   if (auto ok = actors::make_durable_folder(path.parent_path()); !ok)
     return ok;
   const int folder = ::open(path.parent_path().c_str(), O_RDONLY | O_CLOEXEC);
@@ -126,7 +127,7 @@ status apply_context(invocation& call, bool may_be_new) {
     call.login = found->second.login;
   } else if (!call.context_name.empty() && !may_be_new)
     return exists ? bad_request("context '" + call.context_name + "' is for " + found->second.server
-                                + "; leave out --server or --context")
+                                + "; omit --server or --context")
                   : unknown_context(call.context_name);
   if (may_be_new)
     call.login.token.clear();

@@ -4,6 +4,7 @@
 #include "actors/api/workflows/definition_advice.hpp"
 #include "actors/executors/scheduler/process_language.hpp"
 #include "config/options/node_options.hpp"
+#include "runtime/base/error_reasons.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/dsl/script_files.hpp"
 #include "runtime/model/json.hpp"
@@ -51,7 +52,7 @@ result<model::workflow_create_request> read(const definition_file& file,
 result<std::string> read_script(const std::filesystem::path& name) {
   std::error_code why;
   if (!std::filesystem::is_regular_file(name, why))
-    return bad_request("there is no file '" + name.string() + "'");
+    return bad_request("file '" + name.string() + "' does not exist");
   std::ifstream in{name, std::ios::binary};
   std::string text(dsl::size_limit + 1, '\0');
   in.read(text.data(), static_cast<std::streamsize>(text.size()));
@@ -68,11 +69,12 @@ bool is_definition_name(std::string_view name) {
   return false;
 }
 
-std::vector<std::string> hint_texts(const definition_file& file,
-                                    const result<model::workflow_create_request>& request,
-                                    const std::vector<dsl::mistake>& hints) {
-  return http::definition_hints(request ? &*request : nullptr, hints, yaml_in(file),
-                                *actors::process_language());
+std::vector<diagnostic> hint_texts(const definition_file& file,
+                                   const result<model::workflow_create_request>& request,
+                                   const std::vector<dsl::mistake>& hints) {
+  return diagnostics_of(http::definition_hints(request ? &*request : nullptr, hints, yaml_in(file),
+                                               *actors::process_language()),
+                        hints);
 }
 
 /// What is wrong with what was read, or why it was not.
@@ -82,6 +84,16 @@ std::optional<error> judged(const result<model::workflow_create_request>& reques
   auto verdict = http::judge_push(*request, model::limits{}, *actors::process_language(),
                                   wall_clock_ms());
   return verdict.invalid ? verdict.invalid : verdict.unfit;
+}
+
+/// The cause of a failed validation without details, if the definition exceeds the default size
+/// limit.
+std::optional<std::string> size_mistake_of(const definition_file& file, const error& refusal) {
+  if (refusal.code != ec::bad_request || !refusal.details.empty())
+    return std::nullopt;
+  const auto request = read(file, nullptr, any_template);
+  return request ? http::size_mistake(*request, workflow_limits{}.definition_max_bytes)
+                 : std::nullopt;
 }
 
 } // namespace
@@ -98,7 +110,7 @@ result<definition_file> read_definition(const std::string& name) {
   } else {
     std::error_code why;
     if (!std::filesystem::exists(name, why))
-      return error{ec::bad_request, "there is no file '" + name + "'"};
+      return error{ec::bad_request, "file '" + name + "' does not exist"};
     std::ifstream in{name, std::ios::binary};
     if (std::filesystem::is_directory(name, why) || !in)
       return error{ec::bad_request, "file '" + name + "' cannot be read"};
@@ -138,10 +150,9 @@ result<std::vector<std::string>> definitions_in(const std::string& folder) {
       names.push_back(i->path().string());
   }
   if (why)
-    return error{ec::bad_request, "folder '" + folder + "' cannot be read: " + why.message()};
+    return error{ec::bad_request, "directory '" + folder + "' cannot be read: " + why.message()};
   if (names.empty())
-    return error{ec::bad_request,
-                 "folder '" + folder + "' has no files that end with .yaml, .yml or .json"};
+    return error{ec::bad_request, "directory '" + folder + "' has no .yaml, .yml or .json files"};
   std::sort(names.begin(), names.end());
   return names;
 }
@@ -160,29 +171,28 @@ findings examine(const definition_file& file) {
   std::vector<dsl::mistake> hints;
   const auto request = read(file, &hints);
   const auto refusal = judged(request);
-  return {refusal ? mistakes_of(file, *refusal) : std::vector<std::string>{},
+  return {refusal ? mistakes_of(file, *refusal) : std::vector<diagnostic>{},
           hint_texts(file, request, hints)};
 }
 
-std::vector<std::string> hints_of(const definition_file& file) {
+std::vector<diagnostic> hints_of(const definition_file& file) {
   std::vector<dsl::mistake> hints;
   const auto request = read(file, &hints, any_template);
   return hint_texts(file, request, hints);
 }
 
-std::vector<std::string> mistakes_of(const definition_file& file, const error& refusal) {
+std::vector<diagnostic> mistakes_of(const definition_file& file, const error& refusal) {
   const auto request = read(file, nullptr, any_template);
   if (auto size = size_mistake_of(file, refusal))
-    return {std::move(*size)};
-  return http::definition_mistakes(request ? &*request : nullptr, refusal, yaml_in(file));
-}
-
-std::optional<std::string> size_mistake_of(const definition_file& file, const error& refusal) {
-  if (refusal.code != ec::bad_request || !refusal.details.empty())
-    return std::nullopt;
-  const auto request = read(file, nullptr, any_template);
-  return request ? http::size_mistake(*request, workflow_limits{}.definition_max_bytes)
-                 : std::nullopt;
+    return diagnostics_of({*size});
+  // The first thing that a newcomer's definition lacks.
+  if (refusal.reason == error_reason::owner_required)
+    return diagnostics_of({std::string{"a new workflow needs an owner; add "}
+                           + (file.json ? R"("properties": {"owner": "NAME"} beside "workflow")"
+                                        : "the line 'owner: NAME' below 'workflow:'")});
+  return diagnostics_of(http::definition_mistakes(request ? &*request : nullptr, refusal,
+                                                  yaml_in(file)),
+                        dsl::mistakes_of(refusal));
 }
 
 boost::json::value workflow_of(const definition_file& file) {

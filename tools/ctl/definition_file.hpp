@@ -2,6 +2,7 @@
 
 #include "runtime/base/error.hpp"
 #include "runtime/model/definition.hpp"
+#include "tools/ctl/output/diagnostics.hpp"
 
 #include <boost/json/fwd.hpp>
 
@@ -43,22 +44,18 @@ result<model::workflow_create_request> read_request(const definition_file& file)
 struct findings {
   /// What is wrong, as far as it can be told without a server: all that a server with the default
   /// limits and no job templates refuses.
-  std::vector<std::string> mistakes;
+  std::vector<diagnostic> mistakes;
   /// As in `hints_of`.
-  std::vector<std::string> hints;
+  std::vector<diagnostic> hints;
 };
 
 findings examine(const definition_file& file);
 
 /// What is legal in a YAML definition but hardly meant, with line and column each.
-std::vector<std::string> hints_of(const definition_file& file);
+std::vector<diagnostic> hints_of(const definition_file& file);
 
 /// The findings of a refusal, with their lines.
-std::vector<std::string> mistakes_of(const definition_file& file, const error& refusal);
-
-/// The cause of a failed validation without details, if the definition exceeds the default size
-/// limit.
-std::optional<std::string> size_mistake_of(const definition_file& file, const error& refusal);
+std::vector<diagnostic> mistakes_of(const definition_file& file, const error& refusal);
 
 /// The workflow in the JSON form, whatever job templates it names; null if it cannot be read.
 boost::json::value workflow_of(const definition_file& file);

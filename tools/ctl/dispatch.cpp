@@ -92,7 +92,7 @@ status check_arguments(const command& selected, const arguments& given) {
   if (given.words.size() < min)
     return bad_request("missing argument; expected " + std::string{usage});
   if (given.words.size() > max && !names_iterations(selected, given))
-    return bad_request("unexpected argument '" + given.words[max] + "'"
+    return bad_request("unexpected argument \"" + given.words[max] + "\""
                        + (usage.empty() ? "" : "; expected " + std::string{usage}));
   if (auto form = given.text("output"); given.has("output") && form != "text" && form != "json")
     return bad_request("-o " + form + ": must be text or json");

@@ -39,7 +39,8 @@ result<std::string> new_temporary_folder() {
   std::error_code why;
   auto pattern = (std::filesystem::temp_directory_path(why) / "tutti-XXXXXX").string();
   if (why || !::mkdtemp(pattern.data()))
-    return error{ec::io, "no temporary folder '" + pattern + "': " + system_error()};
+    return error{ec::io,
+                 "cannot create the temporary directory '" + pattern + "': " + system_error()};
   return pattern;
 }
 
@@ -107,7 +108,7 @@ status embedded_node::start(const std::string& program, const std::string& data_
     temporary_ = true;
   }
   if (auto ok = actors::make_durable_folder(data_folder_); !ok)
-    return error{ec::io, "data folder '" + data_folder_ + "': " + ok.error().message};
+    return error{ec::io, "data directory '" + data_folder_ + "': " + ok.error().message};
   if (auto ok = launch(program, more); !ok)
     return ok;
   auto line = first_line(timeout_ms);
@@ -122,7 +123,7 @@ status embedded_node::start(const std::string& program, const std::string& data_
 
 status embedded_node::launch(const std::string& program, const std::vector<std::string>& more) {
   if (::access(program.c_str(), X_OK) != 0)
-    return error{ec::io, "no node to start: '" + program + "': " + system_error()};
+    return error{ec::io, "cannot start a node with '" + program + "': " + system_error()};
   const auto log = data_folder_ + "/tuttid.log";
   const auto errors = data_folder_ + "/tuttid.stderr";
   const int error_file = ::open(errors.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
@@ -171,7 +172,7 @@ result<std::string> embedded_node::first_line(std::int64_t timeout_ms) const {
     if (n < 0 && errno == EINTR)
       continue;
     if (n <= 0)
-      return error{ec::io, "it ended before it was ready"};
+      return error{ec::io, "it exited before it was ready"};
     if (c == '\n')
       return line;
     line += c;
@@ -184,7 +185,7 @@ error embedded_node::not_ready(const std::string& why) const {
   if (said.empty())
     said = last_lines(data_folder_ + "/tuttid.log", 5);
   return error{ec::internal, "the node on '" + data_folder_ + "' did not start: " + why
-                               + (said.empty() ? "" : "; it said: " + said)};
+                               + (said.empty() ? "" : "; its output: " + said)};
 }
 
 void embedded_node::stop() {

@@ -1,56 +1,66 @@
 #include "tools/ctl/invocation.hpp"
 
-#include "runtime/base/shell_word.hpp"
+#include "tools/ctl/api/reason_messages.hpp"
 
 #include <chrono>
 
 namespace tutti::ctl {
 
+namespace {
+
+std::string next_after_error(const error& why, std::string_view suggested) {
+  if (why.code == ec::unavailable)
+    return "start a server with 'tuttid --data DIR', or select one with --server or TUTTI_SERVER";
+  if (why.code == ec::unauthorized)
+    return "tutti login; see tutti help login";
+  if (why.code == ec::forbidden)
+    return "tutti whoami";
+  const auto next = next_for_reason(why);
+  return next.empty() ? std::string{suggested} : next;
+}
+
+json_value error_json(const error& why, const std::string& next) {
+  const auto fields = read_json(why.fields);
+  boost::json::array details;
+  for (const auto& detail : why.details)
+    details.emplace_back(plain_message(detail));
+  boost::json::object described{{"reason", reason_or_generic(why)},
+                                {"fields", fields ? *fields : boost::json::object{}},
+                                {"message", plain_message(why.message)},
+                                {"details", std::move(details)}};
+  if (!next.empty())
+    described["next"] = next;
+  return boost::json::object{{"error", std::move(described)}};
+}
+
+} // namespace
+
 exit_code report(const invocation& call, const error& why, std::string_view next) {
   auto& err = call.err();
-  err << "tutti: " << printable(why.message) << "\n";
-  for (const auto& x : why.details)
-    if (why.message.find(x) == std::string::npos)
-      err << "  - " << printable(x) << "\n";
-  if (why.code == ec::unavailable)
-    next = "tuttid --data DIR, or name another server with --server URL or TUTTI_SERVER";
-  if (why.code == ec::unauthorized)
-    next = "tutti login; see tutti help login";
-  if (why.code == ec::forbidden)
-    next = "tutti whoami";
-  if (!next.empty())
-    err << "Next: " << printable(next) << "\n";
+  const auto suggestion = next_after_error(why, next);
+  if (call.json && call.form_named) {
+    err << compact(error_json(why, suggestion)) << "\n";
+    return exit_code_of_error(why.code);
+  }
+  const auto message = plain_message(why.message);
+  err << "tutti: " << message << "\n";
+  for (const auto& detail : why.details)
+    if (const auto line = plain_message(detail); message.find(line) == std::string::npos)
+      err << "  - " << line << "\n";
+  if (!suggestion.empty())
+    err << "Next: " << printable(suggestion) << "\n";
   return exit_code_of_error(why.code);
 }
 
 exit_code report_usage(std::ostream& err, std::string_view verb_name, const std::string& why) {
-  err << "tutti" << (verb_name.empty() ? "" : " ") << verb_name << ": " << printable(why) << "\n"
+  err << "tutti" << (verb_name.empty() ? "" : " ") << verb_name << ": " << plain_message(why)
+      << "\n"
       << "Next: tutti help" << (verb_name.empty() ? "" : " ") << verb_name << "\n";
   return exit_code::usage;
 }
 
 exit_code report_usage(const invocation& call, const std::string& why) {
   return report_usage(call.err(), call.command_name, why);
-}
-
-void say_hints(const invocation& call, const definition_file& file) {
-  for (const auto& x : hints_of(file))
-    call.err() << printable(file.name + ": hint: " + x) << "\n";
-}
-
-void say_push_warnings(const invocation& call, const definition_file& file,
-                       const json_value& answer) {
-  for (const auto& x : elements_of(answer, "warnings"))
-    if (x.is_string())
-      call.err() << printable(file.name + ": warning: " + std::string{x.get_string()}) << "\n";
-}
-
-std::string next_after_push(std::string_view verb_name, const definition_file& file,
-                            const error& why) {
-  const auto at_fault = why.code == ec::bad_request || why.code == ec::unprocessable
-                        || why.code == ec::too_large;
-  return (at_fault ? "correct " + file.name : "tutti node") + ", then: tutti "
-         + std::string{verb_name} + " " + shell_operand(file.name);
 }
 
 void print(const invocation& call, const json_value& answer, const std::string& page) {

@@ -3,9 +3,9 @@
 #include "config/load/environment.hpp"
 #include "tools/ctl/api/server_link.hpp"
 #include "tools/ctl/arguments.hpp"
-#include "tools/ctl/definition_file.hpp"
 #include "tools/ctl/exit_code.hpp"
 #include "tools/ctl/interrupt.hpp"
+#include "tools/ctl/output/plain_message.hpp"
 #include "tools/ctl/output/text.hpp"
 
 #include <ostream>
@@ -58,30 +58,20 @@ struct invocation {
     const auto logs_in = !login.token.empty() || !login.cert_file.empty();
     return server_link{server, logs_in && !user_named ? "" : user,
                        [to = &err()](const error& why) {
-                         *to << "tutti: " << why.message << "; trying again\n";
+                         *to << "tutti: " << plain_message(why.message) << "; retrying\n";
                        },
                        login};
   }
 };
 
-/// Says what happened, the findings one by one, and the command to try next.
+/// Prints the error with its details and the command to try next, on standard error. With `-o json`
+/// it is one line of JSON that has the reason code.
 /// @returns the exit code for the error
 exit_code report(const invocation& call, const error& why, std::string_view next = {});
 
 /// The same for a mistake on the command line.
 exit_code report_usage(std::ostream& err, std::string_view verb_name, const std::string& why);
 exit_code report_usage(const invocation& call, const std::string& why);
-
-/// Says which keys of a definition become params, though they look like others.
-void say_hints(const invocation& call, const definition_file& file);
-
-/// Says what the server warns of in its answer to a push.
-void say_push_warnings(const invocation& call, const definition_file& file,
-                       const json_value& answer);
-
-/// What to do after a push has failed: correct the file only if that is at fault.
-std::string next_after_push(std::string_view verb_name, const definition_file& file,
-                            const error& why);
 
 /// Prints the answer as JSON, or the page made of it.
 void print(const invocation& call, const json_value& answer, const std::string& page);

@@ -36,7 +36,7 @@ bool is_unchanged_since(const fs::path& folder, fs::file_time_type time) {
 
 void keep_failed_folder(const fs::path& folder, std::size_t count_max) {
   std::ofstream{folder / failed_run_mark}
-    << "'tutti run' removes this folder after " << count_max
+    << "'tutti run' removes this directory after " << count_max
     << " more failed runs, unless it changes or this file is deleted.\n";
   std::vector<std::pair<fs::file_time_type, fs::path>> marked;
   std::error_code why;

@@ -114,8 +114,8 @@ result<json::object> definition_of(const json::value& x, const json_value& decla
     return definition("MAP", std::move(inner));
   }
   return bad_request(x.is_array()
-                       ? "a list must hold only texts, only numbers or only booleans, not a mix"
-                       : model::to_text(x) + " is no value of a param");
+                       ? "a list must contain only strings, only numbers or only booleans"
+                       : model::to_text(x) + " is not a valid param value");
 }
 
 /// Not `007`, `3.10` and `7915e3`, which are keys, versions and commits; but `1e-3` and `1e6`.
@@ -177,10 +177,10 @@ result<json::object> read_param(std::string_view text, const json_value& declare
   const auto value = readable ? model::parse_text(text) : readable;
   if (value)
     return definition_of(*value, declared);
-  return bad_request(
-    value.error().message
-    + (type.empty() ? "; to pass it as a text, quote it: " + quoted_for_param(text)
-                    : "; the param is a " + type + ", and JSON has its texts in double quotes"));
+  return bad_request(value.error().message
+                     + (type.empty()
+                          ? "; to pass it as a string, quote it: " + quoted_for_param(text)
+                          : "; the param is a " + type + ", and JSON strings need double quotes"));
 }
 
 status check_param_texts(const std::vector<std::string>& texts) {
@@ -249,7 +249,8 @@ std::vector<std::string> param_hints(const json_value& workflow, const json::obj
         ("-p sets params of the workflow; step '" + id + "' keeps its own value of ").append(name));
     else if (auto guess = config::did_you_mean(name, known);
              !guess.empty() || whole.find(name) == std::string::npos)
-      out.push_back(("the workflow has no param '" + name + "', so it is a new one").append(guess));
+      out.push_back(
+        ("the workflow has no param '" + name + "', so it is added as a new one").append(guess));
   }
   return out;
 }

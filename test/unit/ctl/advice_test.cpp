@@ -1,5 +1,5 @@
-#include "test/unit/ctl/fake_server.hpp"
 #include "test/support/skip.hpp"
+#include "test/unit/ctl/fake_server.hpp"
 #include "test/unit/ctl/shell.hpp"
 #include "tools/ctl/completion.hpp"
 #include "tools/ctl/help.hpp"
@@ -15,8 +15,7 @@ constexpr std::string_view yaml
   = "workflow:\n  id: wf\n  owner: ann\n  limit: 3\n  retryPolicy: none\n"
     "  jobs:\n    - job: {id: a, type: noop}\n";
 
-constexpr std::string_view hint
-  = "hint: line 5, column 3: workflow.retryPolicy: unknown key is treated as a param";
+constexpr std::string_view hint = ":5:3: warning: unknown key is treated as a param";
 
 } // namespace
 
@@ -45,7 +44,7 @@ TEST_CASE("validate gives hints, which are no mistakes") {
   scratch_file file{".yaml", std::string{yaml}};
   CHECK(sh.run({"validate", file.name()}) == exit_code::ok);
   CHECK(sh.said() == file.name() + ": valid\n");
-  CHECK(contains(sh.complained(), file.name() + ": " + std::string{hint}));
+  CHECK(contains(sh.complained(), file.name() + std::string{hint}));
   CHECK(sh.run({"validate", file.name(), "-o", "json"}) == exit_code::ok);
   CHECK(contains(sh.said(), "\"hints\": [\n"));
 }
@@ -59,8 +58,7 @@ TEST_CASE("validate says where a mistake is that the definition as a whole has")
 )"};
   shell sh;
   CHECK(sh.run({"validate", file.name()}) == exit_code::refused);
-  CHECK(sh.complained().find(": line 4, column 17: Invalid workflow definition [w], where DAG "
-                             "contains cycle: a -> b -> a")
+  CHECK(sh.complained().find(":4:17: error: the steps of workflow \"w\" form a cycle: a -> b -> a")
         != std::string::npos);
 }
 
@@ -107,7 +105,7 @@ TEST_CASE("push and run give hints on standard error") {
   for (const char* verb : {"push", "run"}) {
     CHECK(sh.run({verb, file.name(), "-s", server.url()}) == exit_code::refused);
     CHECK(contains(sh.complained(), hint));
-    CHECK_FALSE(contains(sh.said(), "hint"));
+    CHECK_FALSE(contains(sh.said(), "warning"));
   }
 }
 
@@ -116,7 +114,8 @@ TEST_CASE("a param of a run that looks misspelt gets a hint") {
   shell sh;
   scratch_file file{".yaml", std::string{yaml}};
   (void)sh.run({"run", file.name(), "-p", "limt=5", "-p", "other=1", "-s", server.url()});
-  CHECK(contains(sh.complained(), "no param 'limt', so it is a new one; did you mean 'limit'?"));
+  CHECK(contains(sh.complained(),
+                 "no param 'limt', so it is added as a new one; did you mean 'limit'?"));
   CHECK(contains(sh.complained(), "no param 'other'"));
   (void)sh.run({"run", file.name(), "-p", "limit=5", "-s", server.url()});
   CHECK_FALSE(contains(sh.complained(), "new one"));
@@ -157,7 +156,7 @@ TEST_CASE("logs -f waits for a step that has not begun, and for a server that we
   shell sh;
   CHECK(sh.run({"logs", "wf", "3", "a", "-f", "--stdout", "-s", server.url()}) == exit_code::ok);
   CHECK(sh.said() == "one\ntwo\n");
-  CHECK(contains(sh.complained(), "step 'a' has not begun yet"));
+  CHECK(contains(sh.complained(), "step 'a' has not started yet"));
 }
 
 // -- completion ---------------------------------------------------------------------

@@ -9,7 +9,8 @@ TEST_CASE("the status says that shards which lack a copy serve, and shows warnin
     "shards":{"total":64,"whole":0,"without_leader":[]},"nodes":[]})");
   shell sh;
   CHECK(sh.run({"-s", server.url(), "cluster", "status"}) == exit_code::ok);
-  CHECK(contains(sh.said(), "0 of 64 shards whole, with 3 copies wanted; all 64 serve\n"));
+  CHECK(
+    contains(sh.said(), "0 of 64 shards fully replicated (3 replicas each); all 64 available\n"));
   CHECK(contains(sh.said(), "Warning: mind this\n"));
 }
 

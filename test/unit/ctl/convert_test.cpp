@@ -114,7 +114,7 @@ TEST_CASE("validate takes folders, with the folders in them") {
   folder.add("notes.txt", "bad");
   CHECK(sh.run({"validate", folder.name()}) == exit_code::refused);
   CHECK(sh.said() == folder.name() + "/a.yaml: valid\n" + folder.name() + "/below/b.yml: valid\n");
-  CHECK(contains(sh.complained(), "below/c.json: not readable as JSON"));
+  CHECK(contains(sh.complained(), "below/c.json: error: not readable as JSON"));
   CHECK(!contains(sh.complained(), "hidden"));
   scratch_folder empty{"-empty"};
   CHECK(sh.run({"validate", empty.name()}) == exit_code::usage);

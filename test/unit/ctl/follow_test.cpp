@@ -74,9 +74,9 @@ TEST_CASE("a picture tells that the server is missed until it answers again") {
   tty.view.miss(gone);
   tty.take();
   tty.view.tick(2s);
-  CHECK(contains(tty.take(), "the server does not answer, it is asked again: nothing listens"));
+  CHECK(contains(tty.take(), "the server is not responding; retrying: nothing listens"));
   tty.view.show(running());
-  CHECK_FALSE(contains(tty.take(), "does not answer"));
+  CHECK_FALSE(contains(tty.take(), "not responding"));
 }
 
 TEST_CASE("in a pipe a missed server is one line") {
@@ -84,7 +84,7 @@ TEST_CASE("in a pipe a missed server is one line") {
   pipe.view.show(running());
   pipe.take();
   pipe.view.miss(gone);
-  CHECK(pipe.take() == "the server does not answer, it is asked again: nothing listens there\n");
+  CHECK(pipe.take() == "the server is not responding; retrying: nothing listens there\n");
   pipe.view.miss(gone);
   CHECK(pipe.take().empty());
 }

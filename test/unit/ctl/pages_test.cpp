@@ -39,7 +39,7 @@ TEST_CASE("workflows that are not shown are counted") {
     "nonterminal_instances":1}]})"),
     look{});
   CHECK(contains(page, "wf        ann    2       3       7          1"));
-  CHECK(contains(page, "Shown are 1 of 5"));
+  CHECK(contains(page, "Showing 1 of 5"));
 }
 
 TEST_CASE("the next run is a column once somebody has one") {
@@ -72,7 +72,7 @@ TEST_CASE("an instance shows the status over all runs, params, steps and the tim
                                   5000, look{});
   CHECK(contains(page, "FAILED  wf/3 run 2\n"));
   CHECK(contains(page, "started by  MANUAL of ann\n"));
-  CHECK(contains(page, "took        2.0s\n"));
+  CHECK(contains(page, "duration    2.0s\n"));
   CHECK(contains(page, "n = 2\n"));
   CHECK(contains(page, "e = `1 + 1`\n"));
   CHECK(contains(page, "STOPPED  a     1.5s  1\n"));
@@ -88,7 +88,7 @@ TEST_CASE("a step shows its attempt, definition and retries") {
                               4000, look{});
   CHECK(contains(page, "RUNNING  wf/3 run 1 step a attempt 2\n"));
   CHECK(contains(page, "definition  a Sleep\n"));
-  CHECK(contains(page, "took        3.0s\n"));
+  CHECK(contains(page, "duration    3.0s\n"));
   CHECK(contains(page, "user errors 1 of 2, platform errors 0 of 10\n"));
 }
 
@@ -103,7 +103,7 @@ TEST_CASE("reasons tell who waits for what, since when and until when") {
   CHECK(contains(all, "step b   permit"));
   const auto one = why_page(answer, "b", 2000, look{});
   CHECK_FALSE(contains(one, "step a"));
-  CHECK(contains(why_page(answer, "c", 2000, look{}), "Nothing keeps it waiting"));
+  CHECK(contains(why_page(answer, "c", 2000, look{}), "Not waiting for anything"));
 }
 
 TEST_CASE("tags are listed with their limits, and who has them and waits") {
@@ -115,7 +115,7 @@ TEST_CASE("tags are listed with their limits, and who has them and waits") {
         == "LIMIT  RUNNING  WAITING  TAG\n"
            "2      2        3        gpu\n"
            "-      1        0        x\n"
-           "There are more; with -n N, or --after x.\n");
+           "More results: use -n N, or --after x.\n");
 }
 
 TEST_CASE("the state of a node is shown whatever is in it") {
@@ -157,26 +157,26 @@ TEST_CASE("JSON is printed with indentation and reads back") {
 TEST_CASE("a refusal carries the server's words and findings") {
   auto why = refusal_of(400, R"({"status":"BAD_REQUEST","message":"no","errors":["a","b"]})");
   CHECK(why.code == ec::bad_request);
-  CHECK(why.message == "the server refused (400 BAD_REQUEST): no");
+  CHECK(why.message == "no");
   CHECK(why.details == std::vector<std::string>{"a", "b"});
 }
 
 TEST_CASE("the other shapes of errors are understood too") {
   CHECK(refusal_of(404, R"({"title":"Not Found","status":404,"detail":"No route"})").message
-        == "the server refused (404 Not Found): No route");
+        == "No route");
   CHECK(refusal_of(500, R"({"status":500,"error":"Internal Server Error","path":"/x"})").message
-        == "the server failed (500 Internal Server Error): /x");
+        == "the server returned HTTP 500 Internal Server Error");
   CHECK(
     refusal_of(400, R"({"status":"BAD_REQUEST","message":"400 BAD_REQUEST \"Bad thing\""})").message
-    == "the server refused (400 BAD_REQUEST): Bad thing");
+    == "Bad thing");
   CHECK(refusal_of(503, "").code == ec::internal);
 }
 
 TEST_CASE("an answer that no Tutti server gives says so, without its page") {
   CHECK(refusal_of(502, "<html>").message
-        == "the server failed (502): the answer is no JSON; is there a Tutti server?");
+        == "HTTP 502 (the response is not JSON; check that this is a Tutti server)");
   CHECK(refusal_of(404, "not here\n").message
-        == "the server refused (404): not here (the answer is no JSON; is there a Tutti server?)");
+        == "HTTP 404: not here (the response is not JSON; check that this is a Tutti server)");
 }
 
 TEST_CASE("decimals are written without an exponent where that can be read") {
@@ -233,8 +233,8 @@ TEST_CASE("a step of a queued run waits for the queue") {
 TEST_CASE("a list that is not the last page says how to go on") {
   const auto answer = parsed(R"({"page_info":{"has_next_page":true,"end_cursor":"c"},
     "total_count":null,"elements":[{"workflow_id":"wf"}]})");
-  CHECK(contains(active_runs_page(answer, 0, look{}), "There are more; with -n N, or --after c"));
-  CHECK(contains(workflows_page(answer, look{}), "There are more; with -n N, or --after c"));
+  CHECK(contains(active_runs_page(answer, 0, look{}), "More results: use -n N, or --after c"));
+  CHECK(contains(workflows_page(answer, look{}), "More results: use -n N, or --after c"));
 }
 
 TEST_CASE("no control character of a name or a value reaches the terminal") {

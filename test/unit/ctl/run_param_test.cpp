@@ -64,7 +64,7 @@ TEST_CASE("an object of texts is STRING_MAP, another one MAP with definitions in
 }
 
 TEST_CASE("JSON that is not readable is refused with a way out") {
-  CHECK(made("[1,").find("to pass it as a text, quote it") != std::string::npos);
+  CHECK(made("[1,").find("to pass it as a string, quote it") != std::string::npos);
 }
 
 TEST_CASE("params are NAME=VALUE, each name once") {

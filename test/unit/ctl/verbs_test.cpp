@@ -139,7 +139,7 @@ TEST_CASE("ps asks for active runs, or for all workflows, and as many as wanted"
   CHECK(sh.run({"ps", "-n", "5", "-s", server.url()}) == exit_code::ok);
   CHECK(*http::find_value(server.last("GET /api/v3/instances").query, "first") == "5");
   CHECK(sh.run({"ps", "--all", "-s", server.url()}) == exit_code::ok);
-  CHECK(contains(sh.said(), "no workflow yet"));
+  CHECK(contains(sh.said(), "No workflows yet"));
 }
 
 TEST_CASE("output is text on a terminal, JSON elsewhere, and what -o says anywhere") {
@@ -177,7 +177,7 @@ TEST_CASE("get of something unknown is refused with 4") {
   fake_server server;
   shell sh;
   CHECK(sh.run({"get", "wf", "-s", server.url()}) == exit_code::refused);
-  CHECK(contains(sh.complained(), "the server refused (404 NOT_FOUND): unknown"));
+  CHECK(contains(sh.complained(), "tutti: unknown"));
   CHECK(contains(sh.complained(), "Next: tutti ps --all"));
 }
 
@@ -271,7 +271,7 @@ TEST_CASE("signal announces whole numbers and texts, and lists what was announce
         == exit_code::ok);
   CHECK(server.last("POST /api/v3/signals").body
         == R"({"name":"db/t","params":{"day":20260101,"table":"x"},"request_id":"r"})");
-  CHECK(sh.said() == "Announced db/t  #3  day=20260101  table=\"x\"\n");
+  CHECK(sh.said() == "Sent db/t  #3  day=20260101  table=\"x\"\n");
   CHECK(sh.run({"signal", "db/t", "--list", "-s", server.url()}) == exit_code::ok);
   CHECK(sh.said() == "#3  day=20260101\n");
   CHECK(sh.run({"signal", "t", "-p", "a=1.5", "-s", server.url()}) == exit_code::usage);
@@ -355,19 +355,19 @@ TEST_CASE("a refused push names the file and every mistake") {
   shell sh;
   scratch_file file{".json", definition};
   CHECK(sh.run({"push", file.name(), "-s", server.url()}) == exit_code::refused);
-  CHECK(contains(sh.complained(), file.name() + ": the server refused (400 BAD_REQUEST): no"));
-  CHECK(contains(sh.complained(), "  - first\n  - second\n"));
+  CHECK(contains(sh.complained(),
+                 file.name() + ": error: first\n" + file.name() + ": error: second\n"));
   CHECK(contains(sh.complained(), "Next: correct " + file.name() + ", then: tutti push"));
 }
 
 TEST_CASE("push says where the owner goes that a first version needs") {
   fake_server server;
   server.answer("POST /api/v3/workflows/yaml", 400,
-                R"({"status":"BAD_REQUEST","message":"properties and also owner must be set"})");
+                R"({"status":400,"reason":"owner_required","detail":"no owner"})");
   shell sh;
   scratch_file file{".yaml", "workflow:\n  id: wf\n  jobs: []\n"};
   CHECK(sh.run({"push", file.name(), "-s", server.url()}) == exit_code::refused);
-  CHECK(contains(sh.complained(), "  - add the line 'owner: NAME' below 'workflow:'\n"));
+  CHECK(contains(sh.complained(), "add the line 'owner: NAME' below 'workflow:'\n"));
 }
 
 TEST_CASE("validate needs no server") {
@@ -381,7 +381,7 @@ TEST_CASE("validate tells the mistakes of a YAML file with their lines") {
   shell sh;
   scratch_file bad{".yaml", "Workflow:\n  id: wf\n  jobs:\n    - job: {}\n"};
   CHECK(sh.run({"validate", bad.name()}) == exit_code::refused);
-  CHECK(contains(sh.complained(), bad.name() + ": line "));
+  CHECK(contains(sh.complained(), bad.name() + ":4:"));
 }
 
 TEST_CASE("validate answers with JSON where no terminal is, and tells mistakes as text beside it") {
@@ -395,7 +395,7 @@ TEST_CASE("validate answers with JSON where no terminal is, and tells mistakes a
   scratch_file bad{".yaml", "Workflow:\n  id: wf\n  jobs:\n    - job: {}\n"};
   CHECK(sh.run({"validate", bad.name()}) == exit_code::refused);
   CHECK(boost::json::parse(sh.said()).as_array()[0].at("valid") == false);
-  CHECK(contains(sh.complained(), bad.name() + ": line "));
+  CHECK(contains(sh.complained(), bad.name() + ":4:"));
 }
 
 TEST_CASE("validate can ask the server") {
@@ -548,8 +548,8 @@ TEST_CASE("after a restart, a step that is yet to begin is told from one that is
     sh.run({name, "wf", "3", step, "-s", server.url()});
     return sh.said();
   };
-  CHECK(said("get", "b").starts_with("not begun in run 2; shown is run 1\n"));
-  CHECK_FALSE(contains(said("get", "a"), "not begun"));
+  CHECK(said("get", "b").starts_with("not started in run 2; showing run 1\n"));
+  CHECK_FALSE(contains(said("get", "a"), "not started"));
   CHECK(said("logs", "a") == "old");
   CHECK(said("logs", "b").empty());
 }
@@ -563,7 +563,7 @@ TEST_CASE("who starts a run at a server that cannot answer is told what it waits
   shell sh;
   CHECK(sh.run({"run", "wf", "--version", "2", "-s", server.url()}) == exit_code::ok);
   CHECK(contains(sh.complained(), "shard 3 has no leader"));
-  CHECK(contains(sh.complained(), "; trying again\n"));
+  CHECK(contains(sh.complained(), "; retrying\n"));
 }
 
 TEST_CASE("watch goes on when the stream breaks off") {
@@ -658,6 +658,6 @@ TEST_CASE("a node that ends at once is a fault, with its own words") {
   scratch_file file{".json", definition};
   CHECK(sh.run({"run", file.name(), "--data", (here / "data").string()})
         == exit_code::server_error);
-  CHECK(contains(sh.complained(), "it ended before it was ready; it said: folder is locked"));
+  CHECK(contains(sh.complained(), "it exited before it was ready; its output: folder is locked"));
   std::filesystem::remove_all(here);
 }

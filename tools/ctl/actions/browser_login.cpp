@@ -57,11 +57,11 @@ result<std::string> code_by_redirect(const invocation& call, const std::string& 
   if (!server)
     return server.error();
   const auto url = start_url + std::to_string((*server)->port());
-  call.err() << "Log in with a browser on this machine (else use --no-browser):\n  " << url
+  call.err() << "Log in with a browser on this machine, or use --no-browser:\n  " << url
              << std::endl;
   open_browser(call, url);
   if (arrived.wait_for(std::chrono::minutes{10}) != std::future_status::ready)
-    return bad_request("nobody has logged in within ten minutes");
+    return bad_request("the login timed out after ten minutes");
   (*server)->drain(std::chrono::seconds{1});
   return arrived.get();
 }

@@ -13,11 +13,11 @@ std::string bulk_pause_page(const json_value& sum, bool paused, bool dry_run) {
   for (const auto& id : elements_of(sum, "changed"))
     page += (id.is_string() ? one_line(id.get_string()) : compact(id)) + "\n";
   for (const auto& x : elements_of(sum, "failed"))
-    page += one_line(text_of(x, "workflow_id") + " failed: " + text_of(x, "message")) + "\n";
+    page += one_line(text_of(x, "workflow_id") + " failed: " + message_of(x)) + "\n";
   page += dry_run ? (paused ? "Would pause " : "Would resume ") : (paused ? "Paused " : "Resumed ");
   page += counted(std::ssize(elements_of(sum, "changed")), "workflow");
   if (const auto same = elements_of(sum, "unchanged").size(); same > 0)
-    page += "; " + std::to_string(same) + (paused ? " paused already" : " not paused");
+    page += "; " + std::to_string(same) + (paused ? " already paused" : " not paused");
   return page + ".\n";
 }
 
@@ -56,10 +56,11 @@ bool is_bulk_pause(const invocation& call) {
 exit_code pause_matching(const invocation& call, bool paused) {
   const std::string action = paused ? "pause" : "resume";
   if (!call.given.words.empty())
-    return report_usage(call.err(), action, "give either an ID or filters, not both");
+    return report_usage(call.err(), action, "specify either an ID or filters, not both");
   if (!call.given.has("all") && with_filters(call, {}).empty())
-    return report_usage(call.err(), action,
-                        "ID is missing; or select by --owner, --tag, --match, --status or --all");
+    return report_usage(
+      call.err(), action,
+      "specify an ID, or select workflows with --owner, --tag, --match, --status or --all");
   const auto dry_run = call.given.has("dry-run");
   const auto target = with_filters(call, "/api/v3/workflows/actions/" + action
                                            + "?all=true&dry_run=" + (dry_run ? "true" : "false"));
@@ -91,14 +92,15 @@ exit_code pause_workflow(const invocation& call, bool paused) {
     = call.link().send("PUT", workflow_path(id) + (paused ? "/actions/pause" : "/actions/resume"));
   if (!answer)
     return report(call, answer.error(), "tutti ps --all");
-  print(call, *answer, one_line(text_of(*answer, "message")) + "\n");
+  print(call, *answer, message_of(*answer) + "\n");
   return exit_code::ok;
 }
 
 exit_code act_on_all_runs(const invocation& call, std::string_view action) {
   const auto& id = call.given.words.front();
   if (call.given.words.size() > 1 || id.find('/') != std::string::npos)
-    return report_usage(call.err(), action, "all runs are meant, so give the ID alone");
+    return report_usage(call.err(), action,
+                        "this applies to all runs; specify only the workflow ID");
   const auto link = call.link();
   // The actions themselves also succeed for a workflow that does not exist.
   auto answer = link.get(workflow_path(id) + "/overview");
@@ -119,8 +121,8 @@ void mention_other_runs(const invocation& call, const std::string& workflow_id,
     return number_of(x, "workflow_instance_id") != instance_id;
   };
   if (others && std::ranges::any_of(elements_of(*others, "elements"), is_other))
-    call.err() << "tutti: other runs of " << workflow_id << " go on; to end them all: tutti stop "
-               << workflow_id << " --all\n";
+    call.err() << "tutti: other runs of " << workflow_id
+               << " continue; to stop them all: tutti stop " << workflow_id << " --all\n";
 }
 
 } // namespace tutti::ctl

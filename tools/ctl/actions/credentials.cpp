@@ -12,7 +12,7 @@ namespace tutti::ctl {
 std::string whoami_page(const invocation& call, const json_value& who) {
   auto page = text_of(who, "user") + " at " + call.server + "\n  login:  " + text_of(who, "method");
   if (member(who, "admin") == true)
-    page += ", with all rights";
+    page += ", with all permissions";
   if (const auto via = text_of(who, "via"); !via.empty())
     page += ", through " + via;
   if (const auto end = number_of(who, "expires_at"); end != 0)

@@ -21,7 +21,7 @@ result<address> read_target(const invocation& call, bool instance_needed) {
   const auto& last = call.given.words.back();
   const bool latest_named = last == "latest" || last.find("/latest") != std::string::npos;
   if (instance_needed && asked->instance_id == 0 && !latest_named)
-    return error{ec::bad_request, "INSTANCE is missing; it is a number, or 'latest'"};
+    return error{ec::bad_request, "INSTANCE is missing; specify a number or 'latest'"};
   return asked;
 }
 
@@ -32,7 +32,7 @@ std::string instance_action_page(const json_value& answer) {
   text += "  " + text_of(answer, "workflow_id") + "/" + text_of(answer, "workflow_instance_id")
           + " run " + text_of(answer, "workflow_run_id");
   const auto info = text_of(answer, "info");
-  const auto said = info.empty() ? text_of(member(answer, "timeline_event"), "message") : info;
+  const auto said = info.empty() ? message_of(member(answer, "timeline_event")) : info;
   return text + (said.empty() ? "" : "  " + one_line(said)) + "\n";
 }
 

@@ -59,7 +59,7 @@ exit_code list_iterations(const invocation& call, const step_place& loop) {
                              call.given.text("after"));
   if (!page)
     return report(call, page.error());
-  table rows{.head = {"ITERATION", "PARAMS", "STATUS", "TRIES", "TOOK", "MESSAGE"},
+  table rows{.head = {"ITERATION", "PARAMS", "STATUS", "ATTEMPTS", "DURATION", "MESSAGE"},
              .rows = {},
              .status_column = 2};
   for (const auto& x : elements_of(*page, "elements"))
@@ -67,11 +67,11 @@ exit_code list_iterations(const invocation& call, const step_place& loop) {
       {text_of(x, "iteration"), cut(loop_params_text(member(x, "loop_params")), 80),
        text_of(x, "status"), text_of(x, "tries"),
        member(x, "duration_ms").is_null() ? "" : duration_text(number_of(x, "duration_ms")),
-       one_line(text_of(x, "message"))});
-  auto text = rows.rows.empty() ? "no iteration of " + loop.shown + " fits\n"
+       message_of(x)});
+  auto text = rows.rows.empty() ? "no iteration of " + loop.shown + " matches\n"
                                 : render(rows, call.how);
   if (const auto& info = member(*page, "page_info"); text_of(info, "has_next_page") == "true")
-    text += text_of(*page, "total_count") + " fit; for more add --after "
+    text += text_of(*page, "total_count") + " match; for the next page, add --after "
             + text_of(info, "end_cursor") + "\n";
   print(call, *page, text);
   return exit_code::ok;
@@ -95,7 +95,7 @@ status print_iteration_log(const invocation& call, const server_link& link, cons
   if (!end && exit_code_of_error(end.error().code) != exit_code::refused)
     return end.error();
   if (!end)
-    call.out() << one_line(failed.is_object() ? text_of(iteration, "message") : end.error().message)
+    call.out() << one_line(failed.is_object() ? message_of(iteration) : end.error().message)
                << " (no log)\n";
   return unit{};
 }
@@ -108,7 +108,7 @@ exit_code print_iteration_logs(const invocation& call, const step_place& loop,
     if (!page)
       return report(call, page.error());
     if (number_of(*page, "total_count") == 0)
-      call.err() << "tutti: no iteration of " << loop.shown << " fits\n";
+      call.err() << "tutti: no iteration of " << loop.shown << " matches\n";
     for (const auto& x : elements_of(*page, "elements"))
       if (auto printed = print_iteration_log(call, link, loop, x, named_step); !printed)
         return report(call, printed.error());
@@ -123,7 +123,8 @@ exit_code print_iteration_logs(const invocation& call, const step_place& loop,
 
 exit_code restart_chosen_iterations(const invocation& call, const step_place& loop) {
   if (call.given.has("param"))
-    return report_usage(call.err(), "restart", "-p goes with one iteration, not with a set");
+    return report_usage(call.err(), "restart",
+                        "-p applies to a single iteration, but several are selected");
   auto body = iteration_filters(call.given);
   if (call.given.has("from-beginning"))
     body["restart_policy"] = "RESTART_FROM_BEGINNING";
@@ -139,7 +140,7 @@ exit_code restart_chosen_iterations(const invocation& call, const step_place& lo
     tell_newer_version(call, *answer);
   print(call, *answer,
         count == 0 ? "nothing restarted: no failed or stopped iteration of " + loop.shown
-                       + " fits; --from-beginning also takes those that succeeded\n"
+                       + " matches; --from-beginning also restarts successful ones\n"
                    : "restarted " + counted(count, "iteration") + " of " + loop.shown
                        + "\nNext: tutti watch " + instance + "\n");
   return exit_code::ok;
@@ -164,7 +165,7 @@ result<step_place> implied_loop(const server_link& link, step_place in) {
         loops.push_back(text_of(x, "step_id"));
   if (loops.size() != 1)
     return error{ec::bad_request,
-                 in.shown + (loops.empty() ? " has no loop" : " has several loops; name one"),
+                 in.shown + (loops.empty() ? " has no loop" : " has several loops; specify one"),
                  loops};
   in.step.step_id = loops.front();
   in.shown += "/" + loops.front();
@@ -225,12 +226,12 @@ exit_code act_on_match(const command& x, invocation& call, const step_place& loo
 } // namespace
 
 std::vector<flag> with_iteration_flags(std::vector<flag> flags) {
-  flags.insert(flags.end(),
-               {{"failed", 0, "", "the failed iterations of a loop"},
-                {"cause", 0, "N", "those with this cause, as 'tutti errors' numbers it"},
-                {"where", 0, "NAME=VALUE",
-                 "those with this loop param; short: 'LOOP[NAME=VALUE]' [STEP]"},
-                {"status", 0, "LIST", "those that are failed, running, stopped, succeeded, ..."}});
+  flags.insert(
+    flags.end(),
+    {{"failed", 0, "", "select the failed iterations of a loop"},
+     {"cause", 0, "N", "select iterations by their cause in 'tutti errors'"},
+     {"where", 0, "NAME=VALUE", "select iterations by loop param, like 'LOOP[NAME=VALUE]'"},
+     {"status", 0, "LIST", "select iterations by status: failed, running, stopped, ..."}});
   return flags;
 }
 
@@ -239,7 +240,7 @@ std::vector<flag> with_iteration_list_flags(std::vector<flag> flags) {
   flags.insert(flags.end(),
                {{"iterations", 0, "", "list all iterations of a loop"},
                 {"sort", 0, "KEY", "iteration or duration; --sort=-duration: the slowest first"},
-                {"number", 'n', "N", "list so many iterations; 50 unless told, 200 at most"},
+                {"number", 'n', "N", "list at most N iterations, 1 to 200; 50 by default"},
                 {"after", 0, "CURSOR", "show the next page of iterations"}});
   return flags;
 }

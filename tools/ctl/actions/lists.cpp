@@ -56,7 +56,7 @@ exit_code show_list(const invocation& call, std::string_view verb_name, std::str
     return report(call, answer.error(), "tutti help " + std::string{verb_name});
   const auto footer = list_footer(*answer);
   if (!footer.empty())
-    form.when_empty = "Nothing was found so far.";
+    form.when_empty = "No matches so far.";
   print(call, *answer,
         list_text(elements_of(*answer, "elements"), form, call.how) + footer + form.remarks);
   return exit_code::ok;
@@ -66,7 +66,7 @@ exit_code list_failed_runs(const invocation& call) {
   const auto timed = call.given.has("since") || call.given.has("until");
   return show_list(call, "failed",
                    std::string{"runs?status=failed,timed_out"} + (timed ? "" : "&since=24h"),
-                   {{"STATUS", "RUN", "ENDED", "OWNER", "WHY"},
+                   {{"STATUS", "RUN", "FINISHED", "OWNER", "CAUSE"},
                     failed_row,
                     timed ? "No run failed in that time." : "No run failed in the last 24 hours.",
                     failed_success_hooks(call)});
@@ -88,9 +88,9 @@ std::string list_footer(const json_value& answer) {
   const auto shown = std::ssize(elements_of(answer, "elements"));
   auto out = more_text(answer);
   if (total > shown)
-    out += "Shown are " + std::to_string(shown) + " of " + std::to_string(total) + ".\n";
+    out += "Showing " + std::to_string(shown) + " of " + std::to_string(total) + ".\n";
   if (text_of(answer, "incomplete") == "true")
-    out += "There may be more: the server has read as much as one answer allows.\n";
+    out += "The list may be incomplete: the server reached its limit for one request.\n";
   return out;
 }
 
@@ -111,7 +111,7 @@ std::string run_labels(const json_value& x, std::string_view name) {
 std::string cause_cell(const json_value& x) {
   const auto step = text_of(x, "step_id");
   return (text_of(x, "restarted") == "true" ? "(restarted) " : "")
-         + (step.empty() ? "" : step + ": ") + text_of(x, "message");
+         + (step.empty() ? "" : step + ": ") + message_of(x);
 }
 
 std::string time_cell(const json_value& x, std::string_view name) {
@@ -122,7 +122,7 @@ std::string with_failed_hooks(std::string cause, const json_value& run) {
   for (const auto& hook : elements_of(run, "failed_hooks"))
     cause.append(cause.empty() ? "" : "; ")
       .append("hook " + text_of(hook, "step_id") + " failed, so nobody may have been notified: ")
-      .append(text_of(hook, "message"));
+      .append(message_of(hook));
   return cause;
 }
 

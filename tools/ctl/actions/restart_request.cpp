@@ -15,7 +15,7 @@ void tell_newer_version(const invocation& call, const json_value& restarted) {
     return;
   call.err() << "The restart runs version " << runs << "; version " << newest << " is newer"
              << (member(*latest, "is_active") == json_value(true) ? " and active" : "")
-             << ". To use it when this run has ended: tutti restart " << one_line(id) << " "
+             << ". To use it after this run finishes: tutti restart " << one_line(id) << " "
              << number_of(restarted, "workflow_instance_id") << " --version latest\n";
 }
 

@@ -220,8 +220,8 @@ status print_step_log(const invocation& call, const server_link& link, const run
                                   : print_logs(call, link, run, printers);
   for (const auto& printer : printers)
     if (printer.bytes_dropped > 0)
-      call.err() << "tutti: the step wrote more than is kept: " << printer.bytes_dropped
-                 << " bytes are missing between its beginning and its end\n";
+      call.err() << "tutti: the log exceeded its size limit: " << printer.bytes_dropped
+                 << " bytes are missing from the middle\n";
   return done;
 }
 

@@ -35,13 +35,13 @@ result<address> read_address(const std::vector<std::string>& words) {
     return wrong(words, "expected ID [INSTANCE [STEP]], or ID/INSTANCE/STEP");
   for (const auto& x : parts)
     if (x.empty())
-      return wrong(words, "an empty name; expected ID [INSTANCE [STEP]], or ID/INSTANCE/STEP");
+      return wrong(words, "a name is empty; expected ID [INSTANCE [STEP]], or ID/INSTANCE/STEP");
   address found;
   found.workflow_id = parts[0];
   if (parts.size() > 1 && parts[1] != "latest") {
     auto number = config::read_integer(parts[1], {1, INT64_MAX});
     if (!number)
-      return wrong(words, "INSTANCE '" + parts[1] + "' must be a number from 1, or 'latest'");
+      return wrong(words, "INSTANCE '" + parts[1] + "' must be a positive number or 'latest'");
     found.instance_id = *number;
   }
   if (parts.size() > 2)

@@ -1,6 +1,9 @@
 #include "tools/ctl/api/answer.hpp"
 
+#include "runtime/base/reason.hpp"
+#include "tools/ctl/api/reason_messages.hpp"
 #include "tools/ctl/output/json_view.hpp"
+#include "tools/ctl/output/plain_message.hpp"
 #include "tools/ctl/output/text.hpp"
 
 #include <algorithm>
@@ -54,31 +57,38 @@ std::string without_status(std::string words, unsigned status) {
 }
 
 /// For a body that is not made by a Tutti server; a page of a proxy is of no use to anyone.
-std::string stranger_text(std::string_view body) {
+std::string stranger_text(std::string_view body, unsigned status) {
   const auto line = one_line(body);
   const auto text = line.empty() || line.front() == '<' ? std::string{} : cut(line, body_shown_max);
-  constexpr std::string_view doubt = "the answer is no JSON; is there a Tutti server?";
-  return text.empty() ? std::string{doubt} : text + " (" + std::string{doubt} + ")";
+  return "HTTP " + std::to_string(status) + (text.empty() ? "" : ": " + text)
+         + " (the response is not JSON; check that this is a Tutti server)";
+}
+
+std::string server_text(const json_value& body, unsigned status) {
+  const auto words = one_line(without_status(first_text(body, {"message", "detail"}), status));
+  if (!words.empty())
+    return status < 500 ? words
+                        : (status == 503 ? "server unavailable: " : "server error: ") + words;
+  const auto title = first_text(body, {"title", "error"});
+  return one_line("the server returned HTTP " + std::to_string(status)
+                  + (title.empty() ? "" : " " + title));
 }
 
 } // namespace
 
 error refusal_of(unsigned status, std::string_view body) {
-  error made{code_of(status), status < 500 ? "the server refused" : "the server failed"};
-  made.message += " (" + std::to_string(status);
   const auto parsed = read_json(body);
   const auto said = parsed ? *parsed : json_value{};
-  const auto name = member(said, "status").is_string() ? text_of(said, "status")
-                                                       : first_text(said, {"title", "error"});
-  made.message += (name.empty() ? "" : " " + one_line(name)) + ")";
-  const auto words = said.is_object()
-                       ? without_status(first_text(said, {"message", "detail", "path"}), status)
-                       : stranger_text(body);
-  if (!words.empty())
-    made.message += ": " + one_line(words);
+  error made{code_of(status), {}};
+  made.reason = intern_reason(text_of(said, "reason"));
+  if (!object_of(said, "fields").empty())
+    made.fields = compact(member(said, "fields"));
+  made.message = message_for_reason(made);
+  if (made.message.empty())
+    made.message = said.is_object() ? server_text(said, status) : stranger_text(body, status);
   for (const auto& x : elements_of(said, "errors"))
-    if (x.is_string())
-      made.details.push_back(one_line({x.get_string().data(), x.get_string().size()}));
+    if (x.is_string() && !is_exception_name(x.get_string()))
+      made.details.push_back(one_line(x.get_string()));
   // The API tells the flaw of a time trigger twice, as Maestro does.
   made.details.erase(std::unique(made.details.begin(), made.details.end()), made.details.end());
   return made;

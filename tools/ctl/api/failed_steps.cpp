@@ -61,7 +61,7 @@ result<std::vector<failed_step>> find_failed_steps(const server_link& link, cons
       out.push_back(std::move(x));
   }
   if (!known)
-    return error{ec::not_found, "there is no step " + in.shown};
+    return error{ec::not_found, "step " + in.shown + " does not exist"};
   return out;
 }
 

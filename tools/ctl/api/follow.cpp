@@ -1,6 +1,7 @@
 #include "tools/ctl/api/follow.hpp"
 
 #include "tools/ctl/exit_code.hpp"
+#include "tools/ctl/output/plain_message.hpp"
 #include "tools/ctl/output/statuses.hpp"
 
 #include <algorithm>
@@ -103,7 +104,7 @@ std::string first_reason(const server_link& link, const run_name& run) {
   if (answer)
     for (const auto& x : elements_of(*answer, "reasons"))
       if (ordinary.find(" " + text_of(x, "waits_for") + " ") == std::string_view::npos)
-        return one_line(text_of(x, "subject") + ": " + text_of(x, "message"));
+        return one_line(text_of(x, "subject") + ": " + message_of(x));
   return {};
 }
 
@@ -153,7 +154,7 @@ void live_view::tick(std::chrono::milliseconds since) {
 
 void live_view::miss(const error& why) {
   const bool known = !missed_.empty();
-  missed_ = "the server does not answer, it is asked again: " + one_line(why.message);
+  missed_ = "the server is not responding; retrying: " + plain_message(why.message);
   // A picture says it at its next tick, with the clocks of that moment.
   if (!how_.terminal && !known)
     out_ << missed_ << "\n" << std::flush;

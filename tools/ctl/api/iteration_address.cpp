@@ -93,11 +93,11 @@ result<json_value> only_iteration(const step_place& loop, const json_value& page
       names.push_back(loop.below(x, "").shown);
     return error{ec::bad_request,
                  text_of(page, "total_count") + " iterations of " + loop.shown
-                   + " fit; name one, such as",
+                   + " match; select one, such as",
                  std::move(names)};
   }
   if (text_of(found.front(), "status") == "NOT_CREATED")
-    return error{ec::not_found, loop.below(found.front(), "").shown + " has not begun"};
+    return error{ec::not_found, loop.below(found.front(), "").shown + " has not started"};
   return found.front();
 }
 

@@ -112,8 +112,10 @@ result<client::client_response> server_link::call(const request& what) const {
   auto to = connection();
   if (!to)
     return to.error();
-  auto response = (*to)->call(what.method, what.target, headers_for(what.content_type), what.body,
-                              what.timeout);
+  auto headers = headers_for(what.content_type);
+  // Only problem responses have a reason code.
+  headers.emplace_back("Accept", "application/json, application/problem+json, */*");
+  auto response = (*to)->call(what.method, what.target, headers, what.body, what.timeout);
   if (!response)
     return unreachable(response.error());
   return response;

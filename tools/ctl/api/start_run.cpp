@@ -52,27 +52,6 @@ result<json_value> find_started(const server_link& link, const std::string& work
 
 } // namespace
 
-result<json_value> push_definition(const server_link& link, const definition_file& file,
-                                   bool if_changed) {
-  if (file.incomplete)
-    return *file.incomplete;
-  const std::string target = file.json ? "/api/v3/workflows" : "/api/v3/workflows/yaml";
-  auto answer = link.send("POST", target + (if_changed ? "?if_changed=true" : ""), file.text,
-                          file.content_type());
-  if (answer)
-    return answer;
-  auto why = answer.error();
-  if (!why.details.empty())
-    why.details = mistakes_of(file, why);
-  else if (auto size = size_mistake_of(file, why))
-    why.details.push_back(std::move(*size));
-  // The first thing that a newcomer's definition lacks.
-  if (why.message.find("owner must be set") != std::string::npos)
-    why.details.emplace_back(file.json ? R"(add "properties": {"owner": "NAME"} beside "workflow")"
-                                       : "add the line 'owner: NAME' below 'workflow:'");
-  return why;
-}
-
 version_name pushed_version(const json_value& answer) {
   const auto& metadata = member(member(answer, "workflow_definition"), "metadata");
   return {text_of(metadata, "workflow_id"), text_of(metadata, "workflow_version_id")};

@@ -2,18 +2,12 @@
 
 #include "tools/ctl/api/locate.hpp"
 #include "tools/ctl/api/server_link.hpp"
-#include "tools/ctl/definition_file.hpp"
 
 #include <boost/json.hpp>
 
 #include <string>
 
 namespace tutti::ctl {
-
-/// Stores a definition; with `if_changed`, unless it repeats the active version.
-/// @returns the server's answer
-result<json_value> push_definition(const server_link& link, const definition_file& file,
-                                   bool if_changed = false);
 
 /// A version of a workflow; `version` is a number or a word such as `active`.
 struct version_name {

@@ -12,15 +12,16 @@ list_row attention_row(const json_value& x) {
   if (text_of(x, "kind") == "failed" && number_of(x, "count") > 1)
     why += " (and " + counted(number_of(x, "count") - 1, "more failed run") + ")";
   if (text_of(x, "kind") == "dropped_signal" && number_of(x, "count") > 1)
-    why += " (" + counted(number_of(x, "count"), "event") + " in all)";
+    why += " (" + counted(number_of(x, "count"), "event") + " in total)";
   if (const auto next = text_of(x, "command"); why.find(next) == std::string::npos)
     why += "; next: " + next;
   return {text_of(x, "kind"), run_label(x), time_cell(x, "since"), why};
 }
 
 exit_code handle_attention(const invocation& call) {
-  return show_list(call, "attention", "attention",
-                   {{"WHAT", "WHERE", "SINCE", "WHY"}, attention_row, "Nothing needs you."});
+  return show_list(
+    call, "attention", "attention",
+    {{"KIND", "SUBJECT", "SINCE", "DETAILS"}, attention_row, "Nothing needs attention."});
 }
 
 } // namespace

@@ -45,7 +45,7 @@ result<json_value> each_audit_entry(const invocation& call, std::int64_t count,
 std::string audit_page_text(const boost::json::array& all, const json_value& info, look how) {
   if (all.empty())
     return "No entries.\n";
-  table shown{{"ID", "TIME", "USER", "FROM", "OUTCOME", "RIGHT", "WHAT"}, {}};
+  table shown{{"ID", "TIME", "USER", "FROM", "OUTCOME", "PERMISSION", "REQUEST"}, {}};
   for (const auto& x : all) {
     const auto cell = [&](std::string_view name) { return one_line(text_of(x, name)); };
     shown.rows.push_back({cell("id"), time_text(number_of(x, "time")),

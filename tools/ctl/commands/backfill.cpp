@@ -21,12 +21,12 @@ namespace {
 
 std::vector<flag> backfill_flags() {
   return {{"from", 0, "TIME", "the first day, 2026-01-01, or time, 2026-01-01T06:00"},
-          {"to", 0, "TIME", "the last day or time; it is included"},
-          {"timezone", 0, "ZONE", "of both; else that of the schedule, else UTC"},
-          {"daily", 0, "", "one run a day, whatever the schedule says"},
-          {"param", 'p', "NAME=VALUE", "a param for all runs; may be repeated"},
-          {"name", 0, "TEXT", "a backfill of its own, to run times again that are done"},
-          {"concurrency", 0, "N", "run at most N times at once, within the run strategy's limit"},
+          {"to", 0, "TIME", "the last day or time, inclusive"},
+          {"timezone", 0, "ZONE", "time zone of --from and --to; default: the schedule's, or UTC"},
+          {"daily", 0, "", "start one run per day, regardless of the schedule"},
+          {"param", 'p', "NAME=VALUE", "set a param of all runs; can be repeated"},
+          {"name", 0, "TEXT", "start a separate backfill, which reruns completed times"},
+          {"concurrency", 0, "N", "at most N concurrent runs, within the run strategy's limit"},
           {"dry-run", 0, "", "only show what is done, running and missing"},
           {"restart-failed", 0, "",
            "also restart failed and stopped runs, with the active version"},
@@ -203,9 +203,9 @@ result<boost::json::object> backfill_body(const invocation& call) {
   const auto& given = call.given;
   if (!given.has("from") || !given.has("to"))
     return error{ec::bad_request,
-                 "--from and --to are needed, such as --from 2026-01-01 --to 2026-01-31"};
+                 "--from and --to are required, such as --from 2026-01-01 --to 2026-01-31"};
   if (given.has("dry-run") && given.has("restart-failed"))
-    return error{ec::bad_request, "--dry-run starts nothing, so it excludes --restart-failed"};
+    return error{ec::bad_request, "--dry-run cannot be combined with --restart-failed"};
   auto body = backfill_options_body(given);
   if (!body)
     return body;
@@ -220,7 +220,7 @@ result<boost::json::object> backfill_body(const invocation& call) {
     if (!values)
       return values.error();
     for (const auto& x : param_hints(workflow, *values))
-      call.err() << printable(given.words.front() + ": hint: " + x) << "\n";
+      call.err() << printable(given.words.front() + ": warning: " + x) << "\n";
     (*body)["run_params"] = std::move(*values);
   }
   return body;

@@ -17,7 +17,7 @@ exit_code handle_break(const invocation& call) {
     auto answer = call.link().send("DELETE", target);
     if (!answer)
       return report(call, answer.error(), next);
-    print(call, *answer, one_line(text_of(member(*answer, "timeline_event"), "message")) + "\n");
+    print(call, *answer, message_of(member(*answer, "timeline_event")) + "\n");
     return exit_code::ok;
   }
   const boost::json::object body{{"workflow_id", words[0]}, {"step_id", words[1]}};
@@ -26,8 +26,8 @@ exit_code handle_break(const invocation& call) {
   if (!answer)
     return report(call, answer.error(), next);
   print(call, *answer,
-        "Each new attempt of " + name + " waits now.\n" + "Next: tutti resume " + words[0]
-          + " INSTANCE " + words[1] + "\n");
+        "Breakpoint set: new attempts of " + name + " will wait.\n" + "Next: tutti resume "
+          + words[0] + " INSTANCE " + words[1] + "\n");
   return exit_code::ok;
 }
 

@@ -37,7 +37,7 @@ exit_code list_clients(const invocation& call) {
   const auto answer = call.link().get(clients_path);
   if (!answer)
     return report(call, answer.error());
-  table page{{"ID", "NAME", "USED", "TOKEN ENDS", "CERTIFICATE ENDS", "MADE BY"}, {}};
+  table page{{"ID", "NAME", "USED", "TOKEN EXPIRES", "CERTIFICATE EXPIRES", "CREATED BY"}, {}};
   for (const auto& x : elements_of(*answer, "elements"))
     page.rows.push_back({one_line(text_of(x, "id")), one_line(text_of(x, "name")),
                          one_line(text_of(x, "used") + "/" + text_of(x, "uses")),

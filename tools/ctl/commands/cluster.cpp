@@ -19,10 +19,6 @@ std::string list_of(const boost::json::array& numbers, std::size_t most) {
   return numbers.size() > most ? out + ", …" : out;
 }
 
-std::string counted_copies(std::int64_t n) {
-  return std::to_string(n) + (n == 1 ? " copy" : " copies");
-}
-
 std::string state_of(const json_value& node) {
   if (text_of(node, "up") != "true")
     return "UNREACHABLE";
@@ -40,17 +36,17 @@ std::string health_of(const json_value& answer) {
   const auto whole = number_of(shards, "whole");
   const auto& without = elements_of(shards, "without_leader");
   constexpr std::size_t shown = 12;
-  std::string out = std::to_string(whole) + " of " + counted(total, "shard") + " whole, with "
-                    + counted_copies(number_of(answer, "replicas_wanted")) + " wanted";
+  std::string out = std::to_string(whole) + " of " + counted(total, "shard") + " fully replicated ("
+                    + counted(number_of(answer, "replicas_wanted"), "replica") + " each)";
   if (whole < total)
     out += (without.empty() ? "; all " : "; ")
-           + std::to_string(total - static_cast<std::int64_t>(without.size())) + " serve";
+           + std::to_string(total - static_cast<std::int64_t>(without.size())) + " available";
   if (auto moving = number_of(shards, "moving"); moving > 0)
-    out += "; " + std::to_string(moving) + " on the move";
+    out += "; " + std::to_string(moving) + " moving";
   out += "\n";
   if (!without.empty())
     out += "No leader: shards " + list_of(without, shown)
-           + ". They serve again when a majority of their nodes answers.\n";
+           + ". They become available when a majority of their nodes is reachable.\n";
   return out;
 }
 
@@ -72,11 +68,11 @@ std::string certificate_of(const json_value& node) {
 std::string cluster_page(const json_value& answer, const look& how) {
   std::string out = "cluster " + one_line(text_of(answer, "name")) + ", seen from node "
                     + text_of(answer, "node")
-                    + (text_of(answer, "encrypted") == "true" ? "" : ", links in the clear") + "\n"
-                    + health_of(answer) + "\n";
+                    + (text_of(answer, "encrypted") == "true" ? "" : ", connections not encrypted")
+                    + "\n" + health_of(answer) + "\n";
   table nodes;
-  nodes.head = {"NODE", "STATE", "LEADS",       "COPIES", "JOBS",
-                "API",  "LINKS", "CERTIFICATE", "LABELS"};
+  nodes.head = {"NODE", "STATE",   "LEADER",      "REPLICAS", "JOBS",
+                "API",  "ADDRESS", "CERTIFICATE", "LABELS"};
   nodes.status_column = 1;
   for (const auto& x : elements_of(answer, "nodes")) {
     auto copies = text_of(x, "replicas");
@@ -119,7 +115,7 @@ exit_code set_cluster(const invocation& call) {
   print(call, *answer,
         "replicas " + text_of(*answer, "replicas") + ", dead-after "
           + duration_text(number_of(*answer, "dead_after_ms"))
-          + ". How far the copies are: tutti cluster status\n");
+          + ". Follow the replication with: tutti cluster status\n");
   return exit_code::ok;
 }
 
@@ -155,9 +151,8 @@ command cluster_command() {
     .name = "cluster",
     .group = command_group::administration,
     .summary = "show the cluster status, or change cluster settings",
-    .help
-    = "  Any node can respond. A shard is fully replicated (shown as whole) when the configured\n"
-      "  number of reachable nodes have a replica.\n",
+    .help = "  Any node can respond. A shard is fully replicated when the configured\n"
+            "  number of reachable nodes have a replica.\n",
     .examples = "  tutti cluster status\n"
                 "  tutti cluster status -o json | jq .shards\n"
                 "  tutti cluster set --replicas 5 --dead-after 30m\n",

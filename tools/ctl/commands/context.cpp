@@ -17,8 +17,7 @@ exit_code list_contexts(const invocation& call) {
     all.emplace_back(boost::json::object{{"name", name}, {"server", x.server}});
   }
   print(call, boost::json::object{{"current", file->current}, {"contexts", all}},
-        all.empty() ? "There are no contexts; 'tutti login URL' makes one.\n"
-                    : render(page, call.how));
+        all.empty() ? "No contexts. Create one with: tutti login URL\n" : render(page, call.how));
   return exit_code::ok;
 }
 

@@ -1,6 +1,7 @@
 #include "runtime/base/shell_word.hpp"
 #include "runtime/dsl/write.hpp"
 #include "runtime/model/json.hpp"
+#include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 #include "tools/ctl/output/json_view.hpp"
@@ -33,13 +34,10 @@ exit_code handle_convert(const invocation& call) {
   if (!file)
     return report_usage(call, file.error().message);
   const auto request = read_request(*file);
-  if (!request) {
-    auto why = request.error();
-    why.message = name + ": " + why.message;
-    return report(call, why, "correct " + name + ", then: tutti convert " + shell_operand(name));
-  }
+  if (!request)
+    return report_definition_error(call, *file, request.error());
   if (!file->json)
-    say_hints(call, *file);
+    print_definition_warnings(call, *file);
   const bool to_json = form.empty() ? !file->json : form == "json";
   return to_json ? write_json(call, *request) : write_yaml(call, name, *request);
 }

@@ -163,8 +163,9 @@ private:
         const auto total = number_of(shards, "total");
         const auto known = static_cast<std::int64_t>(elements_of(*answer, "nodes").size());
         if (whole != shown && known == count_)
-          call_.err() << "tutti: " << whole << " of " << counted(total, "shard") << " copied to "
-                      << counted(number_of(*answer, "replicas_wanted"), "node") << "\n"
+          call_.err() << "tutti: " << whole << " of " << counted(total, "shard")
+                      << " replicated to " << counted(number_of(*answer, "replicas_wanted"), "node")
+                      << "\n"
                       << std::flush;
         shown = whole;
         if (known == count_ && whole == total && number_of(shards, "moving") == 0)
@@ -172,7 +173,7 @@ private:
       }
       std::this_thread::sleep_for(look_pause);
     }
-    return error{ec::timeout, "the cluster is not complete after "
+    return error{ec::timeout, "the cluster is not fully replicated after "
                                 + duration_text(std::chrono::milliseconds{fill_patience}.count())};
   }
 
@@ -210,7 +211,7 @@ exit_code handle_demo(const invocation& call) {
     return code;
   };
   if (auto ok = show.start(); !ok)
-    return end(report(call, ok.error(), "look at the files tuttid.log in the folders above"));
+    return end(report(call, ok.error(), "check tuttid.log in the data directories listed above"));
   const auto link = show.link();
   auto pushed = link.send("POST", "/api/v3/workflows", definition(iterations), "application/json");
   if (!pushed)
@@ -235,7 +236,7 @@ exit_code handle_demo(const invocation& call) {
     call.out() << x << "\n";
   call.out() << std::flush;
   if (!call.given.has("once")) {
-    call.err() << "tutti: the cluster runs on; Ctrl-C ends it\n" << std::flush;
+    call.err() << "tutti: the cluster keeps running; press Ctrl-C to stop it\n" << std::flush;
     std::mutex lock;
     std::condition_variable never;
     std::unique_lock guard{lock};

@@ -10,7 +10,8 @@ namespace {
 std::string cause_lines(const json_value& cause) {
   const auto count = number_of(cause, "count");
   auto out = "  cause " + text_of(cause, "cause") + ": " + counted(count, "iteration") + ": "
-             + one_line(text_of(cause, "example")) + "\n    in step " + text_of(cause, "step_id");
+             + plain_message(text_of(cause, "example")) + "\n    in step "
+             + text_of(cause, "step_id");
   if (text_of(cause, "place") != text_of(cause, "step_id"))
     out += ", at " + one_line(text_of(cause, "place"));
   out += "; first at " + time_text(number_of(cause, "first_time")) + " UTC\n";
@@ -27,8 +28,7 @@ std::string failed_step_lines(const failed_step& x, const look& how) {
   const auto& name = x.place.shown;
   if (x.failures.is_null()) {
     const auto state = text_of(x.progress, "status");
-    return name + ": " + coloured(state, state, how) + "  "
-           + one_line(text_of(x.progress, "message")) + "\n";
+    return name + ": " + coloured(state, state, how) + "  " + message_of(x.progress) + "\n";
   }
   const auto& groups = elements_of(x.failures, "groups");
   auto unlisted = number_of(x.failures, "failed");

@@ -27,7 +27,7 @@ std::string earlier_run_note(const invocation& call, const address& asked, const
                                         + "/runs/latest/progress");
   if (!progress || !has_not_begun(*progress, asked.step_id))
     return {};
-  return "not begun in run " + text_of(*progress, "workflow_run_id") + "; shown is run "
+  return "not started in run " + text_of(*progress, "workflow_run_id") + "; showing run "
          + text_of(step, "workflow_run_id") + "\n";
 }
 

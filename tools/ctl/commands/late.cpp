@@ -11,7 +11,7 @@ list_row late_row(const json_value& x) {
   if (text_of(x, "late") == "due")
     why = "was due at " + time_cell(x, "due_time") + (why.empty() ? "" : "; " + why);
   else if (text_of(x, "late") == "start" && number_of(x, "start_time") != 0)
-    why = "began at " + time_cell(x, "start_time");
+    why = "started at " + time_cell(x, "start_time");
   return {text_of(x, "status"), run_label(x), duration_text(number_of(x, "late_ms")),
           run_labels(x, "ahead"), why};
 }

@@ -8,8 +8,8 @@ namespace tutti::ctl {
 namespace {
 
 list_row edge_row(const json_value& x) {
-  const auto missing = text_of(member(x, "missing"), "message");
-  const std::string off = text_of(x, "disabled") == "true" ? "the trigger is off" : "";
+  const auto missing = message_of(member(x, "missing"));
+  const std::string off = text_of(x, "disabled") == "true" ? "the trigger is disabled" : "";
   return {text_of(x, "from"), text_of(x, "kind") == "awaited" ? "awaited by" : text_of(x, "kind"),
           text_of(x, "to"), time_cell(x, "last_time"),
           missing.empty() ? off : "missing: " + missing};
@@ -28,15 +28,17 @@ list_row signal_name_row(const json_value& x) {
 
 exit_code handle_lineage(const invocation& call) {
   if (call.given.words.empty())
-    return show_list(call, "lineage", "signal-names",
-                     {{"SIGNAL", "KEPT", "LAST", "PARAMS"}, signal_name_row, "No signal matches."});
+    return show_list(
+      call, "lineage", "signal-names",
+      {{"SIGNAL", "EVENTS", "LAST", "PARAMS"}, signal_name_row, "No signal matches."});
   const auto answer = call.link().get(
     with_filters(call, "/api/v3/lineage?focus=" + client::percent_encode(call.given.words[0])));
   if (!answer)
     return report(call, answer.error(), "tutti help lineage");
-  auto page = list_text(elements_of(*answer, "edges"),
-                        {{"FROM", "", "TO", "LAST", "NOTE"}, edge_row, "Nothing is linked to it."},
-                        call.how);
+  auto page
+    = list_text(elements_of(*answer, "edges"),
+                {{"FROM", "", "TO", "LAST", "NOTE"}, edge_row, "No producers or consumers."},
+                call.how);
   if (const auto& events = elements_of(*answer, "events"); !events.empty())
     page += "\n"
             + list_text(events, {{"EVENT", "TIME", "PARAMS", "BY", "STARTED"}, event_row, ""},

@@ -23,7 +23,7 @@ result<std::string> ask_for_token(const invocation& call) {
   auto token = ask_for_secret(call, "Token: ");
   if (token.empty())
     return bad_request(
-      "no token was given; an admin of the cluster makes one with 'tutti token create'");
+      "no token was entered; a cluster admin can create one with 'tutti token create'");
   return token;
 }
 
@@ -43,7 +43,7 @@ result<std::string> token_to_log_in(const invocation& call) {
     return offer.error();
   const auto required = member(*offer, "login_required") == true;
   if (required && crosses_network_in_clear(call.server))
-    call.err() << "tutti: warning: without https:// your token crosses the network in the clear\n";
+    call.err() << "tutti: warning: without https:// your token is sent unencrypted\n";
   if (const auto file = call.given.text("token-file"); !file.empty())
     return file == "-" ? ask_for_token(call) : auth::read_secret_file(file);
   if (!call.given.has("cert") && !call.login.token.empty())

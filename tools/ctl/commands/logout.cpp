@@ -11,7 +11,7 @@ exit_code handle_logout(const invocation& call) {
   const auto saved = change_contexts(call.around.variables, [&](context_file& file) -> status {
     const auto found = file.contexts.find(call.context_name);
     if (found == file.contexts.end())
-      return bad_request("no login is kept for " + call.server);
+      return bad_request("no credentials are stored for " + call.server);
     before = found->second;
     found->second.login = {.ca_file = before.login.ca_file};
     return unit{};
@@ -22,8 +22,8 @@ exit_code handle_logout(const invocation& call) {
     if (const auto ended = server_link{before.server, {}, {}, before.login}.send("DELETE",
                                                                                  "/api/v3/session");
         !ended)
-      call.err() << "tutti: no session was ended at the server: " << one_line(ended.error().message)
-                 << "\n";
+      call.err() << "tutti: the session was not ended on the server: "
+                 << one_line(ended.error().message) << "\n";
   print(call, boost::json::object{{"context", call.context_name}},
         "Logged out of " + one_line(call.context_name) + ".\n");
   return exit_code::ok;

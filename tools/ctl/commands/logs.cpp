@@ -17,9 +17,9 @@ exit_code handle_logs(const invocation& call) {
     if (call.given.has(flag) && call.given.text(flag) != "latest"
         && !config::read_integer(call.given.text(flag), {1, INT64_MAX}))
       return report_usage(call, "--" + flag + " " + call.given.text(flag)
-                                  + ": must be a number from 1, or 'latest'");
+                                  + ": must be a positive number or 'latest'");
   if (call.given.has("find") && call.given.has("follow"))
-    return report_usage(call, "--find cannot follow; pipe --follow into grep");
+    return report_usage(call, "--find cannot be combined with --follow; pipe the output into grep");
   const auto link = call.link();
   auto run = latest_run(link, *asked);
   if (!run)
@@ -30,7 +30,8 @@ exit_code handle_logs(const invocation& call) {
     *run = run_with_step(link, *run, asked->step_id);
   if (call.given.has("follow"))
     wait_for_step(link, *run, asked->step_id, [&] {
-      call.err() << "tutti: step '" << one_line(asked->step_id) << "' has not begun yet; waiting\n";
+      call.err() << "tutti: step '" << one_line(asked->step_id)
+                 << "' has not started yet; waiting\n";
     });
   if (const auto end = print_step_log(call, link, *run, asked->step_id); !end)
     return report(call, end.error(),

@@ -40,11 +40,12 @@ exit_code make_token(const invocation& call, bool whole_command) {
   const auto token = one_line(text_of(*answer, "token"));
   // Scripts take the token from behind "--token ".
   print(call, *answer,
-        "On the new machine, with an address there that the others reach:\n\n  TUTTI_TOKEN=" + token
-          + " tuttid --data DIR --http HOST:8080 --listen HOST:PORT --join " + one_line(place)
-          + "\n\nIt is good for " + duration_text(number_of(*answer, "valid_s") * ms_per_s)
+        "Run this on the new machine, with a HOST that the other nodes can reach:\n\n  TUTTI_TOKEN="
+          + token + " tuttid --data DIR --http HOST:8080 --listen HOST:PORT --join "
+          + one_line(place) + "\n\nThe token is valid for "
+          + duration_text(number_of(*answer, "valid_s") * ms_per_s)
           + ". Then: tutti cluster status\n"
-            "Add the options of login and TLS that the other nodes have.\n"
+            "Add the authentication and TLS options that the other nodes use.\n"
             "The variable keeps the token out of 'ps', unlike the option --token "
           + token + "\n");
   return exit_code::ok;
@@ -58,7 +59,8 @@ exit_code change_node(const invocation& call, const std::string& action) {
   auto answer = call.link().send("POST", "/api/v3/cluster/nodes/" + number + "/actions/" + action);
   if (!answer)
     return report(call, answer.error(), "tutti cluster status");
-  auto page = action + " node " + number + ": accepted. How far it is: tutti cluster status\n";
+  auto page = action + " node " + number
+              + ": accepted. Follow the progress with: tutti cluster status\n";
   if (auto warning = text_of(*answer, "warning"); !warning.empty())
     page += "Warning: " + one_line(warning) + "\n";
   print(call, *answer, page);

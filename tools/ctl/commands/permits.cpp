@@ -48,7 +48,7 @@ exit_code remove_limit(const invocation& call, const std::string& tag, const std
   const auto done = call.link().send("DELETE", path);
   if (!done)
     return report(call, done.error(), "tutti permits");
-  print(call, *done, "Tag " + one_line(tag) + " has no limit of its own any more\n");
+  print(call, *done, "Removed the limit of tag " + one_line(tag) + "\n");
   return exit_code::ok;
 }
 
@@ -56,7 +56,7 @@ exit_code handle_permits(const invocation& call) {
   const auto& words = call.given.words;
   const bool removes = call.given.has("remove");
   if (removes && words.size() != 1)
-    return report_usage(call, "--remove needs TAG, and nothing else");
+    return report_usage(call, "--remove takes exactly one argument, TAG");
   if (words.empty())
     return list_tags(call);
   const auto path = permits_path + "?tag=" + client::percent_encode(words.front());

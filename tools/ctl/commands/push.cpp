@@ -1,3 +1,5 @@
+#include "tools/ctl/actions/push.hpp"
+
 #include "tools/ctl/api/start_run.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
@@ -10,14 +12,10 @@ exit_code handle_push(const invocation& call) {
   auto file = read_definition(call.given.words.front());
   if (!file)
     return report_usage(call, file.error().message);
-  say_hints(call, *file);
-  auto answer = push_definition(call.link(), *file);
-  if (!answer) {
-    auto why = answer.error();
-    why.message = file->name + ": " + why.message;
-    return report(call, why, next_after_push("push", *file, why));
-  }
-  say_push_warnings(call, *file, *answer);
+  print_definition_warnings(call, *file);
+  const auto answer = push_definition(call, call.link(), *file, false);
+  if (!answer)
+    return report_definition_error(call, *file, answer.error());
   const auto made = pushed_version(*answer);
   const bool active = member(member(*answer, "workflow_definition"), "is_active")
                       == json_value(true);

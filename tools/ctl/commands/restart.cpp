@@ -30,8 +30,9 @@ exit_code handle_restart(const invocation& call) {
   if (!answer)
     return report(call, answer.error(), next_after_instance_action(answer.error(), *known));
   print(call, *answer,
-        instance_action_page(*answer) + "It runs version " + text_of(*answer, "workflow_version_id")
-          + ".\nNext: tutti watch " + instance_words(*known) + "\n");
+        instance_action_page(*answer) + "The run uses version "
+          + text_of(*answer, "workflow_version_id") + ".\nNext: tutti watch "
+          + instance_words(*known) + "\n");
   return exit_code::ok;
 }
 

@@ -68,7 +68,7 @@ exit_code check_role(const invocation& call) {
   if (!answer)
     return report(call, answer.error());
   const auto allowed = member(*answer, "allowed") == true;
-  const auto why = one_line(text_of(*answer, "message"));
+  const auto why = message_of(*answer);
   print(call, *answer, (allowed ? "yes" : "no") + (why.empty() ? why : ": " + why) + "\n");
   return allowed ? exit_code::ok : exit_code::refused;
 }

@@ -1,3 +1,4 @@
+#include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/actions/step_log.hpp"
 #include "tools/ctl/api/follow.hpp"
 #include "tools/ctl/api/start_run.hpp"
@@ -45,13 +46,14 @@ result<run_order> read_order(const invocation& call) {
     return ok.error();
   auto wrong = [](const char* why) { return error{ec::bad_request, why}; };
   if (call.given.has("data") && call.given.has("server"))
-    return wrong("--data starts a node, --server names one: only one of them");
+    return wrong("--data cannot be combined with --server: --data starts its own node");
   if (call.given.has("data") && order.data_folder.empty())
-    return wrong("--data: must be a folder");
+    return wrong("--data: must be a directory");
   if (call.given.has("data") && call.given.has("detach"))
-    return wrong("--detach cannot leave a run to a node that ends with this command");
+    return wrong(
+      "--detach cannot be combined with --data: that node stops when this command exits");
   if (call.given.has("watch") + call.given.has("wait") + call.given.has("detach") > 1)
-    return wrong("--watch, --wait and --detach: only one of them");
+    return wrong("specify only one of --watch, --wait and --detach");
   return order;
 }
 
@@ -62,7 +64,7 @@ status take_params(const invocation& call, run_order& order, const json_value& w
     return params.error();
   order.params = *std::move(params);
   for (const auto& x : param_hints(workflow, order.params))
-    call.err() << printable(call.given.words.front() + ": hint: " + x) << "\n";
+    call.err() << printable(call.given.words.front() + ": warning: " + x) << "\n";
   return unit{};
 }
 
@@ -74,12 +76,13 @@ result<bool> needs_node(const invocation& call, const run_order& order) {
     return false;
   if (call.given.has("detach"))
     return error{ec::unavailable,
-                 "no server answers at " + call.server + ", and --detach needs one"};
+                 "no server responds at " + call.server + ", and --detach needs one"};
   if (!order.file)
-    return error{ec::unavailable, "'" + order.workflow_id
-                                    + "' is no file, and no server that may know a workflow of "
-                                      "that name answers at "
-                                    + call.server};
+    return error{
+      ec::unavailable,
+      "'" + order.workflow_id
+        + "' is not a file, and no server that could have a workflow with that id responds at "
+        + call.server};
   return true;
 }
 
@@ -118,13 +121,9 @@ result<version_name> version_to_start(const invocation& call, const server_link&
                                       const run_order& order) {
   if (!order.file)
     return version_name{order.workflow_id, order.version.empty() ? "default" : order.version};
-  auto answer = push_definition(link, *order.file, true);
-  if (!answer) {
-    auto why = answer.error();
-    why.message = order.file->name + ": " + why.message;
-    return why;
-  }
-  say_push_warnings(call, *order.file, *answer);
+  auto answer = push_definition(call, link, *order.file, true);
+  if (!answer)
+    return answer.error();
   auto made = pushed_version(*answer);
   say_activation(call, *order.file, *answer);
   if (!order.version.empty())
@@ -182,9 +181,11 @@ exit_code wait_for_end(const invocation& call, const server_link& link, const ru
   if (last->status != "SUCCEEDED") {
     say_last_output(call, link, run, *last);
     if (node)
-      call.out() << "The node of this run is stopped now. First: tuttid --data "
-                 << node->data_folder()
-                 << "\nProcesses of its steps wait for that, and end after ten minutes.\n";
+      call.out()
+        << "The node of this run has stopped. To run these commands, start it again: tuttid --data "
+        << node->data_folder()
+        << "\nStep processes that are still running are terminated unless it starts within ten "
+           "minutes.\n";
   }
   return exit_code_of_run(last->status);
 }
@@ -195,7 +196,7 @@ exit_code start_and_wait(const invocation& call, run_order& order, const server_
   auto what = version_to_start(call, link, order);
   if (!what) {
     call.around.interrupts.clear();
-    return report(call, what.error(), next_after_push("run", *order.file, what.error()));
+    return report_definition_error(call, *order.file, what.error());
   }
   if (call.given.has("param") && (!order.file || !order.version.empty()))
     if (auto ok = take_params(call, order, stored_workflow(link, what->workflow_id, what->version));
@@ -222,10 +223,10 @@ exit_code start_and_wait(const invocation& call, run_order& order, const server_
   call.around.interrupts.set([&err, run, node] {
     if (node) {
       node->stop();
-      err << "\ntutti: interrupted; the run goes on when a node starts again: tuttid --data "
+      err << "\ntutti: interrupted; the run continues when a node starts again: tuttid --data "
           << node->data_folder() << "\n";
     } else {
-      err << "\ntutti: interrupted; the run goes on. Next: tutti watch " << name_of(run)
+      err << "\ntutti: interrupted; the run continues. Next: tutti watch " << name_of(run)
           << ", or tutti stop " << name_of(run) << "\n";
     }
     err << std::flush;
@@ -238,7 +239,7 @@ exit_code handle_run(const invocation& call) {
   if (!order)
     return report_usage(call, order.error().message);
   if (order->file) {
-    say_hints(call, *order->file);
+    print_definition_warnings(call, *order->file);
     if (call.given.has("param") && order->version.empty())
       if (auto ok = take_params(call, *order, workflow_of(*order->file)); !ok)
         return report_usage(call, ok.error().message);

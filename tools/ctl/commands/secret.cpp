@@ -35,7 +35,7 @@ result<std::string> prompt_for_secret_value(const invocation& call, const termio
   call.around.interrupts.clear();
   call.err() << "\n";
   if (line.size() >= terminal_line_max)
-    return bad_request("a terminal cuts a line that is so long; use --file");
+    return bad_request("the value is too long to enter on a terminal; use --file");
   return line;
 }
 
@@ -59,8 +59,8 @@ result<std::string> read_secret_value(const invocation& call) {
   auto& in = name == "-" ? std::cin : file;
   std::string bytes(2 * actors::secret_max_bytes, '\0');
   if (in.read(bytes.data(), std::ssize(bytes)))
-    return bad_request("a secret has at most " + std::to_string(actors::secret_max_bytes)
-                       + " bytes");
+    return bad_request("the value is too large: a secret has at most "
+                       + std::to_string(actors::secret_max_bytes) + " bytes");
   if (!in.eof())
     return bad_request("cannot read " + name + ": " + std::generic_category().message(errno));
   bytes.resize(static_cast<std::size_t>(in.gcount()));
@@ -132,7 +132,7 @@ exit_code reseal_all_secrets(const invocation& call) {
     if (number_of(*answer, "left") != 0)
       continue;
     print(call, boost::json::object{{"key_id", member(*answer, "key_id")}, {"resealed", count}},
-          "Resealed " + counted(count, "secret") + "; all have the key "
+          "Re-encrypted " + counted(count, "secret") + "; all use the key "
             + text_of(*answer, "key_id") + "\n");
     return exit_code::ok;
   }

@@ -15,8 +15,8 @@ command shell_command() {
               {"execute", 'e', "COMMAND", "run this command and exit; can be repeated"},
               {"yes", 'y', "", "confirm all actions"}},
     .help
-    = "  NODE is the number of a node, reached through the server; else it is the server itself.\n"
-      "  With --data the shell uses the socket in that folder, and needs no login. If no server "
+    = "  NODE is the number of a node, reached through the server; the default is the server.\n"
+      "  With --data the shell uses the socket in that directory, without a login. If no server "
       "is\n"
       "  named, it tries the socket in TUTTI_DATA, else in /var/lib/tutti. Without -e it reads\n"
       "  commands from standard input. A script ends at its first error. 'help' lists the "

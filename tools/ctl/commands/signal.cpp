@@ -24,9 +24,10 @@ result<json::object> signal_params(const std::vector<std::string>& texts) {
   for (auto& x : *all) {
     const auto type = text_of(x.value(), "type");
     if (type != "LONG" && type != "STRING")
-      return error{ec::bad_request, "param '" + std::string{x.key()} + "' is a " + type
-                                      + "; a signal has whole numbers and texts. To pass it as a "
-                                        "text, quote it: '\"...\"'"};
+      return error{
+        ec::bad_request,
+        "param '" + std::string{x.key()} + "' is a " + type
+          + "; signal params are integers or strings. To pass it as a string, quote it: '\"...\"'"};
     out[x.key()] = x.value().at("value");
   }
   return out;
@@ -59,10 +60,10 @@ exit_code list_signals(const invocation& call, const std::string& name) {
   for (std::size_t i = 0; elements && i < elements->size(); ++i)
     page += line_of((*elements)[i]) + "\n";
   if (!call.json && text_of(member(*answer, "page_info"), "has_next_page") == "true")
-    call.err() << "tutti: the newest " << *count << " of " << number_of(*answer, "total_count")
-               << "; up to 200 with -n N\n";
+    call.err() << "tutti: showing the newest " << *count << " of "
+               << number_of(*answer, "total_count") << "; up to 200 with -n N\n";
   print(call, *answer,
-        page.empty() ? "No signal '" + one_line(name) + "' was announced yet.\n" : page);
+        page.empty() ? "No signal '" + one_line(name) + "' has been sent yet.\n" : page);
   return exit_code::ok;
 }
 
@@ -79,7 +80,7 @@ exit_code handle_signal(const invocation& call) {
   auto answer = call.link().send("POST", signals_path, json::serialize(body), "application/json");
   if (!answer)
     return report(call, answer.error(), list_command(name));
-  print(call, *answer, "Announced " + one_line(name) + "  " + line_of(*answer) + "\n");
+  print(call, *answer, "Sent " + one_line(name) + "  " + line_of(*answer) + "\n");
   return exit_code::ok;
 }
 

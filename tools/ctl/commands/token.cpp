@@ -29,9 +29,9 @@ exit_code create_login_token(const invocation& call) {
   const auto link = login_token_link(call);
   const auto& given = call.given;
   if (!given.has("purpose"))
-    return report_usage(call, "--purpose is missing: say what the token is for");
+    return report_usage(call, "--purpose is required: describe what the token is for");
   if (given.has("data") && !given.has("for"))
-    return report_usage(call, "--for is missing: name the user of the token");
+    return report_usage(call, "--for is required with --data: specify the user of the token");
   boost::json::object body{{"purpose", given.text("purpose")},
                            {"admin", given.has("admin")},
                            {"speaks_for_others", given.has("speaks-for-others")}};
@@ -56,8 +56,8 @@ exit_code create_login_token(const invocation& call) {
   const auto bare = !call.json || !call.form_named;
   if (bare)
     call.err() << one_line("Token " + text_of(*made, "id") + " of " + text_of(*made, "user"))
-               << ", good until " << time_text(number_of(*made, "expires_at"))
-               << " UTC. It is shown only now.\n";
+               << ", valid until " << time_text(number_of(*made, "expires_at"))
+               << " UTC. It will not be shown again.\n";
   call.out() << (bare ? one_line(text_of(*made, "token")) + "\n" : pretty(*made));
   return exit_code::ok;
 }
@@ -76,7 +76,7 @@ exit_code list_login_tokens(const invocation& call) {
   const auto user = without_kind(call.given.text("for"), "user:");
   const auto filter = call.given.has("for") ? "?for=" + client::percent_encode(user) + "&" : "?";
   const auto target = login_tokens_path + filter + "cursor=";
-  table page{{"ID", "USER", "GROUPS", "KIND", "ENDS (UTC)", "PURPOSE"}, {}};
+  table page{{"ID", "USER", "GROUPS", "KIND", "EXPIRES (UTC)", "PURPOSE"}, {}};
   boost::json::array all;
   std::string cursor;
   do {

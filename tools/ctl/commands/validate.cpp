@@ -1,5 +1,6 @@
+#include "runtime/base/error_reasons.hpp"
 #include "runtime/base/shell_word.hpp"
-#include "tools/ctl/api/start_run.hpp"
+#include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 
@@ -14,8 +15,8 @@ namespace {
 
 struct check_result {
   std::string file;
-  std::vector<std::string> mistakes;
-  std::vector<std::string> hints;
+  std::vector<diagnostic> mistakes;
+  std::vector<diagnostic> hints;
   std::string workflow_id{};
 };
 
@@ -34,16 +35,15 @@ result<check_result> check_there(const server_link& link, const std::string& nam
   if (!file)
     return file.error();
   if (file->incomplete)
-    return check_result{name, file->incomplete->details, {}};
+    return check_result{name, mistakes_of(*file, *file->incomplete), {}};
   auto answer = link.send("PUT",
                           file->json ? "/api/v3/workflows/actions/validate"
                                      : "/api/v3/workflows/actions/validate/yaml",
                           file->text, file->content_type());
   if (answer) {
     auto hints = hints_of(*file);
-    for (const auto& warning : elements_of(*answer, "warnings"))
-      if (warning.is_string())
-        hints.emplace_back(warning.get_string().c_str());
+    for (auto& warning : diagnostics_of(strings_of(*answer, "warnings")))
+      hints.push_back(std::move(warning));
     return check_result{name, {}, std::move(hints), text_of(workflow_of(*file), "id")};
   }
   if (exit_code_of_error(answer.error().code) != exit_code::refused)
@@ -51,23 +51,25 @@ result<check_result> check_there(const server_link& link, const std::string& nam
   return check_result{name, mistakes_of(*file, answer.error()), hints_of(*file)};
 }
 
-boost::json::array as_json(const std::vector<std::string>& texts) {
-  boost::json::array made;
-  for (const auto& one : texts)
-    made.push_back(boost::json::value(one));
-  return made;
-}
-
 boost::json::object as_json(const check_result& x) {
   boost::json::object made{{"file", x.file}, {"valid", x.mistakes.empty()}};
-  made["errors"] = as_json(x.mistakes);
-  made["hints"] = as_json(x.hints);
+  boost::json::array diagnostics;
+  const auto add = [&](const char* name, const char* severity, const std::vector<diagnostic>& all) {
+    auto& texts = made[name].emplace_array();
+    for (const auto& found : all) {
+      texts.emplace_back(found.text);
+      diagnostics.push_back(diagnostic_json(severity, found));
+    }
+  };
+  add("errors", "error", x.mistakes);
+  add("hints", "warning", x.hints);
+  made["diagnostics"] = std::move(diagnostics);
   return made;
 }
 
 bool needs_templates(const check_result& x) {
-  return std::any_of(x.mistakes.begin(), x.mistakes.end(), [](const std::string& one) {
-    return one.find("job template") != std::string::npos;
+  return std::any_of(x.mistakes.begin(), x.mistakes.end(), [](const diagnostic& found) {
+    return found.location.reason == error_reason::unknown_step_type;
   });
 }
 
@@ -78,8 +80,9 @@ void hint_at_same_id(check_result& x, std::map<std::string, std::string>& first_
   const auto [first, is_new] = first_files.emplace(x.workflow_id, x.file);
   std::error_code unknown;
   if (!is_new && !std::filesystem::equivalent(first->second, x.file, unknown))
-    x.hints.push_back(first->second + " has the workflow id \"" + x.workflow_id
-                      + "\" too; the file that is pushed last replaces the other");
+    x.hints.push_back(diagnostics_of({first->second + " also has the workflow id \"" + x.workflow_id
+                                      + "\"; the file that is pushed last replaces the other"})
+                        .front());
 }
 
 /// The files that the words name; a folder stands for all definitions in it.
@@ -102,13 +105,11 @@ result<std::vector<std::string>> files_of(const std::vector<std::string>& words)
 void say(const invocation& call, const check_result& x, bool remote) {
   if (x.mistakes.empty() && !call.json)
     call.out() << printable(x.file) << ": valid\n";
-  for (const auto& one : x.mistakes)
-    call.err() << printable(x.file + ": " + one) << "\n";
-  for (const auto& one : x.hints)
-    call.err() << printable(x.file + ": hint: " + one) << "\n";
+  print_diagnostics(call, x.file, "error", x.mistakes);
+  print_diagnostics(call, x.file, "warning", x.hints);
   if (!remote && needs_templates(x))
     call.err() << "Next: tutti validate --remote " << printable(shell_operand(x.file))
-               << ", which knows the server's job templates\n";
+               << ", which also checks the server's job templates\n";
 }
 
 exit_code handle_validate(const invocation& call) {
@@ -145,10 +146,10 @@ command validate_command() {
     .name = "validate",
     .group = command_group::define,
     .summary = "validate definitions without storing them",
-    .arguments = {"FILE|FOLDER...", 1, SIZE_MAX},
+    .arguments = {"FILE|DIR...", 1, SIZE_MAX},
     .flags = {{"remote", 0, "", "validate on the server"}},
     .help
-    = "  A FOLDER stands for all .yaml, .yml and .json files in that directory and its\n"
+    = "  A DIR stands for all .yaml, .yml and .json files in that directory and its\n"
       "  subdirectories. Validation runs locally. With --remote or --server it runs on the\n"
       "  server, which also applies its own limits and job templates. Warnings point out what\n"
       "  is valid but probably unintended, such as a misspelled key that becomes a param.\n",

@@ -9,7 +9,8 @@ namespace {
 exit_code handle_watch(const invocation& call) {
   auto asked = read_address(call.given.words);
   if (!asked || !asked->step_id.empty())
-    return report_usage(call, asked ? "a step cannot be named here" : asked.error().message);
+    return report_usage(call,
+                        asked ? "watch follows a whole run; omit STEP" : asked.error().message);
   const auto link = call.link();
   auto run = latest_run(link, *asked);
   if (!run)
@@ -19,7 +20,7 @@ exit_code handle_watch(const invocation& call) {
   live_view view{call.out(), call.how};
   auto& err = call.err();
   call.around.interrupts.set([&err] {
-    err << "\ntutti: interrupted; the run goes on\n" << std::flush;
+    err << "\ntutti: interrupted; the run continues\n" << std::flush;
   });
   audience tell;
   tell.see = [&](const run_progress& now, const json_value& answer) {

@@ -1,3 +1,4 @@
+#include "runtime/base/error_reasons.hpp"
 #include "tools/ctl/actions/show.hpp"
 #include "tools/ctl/api/locate.hpp"
 #include "tools/ctl/command.hpp"
@@ -20,8 +21,8 @@ exit_code handle_why(const invocation& call) {
       call, call.link().get(workflow_path(asked->workflow_id) + "/why"),
       [&](const json_value& x) {
         auto page = triggers_page(x, wall_clock_ms(), call.how);
-        if (run.error().message.find("removed by retention") != std::string::npos)
-          return one_line(run.error().message) + "\n" + page;
+        if (run.error().reason == error_reason::run_expired)
+          return plain_message(run.error().message) + "\n" + page;
         return page.empty() ? asked->workflow_id + " has never run and has no time triggers\n"
                             : page;
       },

@@ -31,7 +31,7 @@ std::string workers_page(const json_value& answer, const look& how) {
       workers.rows.push_back(worker_row(type, worker));
   }
   if (types.rows.empty())
-    return "No worker is connected, and no job waits for one\n";
+    return "No worker is connected, and no job is waiting\n";
   return render(types, how) + (workers.rows.empty() ? "" : "\n" + render(workers, how));
 }
 

@@ -42,7 +42,8 @@ std::string backfill_counts(const json_value& backfill) {
   for (const auto& x : object_of(backfill, "counts"))
     if (backfill_count(backfill, x.key()) > 0)
       out.append(out.empty() ? "" : ", ").append(compact(x.value())).append(" ").append(x.key());
-  return out.empty() ? "the schedule does not fire then; --daily takes each day" : out;
+  return out.empty() ? "the schedule has no times in this range; use --daily for one run per day"
+                     : out;
 }
 
 std::string backfill_page(const json_value& backfill, const look& how) {

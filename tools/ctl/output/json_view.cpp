@@ -79,10 +79,10 @@ result<json_value> read_json(std::string_view text) {
     boost::system::error_code why;
     auto value = json::parse(json::string_view{text.data(), text.size()}, why);
     if (why)
-      return error{ec::bad_request, "not readable as JSON: " + why.message()};
+      return error{ec::bad_request, "invalid JSON: " + why.message()};
     return value;
   } catch (const std::exception& what) {
-    return error{ec::bad_request, std::string{"not readable as JSON: "} + what.what()};
+    return error{ec::bad_request, std::string{"invalid JSON: "} + what.what()};
   }
 }
 
@@ -115,6 +115,14 @@ const json::array& elements_of(const json_value& object, std::string_view name) 
   static const json::array none;
   const auto* array = member(object, name).if_array();
   return array ? *array : none;
+}
+
+std::vector<std::string> strings_of(const json_value& object, std::string_view name) {
+  std::vector<std::string> strings;
+  for (const auto& element : elements_of(object, name))
+    if (element.is_string())
+      strings.emplace_back(element.get_string());
+  return strings;
 }
 
 const json::object& object_of(const json_value& object, std::string_view name) {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 /// Reading answers without trusting their shape: what is missing or of another kind is empty.
 namespace tutti::ctl {
@@ -26,6 +27,9 @@ std::int64_t number_of(const json_value& object, std::string_view name);
 
 /// The member's elements; none when it is not an array.
 const boost::json::array& elements_of(const json_value& object, std::string_view name);
+
+/// Those of the member's elements that are strings.
+std::vector<std::string> strings_of(const json_value& object, std::string_view name);
 
 const boost::json::object& object_of(const json_value& object, std::string_view name);
 

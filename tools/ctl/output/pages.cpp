@@ -1,5 +1,6 @@
 #include "tools/ctl/output/pages.hpp"
 
+#include "tools/ctl/output/plain_message.hpp"
 #include "tools/ctl/output/statuses.hpp"
 
 #include <algorithm>
@@ -82,11 +83,11 @@ void say_params(fact_sheet& sheet, const json_value& owner) {
 std::string event_text(const json_value& event) {
   auto text = time_text(number_of(event, "timestamp"));
   for (auto key : {"level", "status", "action", "message"})
-    if (auto word = one_line(text_of(event, key)); !word.empty() && word != "INFO")
+    if (auto word = plain_message(text_of(event, key)); !word.empty() && word != "INFO")
       text += "  " + word;
-  for (const auto& x : elements_of(event, "errors"))
-    if (x.is_string())
-      text += "; " + one_line({x.get_string().data(), x.get_string().size()});
+  for (const auto& detail : strings_of(event, "errors"))
+    if (!is_exception_name(detail))
+      text += "; " + plain_message(detail);
   return text;
 }
 
@@ -107,8 +108,8 @@ void say_times(fact_sheet& sheet, const json_value& times, std::int64_t now_ms) 
   const auto end = number_of(times, "end_time");
   sheet.say("created", time_text(number_of(times, "create_time")));
   sheet.say("started", time_text(start));
-  sheet.say("ended", time_text(end));
-  sheet.say("took", span_text(start, end, now_ms));
+  sheet.say("finished", time_text(end));
+  sheet.say("duration", span_text(start, end, now_ms));
 }
 
 std::string steps_table(const json::object& views, std::int64_t now_ms, const look& how) {
@@ -198,7 +199,7 @@ std::string reasons_table(const json_value& answer, const std::string& step_id, 
       {one_line(subject), one_line(text_of(x, "waits_for")),
        span_text(number_of(x, "since"), 0, now_ms),
        until > now_ms ? "in " + duration_text(until - now_ms) : (until > 0 ? "now" : ""),
-       one_line(text_of(x, "message"))});
+       message_of(x)});
   }
   if (reasons.rows.empty())
     return {};
@@ -206,7 +207,12 @@ std::string reasons_table(const json_value& answer, const std::string& step_id, 
   return render(reasons, how);
 }
 
-/// How to see the next page of a list; empty on the last one.
+/// What an active run is doing, and in which step.
+std::string activity_text(const json_value& run) {
+  const auto step = one_line(text_of(run, "step_id"));
+  return step.empty() ? message_of(run) : step + ": " + message_of(run);
+}
+
 } // namespace
 
 void wrap_last_column(table& x, const look& how) {
@@ -237,7 +243,7 @@ std::string more_text(const json_value& answer) {
   const auto& info = member(answer, "page_info");
   if (text_of(info, "has_next_page") != "true")
     return {};
-  return "There are more; with -n N, or --after " + one_line(text_of(info, "end_cursor")) + ".\n";
+  return "More results: use -n N, or --after " + one_line(text_of(info, "end_cursor")) + ".\n";
 }
 
 std::string param_text(const json_value& param) {
@@ -258,9 +264,7 @@ std::string active_runs_page(const json_value& answer, std::int64_t now_ms, cons
                          text_of(x, "workflow_instance_id"), text_of(x, "workflow_run_id"),
                          time_text(number_of(x, "create_time")),
                          span_text(number_of(x, "start_time"), number_of(x, "end_time"), now_ms),
-                         one_line(text_of(x, "message") == "runs" && !text_of(x, "step_id").empty()
-                                    ? "runs " + text_of(x, "step_id")
-                                    : text_of(x, "message"))});
+                         activity_text(x)});
   if (runs.rows.empty())
     return "No run is active. All workflows: tutti ps --all\n";
   return render(runs, how) + more_text(answer);
@@ -286,12 +290,12 @@ std::string workflows_page(const json_value& answer, const look& how) {
     row.push_back(one_line(text_of(x, "name")));
   }
   if (workflows.rows.empty() && number_of(answer, "total_count") == 0)
-    return "There is no workflow yet. Push one: tutti push FILE\n";
+    return "No workflows yet. Push one: tutti push FILE\n";
   auto page = render(workflows, how);
   const auto total = number_of(answer, "total_count");
   const auto shown = static_cast<std::int64_t>(workflows.rows.size());
   if (total > shown)
-    page += "Shown are " + std::to_string(shown) + " of " + std::to_string(total) + ".\n";
+    page += "Showing " + std::to_string(shown) + " of " + std::to_string(total) + ".\n";
   return page + more_text(answer);
 }
 
@@ -306,7 +310,7 @@ std::string instance_page(const json_value& instance, std::int64_t now_ms, const
   sheet.say("owner", named(member(instance, "run_properties"), "owner"));
   const auto& initiator = member(instance, "initiator");
   const auto user = named(initiator, "user");
-  sheet.say("started by", text_of(initiator, "type") + (user.empty() ? "" : " of " + user));
+  sheet.say("started by", text_of(initiator, "type") + (user.empty() ? "" : " (" + user + ")"));
   if (const auto backfill = text_of(instance, "backfill_id"); !backfill.empty())
     sheet.say("backfill", backfill);
   say_times(sheet, instance, now_ms);
@@ -377,7 +381,7 @@ std::string why_page(const json_value& answer, const std::string& step_id, std::
   fact_sheet sheet{how};
   sheet.title(instance_name(answer) + (step_id.empty() ? "" : " step " + step_id), status);
   const auto reasons = reasons_table(answer, step_id, now_ms, how);
-  sheet.raw(reasons.empty() ? "  Nothing keeps it waiting.\n" : reasons);
+  sheet.raw(reasons.empty() ? "  Not waiting for anything.\n" : reasons);
   return sheet.page();
 }
 
@@ -399,7 +403,7 @@ std::string permits_page(const json_value& answer, const look& how) {
                          one_line(text_of(x, "tag"))});
   }
   if (tags.rows.empty())
-    return "No tag has a limit, and no step with a tag runs. Set a limit: tutti permits TAG N\n";
+    return "No tag has a limit or is in use. Set a limit: tutti permits TAG N\n";
   return render(tags, how) + more_text(answer);
 }
 

@@ -2,6 +2,7 @@
 
 #include "runtime/base/text.hpp"
 #include "tools/ctl/command.hpp"
+#include "tools/ctl/output/text.hpp"
 
 namespace tutti::ctl {
 
@@ -29,7 +30,7 @@ std::string help_line(std::string_view usage, std::string_view summary) {
 status attachment::attach(const std::string& node) {
   const auto number = node.substr(lower(node).starts_with('n') ? 1 : 0);
   if (!node.empty() && (number.empty() || digits_at(number, 0) != number.size()))
-    return bad_request("'" + node + "' is no node: expected its number, as in 'cluster status'");
+    return bad_request("'" + node + "' is not a node: expected its number, as in 'cluster status'");
   const auto answer = link.get("/api/v3/shell/help?node=" + number);
   if (!answer)
     return answer.error();
@@ -84,7 +85,7 @@ std::vector<std::string> attachment::first_words() const {
 std::string attachment::help() const {
   std::string page;
   for (const auto acts : {false, true}) {
-    page += acts ? "\nAct (asks first, and is logged):\n" : "Look:\n";
+    page += acts ? "\nActions (confirmed and logged):\n" : "Inspection:\n";
     for (const auto& x : elements_of(catalog, "commands"))
       if (member(x, "acts") == acts)
         page += help_line(usage_of(x), text_of(x, "summary"));
@@ -94,11 +95,12 @@ std::string attachment::help() const {
     page += help_line(usage, summary);
   return page
          + "\nAn ACTOR is named like workflow:etl, run:etl/7/1 or step:etl/7/1/load; a PATTERN\n"
-           "may have * and ?. The verbs of tutti work here, too: ps, why etl, cluster status.\n";
+           "can contain * and ?. The commands of tutti also work here: ps, why etl, cluster "
+           "status.\n";
 }
 
 std::string attachment::help(const json_value& command) const {
-  auto page = usage_of(command) + ": " + text_of(command, "summary") + "\nNeeds "
+  auto page = usage_of(command) + ": " + text_of(command, "summary") + "\nRequires "
               + text_of(command, "needs") + " on the cluster.\n";
   for (const auto& x : elements_of(command, "options")) {
     const auto fallback = text_of(x, "default");
@@ -106,10 +108,10 @@ std::string attachment::help(const json_value& command) const {
                       fallback.empty() ? "" : fallback + " by default");
   }
   if (member(command, "acts") == true)
-    page += help_line("--yes", "do not ask");
+    page += help_line("--yes", "skip the confirmation");
   if (text_of(command, "name") != "sql")
     return page;
-  page += "Options stand before the query. Tables:\n";
+  page += "Put options before the query. Tables:\n";
   const auto& tables = member(catalog, "tables");
   for (const auto& entry : object_of(catalog, "tables")) {
     page += "  " + pad(entry.key(), 10);

@@ -9,10 +9,10 @@ namespace tutti::ctl {
 
 /// Commands that need no node: how they are written, and what they do.
 inline constexpr std::array<std::pair<std::string_view, std::string_view>, 4> session_commands{{
-  {"attach NODE", "go to another node"},
+  {"attach NODE", "switch to another node"},
   {"every TIME COMMAND", "repeat a command until Ctrl-C"},
-  {"format text|json|expanded", "how results are printed"},
-  {"quit", "leave; so does Ctrl-D"},
+  {"format text|json|expanded", "set the output format"},
+  {"quit", "exit the shell (also Ctrl-D)"},
 }};
 
 /// The node that a shell works on. The node says which commands it has.

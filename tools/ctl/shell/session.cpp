@@ -40,7 +40,7 @@ exit_code run_self(std::vector<std::string> words, bool with_input) {
 std::string hint_for(const std::string& unknown, const std::vector<std::string>& known) {
   for (const auto* word : {"from", "where", "and", "or", "join", "group", "order", "limit"})
     if (unknown == word)
-      return "; a query goes on in the next line only after a backslash";
+      return "; to continue a query on the next line, end the line with a backslash";
   return config::did_you_mean(unknown, known);
 }
 
@@ -195,7 +195,7 @@ exit_code shell_session::run_on_node(const json_value& command, const texts& wor
     printer.print(answer);
     if (member(answer, "truncated") == true)
       return report(call_,
-                    {ec::too_large, "the result is cut off after "
+                    {ec::too_large, "the result is truncated after "
                                       + counted(std::ssize(elements_of(answer, "rows")), "row")
                                       + "; add a LIMIT, or use sql --max N (at most 4 MB)"});
     const auto cursor = text_of(answer, "cursor");
@@ -206,7 +206,7 @@ exit_code shell_session::run_on_node(const json_value& command, const texts& wor
     got = request("GET", target + "&cursor=" + client::percent_encode(cursor));
   }
   if (acts)
-    call_.err() << " The node may go on with it; its log has the result.";
+    call_.err() << " The node may still complete the action; its log has the result.";
   return exit_code::interrupted;
 }
 

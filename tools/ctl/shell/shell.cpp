@@ -114,7 +114,7 @@ exit_code run_input(const invocation& call, shell_session& session) {
     }
   }
   return command.empty() ? exit_code::ok
-                         : report_usage(call.err(), "shell", "the input ends behind a backslash");
+                         : report_usage(call.err(), "shell", "the input ends with a backslash");
 }
 
 exit_code run_script(const invocation& call, attachment& to, bool attended) {
@@ -137,7 +137,8 @@ exit_code run_script(const invocation& call, attachment& to, bool attended) {
 
 exit_code run_admin_shell(const invocation& asked) {
   if (asked.given.has("data") && (asked.given.has("server") || asked.given.has("context")))
-    return report_usage(asked.err(), "shell", "--data excludes --server and --context");
+    return report_usage(asked.err(), "shell",
+                        "--data cannot be combined with --server or --context");
   auto call = asked;
   if (const auto socket = socket_for(call)) {
     call.server = "unix:" + *socket;

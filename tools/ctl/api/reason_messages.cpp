@@ -1,0 +1,94 @@
+#include "tools/ctl/api/reason_messages.hpp"
+
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/shell_word.hpp"
+#include "tools/ctl/output/json_view.hpp"
+#include "tools/ctl/output/text.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+/// `{name}` stands for a field of the error.
+struct reason_wording {
+  std::string_view reason;
+  std::string_view message;
+  std::string_view next;
+};
+
+constexpr reason_wording reason_wordings[] = {
+  {error_reason::workflow_not_found, R"(workflow "{workflow_id}" does not exist)",
+   "tutti ps --all"},
+  {error_reason::version_not_found, R"(workflow "{workflow_id}" has no version "{version}")",
+   "tutti ps --all"},
+  {error_reason::instance_not_found, R"(workflow "{workflow_id}" has no instance {instance_id})",
+   "tutti runs {workflow_id}"},
+  {error_reason::run_not_found, "{workflow_id}/{instance_id} has no run {run_id}",
+   "tutti get {workflow_id} {instance_id}"},
+  {error_reason::step_not_found,
+   R"({workflow_id}/{instance_id} has no step "{step_id}", or the step or attempt has not started)",
+   "tutti get {workflow_id} {instance_id}"},
+  {error_reason::run_expired,
+   "{workflow_id}/{instance_id} has finished and was removed by retention",
+   "tutti runs {workflow_id}"},
+  {error_reason::secret_not_found, R"(secret "{name}" does not exist)", "tutti secret list"},
+  {error_reason::route_not_found,
+   "the server does not support this request; it may be an older version", "tutti node"},
+};
+
+/// Empty if a field is missing.
+std::string with_fields(std::string_view text, const error& failure, bool for_shell) {
+  const auto fields = read_json(failure.fields);
+  std::string filled;
+  for (auto open = text.find('{'); open != std::string_view::npos; open = text.find('{')) {
+    const auto close = text.find('}', open);
+    const auto value = fields ? one_line(text_of(*fields, text.substr(open + 1, close - open - 1)))
+                              : "";
+    if (value.empty())
+      return {};
+    filled.append(text.substr(0, open)).append(for_shell ? shell_word(value) : value);
+    text.remove_prefix(close + 1);
+  }
+  return filled.append(text);
+}
+
+} // namespace
+
+std::string message_for_reason(const error& failure) {
+  for (const auto& wording : reason_wordings)
+    if (wording.reason == failure.reason)
+      return with_fields(wording.message, failure, false);
+  return {};
+}
+
+std::string next_for_reason(const error& failure) {
+  for (const auto& wording : reason_wordings)
+    if (wording.reason == failure.reason)
+      return with_fields(wording.next, failure, true);
+  return {};
+}
+
+std::string_view reason_or_generic(const error& failure) {
+  constexpr std::pair<ec, std::string_view> generic[] = {
+    {ec::bad_request, error_reason::bad_request},
+    {ec::unauthorized, error_reason::not_authenticated},
+    {ec::forbidden, error_reason::permission_denied},
+    {ec::not_found, error_reason::not_found},
+    {ec::timeout, error_reason::request_timeout},
+    {ec::conflict, error_reason::conflict},
+    {ec::precondition_failed, error_reason::precondition_failed},
+    {ec::too_large, error_reason::too_large},
+    {ec::unprocessable, error_reason::unprocessable},
+    {ec::overloaded, error_reason::limit_reached},
+    {ec::unavailable, error_reason::unavailable},
+    {ec::disk_full, error_reason::disk_full},
+  };
+  if (!failure.reason.empty())
+    return failure.reason;
+  for (const auto& [code, reason] : generic)
+    if (code == failure.code)
+      return reason;
+  return error_reason::internal_error;
+}
+
+} // namespace tutti::ctl
