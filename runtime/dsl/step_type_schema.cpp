@@ -46,6 +46,7 @@ boost::json::array catalog_of(const std::vector<param_spec>& specs) {
       item["type"] = to_string(*spec.type);
     if (spec.default_value)
       item["default"] = model::to_json(*spec.default_value);
+    item["in_form"] = spec.in_form;
     item["choices"] = choices_of(spec);
     item["entries"] = catalog_of(spec.entries);
     out.emplace_back(std::move(item));
@@ -78,6 +79,7 @@ boost::json::object step_type_catalog() {
       types.emplace_back(boost::json::object{{"name", type.name},
                                              {"summary", type.summary},
                                              {"map", type.map},
+                                             {"accepts_pod", model::step_types::accepts_pod(type)},
                                              {"example", type.example},
                                              {"params", catalog_of(type.params)}});
   boost::json::object catalog{{"types", std::move(types)},

@@ -53,18 +53,20 @@ descriptor describe() {
         .help = "The request",
         .required = true,
         .entries
-        = {{.name = "url", .help = "The URL", .required = true},
+        = {{.name = "url", .help = "The URL. The server must allow its host", .required = true},
            {.name = "method",
             .help = "The HTTP method",
             .default_value = value{std::string{"GET"}}},
            {.name = "headers",
             .type = param_type::string_map,
-            .help = "Request headers. `Content-Type` and `Accept` default to `application/json`"},
+            .help = "Request headers. `Content-Type` and `Accept` default to `application/json`",
+            .in_form = false},
            {.name = "body", .help = "The request body"}}},
        {.name = "state_expr",
         .help = "An expression that decides what happens next. It can use the step's parameters, "
                 "`status_code` and `response_body`",
-        .is_expression = true}},
+        .is_expression = true,
+        .in_form = false}},
     .merged_defaults = http_defaults(),
     .secrets_path = {"http", "headers"},
   };

@@ -25,17 +25,20 @@ descriptor describe() {
     .min_protocol = 1,
     .params
     = {{.name = "script",
-        .help = "The code to pass to the interpreter, inline or as `{file: NAME}`",
+        .help = "The code to pass to the interpreter. `$name` is a parameter; write `$$name` for a "
+                "shell variable",
         .entries = {{.name = "file", .help = "A file beside this document"},
                     {.name = "references",
                      .type = param_type::boolean,
                      .help = "Whether `${name}` is also replaced in the file"}}},
        {.name = "command",
         .type = std::nullopt,
-        .help = "A string for `/bin/sh -c`, or a list of the program and its arguments"},
+        .help = "A string for `/bin/sh -c`, or a list of the program and its arguments",
+        .in_form = false},
        {.name = "interpreter",
         .help = "The program that runs the script. Default: the program in the script's `#!` "
-                "line, or `/bin/sh`"}},
+                "line, or `/bin/sh`",
+        .in_form = false}},
     .validate = validate,
   };
 }
