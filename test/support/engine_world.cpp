@@ -127,6 +127,8 @@ result<engine_world::memory> engine_world::load(const engine::envelope& letter) 
       return wrap(engine::load_metrics(letter.to, rows));
     case engine::entity_kind::audit:
       return wrap(engine::load_audit(letter.to, rows));
+    case engine::entity_kind::blob_ledger:
+      return wrap(engine::load_blob_ledger(letter.to, rows));
     case engine::entity_kind::output_data:
       return wrap(engine::load_output_data(letter.to, rows));
     case engine::entity_kind::step:

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/audit/state.hpp"
+#include "runtime/engine/blob/entity.hpp"
 #include "runtime/engine/breakpoint/state.hpp"
 #include "runtime/engine/census/state.hpp"
 #include "runtime/engine/loop/state.hpp"
@@ -198,7 +199,7 @@ private:
                    engine::census_memory, engine::cluster_memory, engine::template_memory,
                    engine::breakpoints_memory, engine::signal_memory, engine::triggers_memory,
                    engine::output_data_memory, engine::permits_memory, engine::metrics_memory,
-                   engine::records_memory, engine::audit_memory>;
+                   engine::records_memory, engine::audit_memory, engine::blob_ledger_memory>;
 
   struct letter_of {
     engine::envelope letter;

@@ -41,6 +41,7 @@ constexpr name_form name_forms[] = {
   {entity_kind::metrics, "metrics"},
   {entity_kind::records, "records"},
   {entity_kind::audit, "audit"},
+  {entity_kind::blob_ledger, "blobs", "blobs/SHARD"},
 };
 
 name_form form_of(entity_kind kind) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/audit/entity.hpp"
+#include "runtime/engine/blob/entity.hpp"
 #include "runtime/engine/breakpoint/entity.hpp"
 #include "runtime/engine/census/entity.hpp"
 #include "runtime/engine/loop/entity.hpp"
@@ -46,6 +47,7 @@ struct stored_kind : plain_rules {
 };
 
 using audit_kind = stored_kind<engine::audit_memory, engine::load_audit>;
+using blob_ledger_kind = stored_kind<engine::blob_ledger_memory, engine::load_blob_ledger>;
 using breakpoints_kind = stored_kind<engine::breakpoints_memory, engine::load_breakpoints>;
 using loop_part_kind = stored_kind<engine::loop_part_memory, engine::load_loop_part>;
 using metrics_kind = stored_kind<engine::metrics_memory, engine::load_metrics>;

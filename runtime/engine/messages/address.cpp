@@ -83,6 +83,8 @@ std::string to_string(const entity_id& id) {
     return "schedule of " + text;
   if (id.kind == entity_kind::census)
     return "census of shard " + std::to_string(id.instance_id);
+  if (id.kind == entity_kind::blob_ledger)
+    return "blob ledger of shard " + std::to_string(id.instance_id);
   if (id.kind == entity_kind::permits)
     return "tag permits";
   if (id.kind == entity_kind::output_data)
@@ -136,7 +138,7 @@ shard_no shard_of(const entity_id& id, shard_no shards) {
   if (id.kind == entity_kind::job_template && id.instance_id != 0)
     return static_cast<shard_no>((id.instance_id - 1) % shards);
   if (id.kind == entity_kind::purge || id.kind == entity_kind::census
-      || id.kind == entity_kind::breakpoints)
+      || id.kind == entity_kind::breakpoints || id.kind == entity_kind::blob_ledger)
     return static_cast<shard_no>(id.instance_id % shards);
   auto h = stable_hash(id.workflow_id);
   if (id.kind == entity_kind::workflow || id.kind == entity_kind::job_template

@@ -46,6 +46,8 @@ enum class entity_kind : std::uint8_t {
   audit = 72,
   /// The record store; the only one of its kind, in shard 0.
   records = 70,
+  /// The values and files of the instances in the shard `instance_id`.
+  blob_ledger = 190,
 };
 
 /// Iterations are placed in contiguous chunks of this size. On disk for ever: a bit of a 64-bit

@@ -5,6 +5,7 @@
 #include "runtime/engine/messages/action.hpp"
 #include "runtime/engine/messages/audit.hpp"
 #include "runtime/engine/messages/backfill.hpp"
+#include "runtime/engine/messages/blob.hpp"
 #include "runtime/engine/messages/breakpoint.hpp"
 #include "runtime/engine/messages/dropped_signal.hpp"
 #include "runtime/engine/messages/metrics.hpp"
@@ -705,6 +706,8 @@ enum class timer_kind : std::uint8_t {
   retention = 40,
   /// A workflow creates or stops the next runs of a backfill.
   backfill = 125,
+  /// A workflow looks for code bundles that are no longer needed.
+  bundle_expiry = 190,
 };
 
 /// Timers fire late, twice, or for attempts long gone. None of it is an error.
@@ -844,7 +847,8 @@ using message = std::variant<
   put_output_data, ask_output_data, output_data_told, pause_workflow, set_schedule, start_scheduled,
   scheduled_started, purge_runs, runs_purged, ask_parent, release_child, count_workflow,
   save_samples, open_change_log, append_audit, worker_report, change_records, signal_duplicated,
-  signals_dropped, start_backfill, change_backfill>;
+  signals_dropped, start_backfill, change_backfill, put_blob_rows, record_blob_object, release_blobs,
+  blob_objects_deleted>;
 
 using message_ptr = std::shared_ptr<const message>;
 

@@ -1,5 +1,6 @@
 #include "runtime/engine/purge/processor.hpp"
 
+#include "runtime/engine/blob/state.hpp"
 #include "runtime/engine/index/state.hpp"
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/rows/rows.hpp"
@@ -180,6 +181,9 @@ status purge_processor::erase_found(std::string key, std::string_view value) {
     if (attempt && attempt->has_params && attempt->state.start_time)
       out_.effects.emplace_back(erase_job{std::move(attempt->step_uuid)});
   }
+  if (is_blob_usage_key(key))
+    if (const auto usage = model::decode<blob_usage>(value))
+      send(blob_owner(usage->scope, ctx_.options->shards), release_blobs{*usage});
   erase_row(std::move(key));
   return unit{};
 }

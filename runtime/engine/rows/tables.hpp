@@ -328,6 +328,17 @@ inline constexpr std::array all_tables{
              .owner = "keeper",
              .key = "number",
              .purge = purge_scope::none},
+  table_info{.id = table_id{"#bb"},
+             .name = "blobs",
+             .owner = "blob_ledger",
+             .key = "workflow, instance, kind (1), digest, chunk",
+             .purge = purge_scope::run,
+             .history = true},
+  table_info{.id = table_id{"#bl"},
+             .name = "blob_ledger",
+             .owner = "blob_ledger",
+             .key = "kind (1), workflow, instance",
+             .purge = purge_scope::none},
 };
 
 /// The ID of a table. An unknown name does not compile.

@@ -25,6 +25,8 @@ enum class arrival : std::uint8_t {
   superseded
 };
 
+struct blob_manifest;
+struct bundle_summary;
 struct retention_sweep;
 
 class workflow_processor : public processor {
@@ -59,6 +61,7 @@ public:
   status on(const runs_purged& x);
   status on(const ask_parent& x);
   status on(const release_child& x);
+  status on(const put_blob_rows& part);
   void on(const signals_dropped& x);
   status finish();
 
@@ -201,6 +204,14 @@ private:
   bool may_remove(const retention_sweep& sweep, const instance_runs& runs);
   status remove_instance(retention_sweep& sweep, const instance_runs& runs);
   void request_purges(retention_sweep& sweep);
+
+  // bundles.cpp
+  result<bundle_summary> read_bundle_summary() const;
+  status require_bundles(const model::workflow& definition);
+  status retain_bundles(const model::workflow& definition, std::int64_t version,
+                        std::int64_t instance);
+  result<bool> is_bundle_needed(std::string_view digest, const blob_manifest& bundle);
+  status sweep_bundles(time_ms due);
 
   // copies.cpp
   bool seed_copy(std::int64_t version, shard_no shard);

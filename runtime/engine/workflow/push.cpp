@@ -99,6 +99,8 @@ status workflow_processor::push(const push_definition& x) {
   auto compiled = compile(version.workflow);
   if (!compiled)
     return refuse(compiled.error());
+  if (auto ok = require_bundles(version.workflow); !ok || out_.refusal)
+    return ok;
   auto retention = change_retention(next.properties, x.author.name, false);
   if (!retention && retention.error().code == ec::unavailable)
     return refuse(retention.error());
@@ -108,6 +110,8 @@ status workflow_processor::push(const push_definition& x) {
     state.workflow_id = id;
   auto number = *version.metadata.workflow_version_id;
   store_version(version);
+  if (auto ok = retain_bundles(version.workflow, number, 0); !ok)
+    return ok;
   note(x.author.name, "Created a new workflow version [" + std::to_string(number)
                         + "] for workflow id [" + id + "]");
   if (next != mem_.state.snapshot)
@@ -179,6 +183,10 @@ status workflow_processor::on(const change_activation& x) {
     if (!number)
       return refuse(number.error());
     next = *number;
+    const auto definition = definition_of(next);
+    if (auto ok = definition ? require_bundles((*definition)->workflow) : definition.error();
+        !ok || out_.refusal)
+      return ok;
   }
   model::timeline_event event;
   event.timestamp = ctx_.now;

@@ -71,6 +71,8 @@ status workflow_processor::start(const start_run& x, arrival order) {
   auto definition = definition_of(*number);
   if (!definition)
     return definition.error();
+  if (auto ok = require_bundles((*definition)->workflow); !ok || out_.refusal)
+    return ok;
   start_inputs in{&(*definition)->workflow, nullptr, &state.snapshot, state.internal_id, &x};
   auto spec = outline_run(in, ctx_);
   if (!spec) {
@@ -154,6 +156,8 @@ status workflow_processor::on(const admit_restart& x) {
   const auto definition = definition_of(spec.version_id);
   if (!definition)
     return definition.error();
+  if (auto ok = require_bundles((*definition)->workflow); !ok || out_.refusal)
+    return ok;
   renew_properties(spec, state.snapshot, (*definition)->workflow, ctx_.now);
   if (blocks(state, **summary))
     clear_failure(**latest, **summary);
@@ -180,6 +184,8 @@ status workflow_processor::admit(run_spec spec, const model::initiator& by, arri
   const auto definition = definition_of(spec.version_id);
   if (!definition)
     return definition.error();
+  if (auto ok = retain_bundles((*definition)->workflow, spec.version_id, spec.instance_id); !ok)
+    return ok;
   auto summary = summary_for(spec);
   if (auto ok = mark_backfill_run(spec, summary); !ok)
     return ok;

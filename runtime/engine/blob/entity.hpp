@@ -1,0 +1,16 @@
+#pragma once
+
+#include "runtime/engine/blob/state.hpp"
+#include "runtime/engine/messages/outcome.hpp"
+
+#include <variant>
+
+/// The blob ledger of a shard records the values of its instances. Its memory holds only totals.
+namespace tutti::engine {
+
+using blob_ledger_inbox
+  = std::variant<put_blob_rows, record_blob_object, release_blobs, blob_objects_deleted>;
+
+result<outcome> decide(blob_ledger_memory& memory, const message& what, const surroundings& ctx);
+
+} // namespace tutti::engine

@@ -1,0 +1,157 @@
+#include "runtime/engine/machine/processor.hpp"
+
+#include "runtime/base/reason.hpp"
+#include "runtime/engine/blob/chunks.hpp"
+#include "runtime/engine/blob/entity.hpp"
+#include "runtime/engine/blob/reasons.hpp"
+#include "runtime/engine/rows/rows.hpp"
+
+namespace tutti::engine {
+
+namespace {
+
+class blob_ledger_processor : public processor {
+public:
+  using inbox = blob_ledger_inbox;
+
+  blob_ledger_processor(blob_ledger_memory& memory, const surroundings& ctx)
+    : processor(ctx),
+      totals_(memory.totals),
+      totals_before_(memory.totals) {}
+
+  status on(const put_blob_rows& part) {
+    auto usage = usage_of(part.scope);
+    if (!usage)
+      return usage.error();
+    if (!*usage)
+      return refuse(no_instance(part.scope));
+    const auto manifest = read_row<blob_manifest>(blob_manifest_key(part.scope, part.sha256));
+    if (!manifest)
+      return manifest.error();
+    if (auto violation = blob_part_violation(part, *manifest))
+      return refuse(std::move(*violation));
+    if (!*manifest) {
+      if (part.size > row_blob_max_bytes
+          || totals_.row_bytes + part.size > shard_row_blobs_max_bytes)
+        return refuse(no_capacity(part));
+      add(std::move(**usage), part.size, 0);
+    }
+    write_blob_part(part, manifest->value_or(blob_manifest{.size = part.size}), out_);
+    return unit{};
+  }
+
+  status on(const record_blob_object& object) {
+    auto usage = usage_of(object.scope);
+    if (!usage)
+      return usage.error();
+    if (!*usage)
+      return refuse(no_instance(object.scope));
+    (*usage)->may_have_objects = true;
+    out_.answer = workflow_acted{object.scope.workflow_id, object.size, {}};
+    if (object.sha256.empty()) {
+      write_row(blob_summary_key(object.scope), **usage);
+      return unit{};
+    }
+    const auto key = blob_manifest_key(object.scope, object.sha256);
+    const auto manifest = read_row<blob_manifest>(key);
+    if (!manifest)
+      return manifest.error();
+    if (*manifest && (*manifest)->is_complete())
+      return unit{};
+    // An unfinished upload of rows stays counted, because its chunks stay until the purge.
+    add(std::move(**usage), 0, object.size);
+    write_row(key,
+              blob_manifest{.size = object.size, .stored_bytes = object.size, .is_object = true});
+    return unit{};
+  }
+
+  status on(const release_blobs& release) {
+    const auto& usage = release.usage;
+    // A purge may erase a row twice, before and after its last change.
+    totals_.count = std::max<std::int64_t>(0, totals_.count - usage.count);
+    totals_.row_bytes = std::max<std::int64_t>(0, totals_.row_bytes - usage.row_bytes);
+    totals_.object_bytes = std::max<std::int64_t>(0, totals_.object_bytes - usage.object_bytes);
+    if (!usage.may_have_objects)
+      return unit{};
+    const auto pending = ctx_.rows->get(blob_deletion_key(usage.scope));
+    if (!pending)
+      return pending.error();
+    if (!*pending) {
+      write_row(blob_deletion_key(usage.scope), usage.scope);
+      ++totals_.pending_deletions;
+    }
+    return unit{};
+  }
+
+  status on(const blob_objects_deleted& deleted) {
+    for (const auto& scope : deleted.scopes) {
+      const auto pending = ctx_.rows->get(blob_deletion_key(scope));
+      if (!pending)
+        return pending.error();
+      if (*pending) {
+        erase_row(blob_deletion_key(scope));
+        --totals_.pending_deletions;
+      }
+    }
+    out_.answer = workflow_acted{};
+    return unit{};
+  }
+
+  status finish() {
+    invariant(totals_.pending_deletions >= 0, "a deletion is confirmed once");
+    if (totals_ != totals_before_)
+      write_row(blob_totals_key(), totals_);
+    return unit{};
+  }
+
+private:
+  /// Nothing if the instance has no rows here. A purge erases those before the blobs, so it leaves
+  /// no later blob behind.
+  result<std::optional<blob_usage>> usage_of(const model::blob_scope& scope) const {
+    const auto run = ctx_.rows->get(rows::run_spec(scope.workflow_id, scope.instance_id, 1));
+    if (!run)
+      return run.error();
+    if (!*run)
+      return std::optional<blob_usage>{};
+    const auto usage = read_row<blob_usage>(blob_summary_key(scope));
+    if (!usage)
+      return usage.error();
+    return std::optional{usage->value_or(blob_usage{.scope = scope})};
+  }
+
+  void add(blob_usage usage, std::int64_t row_bytes, std::int64_t object_bytes) {
+    ++usage.count;
+    usage.row_bytes += row_bytes;
+    usage.object_bytes += object_bytes;
+    write_row(blob_summary_key(usage.scope), usage);
+    ++totals_.count;
+    totals_.row_bytes += row_bytes;
+    totals_.object_bytes += object_bytes;
+  }
+
+  static error no_instance(const model::blob_scope& scope) {
+    return {ec::not_found, model::to_string(scope) + " does not exist"};
+  }
+
+  error no_capacity(const put_blob_rows& part) const {
+    return with_reason(
+      {ec::too_large,
+       "cannot store a blob of " + std::to_string(part.size) + " bytes for "
+         + model::to_string(part.scope) + ": a cluster without a blob store keeps at most "
+         + std::to_string(shard_row_blobs_max_bytes >> 20U) + " MiB of blobs in a shard, and "
+         + std::to_string(totals_.row_bytes) + " bytes are in use; set the option blob-store"},
+      error_reason::blob_store_required,
+      {{"size", part.size}, {"limit", shard_row_blobs_max_bytes}});
+  }
+
+  blob_totals& totals_;
+  blob_totals totals_before_;
+};
+
+} // namespace
+
+result<outcome> decide(blob_ledger_memory& memory, const message& what, const surroundings& ctx) {
+  return process(blob_ledger_processor{memory, ctx}, what);
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,108 @@
+#pragma once
+
+#include "runtime/engine/messages/traits.hpp"
+#include "runtime/model/blob.hpp"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+/// The messages of the blob store. Stored: append members only.
+namespace tutti::engine {
+
+/// Stores a part of a blob as rows: a bundle at its workflow, a value at the blob ledger. The node
+/// has verified the digest. The response has the number of bytes stored so far as its `version_id`.
+struct put_blob_rows {
+  static constexpr message_traits traits{.name = "put_blob_rows",
+                                         .protocol = 4,
+                                         .idempotent = true};
+
+  model::blob_scope scope{};
+  std::string sha256{};
+  std::int64_t size = 0;
+  std::int64_t offset = 0;
+  std::string bytes{}; ///< whole chunks, or the end of the blob
+
+  bool operator==(const put_blob_rows&) const = default;
+
+  template <class Self = put_blob_rows>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "scope", &Self::scope), field(2, "sha256", &Self::sha256),
+                      field(3, "size", &Self::size), field(4, "offset", &Self::offset),
+                      field(5, "bytes", &Self::bytes, model::emit::stored_only));
+  }
+};
+
+/// Records a blob whose bytes are durable in the object store. Without a digest, it records only
+/// that the scope is about to get objects, so that they are deleted even if a node crashes.
+struct record_blob_object {
+  static constexpr message_traits traits{.name = "record_blob_object",
+                                         .protocol = 4,
+                                         .idempotent = true};
+
+  model::blob_scope scope{};
+  std::string sha256{};
+  std::int64_t size = 0;
+
+  bool operator==(const record_blob_object&) const = default;
+
+  template <class Self = record_blob_object>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "scope", &Self::scope), field(2, "sha256", &Self::sha256),
+                      field(3, "size", &Self::size));
+  }
+};
+
+/// The blobs of one instance.
+struct blob_usage {
+  model::blob_scope scope{};
+  std::int64_t count = 0;
+  std::int64_t row_bytes = 0;
+  std::int64_t object_bytes = 0;
+  bool may_have_objects = false;
+
+  bool operator==(const blob_usage&) const = default;
+
+  template <class Self = blob_usage>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "scope", &Self::scope), field(2, "count", &Self::count),
+                      field(3, "row_bytes", &Self::row_bytes),
+                      field(4, "object_bytes", &Self::object_bytes),
+                      field(5, "may_have_objects", &Self::may_have_objects));
+  }
+};
+
+/// A purge has erased the blob rows of an instance.
+struct release_blobs {
+  static constexpr message_traits traits{.name = "release_blobs", .protocol = 4};
+
+  blob_usage usage{};
+
+  bool operator==(const release_blobs&) const = default;
+
+  template <class Self = release_blobs>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "usage", &Self::usage));
+  }
+};
+
+/// A node has deleted the objects of released instances.
+struct blob_objects_deleted {
+  static constexpr message_traits traits{.name = "blob_objects_deleted",
+                                         .protocol = 4,
+                                         .idempotent = true};
+
+  std::vector<model::blob_scope> scopes{};
+
+  bool operator==(const blob_objects_deleted&) const = default;
+
+  template <class Self = blob_objects_deleted>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "scopes", &Self::scopes));
+  }
+};
+
+} // namespace tutti::engine

@@ -1,0 +1,211 @@
+#include "runtime/base/reason.hpp"
+#include "runtime/engine/blob/chunks.hpp"
+#include "runtime/engine/blob/reasons.hpp"
+#include "runtime/engine/rows/retention.hpp"
+#include "runtime/engine/workflow/processor.hpp"
+
+#include <algorithm>
+#include <set>
+
+/// The code bundles of a workflow. The workflow writes them itself, so that a push or a start and
+/// the expiry of a bundle cannot overtake each other.
+namespace tutti::engine {
+
+namespace {
+
+/// An upload is kept this long even if no version uses it. Sweeps are at most this far apart.
+constexpr time_ms bundle_grace_ms = 86'400'000;
+/// The bundles of this many of the newest versions are kept.
+constexpr std::int64_t bundle_versions_kept = 10;
+constexpr std::int64_t unused_bundles_max_bytes = std::int64_t{256} << 20U;
+constexpr std::size_t bundles_per_sweep = 16;
+
+/// Small uploads count as one chunk, which also limits their number.
+std::int64_t unused_weight(const blob_manifest& bundle) {
+  return bundle.last_version == 0 ? std::max(bundle.size, blob_chunk_bytes) : 0;
+}
+
+void collect_bundles(const std::optional<model::param_map>& params, std::set<std::string>& found) {
+  const auto* param = params ? params->find(model::bundle_param) : nullptr;
+  const auto* value = param && param->literal ? param->literal->as<std::string>() : nullptr;
+  if (auto digest = value ? model::bundle_digest(*value) : std::nullopt)
+    found.insert(std::move(*digest));
+}
+
+void collect_bundles(const std::vector<model::step>& steps, std::set<std::string>& found) {
+  for (const auto& step : steps) {
+    collect_bundles(step.params, found);
+    if (step.steps)
+      collect_bundles(*step.steps, found);
+  }
+}
+
+std::set<std::string> bundles_of(const model::workflow& definition) {
+  std::set<std::string> found;
+  collect_bundles(definition.params, found);
+  collect_bundles(definition.steps, found);
+  return found;
+}
+
+} // namespace
+
+status workflow_processor::on(const put_blob_rows& part) {
+  if (mem_.state.deletion)
+    return refuse({ec::conflict, "cannot upload a bundle to " + model::to_string(part.scope)
+                                   + " while its old data is being deleted; try again later"});
+  const auto manifest = read_row<blob_manifest>(blob_manifest_key(part.scope, part.sha256));
+  if (!manifest)
+    return manifest.error();
+  if (auto violation = blob_part_violation(part, *manifest))
+    return refuse(std::move(*violation));
+  auto bundle = manifest->value_or(blob_manifest{.size = part.size});
+  bundle.upload_time = ctx_.now;
+  if (!*manifest) {
+    auto summary = read_bundle_summary();
+    if (!summary)
+      return summary.error();
+    summary->unused_bytes += unused_weight(bundle);
+    if (summary->unused_bytes > unused_bundles_max_bytes)
+      return refuse(
+        {ec::overloaded, model::to_string(part.scope) + " has reached the limit of "
+                           + std::to_string(unused_bundles_max_bytes >> 20U)
+                           + " MiB for bundles that no version uses; they expire after a day"});
+    if (summary->due == 0) {
+      summary->due = ctx_.now + bundle_grace_ms;
+      arm(timer_kind::bundle_expiry, summary->due);
+    }
+    write_row(blob_summary_key(part.scope), *summary);
+  }
+  write_blob_part(part, bundle, out_);
+  return unit{};
+}
+
+result<bundle_summary> workflow_processor::read_bundle_summary() const {
+  const auto row = read_row<bundle_summary>(blob_summary_key({mem_.state.workflow_id}));
+  if (!row)
+    return row.error();
+  return row->value_or(bundle_summary{});
+}
+
+/// Sets the refusal of the request if a bundle of the definition is not stored.
+status workflow_processor::require_bundles(const model::workflow& definition) {
+  const model::blob_scope scope{mem_.state.workflow_id};
+  for (const auto& digest : bundles_of(definition)) {
+    const auto bundle = read_row<blob_manifest>(blob_manifest_key(scope, digest));
+    if (!bundle)
+      return bundle.error();
+    if (*bundle && (*bundle)->is_complete())
+      continue;
+    out_.refusal = with_reason(
+      bad_request("the definition of " + model::to_string(scope) + " needs the code bundle "
+                  + digest
+                  + ", which was not uploaded or has expired; push the workflow again from its "
+                    "source directory"),
+      error_reason::bundle_not_found, {{"workflow_id", scope.workflow_id}, {"sha256", digest}});
+    break;
+  }
+  return unit{};
+}
+
+/// Records that a version, and with a positive `instance` a run, needs the definition's bundles.
+status workflow_processor::retain_bundles(const model::workflow& definition, std::int64_t version,
+                                          std::int64_t instance) {
+  const model::blob_scope scope{mem_.state.workflow_id};
+  std::int64_t newly_used_bytes = 0;
+  for (const auto& digest : bundles_of(definition)) {
+    const auto key = blob_manifest_key(scope, digest);
+    const auto row = read_row<blob_manifest>(key);
+    if (!row)
+      return row.error();
+    if (!*row)
+      continue;
+    auto bundle = **row;
+    newly_used_bytes += unused_weight(bundle);
+    bundle.first_version = bundle.first_version == 0 ? version
+                                                     : std::min(bundle.first_version, version);
+    bundle.last_version = std::max(bundle.last_version, version);
+    bundle.last_instance = std::max(bundle.last_instance, instance);
+    write_row(key, bundle);
+  }
+  if (newly_used_bytes == 0)
+    return unit{};
+  auto summary = read_bundle_summary();
+  if (!summary)
+    return summary.error();
+  summary->unused_bytes -= newly_used_bytes;
+  write_row(blob_summary_key(scope), *summary);
+  return unit{};
+}
+
+/// Instances above the retention cursor are all retained. Those below it have version pins.
+result<bool> workflow_processor::is_bundle_needed(std::string_view digest,
+                                                  const blob_manifest& bundle) {
+  const auto& state = mem_.state;
+  if (bundle.last_version > std::max<std::int64_t>(0, state.latest_version - bundle_versions_kept)
+      || bundle.last_instance > state.retention.cursor)
+    return true;
+  auto is_pinned = false;
+  const auto ok = ctx_.rows->scan(rows::version_pin(state.workflow_id, bundle.first_version, 0),
+                                  rows::version_pin(state.workflow_id, bundle.last_version + 1, 0),
+                                  [&](std::string_view, std::string_view) {
+                                    is_pinned = true;
+                                    return false;
+                                  });
+  if (!ok)
+    return ok.error();
+  if (is_pinned || state.active_version == 0)
+    return is_pinned;
+  const auto active = definition_of(state.active_version);
+  if (!active)
+    return active.error();
+  return bundles_of((*active)->workflow).contains(std::string{digest});
+}
+
+/// Examines the next few bundles. The summary row and its timer go with the last bundle.
+status workflow_processor::sweep_bundles(time_ms due) {
+  const model::blob_scope scope{mem_.state.workflow_id};
+  auto summary = read_bundle_summary();
+  if (!summary)
+    return summary.error();
+  if (summary->due != due || mem_.state.deletion)
+    return unit{};
+  std::vector<std::pair<std::string, blob_manifest>> bundles;
+  const auto [first_key, end_key] = blob_manifest_range(scope);
+  auto ok = scan_rows<blob_manifest>(*ctx_.rows, std::max(first_key, summary->next_key), end_key,
+                                     [&](std::string_view key, blob_manifest&& bundle) {
+                                       bundles.emplace_back(key, bundle);
+                                       return bundles.size() < bundles_per_sweep;
+                                     });
+  if (!ok)
+    return ok;
+  for (const auto& [key, bundle] : bundles) {
+    const auto is_needed = is_bundle_needed(digest_of_manifest_key(key), bundle);
+    if (!is_needed)
+      return is_needed.error();
+    const auto expiry = (*is_needed ? ctx_.now : bundle.upload_time) + bundle_grace_ms;
+    if (expiry <= ctx_.now) {
+      erase_blob_rows(scope, digest_of_manifest_key(key), bundle, out_);
+      summary->unused_bytes -= unused_weight(bundle);
+    } else if (summary->next_expiry == 0 || expiry < summary->next_expiry) {
+      summary->next_expiry = expiry;
+    }
+  }
+  if (bundles.size() == bundles_per_sweep) {
+    summary->next_key = bundles.back().first + '\0';
+    summary->due = ctx_.now + ctx_.options->deletion_pause_ms;
+  } else if (summary->next_expiry == 0 && summary->next_key.empty()) {
+    erase_row(blob_summary_key(scope));
+    return unit{};
+  } else {
+    // A sweep of several slices may have passed the key of a newer upload.
+    summary->due = summary->next_expiry != 0 ? summary->next_expiry : ctx_.now + bundle_grace_ms;
+    summary->next_key.clear();
+    summary->next_expiry = 0;
+  }
+  summary->due = std::max(summary->due, due + 1);
+  arm(timer_kind::bundle_expiry, summary->due);
+  write_row(blob_summary_key(scope), *summary);
+  return unit{};
+}
+
+} // namespace tutti::engine
