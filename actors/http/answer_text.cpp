@@ -68,10 +68,11 @@ void append_answer(std::string& out, const response& with, after_answer then, bo
   append_head(out, with);
   const bool has_body = may_have_body(with.status);
   if (has_body) {
-    if (!with.body.empty())
+    const auto size = with.body.size() + with.remainder.size;
+    if (size != 0)
       append_field(out, "Content-Type", with.content_type);
     out += "Content-Length: ";
-    append_number(out, with.body.size());
+    append_number(out, size);
     out += "\r\n";
   }
   if (then == after_answer::close)

@@ -4,6 +4,7 @@
 #include "runtime/base/error.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -63,6 +64,7 @@ struct request {
   std::string accept_encoding{}; ///< in lower case
   std::string if_none_match{};
   std::string last_event_id{};
+  std::string range{}; ///< header `Range`; empty when absent
   /// Headers with credentials; empty when absent.
   std::string authorization{};
   std::string cookie{};
@@ -88,6 +90,14 @@ enum class request_class {
   health,
 };
 
+/// The continuation of a body that is too large to hold in memory.
+struct body_remainder {
+  std::uint64_t size = 0;
+  /// Produces the next piece and passes it on, from any thread. It must not wait. It is called when
+  /// the client has taken all earlier bytes. After an error the connection is closed.
+  std::function<void(std::function<void(result<std::string>)>)> read_next{};
+};
+
 struct response {
   unsigned status = 200;
   /// Not sent when the body is empty.
@@ -99,6 +109,8 @@ struct response {
   /// Of an error, as in `error`. Only the RFC 9457 form shows them.
   std::string_view reason{};
   std::string reason_fields{};
+  /// Follows `body`, and counts toward `Content-Length`.
+  body_remainder remainder{};
 };
 
 /// Whether the answer may have `Content-Encoding: gzip`.

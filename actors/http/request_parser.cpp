@@ -108,6 +108,8 @@ private:
           message.accept_encoding = lower(header_text(plain(value)));
         else if (beast::iequals(name_text, "if-none-match"))
           message.if_none_match = header_text(plain(value));
+        else if (name == field::range)
+          message.range = header_text(plain(value));
         else if (beast::iequals(name_text, "last-event-id"))
           message.last_event_id = header_text(plain(value));
     }

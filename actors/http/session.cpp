@@ -51,7 +51,8 @@ void session::start() {
 }
 
 void session::give_way(clock::time_point now) {
-  const auto transfers = phase_ == phase::body || phase_ == phase::leaving;
+  const auto transfers = phase_ == phase::body || phase_ == phase::leaving
+                         || phase_ == phase::sending;
   if (!spare_ || phase_ == phase::running
       || now - spare_since_ < (transfers ? spare_transfer_time : spare_header_time))
     return;
@@ -123,6 +124,7 @@ void session::tick(clock::time_point now) {
       append_events(":\n\n");
       return process();
     case phase::running:
+    case phase::sending:
     case phase::leaving:
     case phase::closed:
       return;
@@ -150,6 +152,7 @@ void session::enter(phase next) {
       case phase::lingering:
         return linger_time;
       case phase::running:
+      case phase::sending:
       case phase::leaving:
       case phase::closed:
         break;
@@ -313,6 +316,36 @@ void session::answer(std::uint64_t request_number, response with) {
   if (phase_ != phase::running || request_number != request_number_)
     return;
   append_response(with);
+  if (with.remainder.size == 0 || is_head_)
+    return end_answer();
+  remainder_ = std::move(with.remainder);
+  enter(phase::sending);
+  process();
+}
+
+void session::request_piece() {
+  if (std::exchange(awaits_piece_, true))
+    return;
+  remainder_.read_next([box = host_.box, weak = weak_from_this()](result<std::string> piece) {
+    box->post([weak, piece = std::move(piece)]() mutable {
+      if (const auto self = weak.lock())
+        self->on_piece(std::move(piece));
+    });
+  });
+}
+
+/// The status line is long gone, so only a short body can tell the client of a failure.
+void session::on_piece(result<std::string> piece) {
+  awaits_piece_ = false;
+  if (phase_ != phase::sending)
+    return;
+  if (!piece || piece->empty() || piece->size() > remainder_.size)
+    return close();
+  remainder_.size -= piece->size();
+  out_ = std::move(*piece);
+  if (remainder_.size != 0)
+    return process();
+  remainder_ = {};
   end_answer();
 }
 
@@ -444,7 +477,7 @@ void session::taken_by_client(std::size_t bytes) {
   }
   if (out_written_ < out_.size()) {
     // A stream may never catch up wholly; what is written must still be given back.
-    if (out_written_ > output_mark) {
+    if (out_written_ > output_mark && phase_ != phase::sending) {
       out_.erase(0, out_written_);
       out_written_ = 0;
     }
@@ -477,6 +510,8 @@ void session::settle() {
   if (out_.empty()) {
     if (phase_ == phase::leaving)
       linger();
+    else if (phase_ == phase::sending)
+      request_piece();
     else if (peer_ended_ && between_answers())
       close();
   }

@@ -78,6 +78,8 @@ private:
     /// The handler has the request.
     running,
     streaming,
+    /// The remainder of a large body is being sent.
+    sending,
     /// No more requests are read; ends when the output is written.
     leaving,
     /// All is written; waits a little for the client to close, so that it reads the answer.
@@ -97,6 +99,8 @@ private:
   void reject(const response& with);
   void append_response(const response& with);
   void end_answer();
+  void request_piece();
+  void on_piece(result<std::string> piece);
   void choose_error_shape();
   void append_events(std::string_view events);
   void flush();
@@ -137,6 +141,8 @@ private:
   std::uint64_t request_number_ = 0;
   std::weak_ptr<reply_token> token_;
   std::shared_ptr<stream_state> stream_;
+  body_remainder remainder_;
+  bool awaits_piece_ = false;
   /// Bytes of events within the output.
   std::size_t stream_pending_ = 0;
   /// The path of the present request, if it wants errors as `application/problem+json`.

@@ -30,7 +30,7 @@ struct served_link final : http::connection {
 
   void answer(std::uint64_t request, http::response with) override {
     open.erase(request);
-    if (with.body.size() + request_head_max > link::service_frame_max)
+    if (with.body.size() + request_head_max > link::service_frame_max || with.remainder.size != 0)
       with = http::to_response({ec::too_large, "the response is too large for a service link"});
     hub->send(number, link::service_word::answer,
               model::encode(link::service_answer{request, with.status, std::move(with.body)}));
