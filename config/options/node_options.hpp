@@ -1,5 +1,6 @@
 #pragma once
 
+#include "config/options/blob_options.hpp"
 #include "config/options/isolation_options.hpp"
 #include "config/options/login_options.hpp"
 #include "config/options/mail_options.hpp"
@@ -20,7 +21,7 @@ std::int64_t memory_of_machine();
 
 /// What an operator can set for one node, the program `tuttid`. Components get their own
 /// small struct from it, never the whole.
-struct node_options : workflow_limits, isolation_options, login_options, mail_options {
+struct node_options : workflow_limits, isolation_options, login_options, mail_options, blob_options {
   std::string data;
   endpoint http{"127.0.0.1", 8080};
   std::string config;
@@ -28,6 +29,8 @@ struct node_options : workflow_limits, isolation_options, login_options, mail_op
   std::string restricted_step_types{};
   std::int64_t step_token_lifetime_ms = 900'000;
   std::string step_server{};
+  /// No option: an API is about to listen for this node, so jobs may wait for its port.
+  bool serves_api = false;
   /// `auto`, `all` or `off`.
   std::string audit = "auto";
   std::int64_t audit_retention_ms = 365LL * 86'400'000;

@@ -5,6 +5,8 @@
 
 #include <boost/json.hpp>
 
+#include <algorithm>
+
 namespace tutti::remote {
 
 namespace {
@@ -76,6 +78,28 @@ std::string with_pod_secret(const std::string& manifest, const std::string& step
       {{"name", pod_secret_volume}, {"mountPath", pod_secret_folder}, {"readOnly", true}});
     const boost::json::object source{{"secretName", secret.c_str()}, {"items", std::move(files)}};
     append_to_member(spec, "volumes", {{"name", pod_secret_volume}, {"secret", source}});
+  }
+  return model::to_text(*pod);
+}
+
+std::string with_default_environment(const std::string& manifest,
+                                     const engine::default_environment& defaults) {
+  if (defaults.empty())
+    return manifest;
+  auto pod = model::parse_text(manifest);
+  if (!pod)
+    return manifest;
+  auto& container = pod->as_object().at("spec").as_object().at("containers").as_array().at(0);
+  auto& list = container.as_object()["env"];
+  auto& variables = list.is_array() ? list.get_array() : list.emplace_array();
+  for (const auto& variable : defaults) {
+    const auto has_name = [&](const boost::json::value& entry) {
+      const auto* name = entry.is_object() ? entry.get_object().if_contains("name") : nullptr;
+      return name && name->is_string() && name->get_string() == variable.first.c_str();
+    };
+    if (std::none_of(variables.begin(), variables.end(), has_name))
+      variables.emplace_back(
+        boost::json::object{{"name", variable.first.c_str()}, {"value", variable.second.c_str()}});
   }
   return model::to_text(*pod);
 }

@@ -23,4 +23,8 @@ std::string with_pod_secret(const std::string& manifest, const std::string& step
 result<masker> pod_secret_masker(std::string_view secret_json,
                                  const model::secret_references& secrets);
 
+/// Adds the variables that the first container of a pod does not set itself.
+std::string with_default_environment(const std::string& manifest,
+                                     const engine::default_environment& defaults);
+
 } // namespace tutti::remote

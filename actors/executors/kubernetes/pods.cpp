@@ -1,3 +1,4 @@
+#include "actors/executors/kubernetes/pod_secret.hpp"
 #include "actors/executors/kubernetes/pods_actor.hpp"
 #include "runtime/base/log.hpp"
 
@@ -69,10 +70,16 @@ void pods::on_order(const wire::work& by, const engine::run_pod& order) {
     return;
   }
   x.name = order.name;
-  if (deps_.credentials && deps_.credentials->is_needed(order.credentials))
+  std::optional defaults{engine::default_environment{}};
+  if (const auto& source = deps_.credentials)
+    defaults = source->is_needed(order.credentials)
+                 ? std::nullopt
+                 : source->defaults_for({by.step, order.step_uuid, order.credentials});
+  if (!defaults)
     x.credentials = order.credentials;
   if (!order.created)
-    x.manifest = order.manifest_json;
+    x.manifest = defaults ? with_default_environment(order.manifest_json, *defaults)
+                          : order.manifest_json;
   go_on(i->first, x);
 }
 

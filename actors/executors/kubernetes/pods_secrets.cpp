@@ -12,6 +12,8 @@ void pods::make_secret(const std::string& uuid, awaited_pod& x) {
     auto& pod = i->second;
     pod.busy = false;
     pod.refusal_reason = found ? std::string_view{} : found.error().reason;
+    if (found)
+      pod.manifest = with_default_environment(pod.manifest, found->defaults);
     if (pod.removing || pod.manifest.empty())
       go_on(uuid, pod);
     else if (!found)

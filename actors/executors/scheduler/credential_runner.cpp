@@ -8,7 +8,10 @@ status credential_runner::launch_for(const engine::entity_id& step,
                                      const engine::credential_order& order,
                                      const model::job_isolation& isolation, worker::job_spec spec) {
   const auto plans_aside = sandboxes_.may_wait(isolation);
-  if (!plans_aside && !source_->is_needed(order)) {
+  engine::credential_request request{
+    .step = step, .step_uuid = spec.step_uuid, .order = order, .is_local = true};
+  if (const auto defaults = plans_aside ? std::nullopt : defaults_without_lookup(request)) {
+    spec.env.insert(spec.env.begin(), defaults->begin(), defaults->end());
     auto planned = sandboxes_.plan(isolation);
     if (!planned)
       return planned.error();
@@ -23,8 +26,6 @@ status credential_runner::launch_for(const engine::entity_id& step,
     const std::lock_guard guard{lock_};
     waiting_.emplace(uuid, waiting_job{std::move(spec), std::chrono::steady_clock::now()});
   }
-  engine::credential_request request{
-    .step = step, .step_uuid = uuid, .order = order, .is_local = true};
   auto plan = [self = shared_from_this(), request = std::move(request), isolation] {
     if (self->is_waiting(request.step_uuid))
       self->on_planned(request, self->sandboxes_.plan(isolation));
@@ -58,6 +59,11 @@ status credential_runner::terminate(const std::string& step_uuid, std::int64_t g
   return unit{};
 }
 
+std::optional<engine::default_environment>
+credential_runner::defaults_without_lookup(const engine::credential_request& request) const {
+  return source_->is_needed(request.order) ? std::nullopt : source_->defaults_for(request);
+}
+
 bool credential_runner::is_waiting(const std::string& uuid) const {
   const std::lock_guard guard{lock_};
   return waiting_.contains(uuid);
@@ -69,8 +75,9 @@ void credential_runner::on_planned(engine::credential_request request, result<sa
   const auto uuid = request.step_uuid;
   if (!planned)
     return on_resolved(uuid, {}, planned.error());
-  if (!source_->is_needed(request.order))
-    return on_resolved(uuid, std::move(*planned), engine::credentials{});
+  if (auto defaults = defaults_without_lookup(request))
+    return on_resolved(uuid, std::move(*planned),
+                       engine::credentials{.defaults = std::move(*defaults)});
   source_->resolve(std::move(request),
                    [self = shared_from_this(), uuid,
                     plan = std::move(*planned)](result<engine::credentials> found) {
@@ -102,6 +109,7 @@ status credential_runner::begin(waiting_job job, sandbox planned, engine::creden
     lease_ms -= waited_ms;
   }
   job.spec.sandbox = std::move(planned);
+  job.spec.env.insert(job.spec.env.begin(), with.defaults.begin(), with.defaults.end());
   job.spec.secrets = {std::move(with.variables), std::move(with.files), std::move(with.masked),
                       std::move(with.masked_names)};
   return inner_->launch(std::move(job.spec));

@@ -72,6 +72,8 @@ private:
     std::chrono::steady_clock::time_point since;
   };
 
+  std::optional<engine::default_environment>
+  defaults_without_lookup(const engine::credential_request& request) const;
   bool is_waiting(const std::string& uuid) const;
   void on_planned(engine::credential_request request, result<sandbox> planned);
   void on_resolved(const std::string& uuid, sandbox planned, result<engine::credentials> found);

@@ -13,6 +13,7 @@
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/engine/audit/state.hpp"
+#include "runtime/engine/blob/client.hpp"
 
 #include <cstdlib>
 #include <deque>
@@ -150,6 +151,40 @@ bool credential_part::is_needed(const engine::credential_order& order) const {
   return !order.secrets.empty() || (!order.owner.empty() && node_.login_required());
 }
 
+/// With TLS the certificate file has to be read, which the caller's thread must not do.
+std::optional<engine::default_environment>
+credential_part::defaults_for(const engine::credential_request& request) const {
+  if (options_.serves_api && (port_ == 0 || !options_.tls_cert.empty()))
+    return std::nullopt;
+  return environment_of(request);
+}
+
+engine::default_environment credential_part::server_variables(bool is_local) const {
+  engine::default_environment variables;
+  auto server = server_.find(port_, is_local);
+  if (!server.url.empty())
+    variables.emplace_back("TUTTI_SERVER", std::move(server.url));
+  if (!server.certificate.empty())
+    variables.emplace_back("TUTTI_CA_PEM", std::move(server.certificate));
+  if (!server.tls_name.empty())
+    variables.emplace_back("TUTTI_TLS_SERVER_NAME", std::move(server.tls_name));
+  return variables;
+}
+
+/// Empty for a job that cannot reach the API. With authentication, `add_token` names the server.
+engine::default_environment
+credential_part::environment_of(const engine::credential_request& request) const {
+  auto variables = port_ == 0 ? engine::default_environment{} : server_variables(request.is_local);
+  if (variables.empty() || variables.front().first != "TUTTI_SERVER")
+    return {};
+  const auto scope = engine::blob_scope_of(request.order, request.step);
+  if (node_.login_required())
+    variables.clear();
+  variables.emplace_back("TUTTI_BLOB_SCOPE",
+                         scope.workflow_id + "/" + std::to_string(scope.instance_id));
+  return variables;
+}
+
 void credential_part::resolve(engine::credential_request request,
                               std::function<void(result<engine::credentials>)> done) {
   const auto deadline = std::chrono::steady_clock::now() + credential_patience;
@@ -207,9 +242,14 @@ result<engine::credentials> credential_part::look_up(const engine::credential_re
     out.masked.push_back(std::move(*value));
     out.masked_names.push_back(wanted.secret);
   }
-  if (request.with_token && node_.login_required())
+  if (!request.with_token)
+    return out;
+  if (port_ == 0 && (options_.serves_api || node_.login_required()))
+    return error{ec::unavailable, "the API of the node is not listening yet"};
+  if (node_.login_required())
     if (auto ok = add_token(request, out); !ok)
       return ok.error();
+  out.defaults = environment_of(request);
   return out;
 }
 
@@ -239,21 +279,14 @@ result<std::string> credential_part::secret_for(const engine::credential_request
 
 status credential_part::add_token(const engine::credential_request& request,
                                   engine::credentials& to) {
-  if (port_ == 0)
-    return error{ec::unavailable, "the API of the node is not listening yet"};
   auto token = tokens_->issue(request);
   if (!token)
     return token.error();
   to.variables.emplace_back("TUTTI_TOKEN", token->text);
   to.masked.push_back(std::move(token->text));
   to.masked_names.emplace_back("TUTTI_TOKEN");
-  auto server = server_.find(port_, request.is_local);
-  if (!server.url.empty())
-    to.variables.emplace_back("TUTTI_SERVER", std::move(server.url));
-  if (!server.certificate.empty())
-    to.variables.emplace_back("TUTTI_CA_PEM", std::move(server.certificate));
-  if (!server.tls_name.empty())
-    to.variables.emplace_back("TUTTI_TLS_SERVER_NAME", std::move(server.tls_name));
+  for (auto& variable : server_variables(request.is_local))
+    to.variables.push_back(std::move(variable));
   return unit{};
 }
 

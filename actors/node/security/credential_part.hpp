@@ -36,6 +36,8 @@ public:
   credential_part(node& of, config::node_options options, std::shared_ptr<secret_store> secrets);
 
   bool is_needed(const engine::credential_order& order) const override;
+  std::optional<engine::default_environment>
+  defaults_for(const engine::credential_request& request) const override;
   void resolve(engine::credential_request request,
                std::function<void(result<engine::credentials>)> done) override;
 
@@ -61,11 +63,13 @@ private:
   result<engine::credentials> look_up(const engine::credential_request& request);
   result<std::string> secret_for(const engine::credential_request& request,
                                  const model::secret_reference& wanted) const;
+  engine::default_environment server_variables(bool is_local) const;
+  engine::default_environment environment_of(const engine::credential_request& request) const;
   status add_token(const engine::credential_request& request, engine::credentials& to);
 
   node& node_;
   config::node_options options_;
-  step_server server_;
+  mutable step_server server_;
   std::shared_ptr<secret_store> secrets_;
   std::shared_ptr<step_tokens> tokens_;
   std::shared_ptr<audit_log> audit_;

@@ -6,6 +6,7 @@
 #include "runtime/engine/messages/credentials.hpp"
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -30,6 +31,9 @@ struct credential_request {
   bool is_local = false;
 };
 
+/// Variables that are not secret. The `env` of a step overrides them.
+using default_environment = std::vector<std::pair<std::string, std::string>>;
+
 /// Clear values. Never stored or logged.
 struct credentials {
   /// Secrets, and behind a login `TUTTI_TOKEN` and `TUTTI_SERVER`.
@@ -39,6 +43,7 @@ struct credentials {
   /// For a `masker`.
   std::vector<std::string> masked{};
   std::vector<std::string> masked_names{}; ///< of the secret of each masked value
+  default_environment defaults{};
 };
 
 /// Any thread may call it; nothing waits.
@@ -48,6 +53,12 @@ public:
 
   /// False if `resolve` would give nothing: no secrets, and no login.
   virtual bool is_needed(const credential_order& order) const = 0;
+
+  /// The variables with which a job that needs no credentials finds the API and its blobs. Nothing
+  /// if only `resolve` can tell.
+  virtual std::optional<default_environment> defaults_for(const credential_request&) const {
+    return default_environment{};
+  }
 
   /// `done` is called at most once, on another thread; not at all if the node stops. `unavailable`
   /// and `overloaded` may pass; any other error is the user's to mend.
