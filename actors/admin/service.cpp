@@ -5,6 +5,7 @@
 #include "actors/http/request_cost.hpp"
 #include "actors/http/server.hpp"
 #include "actors/node/threads/call_pool.hpp"
+#include "actors/node/blobs/blob_part.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/security/credential_part.hpp"
 #include "actors/node/hooks/hook_warnings.hpp"
@@ -43,6 +44,7 @@ public:
 
   status open() {
     started_ = wall_ms();
+    options_.serves_api = true;
     if (auto ok = proxy_of(options_)->validate(); !ok)
       return ok;
     if (auto ok = login_.settle(options_); !ok)
@@ -218,6 +220,8 @@ private:
     node_->credentials()->wire_up(deps);
     deps.rights.login_required = [this] { return node_->login_required(); };
     deps.records = node_->records();
+    deps.blobs = node_->blob_store().service();
+    deps.on_blob_thread = std::bind_front(&blob_part::run, &node_->blob_store());
     deps.hook_warnings = [this, secrets = deps.secrets](const auto& asked, const auto& definition,
                                                         const auto& owner) {
       const auto records = node_->login_required() ? node_->records() : nullptr;

@@ -3,6 +3,7 @@
 #include "actors/api/security/door.hpp"
 #include "actors/api/security/audit_routes.hpp"
 #include "actors/api/api_parts.hpp"
+#include "actors/api/blobs/routes.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/api/runs/backfill.hpp"
 #include "actors/api/runs/iterations.hpp"
@@ -36,6 +37,7 @@ api::api(api_deps deps) {
   add_template_routes(*table, shared);
   add_signal_routes(*table, shared);
   add_output_data_routes(*table, shared);
+  add_blob_routes(*table, shared);
   add_permit_routes(*table, shared);
   add_worker_routes(*table, shared);
   add_instance_routes(*table, shared);

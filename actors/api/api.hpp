@@ -27,6 +27,12 @@ class credential_source;
 
 } // namespace tutti::engine
 
+namespace tutti::blobs {
+
+class blob_service;
+
+} // namespace tutti::blobs
+
 namespace tutti::actors {
 
 class activity_meter;
@@ -138,6 +144,9 @@ struct api_deps {
   /// Each adds the routes of a part that the API does not know.
   std::vector<std::function<void(route_table&)>> more_routes{};
   std::shared_ptr<actors::record_store> records{};
+  /// Null in tests of other routes. Its calls block, so they belong in `on_blob_thread`.
+  std::shared_ptr<::tutti::blobs::blob_service> blobs{};
+  std::function<void(std::function<void()>)> on_blob_thread{};
   access_deps rights{};
   /// All four are null in tests of other routes.
   std::shared_ptr<engine::credential_source> credentials{};

@@ -5,6 +5,7 @@
 #include "actors/executors/workers/job_broker.hpp"
 #include "actors/executors/process/python/python_files.hpp"
 #include "actors/executors/process/isolation/node_isolation.hpp"
+#include "actors/node/blobs/blob_part.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/security/credential_part.hpp"
 #include "actors/node/data_folder.hpp"
@@ -156,10 +157,15 @@ status node::open(const store_tuner& tune) {
     = std::make_shared<resource_watch>(options_.data,
                                        static_cast<std::uint64_t>(options_.reserve_disk_bytes),
                                        ::tutti::config::memory_of_machine());
+  // Before the node founds a cluster, which cannot be undone.
+  if (auto ok = check_default_blobs(options_, !options_.listen.empty()); !ok)
+    return ok;
   auto seat = take_seat(options_, program_version, spoken_by(options_), wall_ms() / ms_per_s);
   if (!seat)
     return seat.error();
   if (*seat) {
+    if (auto ok = check_default_blobs(options_, true); !ok)
+      return ok;
     if ((*seat)->login_required && options_.login == "auto")
       options_.login = "required";
     options_.shards = (*seat)->shards;
@@ -242,6 +248,10 @@ status node::spawn() {
   if (!part)
     return part.error();
   credentials_ = std::move(*part);
+  auto blob_store = blob_part::make(*this, options_);
+  if (!blob_store)
+    return blob_store.error();
+  blobs_ = std::move(*blob_store);
   system_.emplace(system_config_);
   map_ = std::make_shared<shard_map>(shards_);
   start_log_writer();
@@ -256,6 +266,7 @@ status node::spawn() {
   for (engine::shard_no shard = 0; shard < shards_; ++shard)
     caf::anon_send(map_->keeper(shard), wire::begin{});
   watch_clock();
+  blobs_->start();
   // The first look makes the ballast, or logs that the disk is full.
   resources_->disk_shortage();
   return unit{};
@@ -480,6 +491,8 @@ void node::start_caller(const executor_deps& work) {
 }
 
 node::~node() {
+  if (blobs_)
+    blobs_->stop();
   if (credentials_)
     credentials_->stop();
   if (broker_)

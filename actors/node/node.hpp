@@ -37,8 +37,15 @@ struct rocks_options;
 
 } // namespace tutti::storage
 
+namespace tutti::engine {
+
+class blob_client;
+
+} // namespace tutti::engine
+
 namespace tutti::actors {
 
+class blob_part;
 class cluster_part;
 class job_broker;
 class credential_part;
@@ -128,6 +135,10 @@ public:
 
   const std::shared_ptr<credential_part>& credentials() const { return credentials_; }
 
+  std::shared_ptr<engine::blob_client> blobs() const;
+
+  blob_part& blob_store() const { return *blobs_; }
+
   const std::shared_ptr<record_store>& records() const { return records_; }
 
   /// Whether callers must log in, and steps have only the rights of their owners. Any thread.
@@ -180,6 +191,7 @@ private:
   std::shared_ptr<slot_table> slots_ = std::make_shared<slot_table>();
   std::shared_ptr<remote::http_caller> caller_;
   std::shared_ptr<credential_part> credentials_;
+  std::shared_ptr<blob_part> blobs_;
   std::shared_ptr<job_broker> broker_;
   std::shared_ptr<shard_map> map_;
   // Its handlers use the actors: it ends before the system does.

@@ -390,6 +390,20 @@ lines storage_lines() {
     bytes("reserve-disk-bytes", &self::reserve_disk_bytes, {0, mb * gb},
           "Free disk space below which the node rejects new work. Running work, deletion and "
           "retention continue. 0 also disables the inode check."),
+    text<self>("blob-store", &self::blob_store, 4096,
+               "Where the values and files of runs are stored: a directory, or "
+               "'s3://BUCKET/PREFIX'. All nodes of a cluster must share it. Empty: the data "
+               "directory."),
+    text<self>("s3-endpoint", &self::s3_endpoint, 1000,
+               "URL of an S3-compatible service, such as MinIO. Empty: $AWS_ENDPOINT_URL, or "
+               "Amazon S3."),
+    text<self>("s3-region", &self::s3_region, 100,
+               "Region of the bucket. Empty: $AWS_REGION, $AWS_DEFAULT_REGION or 'us-east-1'."),
+    path<self>("s3-credentials-file", &self::s3_credentials_file,
+               "File with the S3 access key, in the format of '~/.aws/credentials'. Empty: "
+               "$AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY."),
+    path<self>("s3-ca-file", &self::s3_ca_file,
+               "PEM file with the CAs to trust for S3. Empty: the CAs of the system."),
   };
 }
 
@@ -516,7 +530,7 @@ status validate(const node_options& options) {
   if (options.data.empty())
     return error{ec::bad_request, "data is not set: set the data directory with --data DIR, "
                                   "TUTTI_DATA=DIR or 'data' in the file of --config"};
-  for (auto ok : {validate_login(options), validate_mail(options)})
+  for (auto ok : {validate_login(options), validate_mail(options), validate_blobs(options)})
     if (!ok)
       return ok;
   auto is_place = [](const std::string& text) {

@@ -1,6 +1,8 @@
 #include "actors/admin/shell/snapshot.hpp"
 
+#include "actors/blobs/object_store.hpp"
 #include "actors/executors/process/unique_fd.hpp"
+#include "actors/node/blobs/blob_part.hpp"
 #include "actors/transport/peer/durable_file.hpp"
 #include "runtime/base/text.hpp"
 
@@ -20,6 +22,11 @@ status fill_snapshot(const storage::node_store& store, const fs::path& data, con
   if (auto ok = actors::make_durable_folder(to); !ok)
     return ok;
   if (auto ok = store.checkpoint((to / "store").string()); !ok)
+    return ok;
+  // After the checkpoint: a blob's file is durable before its row.
+  if (auto ok = blobs::link_objects(actors::default_blob_directory(data),
+                                    actors::default_blob_directory(to));
+      !ok)
     return ok;
   for (const auto* name : {"format", "cluster", "login", "secret.key", "step-token.key"}) {
     if (std::error_code why; !fs::exists(data / name, why) && !why)

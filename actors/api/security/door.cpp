@@ -1,5 +1,6 @@
 #include "actors/api/security/door.hpp"
 
+#include "actors/api/blobs/routes.hpp"
 #include "actors/api/security/audit_notes.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/api/system/metrics.hpp"
@@ -89,6 +90,16 @@ status check_need(const api_deps& deps, const request& asked, const route* way) 
   return require(asked, {wanted.level, wanted.on, *name});
 }
 
+status check_access(const api_deps& deps, const request& asked, const route* way) {
+  auto ok = check_need(deps, asked, way);
+  if (ok || ok.error().code != ec::forbidden || !way)
+    return ok;
+  const auto is_related = reads_blob_of_own_tree(deps, asked, *way);
+  if (!is_related)
+    return is_related.error();
+  return *is_related ? unit{} : std::move(ok);
+}
+
 void end_audit(const access_deps::audit_end& end, response answer,
                const std::shared_ptr<permissions>& rights, const responder& to) {
   const auto noted = rights ? rights->noted(answer.status == 403) : "";
@@ -133,7 +144,7 @@ void serve_checked(const route_table& routes, const deps_ptr& deps, request aske
   if (deps->requests)
     answer = deps->requests->watch(way, asked, answer);
   if (ok && checked)
-    ok = check_need(*deps, asked, way);
+    ok = check_access(*deps, asked, way);
   if (deps->rights.audit) {
     const auto code = ok ? ec::ok : ok.error().code;
     if (is_change(way) || code == ec::unauthorized || code == ec::forbidden)

@@ -1,5 +1,6 @@
 #include "actors/node/metrics/scrape.hpp"
 
+#include "actors/node/blobs/blob_part.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/metrics/work.hpp"
 #include "actors/node/security/credential_part.hpp"
@@ -98,6 +99,28 @@ void add_audit_counters(exposition& out, const audit_log& audit) {
     .add(audit.evicted_total());
 }
 
+void add_blobs(exposition& out, const blob_part& part) {
+  const auto totals = part.totals();
+  out.gauge("tutti_blobs", "Values and files of runs, in the shards that this node leads.")
+    .add(totals.count);
+  const auto bytes = out.gauge("tutti_blob_bytes", "Their size, by where they are stored.");
+  bytes.add(totals.object_bytes, {{"location", "store"}});
+  bytes.add(totals.row_bytes, {{"location", "database"}});
+  out.gauge("tutti_blob_pending_deletions", "Removed instances whose blobs are not deleted yet.")
+    .add(totals.pending_deletions);
+  out.gauge("tutti_blob_uploads", "Unfinished uploads on this node.")
+    .add(part.service()->staging().upload_count());
+  const auto& counters = part.service()->counters();
+  const auto moved = out.counter("tutti_blob_transferred_bytes_total", "Bytes of blobs moved.");
+  moved.add(counters.written_bytes.load(), {{"direction", "write"}});
+  moved.add(counters.read_bytes.load(), {{"direction", "read"}});
+  const auto failures = out.counter("tutti_blob_failures_total", "Failed blob operations.");
+  failures.add(counters.store_failures.load(), {{"reason", "blob_store_unavailable"}});
+  failures.add(counters.full_disk_failures.load(), {{"reason", "disk_full"}});
+  failures.add(counters.digest_mismatches.load(), {{"reason", "blob_digest_mismatch"}});
+  failures.add(counters.lost_blobs.load(), {{"reason", "blob_data_lost"}});
+}
+
 void add_resources(exposition& out, const sources& from) {
   const auto now = from.of.gauges();
   out.counter("process_cpu_seconds_total", "Processor time, without steps.")
@@ -139,6 +162,7 @@ std::string scrape(const sources& from) {
   add_replication(out, from.of, log);
   add_http(out, from);
   add_audit_counters(out, from.of.credentials()->audit());
+  add_blobs(out, from.of.blob_store());
   add_resources(out, from);
   return out.text();
 }

@@ -1,5 +1,7 @@
 #include "actors/node/monitoring/disk_usage.hpp"
 
+#include "actors/blobs/object_store.hpp"
+
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -57,6 +59,27 @@ folder_size estimate_size(const std::filesystem::path& entry, usage_clock::time_
           .inodes = own.inodes + sum.inodes * total / visits};
 }
 
+/// Adds the directories of a folder store, one for each workflow, to the sizes of the workflows.
+void add_blob_directories(std::vector<workflow_size>& workflows, const std::filesystem::path& root,
+                          usage_clock::time_point deadline) {
+  for (const auto& directory : sample_folder(root).first) {
+    auto id = directory.filename().string();
+    if (id == blobs::uploads_directory)
+      continue;
+    const auto bytes = estimate_size(directory, deadline).bytes;
+    const auto known = std::find_if(workflows.begin(), workflows.end(),
+                                    [&](const auto& entry) { return entry.workflow_id == id; });
+    if (known != workflows.end())
+      known->bytes += bytes;
+    else
+      workflows.push_back({std::move(id), bytes});
+    if (usage_clock::now() > deadline)
+      break;
+  }
+  std::stable_sort(workflows.begin(), workflows.end(),
+                   [](const auto& left, const auto& right) { return left.bytes > right.bytes; });
+}
+
 } // namespace
 
 folder_size store_size(const std::filesystem::path& data) {
@@ -83,8 +106,11 @@ disk_usage disk_usage_meter::read(const std::filesystem::path& data,
   disk_usage now{.store = store_size(data),
                  .step_logs = {.bytes = running.bytes + ended.bytes,
                                .inodes = running.inodes + ended.inodes},
+                 .blobs = size_of("blobs"),
                  .workflows = largest_workflows(store, shards, workflows_max,
                                                 usage_clock::now() + 2 * time_each)};
+  add_blob_directories(now.workflows, data / "blobs", usage_clock::now() + time_each);
+  now.workflows.resize(std::min(now.workflows.size(), workflows_max));
   lock.lock();
   good_until_ = begun + (usage_clock::now() - begun) * 50;
   last_ = now;

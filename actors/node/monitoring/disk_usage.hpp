@@ -16,6 +16,7 @@ struct folder_size {
 struct disk_usage {
   folder_size store;
   folder_size step_logs;
+  folder_size blobs; ///< those in the data directory
   std::vector<workflow_size> workflows;
 };
 

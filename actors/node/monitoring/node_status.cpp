@@ -24,6 +24,7 @@ boost::json::object disk_json(const disk_usage& used) {
   return {{"store_bytes", used.store.bytes},
           {"step_logs_bytes", used.step_logs.bytes},
           {"step_logs_inodes", used.step_logs.inodes},
+          {"blobs_bytes", used.blobs.bytes},
           {"largest_workflows", std::move(workflows)}};
 }
 

@@ -1,0 +1,154 @@
+#include "actors/api/blobs/routes.hpp"
+
+#include "actors/api/blobs/download.hpp"
+#include "actors/blobs/blob_service.hpp"
+#include "actors/http/errors.hpp"
+#include "runtime/base/text.hpp"
+#include "runtime/engine/run/earlier_runs.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace tutti::http {
+
+namespace {
+
+constexpr unsigned status_upload_incomplete = 202;
+
+/// The caller checks the refusal of the reader.
+result<model::blob_scope> blob_scope_in_path(param_reader& params) {
+  model::blob_scope scope{params.required_text("workflowId")};
+  if (!find_value(params.asked().path_vars, "workflowInstanceId"))
+    return scope;
+  scope.instance_id = params.required_int64("workflowInstanceId");
+  if (scope.instance_id < 1)
+    return bad_request("the number of an instance must be positive");
+  return scope;
+}
+
+bool is_upload_id(std::string_view id) {
+  constexpr std::size_t id_max_chars = 64;
+  return !id.empty() && id.size() <= id_max_chars && std::all_of(id.begin(), id.end(), [](char c) {
+    return is_digit(c) || (lower(c) >= 'a' && lower(c) <= 'z') || c == '-' || c == '_';
+  });
+}
+
+/// Everything but the bytes. The caller checks the refusal of the reader.
+result<blobs::upload_piece> upload_piece_of(param_reader& params) {
+  auto scope = blob_scope_in_path(params);
+  if (!scope)
+    return scope.error();
+  const auto& incoming = params.asked();
+  if (const auto& step = incoming.caller.step;
+      step && *scope != model::blob_scope{step->workflow_id, step->instance_id})
+    return error{ec::forbidden, fmt::format("the token of a step may write blobs only to its own "
+                                            "instance, {}/{} ($TUTTI_BLOB_SCOPE)",
+                                            step->workflow_id, step->instance_id)};
+  const auto size = params.int64("size");
+  const auto offset = params.int64("offset");
+  const auto* id = params.text("upload");
+  const auto body_size = std::ssize(incoming.body);
+  if ((offset || id) && !size)
+    return bad_request(
+      "an upload in pieces needs the parameter size, the length of the whole blob");
+  if (size.value_or(body_size) > body_size && !(id && is_upload_id(*id)))
+    return bad_request(fmt::format("the body has {} of {} bytes; an upload in pieces needs the "
+                                   "parameter upload, with 1 to 64 letters, digits, '-' or '_'",
+                                   body_size, size.value_or(0)));
+  return blobs::upload_piece{std::move(*scope), params.required_text("sha256"), id ? *id : "",
+                             size.value_or(body_size), offset.value_or(0)};
+}
+
+response upload_response(const blobs::upload_piece& piece, const blobs::upload_progress& progress) {
+  boost::json::object body{{"complete", progress.is_complete}};
+  if (!progress.is_complete) {
+    body["offset"] = progress.next_offset;
+    return json_response(body, status_upload_incomplete);
+  }
+  body["workflow_id"] = piece.scope.workflow_id;
+  if (!piece.scope.holds_bundles())
+    body["instance_id"] = piece.scope.instance_id;
+  body["sha256"] = piece.sha256;
+  body["size"] = piece.size;
+  return json_response(body);
+}
+
+error no_blob_service() {
+  return {ec::unavailable, "this node has no blob store"};
+}
+
+void put_blob(const api_deps& deps, request incoming, const responder& respond) {
+  param_reader params{incoming};
+  auto piece = upload_piece_of(params);
+  if (params.refusal())
+    return respond(*params.refusal());
+  if (!piece || !deps.blobs)
+    return respond(to_response(piece ? no_blob_service() : piece.error()));
+  piece->bytes = std::move(incoming.body);
+  deps.on_blob_thread([service = deps.blobs, piece = std::move(*piece), respond] {
+    const auto progress = service->upload(piece);
+    respond(progress ? upload_response(piece, *progress) : to_response(progress.error()));
+  });
+}
+
+void get_blob(const api_deps& deps, const request& incoming, const responder& respond) {
+  param_reader params{incoming};
+  auto scope = blob_scope_in_path(params);
+  auto sha256 = params.required_text("sha256");
+  if (params.refusal())
+    return respond(*params.refusal());
+  if (!scope || !deps.blobs)
+    return respond(to_response(scope ? no_blob_service() : scope.error()));
+  serve_blob(deps, incoming, std::move(*scope), std::move(sha256), respond);
+}
+
+/// The topmost instance above a subworkflow, or the instance itself. Nothing if it does not exist.
+result<std::optional<model::blob_scope>> root_instance_of(const api_deps& deps,
+                                                          const model::blob_scope& instance) {
+  const auto run = engine::instance_entity(instance.workflow_id, instance.instance_id, 1);
+  const auto spec = engine::load_run_spec(run, deps.rows.of(run));
+  if (!spec)
+    return spec.error();
+  if (!*spec)
+    return std::optional<model::blob_scope>{};
+  const auto& ancestors = (*spec)->initiator.ancestors;
+  if (ancestors.empty())
+    return std::optional{instance};
+  return std::optional{
+    model::blob_scope{ancestors.front().workflow_id, ancestors.front().instance_id}};
+}
+
+} // namespace
+
+result<bool> reads_blob_of_own_tree(const api_deps& deps, const request& incoming,
+                                    const route& matched) {
+  const auto& step = incoming.caller.step;
+  if (!step || matched.method != "GET" || matched.pattern != instance_blob_path)
+    return false;
+  param_reader params{incoming};
+  const auto scope = blob_scope_in_path(params);
+  if (params.refusal() || !scope)
+    return false;
+  const auto own_root = root_instance_of(deps, {step->workflow_id, step->instance_id});
+  const auto other_root = own_root ? root_instance_of(deps, *scope) : own_root.error();
+  if (!other_root)
+    return other_root.error();
+  return other_root->has_value() && *own_root == *other_root;
+}
+
+void add_blob_routes(route_table& table, const deps_ptr& deps) {
+  const handler get = [deps](const request& incoming, const responder& respond) {
+    get_blob(*deps, incoming, respond);
+  };
+  const handler put = [deps](request incoming, const responder& respond) {
+    put_blob(*deps, std::move(incoming), respond);
+  };
+  // The pieces of one upload would flood the audit log. The push or start that uses it is audited.
+  table.add(needs::edit_workflow.unaudited(), {"PUT", bundle_path, put});
+  table.add(needs::run_workflow.also_for_steps().unaudited(), {"PUT", instance_blob_path, put});
+  for (const auto& path : {bundle_path, instance_blob_path})
+    table.add(needs::view_workflow.also_for_steps(), {"GET", path, get, body_kind::any, false, ""});
+}
+
+} // namespace tutti::http

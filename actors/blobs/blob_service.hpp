@@ -1,0 +1,104 @@
+#pragma once
+
+#include "actors/blobs/blob_catalog.hpp"
+#include "actors/blobs/object_store.hpp"
+#include "actors/blobs/staging.hpp"
+#include "runtime/engine/blob/client.hpp"
+
+#include <atomic>
+#include <memory>
+
+namespace tutti::blobs {
+
+/// A blob that was found.
+struct stored_blob {
+  model::blob_scope scope{};
+  std::string sha256{};
+  std::int64_t size = 0;
+  bool is_object = false;
+};
+
+struct upload_piece {
+  model::blob_scope scope{};
+  std::string sha256{};
+  std::string upload_id{}; ///< empty if the piece is the whole blob
+  std::int64_t size = 0;   ///< of the whole blob
+  std::int64_t offset = 0;
+  std::string bytes{};
+};
+
+struct upload_progress {
+  bool is_complete = false;
+  std::int64_t next_offset = 0;
+};
+
+/// Counts since the start of the node, except the first.
+struct blob_counters {
+  std::atomic<std::int64_t> active_downloads{0};
+  std::atomic<std::int64_t> written_bytes{0};
+  std::atomic<std::int64_t> read_bytes{0};
+  std::atomic<std::int64_t> store_failures{0};
+  std::atomic<std::int64_t> full_disk_failures{0};
+  std::atomic<std::int64_t> digest_mismatches{0};
+  std::atomic<std::int64_t> lost_blobs{0};
+};
+
+/// The blob store of a node. It stages and verifies uploads, and keeps bundles as rows and values
+/// as objects. The bytes of a blob are durable before its manifest is. Thread-safe; calls block.
+class blob_service final : public engine::blob_client {
+public:
+  /// Without `objects`, values are stored as rows too.
+  blob_service(catalog_deps catalog, std::unique_ptr<object_store> objects,
+               std::unique_ptr<staging_area> staging);
+
+  result<std::int64_t> size_of(const model::blob_scope& scope, const std::string& sha256) override;
+  result<std::string> read(const model::blob_scope& scope, const std::string& sha256,
+                           std::int64_t offset, std::int64_t length) override;
+  status fetch(const model::blob_scope& scope, const std::string& sha256, int fd) override;
+  result<model::blob_ref> store_file(const model::blob_scope& scope, int fd) override;
+  result<model::blob_ref> store_bytes(const model::blob_scope& scope,
+                                      std::string_view bytes) override;
+
+  result<stored_blob> find(const model::blob_scope& scope, const std::string& sha256);
+
+  /// Returns fewer than `length` bytes only at the end of the blob.
+  result<std::string> read_range(const stored_blob& blob, std::int64_t offset, std::int64_t length);
+
+  /// A piece at another offset than the next one changes nothing. After a failure other than a
+  /// wrong digest, the same piece can be sent again.
+  result<upload_progress> upload(const upload_piece& piece);
+
+  /// Deletes the objects of instances that a purge has released, and confirms that to their shard.
+  status delete_released(engine::shard_no shard, std::vector<model::blob_scope> scopes);
+
+  staging_area& staging() { return *staging_; }
+
+  blob_counters& counters() { return counters_; }
+
+  /// Makes all current and later calls fail soon.
+  void stop();
+
+private:
+  using piece_reader = std::function<result<std::string>(std::int64_t offset, std::int64_t length)>;
+
+  result<model::blob_ref> store(const model::blob_scope& scope, std::int64_t size,
+                                const piece_reader& source);
+  result<upload_progress> continue_upload(const upload_piece& piece,
+                                          std::unique_ptr<staged_blob>& staged);
+  status check_capacity(const model::blob_scope& scope, std::int64_t size) const;
+  result<bool> reuse_existing(const model::blob_scope& scope, const std::string& sha256,
+                              std::int64_t size);
+  status commit_rows(const model::blob_scope& scope, const staged_blob& staged);
+  status commit_object(const model::blob_scope& scope, const staged_blob& staged);
+  status commit(const model::blob_scope& scope, const staged_blob& staged);
+  status delete_objects(const model::blob_scope& scope);
+  error count_failure(error failure);
+
+  blob_catalog catalog_;
+  std::unique_ptr<object_store> objects_;
+  std::unique_ptr<staging_area> staging_;
+  blob_counters counters_;
+  std::atomic<bool> stopping_{false};
+};
+
+} // namespace tutti::blobs

@@ -1,0 +1,55 @@
+#pragma once
+
+#include "runtime/base/error.hpp"
+
+#include <cstdint>
+#include <filesystem>
+#include <memory>
+#include <string>
+
+namespace tutti::blobs {
+
+class s3_client;
+
+/// Where the bytes of values are kept, under keys of the form `WORKFLOW/INSTANCE/SHA256`.
+/// Thread-safe; all calls block. A store that cannot be reached gives `ec::unavailable`, never
+/// `ec::not_found`.
+class object_store {
+public:
+  virtual ~object_store() = default;
+
+  /// Stores a file durably and atomically. On success the file may have been moved.
+  virtual status put(const std::string& key, const std::filesystem::path& file, std::int64_t size,
+                     const std::string& sha256)
+    = 0;
+
+  virtual result<std::int64_t> size_of(const std::string& key) = 0;
+
+  /// Returns fewer than `length` bytes only at the end of the object. @pre `length` is positive
+  virtual result<std::string> read(const std::string& key, std::int64_t offset, std::int64_t length)
+    = 0;
+
+  /// Deletes a limited number of the objects below `WORKFLOW/INSTANCE`. True if none is left.
+  virtual result<bool> erase_some(const std::string& directory) = 0;
+
+  /// Makes calls in progress fail soon.
+  virtual void stop() {}
+};
+
+/// The directory of a folder store in which nodes assemble uploads. While it is missing, the store
+/// counts as not mounted.
+inline constexpr auto uploads_directory = ".uploads";
+
+/// Files that are put must be on the file system of `root`.
+std::unique_ptr<object_store> make_folder_store(std::filesystem::path root);
+
+/// `prefix` is empty or ends with a slash.
+std::unique_ptr<object_store> make_s3_store(std::unique_ptr<s3_client> client, std::string prefix);
+
+/// Whether a folder store has any objects.
+bool has_objects(const std::filesystem::path& root);
+
+/// Adds the objects of a folder store to another directory, as hard links where possible.
+status link_objects(const std::filesystem::path& root, const std::filesystem::path& target);
+
+} // namespace tutti::blobs

@@ -1,0 +1,63 @@
+#pragma once
+
+#include "actors/blobs/s3_settings.hpp"
+#include "runtime/base/error.hpp"
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+namespace tutti::blobs {
+
+struct s3_request;
+struct s3_response;
+
+/// A client for one S3 bucket. Thread-safe; all calls block. It reuses connections, and retries
+/// broken connections and server errors twice.
+///
+/// Errors: `ec::not_found` for a missing key, `ec::disk_full` if the service has no space, and
+/// `ec::unavailable` for everything else, including a missing bucket and rejected credentials.
+class s3_client {
+public:
+  struct key_page {
+    std::vector<std::string> keys{};
+    bool is_truncated = false;
+  };
+
+  explicit s3_client(s3_settings settings);
+
+  /// Uploads the first `size` bytes of a file, at most 5 GiB. The service verifies the digest.
+  status put(const std::string& key, int fd, std::int64_t size, const std::string& sha256);
+
+  result<std::int64_t> size_of(const std::string& key);
+
+  /// Returns fewer than `length` bytes only at the end of the object. @pre `length` is positive
+  result<std::string> read(const std::string& key, std::int64_t offset, std::int64_t length);
+
+  /// Up to 1,000 keys with a prefix, in order, after the key `start_after`.
+  result<key_page> list(const std::string& prefix, const std::string& start_after = {});
+
+  /// Deletes up to 1,000 objects. A missing key is not an error.
+  status erase(const std::vector<std::string>& keys);
+
+  /// Makes all current and later calls fail within about a second.
+  void stop() { stopping_ = true; }
+
+private:
+  using curl_handle = std::unique_ptr<void, void (*)(void*)>;
+
+  result<s3_response> send(const s3_request& request);
+  result<s3_response> send_once(const s3_request& request);
+  curl_handle take_handle();
+  void return_handle(curl_handle handle);
+
+  s3_settings settings_;
+  std::atomic<bool> stopping_{false};
+  std::mutex lock_;
+  std::vector<curl_handle> idle_handles_; ///< each keeps its connection open
+};
+
+} // namespace tutti::blobs

@@ -1,0 +1,168 @@
+#include "actors/blobs/s3_exchange.hpp"
+
+#include "actors/blobs/sha256.hpp"
+#include "actors/transport/http_client/percent_encode.hpp"
+
+#include <curl/curl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+
+namespace tutti::blobs {
+
+namespace {
+
+constexpr long s3_connect_timeout_s = 5;
+/// A transfer fails when no byte has moved for this long.
+constexpr long s3_stall_timeout_s = 30;
+constexpr long s3_buffer_bytes = 512L << 10U;
+
+struct s3_transfer {
+  const s3_request& request;
+  const std::atomic<bool>& stopping;
+  std::int64_t file_offset = 0;
+  std::string received{};
+};
+
+std::size_t on_s3_data(const char* data, std::size_t, std::size_t count, void* context) {
+  // An error document may be longer than the range that was requested.
+  constexpr std::size_t error_max_bytes = 65'536;
+  auto& transfer = *static_cast<s3_transfer*>(context);
+  if (transfer.received.size() + count
+      > std::max(transfer.request.response_max_bytes, error_max_bytes))
+    return 0;
+  transfer.received.append(data, count);
+  return count;
+}
+
+std::size_t on_s3_upload(char* buffer, std::size_t, std::size_t capacity, void* context) {
+  auto& transfer = *static_cast<s3_transfer*>(context);
+  const auto left = static_cast<std::size_t>(transfer.request.file_size - transfer.file_offset);
+  if (left == 0)
+    return 0;
+  const auto count = ::pread(transfer.request.file, buffer, std::min(capacity, left),
+                             transfer.file_offset);
+  if (count <= 0)
+    return CURL_READFUNC_ABORT;
+  transfer.file_offset += count;
+  return static_cast<std::size_t>(count);
+}
+
+int on_s3_progress(void* context, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
+  return static_cast<s3_transfer*>(context)->stopping ? 1 : 0;
+}
+
+std::string s3_url_of(const s3_settings& settings, const s3_request& request) {
+  auto url = settings.bucket_url + '/';
+  for (const auto& c : request.key)
+    url += c == '/' ? "/" : client::percent_encode({&c, 1});
+  return request.query.empty() ? url : url + '?' + request.query;
+}
+
+status set_s3_proxy(CURL* easy, const s3_settings& settings) {
+  curl_easy_setopt(easy, CURLOPT_PROXY, "");
+  if (!settings.proxy || !settings.proxy->applies_to(settings.host))
+    return unit{};
+  const auto login = settings.proxy->credentials();
+  if (!login)
+    return login.error();
+  curl_easy_setopt(easy, CURLOPT_PROXY, settings.proxy->url.c_str());
+  curl_easy_setopt(easy, CURLOPT_NOPROXY, "");
+  if (const auto colon = login->find(':'); colon != std::string::npos) {
+    curl_easy_setopt(easy, CURLOPT_PROXYUSERNAME,
+                     client::percent_encode(login->substr(0, colon)).c_str());
+    curl_easy_setopt(easy, CURLOPT_PROXYPASSWORD,
+                     client::percent_encode(login->substr(colon + 1)).c_str());
+  }
+  return unit{};
+}
+
+void set_s3_connection(CURL* easy, const s3_settings& settings, const s3_credentials& keys) {
+  curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
+  curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
+  curl_easy_setopt(easy, CURLOPT_USERAGENT, "tutti");
+  curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
+  curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT, s3_connect_timeout_s);
+  curl_easy_setopt(easy, CURLOPT_LOW_SPEED_LIMIT, 1L);
+  curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME, s3_stall_timeout_s);
+  curl_easy_setopt(easy, CURLOPT_AWS_SIGV4, ("aws:amz:" + settings.region + ":s3").c_str());
+  curl_easy_setopt(easy, CURLOPT_USERNAME, keys.access_key_id.c_str());
+  curl_easy_setopt(easy, CURLOPT_PASSWORD, keys.secret_access_key.c_str());
+  if (!settings.ca_file.empty())
+    curl_easy_setopt(easy, CURLOPT_CAINFO, settings.ca_file.c_str());
+}
+
+void set_s3_transfer(CURL* easy, s3_transfer& transfer) {
+  const auto& request = transfer.request;
+  curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, &on_s3_data);
+  curl_easy_setopt(easy, CURLOPT_WRITEDATA, &transfer);
+  curl_easy_setopt(easy, CURLOPT_XFERINFOFUNCTION, &on_s3_progress);
+  curl_easy_setopt(easy, CURLOPT_XFERINFODATA, &transfer);
+  curl_easy_setopt(easy, CURLOPT_NOPROGRESS, 0L);
+  if (request.method == "PUT") {
+    curl_easy_setopt(easy, CURLOPT_UPLOAD, 1L);
+    curl_easy_setopt(easy, CURLOPT_UPLOAD_BUFFERSIZE, s3_buffer_bytes);
+    curl_easy_setopt(easy, CURLOPT_INFILESIZE_LARGE, curl_off_t{request.file_size});
+    curl_easy_setopt(easy, CURLOPT_READFUNCTION, &on_s3_upload);
+    curl_easy_setopt(easy, CURLOPT_READDATA, &transfer);
+  } else if (request.method == "POST") {
+    curl_easy_setopt(easy, CURLOPT_POSTFIELDS, request.body.c_str());
+  } else if (request.method == "HEAD") {
+    curl_easy_setopt(easy, CURLOPT_NOBODY, 1L);
+  } else if (!request.range.empty()) {
+    curl_easy_setopt(easy, CURLOPT_RANGE, request.range.c_str());
+    curl_easy_setopt(easy, CURLOPT_BUFFERSIZE, s3_buffer_bytes);
+    transfer.received.reserve(request.response_max_bytes);
+  }
+}
+
+std::unique_ptr<curl_slist, void (*)(curl_slist*)> s3_headers_of(const s3_request& request,
+                                                                 const s3_credentials& keys) {
+  auto lines = request.headers;
+  lines.push_back("x-amz-content-sha256: "
+                  + (request.method == "PUT" ? request.file_sha256 : sha256_hex(request.body)));
+  if (!keys.session_token.empty())
+    lines.push_back("x-amz-security-token: " + keys.session_token);
+  curl_slist* list = nullptr;
+  for (const auto& line : lines)
+    if (auto* longer = curl_slist_append(list, line.c_str()))
+      list = longer;
+  return {list, curl_slist_free_all};
+}
+
+} // namespace
+
+result<s3_response> perform_s3_request(void* handle, const s3_settings& settings,
+                                       const s3_request& request,
+                                       const std::atomic<bool>& stopping) {
+  const auto keys = settings.credentials_file.empty()
+                      ? settings.credentials
+                      : read_s3_credentials(settings.credentials_file);
+  if (auto ok = keys ? set_s3_proxy(handle, settings) : keys.error(); !ok)
+    return ok.error();
+  s3_transfer transfer{request, stopping};
+  const auto headers = s3_headers_of(request, *keys);
+  std::array<char, CURL_ERROR_SIZE> detail{};
+  curl_easy_setopt(handle, CURLOPT_URL, s3_url_of(settings, request).c_str());
+  curl_easy_setopt(handle, CURLOPT_HTTPHEADER, headers.get());
+  curl_easy_setopt(handle, CURLOPT_ERRORBUFFER, detail.data());
+  set_s3_connection(handle, settings, *keys);
+  set_s3_transfer(handle, transfer);
+  s3_response response;
+  if (const auto code = curl_easy_perform(handle); code == CURLE_OK) {
+    curl_off_t length = 0;
+    curl_easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &response.status);
+    curl_easy_getinfo(handle, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
+    response.content_length = length;
+    response.body = std::move(transfer.received);
+  } else {
+    response.failure = detail.front() != '\0' ? detail.data() : curl_easy_strerror(code);
+    response.timed_out = code == CURLE_OPERATION_TIMEDOUT;
+  }
+  // The handle must not keep pointers to these locals. Its connection stays open.
+  curl_easy_reset(handle);
+  return response;
+}
+
+} // namespace tutti::blobs

@@ -1,0 +1,66 @@
+#include "actors/blobs/file_io.hpp"
+#include "actors/blobs/object_store.hpp"
+#include "actors/blobs/s3_client.hpp"
+#include "actors/executors/process/unique_fd.hpp"
+#include "runtime/base/reason.hpp"
+#include "runtime/engine/blob/reasons.hpp"
+
+#include <fcntl.h>
+
+#include <cerrno>
+
+namespace tutti::blobs {
+
+namespace {
+
+template <class T>
+result<T> with_store_reason(result<T> outcome) {
+  if (!outcome && outcome.error().code == ec::unavailable)
+    return with_reason(outcome.error(), error_reason::blob_store_unavailable);
+  return outcome;
+}
+
+class s3_store final : public object_store {
+public:
+  s3_store(std::unique_ptr<s3_client> client, std::string prefix)
+    : client_(std::move(client)),
+      prefix_(std::move(prefix)) {}
+
+  status put(const std::string& key, const std::filesystem::path& file, std::int64_t size,
+             const std::string& sha256) override {
+    const worker::unique_fd fd{::open(file.c_str(), O_RDONLY | O_CLOEXEC)};
+    if (!fd)
+      return file_error("open", file.native(), errno);
+    return with_store_reason(client_->put(prefix_ + key, fd.get(), size, sha256));
+  }
+
+  result<std::int64_t> size_of(const std::string& key) override {
+    return with_store_reason(client_->size_of(prefix_ + key));
+  }
+
+  result<std::string> read(const std::string& key, std::int64_t offset,
+                           std::int64_t length) override {
+    return with_store_reason(client_->read(prefix_ + key, offset, length));
+  }
+
+  result<bool> erase_some(const std::string& directory) override {
+    const auto page = with_store_reason(client_->list(prefix_ + directory + "/"));
+    if (auto ok = page ? with_store_reason(client_->erase(page->keys)) : page.error(); !ok)
+      return ok.error();
+    return !page->is_truncated;
+  }
+
+  void stop() override { client_->stop(); }
+
+private:
+  std::unique_ptr<s3_client> client_;
+  std::string prefix_;
+};
+
+} // namespace
+
+std::unique_ptr<object_store> make_s3_store(std::unique_ptr<s3_client> client, std::string prefix) {
+  return std::make_unique<s3_store>(std::move(client), std::move(prefix));
+}
+
+} // namespace tutti::blobs

@@ -1,0 +1,204 @@
+#include "actors/node/blobs/blob_part.hpp"
+
+#include "actors/blobs/s3_client.hpp"
+#include "actors/node/cluster/cluster_part.hpp"
+#include "actors/node/node.hpp"
+#include "actors/node/proxy_settings.hpp"
+#include "actors/shard/entity/shard_rows.hpp"
+#include "actors/transport/peer/durable_file.hpp"
+#include "config/load/environment.hpp"
+#include "runtime/base/log.hpp"
+
+#include <fmt/format.h>
+
+#include <deque>
+
+namespace tutti::actors {
+
+namespace {
+
+constexpr std::size_t blob_threads = 12;
+constexpr std::chrono::seconds blob_collection_interval{5};
+constexpr std::size_t blob_deletions_per_batch = 100;
+
+struct blob_backend {
+  std::unique_ptr<blobs::object_store> objects{};
+  std::filesystem::path staging{};
+  bool is_in_data_directory = true;
+};
+
+result<blob_backend> open_s3_backend(const config::node_options& options) {
+  auto location = blobs::parse_s3_url(options.blob_store);
+  if (!location)
+    return bad_request("blob-store: " + location.error().message);
+  auto settings = blobs::s3_settings_of(options, location->bucket, config::process_environment());
+  if (!settings)
+    return settings.error();
+  settings->proxy = proxy_of(options);
+  log::info("blob-store", {{"url", settings->bucket_url + '/' + location->prefix}});
+  return blob_backend{blobs::make_s3_store(std::make_unique<blobs::s3_client>(std::move(*settings)),
+                                           std::move(location->prefix)),
+                      default_blob_directory(options.data) / blobs::uploads_directory / "local"};
+}
+
+result<blob_backend> open_blob_backend(const node& owner, const config::node_options& options) {
+  if (config::is_s3_url(options.blob_store))
+    return open_s3_backend(options);
+  if (options.blob_store.empty()) {
+    const auto root = default_blob_directory(options.data);
+    return blob_backend{owner.cluster() ? nullptr : blobs::make_folder_store(root),
+                        root / blobs::uploads_directory / "local"};
+  }
+  const auto uploads = std::filesystem::path{options.blob_store} / blobs::uploads_directory;
+  if (const auto ok = make_durable_folder(uploads); !ok)
+    return bad_request("blob-store cannot be used: " + ok.error().message);
+  return blob_backend{blobs::make_folder_store(options.blob_store),
+                      uploads / std::to_string(owner.id()), false};
+}
+
+blobs::catalog_deps blob_catalog_deps(node& owner) {
+  const auto local = std::make_shared<std::deque<shard_rows>>();
+  for (engine::shard_no shard = 0; !owner.cluster() && shard < owner.shards(); ++shard)
+    local->emplace_back(owner.rows(), shard);
+  return {owner.shards(),
+          [&owner, local](engine::shard_no shard) -> const engine::row_reader& {
+            return owner.cluster() ? owner.cluster()->rows().rows(shard) : (*local)[shard];
+          },
+          [&owner](engine::entity_id receiver, engine::message_ptr request,
+                   std::function<void(result<engine::answer>)> done) {
+            owner.ask(std::move(receiver), std::move(request), std::move(done));
+          }};
+}
+
+} // namespace
+
+std::filesystem::path default_blob_directory(const std::filesystem::path& data) {
+  return data / "blobs";
+}
+
+status check_default_blobs(const config::node_options& options, bool in_cluster) {
+  const auto directory = default_blob_directory(options.data);
+  std::error_code ignored;
+  const auto is_in_use = options.blob_store.empty()
+                           ? !in_cluster
+                           : std::filesystem::equivalent(directory, options.blob_store, ignored);
+  if (is_in_use || !blobs::has_objects(directory))
+    return unit{};
+  return bad_request(fmt::format(
+    "{} holds values and files of runs, which {}. Move its contents to {}, and start again",
+    directory.native(),
+    options.blob_store.empty() ? "other nodes of a cluster cannot read"
+                               : "this node no longer reads because blob-store is set",
+    options.blob_store.empty() ? "a shared directory or an S3 bucket, set blob-store to it"
+                               : options.blob_store));
+}
+
+result<std::shared_ptr<blob_part>> blob_part::make(node& owner,
+                                                   const config::node_options& options) {
+  auto backend = open_blob_backend(owner, options);
+  if (!backend)
+    return backend.error();
+  auto staging = std::make_unique<blobs::staging_area>(std::move(backend->staging),
+                                                       backend->is_in_data_directory,
+                                                       options.reserve_disk_bytes);
+  return std::make_shared<blob_part>(
+    owner, std::make_shared<blobs::blob_service>(blob_catalog_deps(owner),
+                                                 std::move(backend->objects), std::move(staging)));
+}
+
+blob_part::blob_part(node& owner, std::shared_ptr<blobs::blob_service> service)
+  : node_(owner),
+    service_(std::move(service)) {}
+
+blob_part::~blob_part() {
+  stop();
+}
+
+void blob_part::start() {
+  collector_ = std::thread{[this] { collect(); }};
+}
+
+void blob_part::stop() {
+  {
+    const std::lock_guard guard{lock_};
+    stopping_ = true;
+  }
+  stopped_.notify_all();
+  service_->stop();
+  if (pool_)
+    pool_->stop();
+  if (collector_.joinable())
+    collector_.join();
+}
+
+void blob_part::run(std::function<void()> task) {
+  const std::lock_guard guard{lock_};
+  if (stopping_)
+    return;
+  if (!pool_)
+    pool_.emplace(blob_threads);
+  (*pool_)(std::move(task));
+}
+
+bool blob_part::leads(engine::shard_no shard) const {
+  auto* cluster = node_.cluster();
+  return !cluster || cluster->links().leaders().find(shard).node == node_.id();
+}
+
+engine::blob_totals blob_part::totals() const {
+  engine::blob_totals sum;
+  for (engine::shard_no shard = 0; shard < node_.shards(); ++shard) {
+    if (!leads(shard))
+      continue;
+    if (const auto one = engine::read_blob_totals(shard_rows{node_.rows(), shard})) {
+      sum.count += one->count;
+      sum.row_bytes += one->row_bytes;
+      sum.object_bytes += one->object_bytes;
+      sum.pending_deletions += one->pending_deletions;
+    }
+  }
+  return sum;
+}
+
+/// A deletion is never taken back, so even a former leader with old rows does no harm.
+status blob_part::collect_shard(engine::shard_no shard) {
+  const shard_rows rows{node_.rows(), shard};
+  while (leads(shard)) {
+    const auto totals = engine::read_blob_totals(rows);
+    if (!totals || totals->pending_deletions == 0)
+      break;
+    auto scopes = engine::read_blob_deletions(rows, blob_deletions_per_batch);
+    if (!scopes)
+      return scopes.error();
+    const auto is_last_batch = scopes->size() < blob_deletions_per_batch;
+    if (auto ok = service_->delete_released(shard, std::move(*scopes)); !ok || is_last_batch)
+      return ok;
+  }
+  return unit{};
+}
+
+void blob_part::collect() {
+  auto was_failing = false;
+  engine::shard_no shard = 0;
+  std::unique_lock guard{lock_};
+  while (!stopped_.wait_for(guard, blob_collection_interval, [this] { return stopping_; })) {
+    guard.unlock();
+    service_->staging().discard_abandoned();
+    // A failure ends the round. The next round starts with the next shard, so that none starves.
+    status ok = unit{};
+    for (engine::shard_no visited = 0; ok && visited < node_.shards(); ++visited) {
+      shard = static_cast<engine::shard_no>((shard + 1) % node_.shards());
+      ok = collect_shard(shard);
+    }
+    if (!ok && !was_failing)
+      log::warning("blob-deletion-failed", {{"why", ok.error().message}});
+    was_failing = !ok;
+    guard.lock();
+  }
+}
+
+std::shared_ptr<engine::blob_client> node::blobs() const {
+  return blobs_->service();
+}
+
+} // namespace tutti::actors

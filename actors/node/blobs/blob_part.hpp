@@ -1,0 +1,62 @@
+#pragma once
+
+#include "actors/blobs/blob_service.hpp"
+#include "actors/node/threads/call_pool.hpp"
+#include "config/options/node_options.hpp"
+
+#include <condition_variable>
+#include <filesystem>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <thread>
+
+namespace tutti::actors {
+
+class node;
+
+/// Where a single node keeps values unless `blob-store` is set.
+std::filesystem::path default_blob_directory(const std::filesystem::path& data);
+
+/// Fails if the default directory has blobs that a node with these options could not reach.
+status check_default_blobs(const config::node_options& options, bool in_cluster);
+
+/// The blob store of a node, the threads on which requests use it, and the thread that deletes the
+/// objects of removed instances.
+class blob_part {
+public:
+  /// Fails if the options name a store that cannot work. It does not contact S3.
+  static result<std::shared_ptr<blob_part>> make(node& owner, const config::node_options& options);
+
+  blob_part(node& owner, std::shared_ptr<blobs::blob_service> service);
+  blob_part(const blob_part&) = delete;
+  blob_part& operator=(const blob_part&) = delete;
+  ~blob_part();
+
+  const std::shared_ptr<blobs::blob_service>& service() const { return service_; }
+
+  /// Runs a task that may block on the store. The task is dropped if the node stops.
+  void run(std::function<void()> task);
+
+  /// The sums over the shards that this node leads.
+  engine::blob_totals totals() const;
+
+  /// Call it once the node has its actors.
+  void start();
+  void stop();
+
+private:
+  bool leads(engine::shard_no shard) const;
+  status collect_shard(engine::shard_no shard);
+  void collect();
+
+  node& node_;
+  std::shared_ptr<blobs::blob_service> service_;
+  std::mutex lock_;
+  std::condition_variable stopped_;
+  bool stopping_ = false;
+  std::optional<call_pool> pool_; ///< starts with the first request
+  std::thread collector_;
+};
+
+} // namespace tutti::actors
