@@ -305,9 +305,8 @@ command backfill_command() {
     .flags = backfill_flags(),
     .help
     = "  Starts one run for each time that has none, with RUN_TS and RUN_DATE of that time. The\n"
-      "  server stores the backfill and starts scheduled and manual runs first. Repeating the "
-      "command\n"
-      "  shows the progress and starts no time twice, unless the params or the name differ.\n",
+      "  server stores the backfill, and gives scheduled and manual runs priority. The command\n"
+      "  is idempotent: with the same params and name, it shows progress and repeats no run.\n",
     .examples = "  tutti backfill orders --from 2026-01-01 --to 2026-03-31\n"
                 "  tutti backfill orders --from 2026-01-01 --to 2026-03-31 -p region=eu --wait\n"
                 "  tutti backfill orders --list\n"

@@ -103,11 +103,9 @@ command login_command() {
               {"cert", 0, "FILE", "a client certificate"},
               {"key", 0, "FILE", "the key of the client certificate"}},
     .help
-    = "  Uses the token in --token-file or TUTTI_TOKEN, or the certificate in --cert. Otherwise "
-      "it\n"
-      "  opens a browser if the server has OpenID Connect, or reads a token from standard input.\n"
-      "  Server and login are saved as a context, which becomes "
-      "the current one; --context names it.\n",
+    = "  Uses the token in --token-file or TUTTI_TOKEN, or the certificate in --cert. Otherwise\n"
+      "  it opens a browser if the server has OpenID Connect, or reads a token from standard\n"
+      "  input. The server and credentials become the current context; --context names it.\n",
     .examples = "  tutti login https://tutti.example.com --context prod\n"
                 "  tutti login https://10.0.0.1:8080 --ca-file ca.pem --token-file token\n",
     .run = handle_login,

@@ -16,11 +16,10 @@ command shell_command() {
               {"yes", 'y', "", "confirm all actions"}},
     .help
     = "  NODE is the number of a node, reached through the server; the default is the server.\n"
-      "  With --data the shell uses the socket in that directory, without a login. If no server "
-      "is\n"
-      "  named, it tries the socket in TUTTI_DATA, else in /var/lib/tutti. Without -e it reads\n"
-      "  commands from standard input. A script ends at its first error. 'help' lists the "
-      "commands.\n",
+      "  With --data the shell uses the socket in that directory, without a login. If no server\n"
+      "  is specified, it tries the socket in TUTTI_DATA or /var/lib/tutti. Without -e it reads\n"
+      "  commands from standard input. A script stops at its first error. Type 'help' for the\n"
+      "  list of commands.\n",
     .examples = "  tutti shell --data /var/lib/tutti\n"
                 "  tutti shell 2 -e shards -e 'actors --top mailbox'\n"
                 "  echo \"sql select status, count(*) from steps group by 1\" | tutti shell\n",

@@ -147,10 +147,9 @@ command token_command() {
     .summary = "create, list or revoke API tokens",
     .flags = {{"data", 0, "DIR", "connect to the node that uses this data directory"}},
     .help
-    = "  A token is shown once; the server keeps its hash. All users manage their own tokens, "
-      "admins\n"
-      "  of the cluster those of all. With --data, root or the user of the server needs no login:\n"
-      "  use this to create the first token.\n",
+    = "  A token is shown only once; the server stores its hash. Users manage their own tokens,\n"
+      "  and cluster admins manage all tokens. With --data, root and the server's user need no\n"
+      "  login: use this to create the first token.\n",
     .examples = "  tutti token create --data /var/lib/tutti --for ana --admin --purpose setup\n"
                 "  tutti token create --for deploy --valid 90d --purpose 'CI pushes'\n"
                 "  tutti token revoke 3fa85f6457174562\n",
