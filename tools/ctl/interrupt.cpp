@@ -15,6 +15,17 @@ void interrupt_plan::set(std::function<void()> farewell) {
   farewell_ = std::move(farewell);
 }
 
+std::function<void()> interrupt_plan::add(std::function<void()> first) {
+  const std::lock_guard lock{guard_};
+  auto previous = farewell_;
+  farewell_ = [first = std::move(first), previous] {
+    first();
+    if (previous)
+      previous();
+  };
+  return previous;
+}
+
 void interrupt_plan::divert(std::function<void()> handler) {
   const std::lock_guard lock{guard_};
   diverted_ = std::move(handler);

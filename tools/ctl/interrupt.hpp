@@ -11,6 +11,9 @@ class interrupt_plan {
 public:
   void set(std::function<void()> farewell);
 
+  /// Runs `first` before the current plan, which it returns so that `set` can restore it.
+  std::function<void()> add(std::function<void()> first);
+
   void clear() { set({}); }
 
   /// While there is a handler, Ctrl-C calls it and the program goes on.

@@ -16,6 +16,7 @@ constexpr server_link::patience quick{2000};
 constexpr server_link::patience silence_max{20'000};
 constexpr server_link::patience pause_min{100};
 constexpr server_link::patience pause_max{2000};
+constexpr server_link::patience range_timeout{300'000};
 constexpr int tries_max = 6;
 /// Nobody has to be told of a shorter wait.
 constexpr std::chrono::milliseconds moment{500};
@@ -54,10 +55,29 @@ result<json_value> server_link::send(std::string_view method, const std::string&
 result<json_value> server_link::send_again(std::string_view method, const std::string& target,
                                            const std::string& body,
                                            std::string_view content_type) const {
+  return answer_of(call_with_retries({method, target, body, content_type}));
+}
+
+result<std::string> server_link::get_range(const std::string& target, std::int64_t offset,
+                                           std::int64_t length) const {
+  constexpr unsigned partial_content = 206;
+  const auto range = "bytes=" + std::to_string(offset) + "-" + std::to_string(offset + length - 1);
+  auto response = call_with_retries(
+    {.method = "GET", .target = target, .timeout = range_timeout, .range = range});
+  if (!response)
+    return response.error();
+  if (response->status >= 400)
+    return refusal_of(response->status, response->body);
+  if (std::ssize(response->body) != length || (offset > 0 && response->status != partial_content))
+    return error{ec::io, "the server did not return the requested range (" + range + ")"};
+  return std::move(response->body);
+}
+
+result<client::client_response> server_link::call_with_retries(const request& what) const {
   auto pause = pause_min;
   const auto begin = steady::now();
   bool told = !delayed_;
-  auto response = call({method, target, body, content_type});
+  auto response = call(what);
   for (int n = 1; n < tries_max; ++n) {
     const bool again = response ? worth_repeating(response->status)
                                 : response.error().code == ec::unavailable;
@@ -72,9 +92,9 @@ result<json_value> server_link::send_again(std::string_view method, const std::s
     }
     std::this_thread::sleep_for(pause);
     pause *= 2;
-    response = call({method, target, body, content_type});
+    response = call(what);
   }
-  return answer_of(response);
+  return response;
 }
 
 bool server_link::answers() const {
@@ -115,6 +135,8 @@ result<client::client_response> server_link::call(const request& what) const {
   auto headers = headers_for(what.content_type);
   // Only problem responses have a reason code.
   headers.emplace_back("Accept", "application/json, application/problem+json, */*");
+  if (!what.range.empty())
+    headers.emplace_back("Range", what.range);
   auto response = (*to)->call(what.method, what.target, headers, what.body, what.timeout);
   if (!response)
     return unreachable(response.error());

@@ -44,6 +44,10 @@ public:
   result<json_value> send_again(std::string_view method, const std::string& target,
                                 const std::string& body, std::string_view content_type) const;
 
+  /// `length` bytes of a response, from `offset`. Repeats like `send_again`.
+  result<std::string> get_range(const std::string& target, std::int64_t offset,
+                                std::int64_t length) const;
+
   /// Whether anything answers at all. Quick.
   bool answers() const;
 
@@ -62,9 +66,11 @@ private:
     std::string_view body{};
     std::string_view content_type{};
     patience timeout = default_timeout;
+    std::string_view range{};
   };
 
   result<client::client_response> call(const request& what) const;
+  result<client::client_response> call_with_retries(const request& what) const;
   result<client::http_client*> connection() const;
   client::headers headers_for(std::string_view content_type) const;
   error unreachable(const error& why) const;

@@ -148,15 +148,6 @@ bool concerns(const json_value& reason, const std::string& step_id) {
          || text_of(reason, "waits_for") == "queue";
 }
 
-std::string size_text(std::int64_t bytes) {
-  for (const auto* measure : {" B", " KB", " MB"}) {
-    if (bytes < 10'240)
-      return std::to_string(bytes) + measure;
-    bytes /= 1024;
-  }
-  return std::to_string(bytes) + " GB";
-}
-
 void append_facts(fact_sheet& sheet, const json_value& facts, const std::string& prefix) {
   if (!facts.is_object())
     return;

@@ -166,6 +166,15 @@ std::string bar(std::int64_t done, std::int64_t total, std::size_t width) {
   return "[" + std::string(filled, '#') + std::string(width - filled, '.') + "]";
 }
 
+std::string size_text(std::int64_t bytes) {
+  for (const auto* measure : {" B", " KB", " MB"}) {
+    if (bytes < 10'240)
+      return std::to_string(bytes) + measure;
+    bytes /= 1024;
+  }
+  return std::to_string(bytes) + " GB";
+}
+
 std::string time_text(std::int64_t epoch_ms) {
   if (epoch_ms <= 0)
     return "-";

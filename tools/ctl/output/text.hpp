@@ -45,6 +45,9 @@ std::string coloured(std::string_view text, std::string_view status, const look&
 /// "350ms", "12.3s", "3m 05s", "2h 05m", "3d 04h"; negative counts as zero.
 std::string duration_text(std::int64_t ms);
 
+/// "512 B", "34 KB", "200 MB".
+std::string size_text(std::int64_t bytes);
+
 /// "[#####.....]" with `width` characters between the brackets.
 std::string bar(std::int64_t done, std::int64_t total, std::size_t width);
 

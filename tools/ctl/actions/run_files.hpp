@@ -1,0 +1,22 @@
+#pragma once
+
+#include "tools/ctl/api/locate.hpp"
+#include "tools/ctl/invocation.hpp"
+
+#include <filesystem>
+
+/// Downloads of the files that steps have stored. A `file` is an element of the API's `…/files`.
+namespace tutti::ctl {
+
+status write_run_file(const server_link& link, const json_value& file, std::ostream& out);
+
+/// Saves the files, except links, as `DIRECTORY/NAME`, or with `by_step` as `DIRECTORY/STEP/NAME`.
+/// Adds the field `path` to each. A file appears only when it is complete.
+status save_run_files(const invocation& call, const server_link& link, boost::json::array& files,
+                      const std::filesystem::path& directory, bool by_step);
+
+/// Saves all files of a run, and says so on standard error.
+exit_code download_run_files(const invocation& call, const server_link& link, const run_name& run,
+                             const std::string& directory);
+
+} // namespace tutti::ctl

@@ -1,0 +1,123 @@
+#include "config/options/values.hpp"
+#include "tools/ctl/actions/run_files.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+
+#include <fnmatch.h>
+
+#include <algorithm>
+
+namespace tutti::ctl {
+
+namespace {
+
+status check_files_flags(const arguments& given, const address& target) {
+  for (const std::string name : {"run", "attempt"})
+    if (given.has(name) && given.text(name) != "latest"
+        && !config::read_integer(given.text(name), {1, INT64_MAX}))
+      return bad_request("--" + name + " " + given.text(name)
+                         + ": must be a positive number or 'latest'");
+  if (given.has("attempt") && target.step_id.empty())
+    return bad_request("--attempt requires a STEP");
+  if (given.has("download") && given.text("download").empty())
+    return bad_request("--download: must be a directory, or - for standard output");
+  return unit{};
+}
+
+std::string files_target(const arguments& given, const address& target) {
+  auto path = instance_path(target.workflow_id, target.instance_id) + "/runs/"
+              + (given.has("run") ? given.text("run") : "latest");
+  if (!target.step_id.empty())
+    path += "/steps/" + client::percent_encode(target.step_id);
+  const auto attempt = given.text("attempt");
+  return path + "/files" + (attempt.empty() || attempt == "latest" ? "" : "?attempt=" + attempt);
+}
+
+boost::json::array matching_files(const json_value& response,
+                                  const std::vector<std::string>& patterns) {
+  boost::json::array files;
+  for (const auto& file : elements_of(response, "files")) {
+    const auto name = text_of(file, "name");
+    const auto matches = [&](const std::string& pattern) {
+      return pattern == name || ::fnmatch(pattern.c_str(), name.c_str(), FNM_LEADING_DIR) == 0;
+    };
+    if (patterns.empty() || std::ranges::any_of(patterns, matches))
+      files.push_back(file);
+  }
+  return files;
+}
+
+std::string files_page(const boost::json::array& files, look how) {
+  table shown{.head = {"STEP", "KIND", "SIZE", "NAME"}, .rows = {}};
+  for (const auto& file : files) {
+    const auto link = text_of(file, "link");
+    const auto destination = link + text_of(file, "path");
+    shown.rows.push_back(
+      {one_line(text_of(file, "step_id")), one_line(text_of(file, "kind")),
+       link.empty() ? size_text(number_of(file, "size")) : "-",
+       one_line(text_of(file, "name") + (destination.empty() ? "" : " -> " + destination))});
+  }
+  how.width = 0; // Names and links are there to be copied.
+  return files.empty()
+           ? "No files. Steps inside a loop are listed for each iteration: tutti help files\n"
+           : render(shown, how);
+}
+
+exit_code print_single_file(const invocation& call, const server_link& link,
+                            const boost::json::array& files) {
+  if (files.size() != 1 || text_of(files.front(), "url").empty())
+    return report(call, bad_request("--download - prints exactly one file, not a link or several "
+                                    "files; select it with STEP and --name"));
+  const auto written = write_run_file(link, files.front(), call.out());
+  return written ? exit_code::ok : report(call, written.error());
+}
+
+exit_code handle_files(const invocation& call) {
+  const auto named = read_address(call.given.words);
+  if (const auto valid = named ? check_files_flags(call.given, *named) : named.error(); !valid)
+    return report_usage(call, valid.error().message);
+  const auto link = call.link();
+  const auto target = with_instance(link, *named);
+  const auto response = target ? link.get(files_target(call.given, *target)) : target.error();
+  if (!response)
+    return report(call, response.error(), "tutti runs " + named->workflow_id);
+  auto files = matching_files(*response, call.given.all("name"));
+  const auto directory = call.given.text("download");
+  if (files.empty() && !directory.empty())
+    return report(call, {ec::not_found, "there is no matching file to download"},
+                  "tutti files " + target->workflow_id + " " + std::to_string(target->instance_id));
+  if (directory == "-")
+    return print_single_file(call, link, files);
+  if (!directory.empty())
+    if (const auto saved = save_run_files(call, link, files, directory, target->step_id.empty());
+        !saved)
+      return report(call, saved.error());
+  print(call, boost::json::object{{"files", files}}, files_page(files, call.how));
+  return exit_code::ok;
+}
+
+} // namespace
+
+command files_command() {
+  return {
+    .name = "files",
+    .group = command_group::inspect,
+    .summary = "list or download the files of a run",
+    .arguments = {"ID [INSTANCE [STEP]]", 1, 3},
+    .flags = {{"download", 'd', "DIR", "save the files here; - prints one file"},
+              {"name", 0, "PATTERN", "only files with this name or pattern; can be repeated"},
+              {"run", 0, "N", "select this run of the instance instead of the latest"},
+              {"attempt", 0, "N", "select this attempt of STEP instead of the latest"}},
+    .help = "  Lists output files, attachments and executed notebooks. INSTANCE defaults to\n"
+            "  'latest'. For the steps in a loop, select an iteration with 'LOOP[NAME=VALUE]'.\n"
+            "  A download saves DIR/STEP/NAME, or DIR/NAME if you specify STEP. It verifies each\n"
+            "  file, and replaces an existing one.\n",
+    .examples = "  tutti files report\n"
+                "  tutti files report 3 --download results\n"
+                "  tutti files report 3 extract --name out.csv --download - | head\n"
+                "  tutti files 'sweep/3/fit[depth=4]' --name '*.png' --download plots\n",
+    .run = handle_files,
+  };
+}
+
+} // namespace tutti::ctl
