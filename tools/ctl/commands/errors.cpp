@@ -1,4 +1,5 @@
 #include "tools/ctl/actions/lists.hpp"
+#include "tools/ctl/actions/traceback.hpp"
 #include "tools/ctl/api/failed_steps.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
@@ -21,14 +22,16 @@ std::string cause_lines(const json_value& cause) {
   for (const auto& x : elements_of(cause, "samples"))
     out += " [" + cut(loop_params_text(member(x, "loop_params")), 100) + "]";
   const auto more = count - std::ssize(elements_of(cause, "samples"));
-  return out + (more > 0 ? " and " + std::to_string(more) + " more\n" : "\n");
+  return out + (more > 0 ? " and " + std::to_string(more) + " more\n" : "\n")
+         + indented_lines(text_of(cause, "traceback"), "    | ");
 }
 
 std::string failed_step_lines(const failed_step& x, const look& how) {
   const auto& name = x.place.shown;
   if (x.failures.is_null()) {
     const auto state = text_of(x.progress, "status");
-    return name + ": " + coloured(state, state, how) + "  " + message_of(x.progress) + "\n";
+    return name + ": " + coloured(state, state, how) + "  " + message_of(x.progress) + "\n"
+           + indented_lines(text_of(x.progress, "traceback"), "  | ");
   }
   const auto& groups = elements_of(x.failures, "groups");
   auto unlisted = number_of(x.failures, "failed");
@@ -45,6 +48,51 @@ std::string failed_step_lines(const failed_step& x, const look& how) {
                      + (groups.empty() ? " --failed"
                                        : " --cause " + text_of(groups.front(), "cause"));
   return out + "Next: tutti logs " + words + "\n      tutti restart " + words + "\n";
+}
+
+/// Of the first iteration that has this cause.
+std::string traceback_of_cause(const server_link& link, const step_place& loop,
+                               const json_value& cause) {
+  const auto page = link.get(
+    loop.path() + "/iterations?first=1&cause=" + client::percent_encode(text_of(cause, "cause")));
+  if (!page || elements_of(*page, "elements").empty())
+    return {};
+  const auto& failed = member(elements_of(*page, "elements").front(), "failed_step");
+  if (!failed.is_object())
+    return {};
+  return traceback_of(link,
+                      {text_of(failed, "workflow_id"), number_of(failed, "workflow_instance_id"),
+                       number_of(failed, "workflow_run_id")},
+                      text_of(failed, "step_id"));
+}
+
+/// Adds `traceback` to the first steps and causes that have one. Each costs up to four requests.
+void add_tracebacks(const server_link& link, const run_name& run, std::vector<failed_step>& steps) {
+  int remaining = 20;
+  const auto add = [](json_value& to, const std::string& traceback) {
+    if (to.is_object() && !traceback.empty())
+      to.as_object()["traceback"] = traceback;
+  };
+  for (auto& step : steps) {
+    const auto& id = step.place.step.step_id;
+    if (step.failures.is_null() && remaining-- > 0)
+      add(step.progress, traceback_of(link, run_with_step(link, run, id), id));
+    if (elements_of(step.failures, "groups").empty())
+      continue;
+    for (auto& cause : step.failures.at("groups").as_array())
+      if (remaining-- > 0)
+        add(cause, traceback_of_cause(link, step.place, cause));
+  }
+}
+
+json_value failed_step_json(const failed_step& step) {
+  auto described = step.failures.is_object() ? step.failures.as_object() : boost::json::object{};
+  for (const auto* name : {"step_id", "status", "message"})
+    described[name] = member(step.progress, name);
+  for (const auto* name : {"reason", "fields", "traceback"})
+    if (const auto& value = member(step.progress, name); !value.is_null())
+      described[name] = value;
+  return described;
 }
 
 result<step_place> place_of_errors(const server_link& link, nested_address asked) {
@@ -64,16 +112,17 @@ exit_code handle_errors(const invocation& call) {
   const auto place = place_of_errors(link, *asked);
   if (!place)
     return report(call, place.error(), "tutti ps --all");
-  const auto failed = find_failed_steps(link, *place);
+  auto failed = find_failed_steps(link, *place);
   if (!failed)
     return report(call, failed.error(), "tutti get " + asked->root.workflow_id);
+  const auto run = latest_run(link, place->step);
+  if (!run)
+    return report(call, run.error());
+  add_tracebacks(link, *run, *failed);
   boost::json::array steps;
   std::string page;
   for (const auto& x : *failed) {
-    auto one = x.failures.is_object() ? x.failures.as_object() : boost::json::object{};
-    for (const auto* name : {"step_id", "status", "message"})
-      one[name] = member(x.progress, name);
-    steps.push_back(std::move(one));
+    steps.push_back(failed_step_json(x));
     page += failed_step_lines(x, call.how);
   }
   print(call,
@@ -94,9 +143,9 @@ command errors_command() {
     .arguments = {"[ID [INSTANCE [STEP]]]", 0, 3},
     .flags = {{"since", 0, "TIME", "without ID: failures since then, as for 'failed'"}},
     .help
-    = "  Iterations of a loop that failed in the same step with the same message, ignoring "
-      "numbers,\n"
-      "  are one cause. Without ID it lists the failed runs of all workflows, as 'failed' does.\n",
+    = "  Iterations of a loop that failed in the same step with the same message, ignoring\n"
+      "  numbers, are one cause. A failure in Python is shown with its traceback. Without ID, the\n"
+      "  command lists the failed runs of all workflows, like 'tutti failed'.\n",
     .examples = "  tutti errors forecast\n"
                 "  tutti errors forecast 212 fit\n"
                 "  tutti errors 'forecast/212/regions[region=eu]/fit'\n",

@@ -25,6 +25,8 @@ step_progress read_step(const json_value& from) {
   step.start_ms = number_of(from, "start_time");
   step.end_ms = number_of(from, "end_time");
   step.message = text_of(from, "message");
+  step.reason = member(from, "reason");
+  step.fields = member(from, "fields");
   if (member(from, "foreach").is_object())
     step.loop = read_loop(member(from, "foreach"));
   return step;

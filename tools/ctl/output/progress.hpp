@@ -31,6 +31,9 @@ struct step_progress {
   std::int64_t end_ms = 0;
   std::string message;
   std::optional<loop_progress> loop;
+  /// The reason code of its failure or wait, and the fields of that; null from an older server.
+  json_value reason{};
+  json_value fields{};
 };
 
 /// One answer of `…/runs/{run}/progress`. Times are the server's.

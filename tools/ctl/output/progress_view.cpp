@@ -274,9 +274,15 @@ text_lines summary_lines(const run_progress& run, const look& how) {
 
 boost::json::object summary_json(const run_progress& run) {
   boost::json::array failed;
-  for (const auto* x : failed_steps(run))
-    failed.push_back(boost::json::object{
-      {"step_id", x->id}, {"status", x->status}, {"attempt", x->attempt}, {"message", x->message}});
+  for (const auto* x : failed_steps(run)) {
+    boost::json::object step{
+      {"step_id", x->id}, {"status", x->status}, {"attempt", x->attempt}, {"message", x->message}};
+    if (!x->reason.is_null()) {
+      step["reason"] = x->reason;
+      step["fields"] = x->fields;
+    }
+    failed.push_back(std::move(step));
+  }
   boost::json::object made{{"workflow_id", run.workflow_id},
                            {"workflow_instance_id", run.instance_id},
                            {"workflow_run_id", run.run_id},
