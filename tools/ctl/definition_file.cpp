@@ -9,6 +9,7 @@
 #include "runtime/dsl/script_files.hpp"
 #include "runtime/model/json.hpp"
 #include "tools/ctl/invocation.hpp"
+#include "tools/ctl/python_export.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -72,9 +73,8 @@ bool is_definition_name(std::string_view name) {
 std::vector<diagnostic> hint_texts(const definition_file& file,
                                    const result<model::workflow_create_request>& request,
                                    const std::vector<dsl::mistake>& hints) {
-  return diagnostics_of(http::definition_hints(request ? &*request : nullptr, hints, yaml_in(file),
-                                               *actors::process_language()),
-                        hints);
+  return http::located_hints(request ? &*request : nullptr, hints, yaml_in(file),
+                             *actors::process_language());
 }
 
 /// What is wrong with what was read, or why it was not.
@@ -159,6 +159,9 @@ result<std::vector<std::string>> definitions_in(const std::string& folder) {
 
 bool names_file(const std::string& word) {
   std::error_code why;
+  // `etl.py` is also a valid workflow id.
+  if (const auto python = python_file_of(word); python && *python != word)
+    return true;
   return is_definition_name(word) || word == "-" || word.find('/') != std::string::npos
          || std::filesystem::exists(word, why);
 }
@@ -190,9 +193,7 @@ std::vector<diagnostic> mistakes_of(const definition_file& file, const error& re
     return diagnostics_of({std::string{"a new workflow needs an owner; add "}
                            + (file.json ? R"("properties": {"owner": "NAME"} beside "workflow")"
                                         : "the line 'owner: NAME' below 'workflow:'")});
-  return diagnostics_of(http::definition_mistakes(request ? &*request : nullptr, refusal,
-                                                  yaml_in(file)),
-                        dsl::mistakes_of(refusal));
+  return http::located_errors(request ? &*request : nullptr, refusal, yaml_in(file));
 }
 
 boost::json::value workflow_of(const definition_file& file) {

@@ -13,6 +13,20 @@
 
 namespace tutti::ctl {
 
+/// An archive of code, which is uploaded to the workflow before its definition is pushed.
+struct code_bundle {
+  std::string sha256{};
+  std::string bytes{};
+  /// What was packed and what was left out; may be empty.
+  std::string summary{};
+};
+
+/// A place in a JSON definition for the version of a workflow that is pushed before it.
+struct version_pin {
+  std::string pointer;
+  std::string workflow_id;
+};
+
 /// A workflow definition as its author wrote it.
 struct definition_file {
   std::string name;
@@ -21,12 +35,25 @@ struct definition_file {
   bool json = false;
   /// Why a file that it names could not be put in.
   std::optional<error> incomplete{};
+  /// The Python SDK has generated the text.
+  bool traced = false;
+  std::vector<code_bundle> bundles{};
+  std::vector<version_pin> pins{};
 
   std::string_view content_type() const;
 };
 
+/// The definitions of one argument, in the order in which to push them. A Python file can have
+/// several; the main workflow is the last.
+struct definition_set {
+  std::vector<definition_file> files{};
+  /// If there is no single main workflow: the names that `FILE:NAME` can select.
+  std::vector<std::string> choices{};
+};
+
 /// Reads a file, or standard input for `-`. JSON is what is named so, or begins with a brace.
 /// Scripts that YAML names are read from beside it, and become a part of the text.
+/// Directories that it names as `bundle` are packed, and replaced by their digests.
 result<definition_file> read_definition(const std::string& name);
 
 /// Whether the word names a file rather than a workflow on the server.

@@ -1,20 +1,120 @@
 #include "tools/ctl/actions/push.hpp"
 
+#include "runtime/base/error_reasons.hpp"
 #include "runtime/base/shell_word.hpp"
+#include "tools/ctl/api/blobs.hpp"
+#include "tools/ctl/api/start_run.hpp"
+#include "tools/ctl/python_export.hpp"
 
 namespace tutti::ctl {
 
+namespace {
+
+status upload_bundles(const invocation& call, const server_link& link,
+                      const definition_file& file) {
+  const auto workflow_id = file.bundles.empty() ? "" : text_of(workflow_of(file), "id");
+  // The push tells what is wrong with a definition that cannot be read.
+  if (workflow_id.empty())
+    return unit{};
+  for (const auto& bundle : file.bundles) {
+    if (!bundle.summary.empty())
+      call.err() << "tutti: " << one_line(bundle.summary) << "\n";
+    if (auto uploaded = upload_bundle(link, workflow_id, bundle.sha256, bundle.bytes); !uploaded)
+      return uploaded;
+  }
+  return unit{};
+}
+
+/// Makes a workflow call exactly those versions of its subworkflows that were pushed with it.
+void apply_pins(json_value& definition, const definition_file& file,
+                const std::vector<json_value>& earlier) {
+  for (const auto& response : earlier)
+    for (const auto& pin : file.pins) {
+      const auto pushed = pushed_version(response);
+      boost::json::error_code missing;
+      if (auto* place = definition.find_pointer(pin.pointer, missing);
+          place && pushed.workflow_id == pin.workflow_id)
+        *place = pushed.version;
+    }
+}
+
+/// A Python file need not name an owner: a new workflow belongs to the user who pushes it.
+result<json_value> push_traced(const invocation& call, const server_link& link,
+                               const std::string& target, const definition_file& file,
+                               const std::vector<json_value>& earlier) {
+  auto definition = read_json(file.text);
+  if (!definition)
+    return definition;
+  apply_pins(*definition, file, earlier);
+  auto response = link.send("POST", target, compact(*definition), file.content_type());
+  if (response || response.error().reason != error_reason::owner_required
+      || !definition->is_object())
+    return response;
+  auto properties = object_of(*definition, "properties");
+  properties["owner"] = call.user;
+  definition->as_object()["properties"] = std::move(properties);
+  return link.send("POST", target, compact(*definition), file.content_type());
+}
+
 result<json_value> push_definition(const invocation& call, const server_link& link,
-                                   const definition_file& file, bool if_changed) {
+                                   const definition_file& file, bool if_changed,
+                                   const std::vector<json_value>& earlier) {
   if (file.incomplete)
     return *file.incomplete;
-  const std::string target = file.json ? "/api/v3/workflows" : "/api/v3/workflows/yaml";
-  auto response = link.send("POST", target + (if_changed ? "?if_changed=true" : ""), file.text,
-                            file.content_type());
-  if (response)
+  if (auto uploaded = upload_bundles(call, link, file); !uploaded)
+    return uploaded.error();
+  const auto target = std::string{file.json ? "/api/v3/workflows" : "/api/v3/workflows/yaml"}
+                      + (if_changed ? "?if_changed=true" : "");
+  return file.traced ? push_traced(call, link, target, file, earlier)
+                     : link.send("POST", target, file.text, file.content_type());
+}
+
+} // namespace
+
+result<definition_set> load_definitions(const invocation& call, const std::string& argument) {
+  if (python_file_of(argument))
+    return export_python_workflows(call.around, argument);
+  auto file = read_definition(argument);
+  if (!file)
+    return file.error();
+  definition_set definitions;
+  definitions.files.push_back(std::move(*file));
+  return definitions;
+}
+
+result<definition_set> load_main_definition(const invocation& call, const std::string& argument) {
+  auto definitions = load_definitions(call, argument);
+  if (!definitions || definitions->choices.empty())
+    return definitions;
+  auto message = argument + " has several workflows; choose one:";
+  for (const auto& name : definitions->choices)
+    message.append(" ").append(argument).append(":").append(name);
+  return bad_request(std::move(message));
+}
+
+exit_code report_load_error(const invocation& call, const error& why) {
+  if (why.code == ec::bad_request)
+    return report_usage(call, why.message);
+  // The SDK has printed the error with its position.
+  if (why.reason == error_reason::invalid_definition && !(call.json && call.form_named))
+    return exit_code::refused;
+  return report(call, why);
+}
+
+push_outcome push_definitions(const invocation& call, const server_link& link,
+                              const definition_set& definitions, bool if_changed) {
+  push_outcome outcome;
+  for (const auto& file : definitions.files) {
+    auto response = push_definition(call, link, file, if_changed, outcome.responses);
+    if (!response) {
+      outcome.failure = response.error();
+      break;
+    }
     print_diagnostics(call, file.name, "warning",
                       diagnostics_of(strings_of(*response, "warnings")));
-  return response;
+    outcome.responses.push_back(std::move(*response));
+  }
+  return outcome;
 }
 
 void print_diagnostics(const invocation& call, const std::string& file, std::string_view severity,

@@ -6,10 +6,25 @@
 /// Pushing a definition, and reporting what is wrong with it.
 namespace tutti::ctl {
 
-/// Stores a definition; with `if_changed`, unless it repeats the active version. Prints the
-/// server's warnings. @returns the server's response
-result<json_value> push_definition(const invocation& call, const server_link& link,
-                                   const definition_file& file, bool if_changed);
+/// Reads a YAML or JSON file, or traces `FILE.py[:NAME]`.
+result<definition_set> load_definitions(const invocation& call, const std::string& argument);
+
+/// Also fails if the file has no single main workflow.
+result<definition_set> load_main_definition(const invocation& call, const std::string& argument);
+
+exit_code report_load_error(const invocation& call, const error& why);
+
+struct push_outcome {
+  /// The server's response for each definition that was stored.
+  std::vector<json_value> responses{};
+  /// Of the definition after those.
+  std::optional<error> failure{};
+};
+
+/// Uploads the bundles and stores the definitions, in order; with `if_changed`, not those that
+/// repeat their active version. Prints the server's warnings.
+push_outcome push_definitions(const invocation& call, const server_link& link,
+                              const definition_set& definitions, bool if_changed);
 
 /// Prints each diagnostic as a line on standard error.
 void print_diagnostics(const invocation& call, const std::string& file, std::string_view severity,

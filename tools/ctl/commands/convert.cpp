@@ -30,14 +30,20 @@ exit_code handle_convert(const invocation& call) {
   const auto form = call.given.text("to");
   if (call.given.has("to") && form != "yaml" && form != "json")
     return report_usage(call, "--to " + form + ": must be yaml or json");
-  const auto file = read_definition(name);
-  if (!file)
-    return report_usage(call, file.error().message);
+  const auto definitions = load_main_definition(call, name);
+  if (!definitions)
+    return report_load_error(call, definitions.error());
+  const auto* file = &definitions->files.back();
   const auto request = read_request(*file);
   if (!request)
     return report_definition_error(call, *file, request.error());
   if (!file->json)
     print_definition_warnings(call, *file);
+  if (!file->bundles.empty())
+    print_diagnostics(
+      call, name, "warning",
+      diagnostics_of(
+        {"the output refers to a bundle, which is uploaded only when you push this file"}));
   const bool to_json = form.empty() ? !file->json : form == "json";
   return to_json ? write_json(call, *request) : write_yaml(call, name, *request);
 }
@@ -50,13 +56,14 @@ command convert_command() {
     .group = command_group::define,
     .summary = "convert a definition between YAML and JSON",
     .arguments = {"FILE", 1, 1},
-    .flags = {{"to", 0, "FORM", "yaml or json; defaults to the format that FILE is not in"},
+    .flags = {{"to", 0, "FORM", "yaml or json; default: json for YAML, otherwise yaml"},
               {"force", 'f', "", "no effect; accepted for compatibility"}},
     .help
     = "  The conversion keeps everything except comments. Short forms, aliases and script files\n"
-      "  are expanded.\n",
+      "  are expanded. For FILE.py[:NAME], it prints the definition that the SDK generates.\n",
     .examples = "  tutti convert backfill.yaml > backfill.json\n"
-                "  tutti convert backfill.json > backfill.yaml\n",
+                "  tutti convert backfill.json > backfill.yaml\n"
+                "  tutti convert flow.py:sweep\n",
     .run = handle_convert,
   };
 }

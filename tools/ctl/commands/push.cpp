@@ -8,20 +8,33 @@ namespace tutti::ctl {
 
 namespace {
 
+std::string pushed_line(const json_value& response) {
+  const auto made = pushed_version(response);
+  const bool active = member(member(response, "workflow_definition"), "is_active") == true;
+  return "pushed " + made.workflow_id + " version " + made.version + (active ? ", active\n" : "\n");
+}
+
 exit_code handle_push(const invocation& call) {
-  auto file = read_definition(call.given.words.front());
-  if (!file)
-    return report_usage(call, file.error().message);
-  print_definition_warnings(call, *file);
-  const auto answer = push_definition(call, call.link(), *file, false);
-  if (!answer)
-    return report_definition_error(call, *file, answer.error());
-  const auto made = pushed_version(*answer);
-  const bool active = member(member(*answer, "workflow_definition"), "is_active")
-                      == json_value(true);
-  print(call, *answer,
-        "pushed " + made.workflow_id + " version " + made.version + (active ? ", active" : "")
-          + "\nNext: tutti run " + made.workflow_id + "\n");
+  const auto definitions = load_definitions(call, call.given.words.front());
+  if (!definitions)
+    return report_load_error(call, definitions.error());
+  for (const auto& file : definitions->files)
+    print_definition_warnings(call, file);
+  const auto [responses, failure] = push_definitions(call, call.link(), *definitions, false);
+  std::string page;
+  boost::json::array versions;
+  for (const auto& response : responses) {
+    page += pushed_line(response);
+    versions.push_back(member(member(response, "workflow_definition"), "metadata"));
+  }
+  if (failure) {
+    call.err() << page;
+    return report_definition_error(call, definitions->files[responses.size()], *failure);
+  }
+  auto last = responses.back();
+  if (definitions->files.back().traced && last.is_object())
+    last.as_object()["pushed"] = std::move(versions);
+  print(call, last, page + "Next: tutti run " + pushed_version(last).workflow_id + "\n");
   return exit_code::ok;
 }
 
@@ -34,10 +47,12 @@ command push_command() {
     .summary = "store a definition as a new workflow version",
     .arguments = {"FILE", 1, 1},
     .help
-    = "  FILE is YAML or JSON; - is standard input. A definition with an error is rejected, and\n"
-      "  nothing changes. Files in script: {file: NAME} are read relative to FILE. Triggers\n"
-      "  that the new version removes are reported on standard error.\n",
+    = "  FILE is YAML, JSON or Python; - is standard input. FILE.py pushes all its workflows, and\n"
+      "  FILE.py:NAME one with its subworkflows. A definition with an error is rejected. Script\n"
+      "  files and bundle directories are read relative to FILE, and bundles are uploaded.\n"
+      "  Triggers that the new version removes are reported on standard error.\n",
     .examples = "  tutti push backfill.yaml\n"
+                "  tutti push flow.py:sweep\n"
                 "  generate | tutti push -\n",
     .run = handle_push,
   };

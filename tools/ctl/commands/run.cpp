@@ -1,15 +1,17 @@
 #include "tools/ctl/actions/push.hpp"
+#include "tools/ctl/actions/run_files.hpp"
 #include "tools/ctl/actions/step_log.hpp"
+#include "tools/ctl/actions/traceback.hpp"
 #include "tools/ctl/api/follow.hpp"
 #include "tools/ctl/api/start_run.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/embedded_node.hpp"
 #include "tools/ctl/invocation.hpp"
 #include "tools/ctl/kept_folders.hpp"
+#include "tools/ctl/output/pages.hpp"
 #include "tools/ctl/output/statuses.hpp"
+#include "tools/ctl/python_export.hpp"
 #include "tools/ctl/run_param.hpp"
-
-#include <optional>
 
 namespace tutti::ctl {
 
@@ -21,21 +23,27 @@ constexpr std::size_t failed_folders_max = 10;
 
 /// What the command line asks for, checked before anything is started.
 struct run_order {
-  std::optional<definition_file> file;
+  /// Empty for a workflow on the server.
+  definition_set definitions;
   std::string workflow_id;
   std::string version;
   boost::json::object params;
   std::string data_folder;
+
+  /// The workflow to run; null if it is on the server.
+  const definition_file* file() const {
+    return definitions.files.empty() ? nullptr : &definitions.files.back();
+  }
 };
 
 result<run_order> read_order(const invocation& call) {
   run_order order;
   const auto& word = call.given.words.front();
   if (names_file(word)) {
-    auto file = read_definition(word);
-    if (!file)
-      return file.error();
-    order.file = std::move(*file);
+    auto definitions = load_main_definition(call, word);
+    if (!definitions)
+      return definitions.error();
+    order.definitions = std::move(*definitions);
   } else {
     order.workflow_id = word;
   }
@@ -52,6 +60,9 @@ result<run_order> read_order(const invocation& call) {
   if (call.given.has("data") && call.given.has("detach"))
     return wrong(
       "--detach cannot be combined with --data: that node stops when this command exits");
+  if (call.given.has("download")
+      && (call.given.has("detach") || call.given.text("download").empty()))
+    return wrong("--download needs a directory, and cannot be combined with --detach");
   if (call.given.has("watch") + call.given.has("wait") + call.given.has("detach") > 1)
     return wrong("specify only one of --watch, --wait and --detach");
   return order;
@@ -77,7 +88,7 @@ result<bool> needs_node(const invocation& call, const run_order& order) {
   if (call.given.has("detach"))
     return error{ec::unavailable,
                  "no server responds at " + call.server + ", and --detach needs one"};
-  if (!order.file)
+  if (!order.file())
     return error{
       ec::unavailable,
       "'" + order.workflow_id
@@ -91,8 +102,11 @@ status start_node(const invocation& call, const run_order& order, embedded_node&
     node.stop();
     node.remove_temporary_folder();
   });
+  // Python steps get the packages that the user has at hand.
+  const auto& argument = call.given.words.front();
+  const auto python = python_interpreter(call.around, python_file_of(argument).value_or(argument));
   auto ok = node.start(call.around.program_folder + "/tuttid", order.data_folder,
-                       node_start_timeout_ms);
+                       node_start_timeout_ms, {"--python", python});
   if (!ok)
     return ok;
   call.err() << "tutti: started a node for this run: " << node.url() << ", data in "
@@ -116,16 +130,14 @@ void say_activation(const invocation& call, const definition_file& file, const j
                << "\n";
 }
 
-/// Pushes if there is a file, and says which version to start.
-result<version_name> version_to_start(const invocation& call, const server_link& link,
-                                      const run_order& order) {
-  if (!order.file)
-    return version_name{order.workflow_id, order.version.empty() ? "default" : order.version};
-  auto answer = push_definition(call, link, *order.file, true);
-  if (!answer)
-    return answer.error();
-  auto made = pushed_version(*answer);
-  say_activation(call, *order.file, *answer);
+/// `pushed` has the responses to the pushes of the order's definitions.
+version_name version_to_start(const invocation& call, const run_order& order,
+                              const std::vector<json_value>& pushed) {
+  if (pushed.empty())
+    return {order.workflow_id, order.version.empty() ? "default" : order.version};
+  for (const auto& response : pushed)
+    say_activation(call, *order.file(), response);
+  auto made = pushed_version(pushed.back());
   if (!order.version.empty())
     made.version = order.version;
   return made;
@@ -140,6 +152,10 @@ void say_last_output(const invocation& call, const server_link& link, const run_
   for (const auto& x : last.steps) {
     if (mood_of(x.status) != mood::bad || x.loop)
       continue;
+    if (const auto traceback = traceback_of(link, run, x.id); !traceback.empty()) {
+      call.out() << "Step " << one_line(x.id) << " failed:\n" << indented_lines(traceback, "  | ");
+      return;
+    }
     for (const auto* stream : {"stderr", "stdout"}) {
       const auto lines = last_log_lines(link, run, {x.id, "latest", stream}, log_lines_shown);
       if (lines.empty())
@@ -152,8 +168,14 @@ void say_last_output(const invocation& call, const server_link& link, const run_
   }
 }
 
+/// What a Python workflow has returned: the param `value` of its step `result`. May be null.
+json_value returned_param(const server_link& link, const run_name& run) {
+  const auto step = link.get(step_path({run.workflow_id, run.instance_id, "result"}));
+  return step ? member(member(*step, "params"), "value") : json_value{};
+}
+
 exit_code wait_for_end(const invocation& call, const server_link& link, const run_name& run,
-                       const embedded_node* node) {
+                       bool traced, const embedded_node* node) {
   const bool lines_asked = call.given.has("watch");
   const bool quiet = call.given.has("wait") || (!call.how.terminal && !lines_asked);
   const bool json = call.form_named ? call.json : !call.how.terminal && !lines_asked;
@@ -171,13 +193,20 @@ exit_code wait_for_end(const invocation& call, const server_link& link, const ru
   auto last = follow(link, run, tell);
   if (!last)
     return report(call, last.error(), "tutti watch " + name_of(run));
+  const auto returned = traced && last->status == "SUCCEEDED" ? returned_param(link, run)
+                                                              : json_value{};
   if (json) {
-    call.out() << compact(summary_json(*last)) << "\n";
+    auto summary = summary_json(*last);
+    if (!returned.is_null())
+      summary["result"] = member(returned, "evaluated_result");
+    call.out() << compact(summary) << "\n";
     return exit_code_of_run(last->status);
   }
   view.close();
   for (const auto& x : summary_lines(*last, call.how))
     call.out() << x << "\n";
+  if (!returned.is_null())
+    call.out() << "  result     " << param_text(returned) << "\n";
   if (last->status != "SUCCEEDED") {
     say_last_output(call, link, run, *last);
     if (node)
@@ -193,25 +222,27 @@ exit_code wait_for_end(const invocation& call, const server_link& link, const ru
 /// Sets `may_have_run` unless it is certain that no run was made.
 exit_code start_and_wait(const invocation& call, run_order& order, const server_link& link,
                          embedded_node* node, bool& may_have_run) {
-  auto what = version_to_start(call, link, order);
-  if (!what) {
+  const auto pushed = push_definitions(call, link, order.definitions, true);
+  if (pushed.failure) {
     call.around.interrupts.clear();
-    return report_definition_error(call, *order.file, what.error());
+    return report_definition_error(call, order.definitions.files[pushed.responses.size()],
+                                   *pushed.failure);
   }
-  if (call.given.has("param") && (!order.file || !order.version.empty()))
-    if (auto ok = take_params(call, order, stored_workflow(link, what->workflow_id, what->version));
+  const auto what = version_to_start(call, order, pushed.responses);
+  if (call.given.has("param") && (!order.file() || !order.version.empty()))
+    if (auto ok = take_params(call, order, stored_workflow(link, what.workflow_id, what.version));
         !ok)
       return report_usage(call, ok.error().message);
   if (node)
     call.around.interrupts.set([node] { node->stop(); });
-  auto answer = start_run(link, *what, order.params, new_uuid());
+  auto answer = start_run(link, what, order.params, new_uuid());
   may_have_run = answer.has_value() || answer.error().code == ec::timeout
                  || exit_code_of_error(answer.error().code) != exit_code::refused;
   if (!answer)
     return report(call, answer.error(),
                   answer.error().code == ec::not_found
                     ? "tutti ps --all"
-                    : "tutti get " + what->workflow_id + " --definition");
+                    : "tutti get " + what.workflow_id + " --definition");
   const auto run = started_run(*answer);
   if (call.given.has("detach")) {
     print(call, *answer,
@@ -231,17 +262,22 @@ exit_code start_and_wait(const invocation& call, run_order& order, const server_
     }
     err << std::flush;
   });
-  return wait_for_end(call, link, run, node);
+  const auto code = wait_for_end(call, link, run, order.file() && order.file()->traced, node);
+  if (!call.given.has("download") || (code != exit_code::ok && code != exit_code::run_failed))
+    return code;
+  const auto downloaded = download_run_files(call, link, run, call.given.text("download"));
+  return code == exit_code::ok ? downloaded : code;
 }
 
 exit_code handle_run(const invocation& call) {
   auto order = read_order(call);
   if (!order)
-    return report_usage(call, order.error().message);
-  if (order->file) {
-    print_definition_warnings(call, *order->file);
+    return report_load_error(call, order.error());
+  if (order->file()) {
+    for (const auto& file : order->definitions.files)
+      print_definition_warnings(call, file);
     if (call.given.has("param") && order->version.empty())
-      if (auto ok = take_params(call, *order, workflow_of(*order->file)); !ok)
+      if (auto ok = take_params(call, *order, workflow_of(*order->file())); !ok)
         return report_usage(call, ok.error().message);
   }
   auto own_node = needs_node(call, *order);
@@ -280,16 +316,19 @@ command run_command() {
     .group = command_group::define,
     .summary = "push a definition, run it and wait for the result",
     .arguments = {"FILE|ID", 1, 1},
-    .flags = {{"param", 'p', "NAME=VALUE", "set a param of the run; can be repeated"},
-              {"watch", 'w', "", "show progress even if standard output is not a terminal"},
-              {"wait", 0, "", "wait without showing progress"},
-              {"detach", 'd', "", "start the run and return immediately"},
-              {"version", 0, "V", "start this version: a number, active, latest or default"},
-              {"data", 0, "DIR", "start a node with this data directory for the run"}},
+    .flags
+    = {{"param", 'p', "NAME=VALUE", "set a param of the run; can be repeated"},
+       {"watch", 'w', "", "show progress even if standard output is not a terminal"},
+       {"wait", 0, "", "wait without showing progress"},
+       {"detach", 'd', "", "start the run and return immediately"},
+       {"version", 0, "V", "start this version: a number, active, latest or default"},
+       {"data", 0, "DIR", "start a node with this data directory for the run"},
+       {"download", 0, "DIR", "save the files of the run's steps here when it has finished"}},
     .help
-    = "  Pushes FILE (YAML or JSON; - is standard input), starts that version, and waits for\n"
-      "  the run to finish. On a terminal it shows live progress. An argument that is not a\n"
-      "  file is the id of a workflow on the server. An unchanged FILE creates no new version.\n"
+    = "  Pushes FILE, starts that version, and waits for the run to finish. FILE is YAML, JSON or\n"
+      "  FILE.py[:NAME]; - is standard input. An unchanged FILE creates no new version. An\n"
+      "  argument that is not a file is the id of a workflow on the server. On a terminal the\n"
+      "  command shows live progress. Ctrl-C stops waiting; the run continues.\n"
       "  A VALUE takes the type of its param in the definition; write lists and maps as JSON.\n"
       "  For other names, an integer is LONG, a decimal is DOUBLE, and true and false are\n"
       "  BOOLEAN. Everything else is STRING, including 007, 3.10 and values in \"quotes\". $name\n"
@@ -298,9 +337,11 @@ command run_command() {
       "  for this run only. It stores its data in the --data directory, or in a temporary\n"
       "  directory that is removed unless the run fails. The ten newest directories of failed\n"
       "  runs are kept, as are those that a node has opened since.\n"
-      "  Ctrl-C stops waiting; the run continues.\n",
+      "  The Python interpreter is the first of: TUTTI_PYTHON, the active virtual environment,\n"
+      "  your .venv beside FILE or above it, the virtual environment of tutti itself, python3.\n",
     .examples = "  tutti run backfill.yaml\n"
                 "  tutti run backfill.yaml -p from=20210101 -p 'tables=[\"a\",\"b\"]'\n"
+                "  tutti run flow.py:sweep --download results\n"
                 "  tutti run backfill --version active --detach\n",
     .run = handle_run,
   };

@@ -20,35 +20,42 @@ struct check_result {
   std::string workflow_id{};
 };
 
-result<check_result> check_here(const std::string& name) {
-  auto file = read_definition(name);
-  if (!file)
-    return file.error();
-  auto found = examine(*file);
-  return check_result{name, std::move(found.mistakes), std::move(found.hints),
-                      text_of(workflow_of(*file), "id")};
+/// @returns an error when the server could not be asked
+result<findings> examine_remotely(const server_link& link, const definition_file& file) {
+  if (file.incomplete)
+    return findings{mistakes_of(file, *file.incomplete), {}};
+  const auto answer = link.send("PUT",
+                                file.json ? "/api/v3/workflows/actions/validate"
+                                          : "/api/v3/workflows/actions/validate/yaml",
+                                file.text, file.content_type());
+  if (!answer && exit_code_of_error(answer.error().code) != exit_code::refused)
+    return answer.error();
+  if (!answer)
+    return findings{mistakes_of(file, answer.error()), hints_of(file)};
+  auto hints = hints_of(file);
+  for (auto& warning : diagnostics_of(strings_of(*answer, "warnings")))
+    hints.push_back(std::move(warning));
+  return findings{{}, std::move(hints)};
 }
 
-/// @returns an error when the server could not be asked
-result<check_result> check_there(const server_link& link, const std::string& name) {
-  auto file = read_definition(name);
-  if (!file)
-    return file.error();
-  if (file->incomplete)
-    return check_result{name, mistakes_of(*file, *file->incomplete), {}};
-  auto answer = link.send("PUT",
-                          file->json ? "/api/v3/workflows/actions/validate"
-                                     : "/api/v3/workflows/actions/validate/yaml",
-                          file->text, file->content_type());
-  if (answer) {
-    auto hints = hints_of(*file);
-    for (auto& warning : diagnostics_of(strings_of(*answer, "warnings")))
-      hints.push_back(std::move(warning));
-    return check_result{name, {}, std::move(hints), text_of(workflow_of(*file), "id")};
+/// Without a `server`, the check is local.
+result<check_result> check_file(const invocation& call, const server_link* server,
+                                const std::string& name) {
+  const auto definitions = load_definitions(call, name);
+  if (!definitions && definitions.error().code == ec::unprocessable)
+    return check_result{name, diagnostics_of({definitions.error().message}), {}};
+  if (!definitions)
+    return definitions.error();
+  check_result checked{name, {}, {}};
+  for (const auto& file : definitions->files) {
+    const auto found = server ? examine_remotely(*server, file) : examine(file);
+    if (!found)
+      return found.error();
+    checked.mistakes.insert(checked.mistakes.end(), found->mistakes.begin(), found->mistakes.end());
+    checked.hints.insert(checked.hints.end(), found->hints.begin(), found->hints.end());
+    checked.workflow_id = text_of(workflow_of(file), "id");
   }
-  if (exit_code_of_error(answer.error().code) != exit_code::refused)
-    return answer.error();
-  return check_result{name, mistakes_of(*file, answer.error()), hints_of(*file)};
+  return checked;
 }
 
 boost::json::object as_json(const check_result& x) {
@@ -57,7 +64,7 @@ boost::json::object as_json(const check_result& x) {
   const auto add = [&](const char* name, const char* severity, const std::vector<diagnostic>& all) {
     auto& texts = made[name].emplace_array();
     for (const auto& found : all) {
-      texts.emplace_back(found.text);
+      texts.emplace_back(to_string(found));
       diagnostics.push_back(diagnostic_json(severity, found));
     }
   };
@@ -69,7 +76,7 @@ boost::json::object as_json(const check_result& x) {
 
 bool needs_templates(const check_result& x) {
   return std::any_of(x.mistakes.begin(), x.mistakes.end(), [](const diagnostic& found) {
-    return found.location.reason == error_reason::unknown_step_type;
+    return found.reason == error_reason::unknown_step_type;
   });
 }
 
@@ -122,7 +129,7 @@ exit_code handle_validate(const invocation& call) {
     return report_usage(call, names.error().message);
   std::map<std::string, std::string> first_files;
   for (const auto& name : *names) {
-    auto checked = remote ? check_there(link, name) : check_here(name);
+    auto checked = check_file(call, remote ? &link : nullptr, name);
     // A file that cannot be read is a mistake on the command line; a silent server is not.
     if (!checked && checked.error().code == ec::bad_request)
       return report_usage(call, checked.error().message);
@@ -149,11 +156,12 @@ command validate_command() {
     .arguments = {"FILE|DIR...", 1, SIZE_MAX},
     .flags = {{"remote", 0, "", "validate on the server"}},
     .help
-    = "  A DIR stands for all .yaml, .yml and .json files in that directory and its\n"
-      "  subdirectories. Validation runs locally. With --remote or --server it runs on the\n"
-      "  server, which also applies its own limits and job templates. Warnings point out what\n"
-      "  is valid but probably unintended, such as a misspelled key that becomes a param.\n",
-    .examples = "  tutti validate workflows/\n"
+    = "  FILE is YAML, JSON or FILE.py[:NAME]. A DIR stands for all .yaml, .yml and .json files\n"
+      "  in it and its subdirectories. Validation runs locally. With --remote or --server it runs\n"
+      "  on the server, which also applies its own limits and job templates. Errors have the form\n"
+      "  FILE:LINE:COLUMN: error: MESSAGE. Warnings point out what is valid but probably\n"
+      "  unintended, such as a misspelled key that becomes a param.\n",
+    .examples = "  tutti validate workflows/ flow.py\n"
                 "  tutti validate --remote backfill.yaml\n",
     .run = handle_validate,
   };

@@ -9,17 +9,11 @@
 
 namespace tutti::ctl {
 
-/// An error or a warning about a definition.
-struct diagnostic {
-  /// `line` and `column` are 0 where the position is unknown.
-  dsl::mistake location;
-  /// As the API words it: `line 8, column 15: PATH: MESSAGE`.
-  std::string text;
-};
+/// An error or a warning about a definition. `line` is 0 where the position is unknown.
+using diagnostic = dsl::mistake;
 
-/// `located` has the structured form of those `texts` that the reader of YAML has found.
-std::vector<diagnostic> diagnostics_of(const std::vector<std::string>& texts,
-                                       const std::vector<dsl::mistake>& located = {});
+/// Diagnostics without a position.
+std::vector<diagnostic> diagnostics_of(const std::vector<std::string>& messages);
 
 /// `FILE:LINE:COLUMN: SEVERITY: MESSAGE`, as compilers print it and editors read it.
 std::string diagnostic_line(const std::string& file, std::string_view severity,
