@@ -1,5 +1,6 @@
 import { parseJson, toJson } from '../lib/json';
 import { queryString, type Query } from '../lib/links';
+import { describeProblem, plain, plainErrors } from '../lib/plain';
 import { userName } from '../lib/settings';
 import { createStore } from '../lib/store';
 import type { Caller, RunRef } from './types';
@@ -22,6 +23,8 @@ interface Problem {
   detail?: string;
   message?: string;
   errors?: string[];
+  reason?: string;
+  fields?: Record<string, string | number>;
   retryable?: boolean;
 }
 
@@ -34,8 +37,11 @@ export class ApiError extends Error {
     readonly status: number,
     readonly body: Problem,
   ) {
-    super(body.detail ?? body.message ?? `The server returned status ${status}.`);
-    this.errors = body.errors ?? [];
+    super(
+      describeProblem(body.reason, body.fields) ??
+        plain(body.detail ?? body.message ?? `The server returned status ${status}.`),
+    );
+    this.errors = plainErrors(body.errors);
     this.retryable = body.retryable ?? (status === 0 || status >= 502);
   }
 }

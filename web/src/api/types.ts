@@ -23,6 +23,8 @@ export interface Reason extends Remedy {
   step_id?: string;
   waits_for: string;
   message: string;
+  /** The message without what the status, `command` and `ahead` say. */
+  summary?: string;
   since?: number;
   until?: number;
   /** A signal that would end the wait. */
@@ -87,6 +89,8 @@ export interface StepProgress {
   start_time?: number;
   end_time?: number;
   message?: string;
+  reason?: string;
+  fields?: { cause?: string; exit_code?: number; signal?: number };
   foreach?: { total: number; launched: number; counts: Record<string, number> };
   while?: { launched: number };
   subworkflow?: { workflow_id: string; instance_id: number; run_id: number };

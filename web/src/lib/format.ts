@@ -29,12 +29,6 @@ export function bytes(n: number) {
   return `${value.toFixed(power && value < 10 ? 1 : 0)} ${['B', 'KB', 'MB', 'GB', 'TB'][power]}`;
 }
 
-/** A failure for one line, which would be cut before its cause if it kept the server's lead-in. */
-export const gist = (message: string) =>
-  message
-    .replace(/^(iteration \d+), step \[([^\]]+)\] is \w*FAILED: /, '$1, $2: ')
-    .replace(/(?<=^|: )The process ended with exit code \d+: /, '');
-
 function timeFormat(options: Intl.DateTimeFormatOptions) {
   const byZone: Record<string, Intl.DateTimeFormat> = {};
   return (time: number) => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { cli, operand } from './cli';
 import { longestWay } from './dag';
-import { duration, gist, percent } from './format';
+import { duration, percent } from './format';
 import { parsePlace, placeHref, placeName } from './links';
 import { choicesOf, defaultText, parseValue, readParams, typeWords } from './params';
 import { describeTrigger, everyMorning, rhythmOf, triggerOf } from './schedule';
@@ -19,14 +19,6 @@ test('durations carry over instead of showing 60 of a unit', () => {
 
 test('only what is complete has 100 %', () => {
   expect(percent(999_999, 1e6)).toBe('99 %');
-});
-
-test('the gist of a failure keeps its cause, and the exit code only if that is all', () => {
-  const exit = 'The process ended with exit code 1';
-  expect(gist(`iteration 19, step [model] is FATALLY_FAILED: ${exit}: KeyError: 'a'`)).toBe(
-    "iteration 19, model: KeyError: 'a'",
-  );
-  expect(gist(exit)).toBe(exit);
 });
 
 test('types have plain words', () => {

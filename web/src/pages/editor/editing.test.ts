@@ -43,9 +43,9 @@ test('a new job is linked as the document links its jobs, and the rest stays', (
   expect(added('dag: sequential')).not.toContain('transition');
 });
 
-test('a fix replaces only the word that its message names', () => {
-  const at = (column: number, message: string) =>
-    fixOf('x:\n😀: [NO, IF x THEN sore]', { line: 2, column, message })?.text;
-  expect(at(5, 'put a text in quotes: "NO"')).toContain('["NO", IF');
-  expect(at(9, 'there is no job "sore"; did you mean "store"?')).toBeUndefined();
+test('a fix replaces the word at its position with the suggestion', () => {
+  const at = (column: number, suggestion?: string) =>
+    fixOf('x:\n😀: [NO, IF x THEN sore]', { line: 2, column, message: '', suggestion })?.text;
+  expect(at(5, '"NO"')).toContain('["NO", IF');
+  expect(at(9)).toBeUndefined();
 });

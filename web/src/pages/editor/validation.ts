@@ -2,11 +2,14 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { newRequestId, path, request } from '../../api/client';
 import type { RunRef, Workflow } from '../../api/types';
 import { useDebounced } from '../../lib/hooks';
+import { plain } from '../../lib/plain';
 
 export interface Sentence {
   line: number | null;
   column: number | null;
   message: string;
+  path?: string;
+  suggestion?: string;
 }
 export interface Finding extends Sentence {
   severity: 'error' | 'warning';
@@ -45,9 +48,9 @@ export function useValidation(text: string) {
   });
 }
 
-/** Without the path that leads a message, since its line is shown. */
-export const plainMessage = ({ message }: Sentence) =>
-  message.replace(/^workflow\S*\.([^.\s]+: )/, '$1');
+/** With only the last key of its path, since its line is shown. */
+export const plainMessage = ({ message, path: keys }: Sentence) =>
+  keys ? `${keys.split('.').at(-1)}: ${message}` : plain(message);
 
 export const findingsOf = ({ errors, hints }: Validation): Finding[] => [
   ...errors.map((each) => ({ ...each, severity: 'error' as const })),
@@ -68,14 +71,8 @@ export function rangeOf(text: string, { line, column }: Sentence) {
 /** The edit that a message proposes for the word it points at. */
 export function fixOf(text: string, finding: Sentence) {
   const { from, to } = rangeOf(text, finding);
-  const word = text.slice(from, to);
-  const { message } = finding;
-  const named = message.includes(`"${word}"`) || message.includes(`.${word}: `);
-  const insert = /(?:did you mean "([^"]+)"\?|in quotes: ("[^"]+"))$/
-    .exec(message)
-    ?.slice(1)
-    .join('');
-  if (!insert || !named || !finding.line || message.includes(': missing, ')) return undefined;
+  const insert = finding.suggestion;
+  if (!insert || !finding.line || from === to) return undefined;
   return { label: `Use ${insert}`, text: text.slice(0, from) + insert + text.slice(to) };
 }
 

@@ -1,5 +1,5 @@
 import type { UseQueryResult } from '@tanstack/react-query';
-import { count, duration, gist, plural, relative } from '../../lib/format';
+import { count, duration, plural, relative } from '../../lib/format';
 import { queryString, runHref, workflowHref } from '../../lib/links';
 import { statusOf, type Kind } from '../../lib/status';
 import { isLoop } from '../../lib/steps';
@@ -81,7 +81,7 @@ function ConcernRow({ concern, gone }: { concern: Concern; gone: boolean }) {
               <code>{step_id}</code>:{' '}
             </>
           )}
-          {message && gist(message)}
+          {concern.summary ?? message}
         </p>
       </div>
       <div className="row" style={{ visibility: gone ? 'hidden' : undefined }}>

@@ -11,6 +11,8 @@ export interface ListedRun extends RunRef, Remedy {
   waits_for?: string;
   waits_since?: number;
   message?: string;
+  /** The cause of a failure, short enough for one line. */
+  summary?: string;
   progress?: { unit: string; total: number; done: number; running: number; failed: number };
 }
 

@@ -23,7 +23,7 @@ export function Why({ reason, place, failed }: { reason: Reason; place: Place; f
         ) : (
           <b>This run</b>
         )}
-        : <Message text={withoutRepeats(reason)} />{' '}
+        : <Message text={withoutRepeats(reason, failed)} />{' '}
         <span className="soft">
           {until && (
             <>
@@ -64,15 +64,15 @@ export function Why({ reason, place, failed }: { reason: Reason; place: Place; f
 }
 
 /** The message without what the link and the command beside it say too. */
-function withoutRepeats({ message, waits_for, ahead, command }: Reason) {
-  if (ahead?.length && waits_for === 'permit') return message.replace(/; now .*/s, '');
-  return message.replace(`; '${command}' announces one`, '');
+function withoutRepeats({ message, summary, waits_for, ahead, command }: Reason, failed?: boolean) {
+  const repeats =
+    waits_for === 'permit' ? ahead?.length : waits_for === 'signal' ? command : failed;
+  return repeats && summary ? summary : message;
 }
 
 /** The server puts names between brackets; here they are set as code. */
 function Message({ text }: { text: string }) {
   return text
-    .replace(/^it ended as \w*FAILED: /, '')
     .replace(/\.?$/, '.')
     .split(/(?<=^|\s)\[([a-z][\w./-]*)\]/i)
     .map((part, i) => (i % 2 ? <code key={i}>{part}</code> : part));

@@ -24,7 +24,13 @@ export interface Attempt extends RunRef {
   step_attempt_id: number;
   params?: Params;
   runtime_state: { status: string; create_time: number; start_time?: number; end_time?: number };
-  timeline?: { timestamp: number; level?: string; message?: string; status?: string }[];
+  timeline?: {
+    timestamp: number;
+    level?: string;
+    message?: string;
+    status?: string;
+    errors?: string[];
+  }[];
   artifacts?: { maestro_kubernetes?: { execution_output?: string } };
   worker?: { name?: string; progress?: number; message?: string; external_id?: string };
   traceback?: string;

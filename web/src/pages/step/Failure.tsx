@@ -7,6 +7,7 @@ import { toast } from '../../lib/feedback';
 import { count, plural } from '../../lib/format';
 import { valueText } from '../../lib/json';
 import { placeHref, placeWords } from '../../lib/links';
+import { plain } from '../../lib/plain';
 import { statusOf } from '../../lib/status';
 import { navigate } from '../../lib/url';
 import { ActionButton } from '../../ui/actions';
@@ -77,7 +78,10 @@ export function Failure(view: StepView) {
     },
   ]);
 
-  const [, exit, last] = /^(The process ended [^:]*): (.+)$/s.exec(step.message ?? '') ?? [];
+  const { cause: last, exit_code, signal } = step.fields ?? {};
+  const exit = exit_code
+    ? `The process ended with exit code ${exit_code}`
+    : signal && `The process was killed by signal ${signal}`;
   const around = { ...place, path: place.path.slice(0, -2) };
   const common = Object.entries(cause?.common_params ?? {})
     .map(([name, value]) => `${name}=${valueText(value)}`)
@@ -92,18 +96,14 @@ export function Failure(view: StepView) {
   return (
     <section className="panel reason" aria-label="Reason">
       <div className="grow">
-        <h2>
-          {last ??
-            step.message?.replace(/^marked as \w+; (Maestro\w+: )?/, '') ??
-            statusOf(step.status).word}
-        </h2>
+        <h2>{last ?? plain(step.message ?? statusOf(step.status).word)}</h2>
         <p className="soft">
           {cause && cause.place !== step.step_id && (
             <>
               <code>{cause.place}</code>.{' '}
             </>
           )}
-          {exit && `${exit}. `}
+          {last && exit && `${exit}. `}
           {step.status === 'COMPLETED_WITH_ERROR'
             ? 'The failure is ignored.'
             : 'No retries are left.'}

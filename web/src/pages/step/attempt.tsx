@@ -3,6 +3,7 @@ import { useApi } from '../../api/queries';
 import type { Params } from '../../api/types';
 import { bytes, clockSeconds, duration } from '../../lib/format';
 import { hrefWith } from '../../lib/url';
+import { plain, plainErrors } from '../../lib/plain';
 import { Panel } from '../../ui/Panel';
 import { Status } from '../../ui/status';
 import { Time } from '../../ui/Time';
@@ -48,10 +49,12 @@ function Tab({ number, last, current }: { number: number; last: Attempt; current
 export function Events({ attempt }: { attempt: Attempt }) {
   return (
     <ol className="events">
-      {attempt.timeline?.map(({ timestamp, message, status, level }, i) => (
+      {attempt.timeline?.map(({ timestamp, message, status, level, errors }, i) => (
         <li key={i}>
           <Time at={timestamp} format={clockSeconds} />
-          <span className={level === 'ERROR' ? 'error' : undefined}>{message ?? status}</span>
+          <span className={level === 'ERROR' ? 'error' : undefined}>
+            {[plain(message ?? status ?? ''), ...plainErrors(errors)].join(': ')}
+          </span>
         </li>
       ))}
     </ol>
