@@ -86,6 +86,7 @@ nav:
       - reference/step-types.md
       - reference/json.md
       - reference/api.md
+      - reference/reasons.md
       - reference/workers.md
       - reference/options.md
       - reference/compatibility.md
