@@ -46,8 +46,8 @@ result<std::int64_t> interval_ms(const trigger& x) {
   if (!ms)
     return ms;
   if (*ms <= 0)
-    return error{ec::bad_request,
-                 "interval [" + *x.interval + "] is no duration, expected a text such as 6 hours"};
+    return error{ec::bad_request, "interval [" + *x.interval
+                                    + "] is not a duration, expected a string such as 6 hours"};
   return ms;
 }
 
@@ -59,7 +59,7 @@ result<expression> expression_of(const trigger& x) {
   auto cron = predefined_cron(*x.cron);
   if (!cron)
     return error{ec::bad_request, "[" + *x.cron
-                                    + "] is no predefined schedule, expected one of @hourly, "
+                                    + "] is not a predefined schedule, expected one of @hourly, "
                                       "@daily, @weekly, @monthly, @yearly"};
   return parse(*cron);
 }
@@ -232,12 +232,12 @@ std::vector<flaw> check_trigger(const trigger& x, std::string_view workflow_id,
 
 std::string plain_words(const trigger& x, const flaw& found) {
   if (found.kind == flaw_kind::timezone)
-    return "the time zone [" + or_null(x.timezone)
-           + "] is not known; write it as in Europe/Berlin, UTC or +05:30";
+    return "unknown time zone [" + or_null(x.timezone)
+           + "]; use a name such as Europe/Berlin, UTC or +05:30";
   if (found.kind != flaw_kind::expression || x.kind != trigger_kind::cron)
     return found.text;
   const auto of_length = found.text.find("expect one of") != std::string::npos;
-  return "[" + or_null(x.cron) + "] is no cron expression"
+  return "[" + or_null(x.cron) + "] is not a valid cron expression"
          + (of_length ? "" : " (" + found.text + ")")
          + "; expected 5 fields, minute hour day month weekday, such as \"30 6 * * MON-FRI\", or "
            "the 6 or 7 of Quartz";

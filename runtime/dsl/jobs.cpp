@@ -188,11 +188,12 @@ void hint_at_key(const entry& item, const path& where, std::optional<model::step
   else if (const auto advice = isolation_advice(item, kind); !advice.empty())
     in.out.hint(item.key.at, path{where, item.key.text}, std::string{advice});
   else if (auto text = near_key_text(item.key.text, kind); !text.empty())
-    in.out.hint(item.key.at, path{where, item.key.text}, std::move(text));
+    in.out.hint(item.key.at, path{where, item.key.text}, std::move(text),
+                std::string{misspelled_key(item.key.text, kind)});
 }
 
 std::string missing_text(const node& map, std::string_view key, std::string_view expected) {
-  auto text = "required key is missing, expected " + std::string{expected};
+  auto text = "missing required key " + quoted(key) + ", expected " + std::string{expected};
   for (const auto& item : map.entries)
     if (item.named() && item.key.text != key && is_near(item.key.text, key))
       return text + "; found the key " + quoted(item.key.text) + " on line "

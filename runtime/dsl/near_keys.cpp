@@ -119,10 +119,7 @@ std::string meaning_of(word key, std::optional<step_kind> kind) {
     return "it sets the time zone only next to \"schedule\" or \"due\" of the workflow";
   if (auto usage = usage_of(key); !usage.empty())
     return usage;
-  auto near = kind ? find_near(key, keys_of(*kind)) : find_near(key, workflow_keys());
-  if (near.empty() && kind)
-    near = find_near(key, job_keys());
-  if (!near.empty())
+  if (const auto near = misspelled_key(key, kind); !near.empty())
     return suggestion(near);
   auto text = find_foreign(key, foreign_everywhere);
   if (text.empty())
@@ -160,6 +157,13 @@ bool is_near(word text, word known) {
 
 bool is_process_word(word key) {
   return key.size() <= key_max && !find_foreign(key, foreign_in_process).empty();
+}
+
+word misspelled_key(word key, std::optional<step_kind> kind) {
+  if (key == "timezone" || !usage_of(key).empty())
+    return {};
+  const auto near = kind ? find_near(key, keys_of(*kind)) : find_near(key, workflow_keys());
+  return near.empty() && kind ? find_near(key, job_keys()) : near;
 }
 
 std::string near_key_text(word key, std::optional<step_kind> kind) {

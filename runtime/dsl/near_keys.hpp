@@ -21,4 +21,7 @@ std::string near_key_text(std::string_view key, std::optional<model::step_kind> 
 /// Whether other tools describe a process by this key (`image`, `memory`, `inputs`).
 bool is_process_word(std::string_view key);
 
+/// The key of which `key` is a misspelling; empty if there is none.
+std::string_view misspelled_key(std::string_view key, std::optional<model::step_kind> kind);
+
 } // namespace tutti::dsl

@@ -167,7 +167,7 @@ status memory_disk::admit() const {
     return *stopped_;
   if (faults_.full)
     return error{ec::disk_full, "disk full: 0 MB free of the memory disk; free some space, "
-                                "writing goes on by itself then"};
+                                "and writes resume automatically"};
   return unit{};
 }
 

@@ -18,9 +18,9 @@ namespace tutti::storage {
 namespace {
 
 error newer_format(const std::string& folder, const std::string& found) {
-  return {ec::precondition_failed, "store " + folder + ": " + found + "; this program knows format "
-                                     + std::to_string(format_version)
-                                     + ". Start the version that wrote it, or a newer one"};
+  return {ec::precondition_failed,
+          "store " + folder + ": " + found + "; this program supports format "
+            + std::to_string(format_version) + ". Start the version that wrote it, or a newer one"};
 }
 
 /// Makes the folder and its name in the parent folder durable.
@@ -30,7 +30,7 @@ status make_folder(const std::string& folder, rocksdb::FileSystem& files) {
     return unit{};
   if (!std::filesystem::create_directories(folder, why) && why)
     return error{why == std::errc::no_space_on_device ? ec::disk_full : ec::io,
-                 "store " + folder + ": cannot make the folder: " + why.message()};
+                 "store " + folder + ": cannot create the directory: " + why.message()};
   auto parent = std::filesystem::absolute(folder, why).lexically_normal().parent_path();
   std::unique_ptr<rocksdb::FSDirectory> directory;
   auto ok = files.NewDirectory(parent.string(), {}, &directory, nullptr);
@@ -50,8 +50,8 @@ bool is_lock_refusal(const rocksdb::Status& what) {
 error open_failure(const rocks_db& at, const rocksdb::Status& what) {
   if (is_lock_refusal(what))
     return {ec::unavailable, "store " + at.folder
-                               + ": the folder is in use by another process or an open store; stop "
-                                 "that one, or choose another folder ("
+                               + ": the directory is in use by another process or an open store; "
+                                 "stop it, or choose another directory ("
                                + what.ToString() + ")"};
   if (what.IsNoSpace())
     return {ec::disk_full, "disk full: cannot open store " + at.folder

@@ -20,10 +20,10 @@ constexpr auto ask_pause = std::chrono::milliseconds{100};
 
 error disk_full(const std::string& folder, std::uint64_t free_bytes, std::uint64_t needed_bytes) {
   return {ec::disk_full,
-          "disk full: " + std::to_string(free_bytes / rocks_options::mib) + " MB free of folder "
+          "disk full: " + std::to_string(free_bytes / rocks_options::mib) + " MB free in directory "
             + folder + ", "
             + std::to_string((needed_bytes + rocks_options::mib - 1) / rocks_options::mib)
-            + " MB needed; free some space, writing goes on by itself then"};
+            + " MB needed; free some space, and writes resume automatically"};
 }
 
 /// RocksDB stops for good if it cannot begin a new log file.
@@ -46,14 +46,14 @@ bool is_full_for_tables(const rocksdb::Status& what) {
 error out_of_descriptors(const std::string& folder) {
   return {ec::unavailable, "too many open files: store " + folder
                              + " cannot open another one; close connections or raise the limit "
-                               "(ulimit -n), writing goes on by itself then"};
+                               "(ulimit -n), and writes resume automatically"};
 }
 
 error not_now(const std::string& folder, const rocksdb::Status& why) {
   if (is_descriptor_shortage(why))
     return out_of_descriptors(folder);
   return {ec::unavailable, "store " + folder + ": " + why.ToString()
-                             + "; writing goes on by itself when reads work again"};
+                             + "; writes resume automatically when reads work again"};
 }
 
 } // namespace
@@ -77,8 +77,8 @@ status free_space::admit(std::uint64_t bytes) {
   full_ = out_of_inodes_ || left < reserve_bytes_ + bytes;
   if (out_of_inodes_)
     return error{ec::disk_full,
-                 "disk full: no inodes are left for folder " + at_.folder
-                   + "; remove files to free some space, writing goes on by itself then"};
+                 "disk full: no inodes are left for directory " + at_.folder
+                   + "; remove files to free some space, and writes resume automatically"};
   if (full_)
     return disk_full(at_.folder, left, reserve_bytes_ + bytes);
   written_since_ += bytes;
@@ -135,8 +135,8 @@ status rocks_writer::admit_health() {
   else if (!ok.ok() && !ok.IsNoSpace())
     return stop(at_.fail(ok, "resuming after a full disk"));
   else if (!ok.ok())
-    return error{ec::disk_full, "disk full: tables cannot be written to folder " + at_.folder
-                                  + "; free some space, writing goes on by itself then ("
+    return error{ec::disk_full, "disk full: tables cannot be written to directory " + at_.folder
+                                  + "; free some space, and writes resume automatically ("
                                   + ok.ToString() + ")"};
   at_.health->forget();
   return unit{};

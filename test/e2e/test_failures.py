@@ -85,7 +85,7 @@ def test_a_restart_names_the_newer_version_and_takes_it_when_asked(node):
     ("relative", "script: x, working_dir: here", "must be absolute"),
     ("missing", "script: x, working_dir: /no/folder", "working directory"),
     ("nan", """script: 'echo ''{"loss": NaN}'' > $$TUTTI_OUTPUT'""", "NaN"),
-    ("objects", """script: 'echo ''{"rows": [{"a": 1}]}'' > $$TUTTI_OUTPUT'""", "JSON text"),
+    ("objects", """script: 'echo ''{"rows": [{"a": 1}]}'' > $$TUTTI_OUTPUT'""", "JSON string"),
     ("branch", "script: 'echo ${path@delta}'", "params.getFromStep('delta', 'path')"),
 ])
 def test_a_mistake_that_cannot_heal_fails_in_the_first_attempt(node, name, keys, cause):
@@ -108,7 +108,7 @@ def test_a_blank_in_a_url_is_named_and_can_be_encoded(start_node):
     - job: {{id: b, type: http, http: {{url: "{node.url}/?q=a b"}}}}
 """), code=1)
     assert printed(node, "url", "a") == "%C3%A9%20b%26c"
-    assert "is a blank" in ended(node, "url")["steps"][1]["message"]
+    assert "is a space" in ended(node, "url")["steps"][1]["message"]
 
 
 @pytest.mark.parametrize(("step", "cause"), [

@@ -132,7 +132,7 @@ def test_params_outputs_and_ends_pass_through_the_sandbox(walled):
     step = Step(walled, """grep -q hello $TUTTI_PARAMS && echo '{"n": 7}' > $TUTTI_OUTPUT; sleep 600 &""", word="hello")
     assert json.loads(step.end)["params"]["n"]["evaluated_result"] == 7
     assert "exit code 3: why" in Step(walled, "echo why >&2; exit 3").end
-    assert "ended by signal 10" in Step(walled, "kill -USR1 $$").end
+    assert "killed by signal 10" in Step(walled, "kill -USR1 $$").end
     assert "sees only a part of the host's files" in Step(walled, "true", working_dir="/var/lib").end
 
 
@@ -250,10 +250,10 @@ def test_a_job_goes_to_the_node_that_can_isolate_it(start_cluster, tmp_path):
 
 
 @pytest.mark.parametrize(("keys", "words"), [
-    ({"sandbox": {"memory": "1G"}}, "it takes network, memory_mb, cpu and pids"),
+    ({"sandbox": {"memory": "1G"}}, "; expected network, memory_mb, cpu or pids"),
     ({"sandbox": {"cpu": 0}}, "sandbox.cpu is [0]"), ({"sandbox": {"network": "none"}}, "true or false"),
-    ({"container": {"image": "dir:a"}}, "it must be a name"), ({"container": {"image": "--help"}}, "it must be a name"),
-    ({"container": {"image": "a", "user": "b"}}, "it takes only image")])
+    ({"container": {"image": "dir:a"}}, "; expected a name"), ({"container": {"image": "--help"}}, "; expected a name"),
+    ({"container": {"image": "a", "user": "b"}}, "; expected only image")])
 def test_a_push_refuses_what_cannot_be_obeyed(node, keys, words):
     pushed = node.call("POST", "/workflows/yaml", definition("bad", [job("true", **keys)]),
                        {"Content-Type": "application/yaml"})

@@ -65,7 +65,7 @@ def test_a_pattern_does_not_reach_the_node_itself_through_the_proxy(start_node, 
     node = start_node(*proxy.options, "--http-step-hosts", "*")
     with serving(lambda *_: (200, "{}")) as url:
         for host in ("127.0.0.1", "localhost", "app.localhost", "[::ffff:127.0.0.1]"):
-            assert "the machine of the server itself" in call(node, url.replace("127.0.0.1", host)).failure()
+            assert "the server's own machine" in call(node, url.replace("127.0.0.1", host)).failure()
     assert proxy.requests == []
 
 

@@ -87,7 +87,7 @@ def test_why_names_the_steps_that_have_the_slots(start_node):
     eventually(lambda: node.get("/node")["process_slots_taken"] == 1)
     node.run(workflow("hello", a="true"), "-d")
     eventually(lambda: node.get("/node")["waiting_steps"] == 1)
-    assert "1 of 1 process slots are taken by wild/1/a" in node.tutti("why", "hello").stdout
+    assert "1 of 1 process slots are in use by wild/1/a" in node.tutti("why", "hello").stdout
     freed = time.time() * 1000
     node.tutti("kill", "wild", 1)
     node.tutti("watch", "hello")

@@ -180,7 +180,7 @@ def test_a_silent_worker_loses_its_job_and_its_late_answer_is_refused(node):
 def test_a_job_that_silences_all_its_workers_fails(node):
     flow = Flow(node, "retry: {platform: 0}").start()
     assert [Worker(flow, lease_ms=500).take()["fence"] for _ in range(5)] == [1, 2, 3, 4, 5]
-    flow.says("fell silent 5 times")
+    flow.says("The lease of its worker expired 5 times")
 
 
 def test_a_heartbeat_moves_the_end_of_the_lease(node):

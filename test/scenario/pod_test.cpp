@@ -144,9 +144,9 @@ TEST_CASE("a pod that fails is a failure of the user, one that is gone one of th
   w.start();
   auto first = w.pod_of("a").name;
   w.pod("a", phase::created);
-  w.pod("a", phase::gone, "Its pod was deleted by somebody else");
+  w.pod("a", phase::gone, "The pod was deleted externally");
   CHECK(w.attempts("a") == "#1 PLATFORM_FAILED");
-  CHECK(w.step_tells("a", "deleted by somebody else"));
+  CHECK(w.step_tells("a", "deleted externally"));
   w.pass(60);
   CHECK(w.pod_of("a").name != first);
   w.pod("a", phase::created);
@@ -320,7 +320,7 @@ TEST_CASE("without Kubernetes a notebook that names an image runs only where tha
     CHECK(w.jobs.empty());
     CHECK(w.attempts("a") == "#1 FATALLY_FAILED");
     CHECK(w.step_tells("a", "[python:3]"));
-    CHECK(w.step_tells("a", "option notebook-ignore-image"));
+    CHECK(w.step_tells("a", "set notebook-ignore-image"));
   }
   SUBCASE("the option lets it run on the host") {
     w.options().notebook_ignore_image = true;

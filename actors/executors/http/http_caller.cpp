@@ -148,11 +148,12 @@ result<http_request> http_caller::request_for(const engine::call_http& what) con
     return host.error();
   const auto match = find_host(options_.hosts, *host);
   if (match == host_match::none)
-    return error{ec::precondition_failed,
-                 "URL host [" + *host + "] is not allowed: "
-                   + (options_.hosts.empty() ? "HTTP steps may call no host as long as the option "
-                                               "http-step-hosts is empty"
-                                             : "the option http-step-hosts does not name it")};
+    return error{
+      ec::precondition_failed,
+      "URL host [" + *host + "] is not allowed: "
+        + (options_.hosts.empty()
+             ? "HTTP steps cannot call any host while the option http-step-hosts is empty"
+             : "the option http-step-hosts does not list it")};
   if (auto ok = check_headers(what); !ok)
     return ok.error();
   http_request out;
@@ -305,9 +306,10 @@ void http_caller::tell_wait(const engine::entity_id& step, const std::string& uu
   news.step_uuid = uuid;
   news.queued_call = x.call;
   if (x.wait)
-    news.message = *x.wait == http_wait::host_limit
-                     ? "too many calls to its host are under way (option http-step-calls-per-host)"
-                     : "too many calls of the node are under way (option http-step-calls-max)";
+    news.message
+      = *x.wait == http_wait::host_limit
+          ? "too many requests to this host are in progress (option http-step-calls-per-host)"
+          : "too many requests are in progress on this node (option http-step-calls-max)";
   tell_(step, engine::make_message(std::move(news)));
 }
 

@@ -85,7 +85,7 @@ public:
                            : streams_ < limits_.streams_max ? admission::runs
                                                             : admission::refused;
       if (verdict == admission::refused)
-        return error{ec::overloaded, "too many requests to other servers are under way"};
+        return error{ec::overloaded, "too many outgoing requests are in progress"};
       streams_ += one->is_stream() ? 1 : 0;
       if (verdict == admission::runs)
         admitted_.emplace(id, pending{std::move(one), {}, {}});
@@ -130,7 +130,7 @@ private:
       end_finished();
       curl_multi_poll(multi_, nullptr, 0, report_waits(), nullptr);
     }
-    const error why{ec::unavailable, "this node ends"};
+    const error why{ec::unavailable, "this node is shutting down"};
     for (auto& [id, one] : running_) {
       curl_multi_remove_handle(multi_, one->handle());
       one->fail(why);
@@ -291,7 +291,7 @@ result<std::string> host_of(const std::string& url) {
   const std::string scheme = text ? text : "";
   curl_free(std::exchange(text, nullptr));
   if (ok == CURLUE_OK && scheme != "http" && scheme != "https")
-    return error{ec::bad_request, "the URL does not begin with http:// or https://"};
+    return error{ec::bad_request, "the URL does not start with http:// or https://"};
   if (ok == CURLUE_OK)
     ok = curl_url_get(parts.get(), CURLUPART_HOST, &text, 0);
   std::string host = text ? text : "";
@@ -299,11 +299,11 @@ result<std::string> host_of(const std::string& url) {
   const auto blank = std::find_if(url.begin(), url.end(), [](unsigned char c) { return c <= ' '; });
   if (ok != CURLUE_OK && blank != url.end())
     return error{ec::bad_request,
-                 "the URL is not readable: character " + std::to_string(blank - url.begin() + 1)
-                   + (*blank == ' ' ? " is a blank; write %20, or" : " is a control character;")
+                 "the URL is invalid: character " + std::to_string(blank - url.begin() + 1)
+                   + (*blank == ' ' ? " is a space; write %20, or" : " is a control character;")
                    + " encode values with Util.urlEncode(text)"};
   if (ok != CURLUE_OK)
-    return error{ec::bad_request, std::string{"the URL is not readable: "} + curl_url_strerror(ok)};
+    return error{ec::bad_request, std::string{"the URL is invalid: "} + curl_url_strerror(ok)};
   // What libcurl would make of other letters may be another host than the one that was looked at.
   if (std::any_of(host.begin(), host.end(),
                   [](char c) { return static_cast<unsigned char>(c) > 126; }))

@@ -48,7 +48,7 @@ status http_exchange::prepare() {
   if (!is_token(what_.method))
     return error{ec::bad_request, "'" + what_.method + "' is not a method"};
   if (!is_one_line(what_.url))
-    return error{ec::bad_request, "the URL has a line break or a zero"};
+    return error{ec::bad_request, "the URL contains a line break or a NUL byte"};
   curl_easy_setopt(easy, CURLOPT_PRIVATE, this);
   curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, reason_.data());
   curl_easy_setopt(easy, CURLOPT_URL, what_.url.c_str());
@@ -172,7 +172,7 @@ status http_exchange::add_headers() {
   auto has_type = false;
   for (const auto& [name, value] : what_.headers) {
     if (!is_token(name) || !is_one_line(value))
-      return error{ec::bad_request, "the header '" + name + "' is not one of HTTP"};
+      return error{ec::bad_request, "the header '" + name + "' is not a valid HTTP header"};
     // For libcurl, a colon without a value takes a header away.
     add_header(value.empty() ? name + ";" : name + ": " + value);
     has_type = has_type || curl_strequal(name.c_str(), "content-type") != 0;
@@ -241,11 +241,11 @@ void http_exchange::end(CURLcode code) {
 
 error http_exchange::why(CURLcode code) const {
   if (too_large_)
-    return {ec::too_large, "the answer is longer than " + std::to_string(what_.body_max)
-                             + " bytes, the most that is taken"};
+    return {ec::too_large, "the response is larger than the limit of "
+                             + std::to_string(what_.body_max) + " bytes"};
   if (is_near_)
-    return {ec::precondition_failed, "the host is the machine of the server itself, or an address "
-                                     "of its link"};
+    return {ec::precondition_failed,
+            "the host is the server's own machine or a link-local address"};
   std::string text = reason_.front() != '\0' ? reason_.data() : curl_easy_strerror(code);
   switch (code) {
     case CURLE_OPERATION_TIMEDOUT:

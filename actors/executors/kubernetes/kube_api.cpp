@@ -157,7 +157,7 @@ result<json::value> parse(std::string_view text) {
   boost::system::error_code failure;
   auto out = json::parse({text.data(), text.size()}, failure);
   if (failure)
-    return error{ec::unavailable, "the answer of Kubernetes is no JSON: " + failure.message()};
+    return error{ec::unavailable, "the response from Kubernetes is not JSON: " + failure.message()};
   return out;
 }
 
@@ -231,7 +231,7 @@ result<pod_seen> read_pod(const json::value& x) {
   pod_seen out;
   out.name = text_in(metadata, "name");
   if (out.name.empty())
-    return error{ec::unavailable, "the answer of Kubernetes is no pod"};
+    return error{ec::unavailable, "the response from Kubernetes is not a pod"};
   out.uid = text_in(metadata, "uid");
   out.version = text_in(metadata, "resourceVersion");
   const auto* annotations = member(metadata, "annotations");
@@ -271,7 +271,7 @@ result<pod_page> parse_pods(std::string_view text) {
   out.version = text_in(metadata, "resourceVersion");
   out.more = text_in(metadata, "continue");
   if (!member(&*x, "items") || out.version.empty())
-    return error{ec::unavailable, "the answer of Kubernetes is no list of pods"};
+    return error{ec::unavailable, "the response from Kubernetes is not a list of pods"};
   for (const auto& item : items_in(&*x, "items"))
     if (auto pod = read_pod(item))
       out.items.push_back(*std::move(pod));

@@ -53,7 +53,7 @@ void pods::on_log_failed(awaited_pod& x, const pod_seen& now, const result<http_
   const auto tries = no_stream ? 1 : may_pass ? ++x.tries : ++x.log_refusals;
   if (tries >= (may_pass ? tries_max : log_refusals_max))
     return end_without_log(x, now, answer);
-  if (const auto reason = "its log is asked for again: " + why(answer); reason != x.told)
+  if (const auto reason = "retrying the request for its log: " + why(answer); reason != x.told)
     tell_reading(now.step_uuid, x, reason);
   link_.later(pause_before(link_, tries), [this, now] {
     log_queue_.push_back(now);
@@ -65,15 +65,14 @@ engine::pod_update pods::end_of(const pod_seen& now) const {
   if (now.phase == pod_seen::phase_type::succeeded)
     return news_of(now.step_uuid, phase::succeeded);
   return news_of(now.step_uuid, phase::failed,
-                 now.message.empty() ? "" : "Its pod has failed: " + now.message);
+                 now.message.empty() ? "" : "The pod failed: " + now.message);
 }
 
 void pods::end_without_log(awaited_pod& x, const pod_seen& now,
                            const result<http_response>& answer) {
   auto news = end_of(now);
-  const auto loss
-    = "The log of its pod cannot be read, so any outputs that it has printed are lost: "
-      + why(answer);
+  const auto loss = "The pod's log cannot be read, so any outputs that it has printed are lost: "
+                    + why(answer);
   if (news.phase == phase::succeeded && is_passing(answer))
     return end(x, news_of(now.step_uuid, phase::gone, loss));
   news.last_lines = not_readable;

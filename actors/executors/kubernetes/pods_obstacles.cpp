@@ -45,8 +45,8 @@ void pods::on_name_taken(const std::string& uuid, awaited_pod& pod, const pod_se
     try_again(uuid, pod, "an earlier pod still has the name [" + pod.name + "]");
   else
     end(pod, news_of(uuid, phase::refused,
-                     "There is a pod [" + pod.name + "] already, of another attempt ["
-                       + other.step_uuid + "]; its job_deduplication_key is the same"));
+                     "Pod [" + pod.name + "] already exists for another attempt [" + other.step_uuid
+                       + "] with the same job_deduplication_key"));
 }
 
 void pods::on_name_freed(const std::string& uuid, awaited_pod& pod,
@@ -60,7 +60,7 @@ void pods::on_name_freed(const std::string& uuid, awaited_pod& pod,
 void pods::fail_unstartable(const std::string& uuid, awaited_pod& pod, const pod_seen& now) {
   insist(delete_pod_request(link_.place, pod.name, pod.uid), 1);
   pod.deleted = true;
-  auto update = news_of(uuid, phase::refused, "Its pod cannot start: " + now.message);
+  auto update = news_of(uuid, phase::refused, "The pod cannot start: " + now.message);
   update.no_retry = true;
   end(pod, std::move(update));
 }

@@ -43,7 +43,7 @@ void pods::on_made(const std::string& uuid, awaited_pod& x, const result<http_re
   if (made)
     return take(uuid, x, *made);
   // Quotas are checked before names, so a repeated order may be refused while its pod runs.
-  refuse_unless_made(uuid, x, "Kubernetes has refused its pod: " + why(answer),
+  refuse_unless_made(uuid, x, "Kubernetes rejected the pod: " + why(answer),
                      classify_rejection(*answer));
 }
 
@@ -67,7 +67,7 @@ void pods::on_looked(const std::string& uuid, awaited_pod& x, const result<http_
     return on_name_taken(uuid, x, *found);
   // A name of its own was taken by nobody else: the pod was there, and must not run twice.
   if (x.manifest.empty() || x.name == uuid)
-    end(x, news_of(uuid, phase::gone, "Its pod was deleted by somebody else"));
+    end(x, news_of(uuid, phase::gone, "The pod was deleted externally"));
   else
     try_again(uuid, x, "the pod that had the name is gone");
 }
@@ -116,9 +116,9 @@ void pods::on_end(const std::string& uuid, awaited_pod& x, const pod_seen& now) 
   if (x.removing)
     end(x, news_of(uuid, phase::deleted));
   else if (now.phase == pod_seen::phase_type::evicted)
-    end(x, news_of(uuid, phase::gone, "Its pod was ended from outside: " + cause));
+    end(x, news_of(uuid, phase::gone, "The pod was terminated externally: " + cause));
   else if (now.phase == pod_seen::phase_type::rejected)
-    end(x, news_of(uuid, phase::gone, "Kubernetes could not run its pod: " + cause));
+    end(x, news_of(uuid, phase::gone, "Kubernetes could not run the pod: " + cause));
   else
     read_log(uuid, x, now);
 }
@@ -180,7 +180,7 @@ void pods::on_missing(const std::string& uuid, awaited_pod& x) {
     return;
   x.deleted = true;
   end(x, x.removing ? news_of(uuid, phase::deleted)
-                    : news_of(uuid, phase::gone, "Its pod was deleted by somebody else"));
+                    : news_of(uuid, phase::gone, "The pod was deleted externally"));
 }
 
 } // namespace tutti::remote::pod_actor

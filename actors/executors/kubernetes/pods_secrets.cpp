@@ -38,8 +38,7 @@ void pods::on_secret_made(const std::string& uuid, awaited_pod& x,
     // Where the node may make no Secrets, pods run without a token.
     x.dropped_credentials = std::exchange(x.credentials, std::nullopt);
   } else {
-    return refuse_unless_made(uuid, x,
-                              "Kubernetes has refused the Secret of its pod: " + why(answer),
+    return refuse_unless_made(uuid, x, "Kubernetes rejected the pod's Secret: " + why(answer),
                               classify_rejection(*answer));
   }
   go_on(uuid, x);

@@ -29,12 +29,12 @@ result<json::object> parse_outputs(const char* source, std::string_view text) {
   for (const std::string word : {"NaN", "Infinity"})
     if (failure && text.find(word) != std::string_view::npos)
       return error{ec::bad_request,
-                   std::string{"outputs from "} + source + " are not JSON: they hold " + word
-                     + ", which is no number in JSON; write it as a text, or let the step fail"};
+                   std::string{"outputs from "} + source + " are not JSON: they contain " + word
+                     + ", which is not a JSON number; write it as a string, or let the step fail"};
   if (failure && text.find(mask_text) != std::string_view::npos)
     return error{ec::bad_request,
                  std::string{"outputs from "} + source + " are not JSON: " + failure.message()
-                   + "; a secret becomes *** in them, so it must stand within quotes"};
+                   + "; a secret becomes *** in them, so it must be inside quotes"};
   if (failure)
     return error{ec::bad_request,
                  std::string{"outputs from "} + source + " are not JSON "

@@ -48,7 +48,7 @@ std::string complaint_of(const run_folder& folder) {
   constexpr std::size_t complaint_max_bytes = 64 << 10;
   auto text = folder.read(file_name::supervisor_log, complaint_max_bytes);
   if (!text || text->empty())
-    return "its supervisor ended without a word";
+    return "its supervisor exited without a result";
   while (!text->empty() && text->back() == '\n')
     text->pop_back();
   return text->substr(text->rfind('\n') + 1);

@@ -104,8 +104,9 @@ status credential_runner::begin(waiting_job job, sandbox planned, engine::creden
     const auto waited_ms = (std::chrono::steady_clock::now() - job.since)
                            / std::chrono::milliseconds{1};
     if (waited_ms > lease_ms / 2)
-      return error{ec::unavailable,
-                   "Its user or its credentials came too late to start it on this node"};
+      return error{
+        ec::unavailable,
+        "The user lookup or the credentials took too long to start the job on this node"};
     lease_ms -= waited_ms;
   }
   job.spec.sandbox = std::move(planned);

@@ -32,7 +32,7 @@ std::string slot_table::describe(std::size_t total) const {
     names.insert(at->second.workflow_id + "/" + std::to_string(at->second.instance_id) + "/"
                  + at->second.step_id);
   auto text = std::to_string(holders_.size()) + " of " + std::to_string(total)
-              + " process slots are taken";
+              + " process slots are in use";
   for (const auto& name : names)
     text.append(&name == &*names.begin() ? " by " : ", ").append(name);
   if (holders_.size() > names.size())

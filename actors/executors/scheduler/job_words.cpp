@@ -40,7 +40,7 @@ engine::job_update lost_job(const std::string& uuid, engine::time_ms now) {
 
 engine::job_update vanished_job(const std::string& uuid, engine::time_ms now) {
   auto out = news_of(uuid, engine::job_update::phase_type::lost, now);
-  out.message = "its process was lost: no node has its run folder any more";
+  out.message = "its process was lost: no node has its run directory any more";
   return out;
 }
 

@@ -120,7 +120,7 @@ private:
     const auto under_way = count_of(kind);
     if (under_way >= limit_of(kind)) {
       error full{ec::overloaded, "this node has " + std::to_string(under_way)
-                                   + " requests under way, the most it takes; slow down"};
+                                   + " requests in progress, which is the limit; try again later"};
       if (here_only)
         x.done_reply({0, nullptr, std::make_shared<const error>(std::move(full)), true});
       else
@@ -201,7 +201,7 @@ private:
       return *one.refusal;
     return {ec::unavailable, "shard " + std::to_string(engine::shard_of(one.to, deps_.shards))
                                + " has no leader that node " + std::to_string(deps_.node)
-                               + " can reach; try again, or ask another node"};
+                               + " can reach; try again, or use another node"};
   }
 
   bool try_again(const waiting& one, const error& why, bool not_taken) const {
@@ -266,7 +266,7 @@ private:
       auto i = waiting_.find(number);
       const error why{ec::unavailable,
                       "node " + std::to_string(x.node)
-                        + " does not answer any more; what was asked may have happened. "
+                        + " stopped responding; the request may have taken effect. "
                         + i->second.advice};
       i->second.node = 0;
       if (try_again(i->second, why, false)) {
@@ -282,8 +282,9 @@ private:
     auto now = steady_ms();
     while (!late_.empty() && late_.begin()->first <= now) {
       auto i = waiting_.find(late_.begin()->second);
-      finish(i, error{ec::timeout, "no answer in " + std::to_string(i->second.patience_ms / 1000)
-                                     + " s; what was asked may still happen. " + i->second.advice});
+      finish(i,
+             error{ec::timeout, "no response within " + std::to_string(i->second.patience_ms / 1000)
+                                  + " s; the request may still take effect. " + i->second.advice});
     }
     plan();
   }

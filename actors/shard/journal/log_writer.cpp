@@ -338,7 +338,7 @@ private:
         stalled > deps_.disk_patience && stalled_ticks_ > 2 * deps_.groups.election_ticks)
       return go_down({ec::unavailable, "the disk has finished no write for "
                                          + std::to_string(stalled.count())
-                                         + " ms; writing goes on by itself when it does"},
+                                         + " ms; writes resume automatically when it does"},
                      "disk-stalled");
     groups_->tick();
     repeat_reads();

@@ -23,7 +23,7 @@ const model::value* http_param(const model::param_map& params, std::string_view 
 
 error unfit(std::string_view member, std::string_view expected, const model::value& found) {
   return params::kind::refuse(params::kind::illegal_argument,
-                              "the member [" + std::string{member} + "] of param [http] must be "
+                              "the field [" + std::string{member} + "] of param [http] must be "
                                 + std::string{expected} + ", found "
                                 + std::string{params::type_name(found)});
 }
@@ -32,7 +32,7 @@ status take_member(model::http_step_request& out, const std::string& name, const
   if (name == "headers") {
     auto* map = x.as<model::string_map>();
     if (!map)
-      return unfit(name, "a map of texts", x);
+      return unfit(name, "a map of strings", x);
     out.headers = *map;
     out.headers->sort_by_key();
     return unit{};
@@ -43,11 +43,11 @@ status take_member(model::http_step_request& out, const std::string& name, const
                                     : nullptr;
   if (!member)
     return params::kind::refuse(params::kind::illegal_argument,
-                                "param [http] has the unknown member [" + name
-                                  + "]; it has url, method, headers and body");
+                                "param [http] has the unknown field [" + name
+                                  + "]; expected url, method, headers or body");
   auto* text = x.as<std::string>();
   if (!text)
-    return unfit(name, "a text", x);
+    return unfit(name, "a string", x);
   *member = *text;
   return unit{};
 }
@@ -66,9 +66,9 @@ result<call_verdict> verdict_of(const model::param_map& params, const step_scope
   auto* rule = http_param(params, name);
   auto* text = rule ? rule->as<std::string>() : nullptr;
   if (!text)
-    return params::kind::refuse(params::kind::illegal_argument,
-                                "param [state_expr] must be a text, the expression that judges "
-                                "the answer");
+    return params::kind::refuse(
+      params::kind::illegal_argument,
+      "param [state_expr] must be a string: the expression that evaluates the response");
   model::param expression;
   expression.expression = *text;
   auto values = evaluate_entries(name, {{name, std::move(expression)}}, in, &params);
@@ -81,7 +81,7 @@ result<call_verdict> verdict_of(const model::param_map& params, const step_scope
   std::string all;
   for (auto x : verdict_names)
     all += (all.empty() ? "" : ", ") + std::string{x};
-  return params::kind::refuse(params::kind::illegal_argument, "state_expr gives ["
+  return params::kind::refuse(params::kind::illegal_argument, "state_expr returned ["
                                                                 + params::to_text(*found)
                                                                 + "], expected one of " + all);
 }

@@ -65,7 +65,7 @@ status read_sandbox_entry(const std::string& key, const std::optional<std::strin
   const auto expect = [&](bool fits, const char* what) -> status {
     if (fits || !given)
       return unit{};
-    return bad_request("sandbox." + key + " is [" + text + "], it must be " + what);
+    return bad_request("sandbox." + key + " is [" + text + "]; expected " + what);
   };
   if (key == "network") {
     out.no_network = lower(text) == "false";
@@ -73,13 +73,13 @@ status read_sandbox_entry(const std::string& key, const std::optional<std::strin
   }
   if (key == "memory_mb")
     return expect(read_bounded<std::int64_t>(text, 4, 64'000'000, out.memory_mb),
-                  "a whole number from 4 to 64000000");
+                  "an integer from 4 to 64000000");
   if (key == "pids")
     return expect(read_bounded<std::int64_t>(text, 1, 4'000'000, out.pids),
-                  "a whole number from 1 to 4000000");
+                  "an integer from 1 to 4000000");
   if (key != "cpu")
-    return bad_request("sandbox has the entry [" + key
-                       + "], it takes network, memory_mb, cpu and pids");
+    return bad_request("sandbox has the unknown key [" + key
+                       + "]; expected network, memory_mb, cpu or pids");
   double cores = 0;
   const auto fits = read_bounded(text, 0.01, 10'000.0, cores);
   out.cpu_millis = fits ? std::lround(cores * 1000) : 0;
@@ -114,11 +114,12 @@ status read_isolation(const model::param_map& all, model::job_isolation& out) {
   }
   for (const auto& [key, text] : container_entries(all)) {
     if (key != "image")
-      return bad_request("container has the entry [" + key
-                         + "], it takes only image; command, env and sandbox stand beside it");
+      return bad_request(
+        "container has the unknown key [" + key
+        + "]; expected only image. Put command, env and sandbox next to container");
     if (text && !is_image_name(*text))
       return bad_request("container.image is [" + *text
-                         + "], it must be a name such as registry.example.com/etl:1.2");
+                         + "]; expected a name such as registry.example.com/etl:1.2");
     out.image = text.value_or("");
   }
   return unit{};
@@ -189,7 +190,7 @@ result<std::string> isolate(launch_job& job, const step_memory& memory,
     ask_for_features(job, policy);
   if (!asks_itself && has_isolation_maps(memory.run->params()))
     return std::string{
-      "sandbox and container count only as params of the step itself, not of its workflow or loop"};
+      "sandbox and container apply only as params of the step itself, not of its workflow or loop"};
   if (!asks_itself && !asked.sandbox && !asked.run_as.empty())
     return std::string{
       "run_as has no effect: the server does not isolate steps, see its option run-as"};

@@ -180,11 +180,11 @@ status check_local_notebook(const step_memory& mem, const engine_options& option
   const auto image = container_image_of(mem);
   if (image.empty() || options.notebook_ignore_image)
     return unit{};
-  return error{ec::precondition_failed,
-               "The notebook names the container image [" + image
-                 + "], and the node knows no Kubernetes: name its API by the option kubernetes-api "
-                   "of tuttid, or let such notebooks run on the host, as the user of the server, "
-                   "by the option notebook-ignore-image"};
+  return error{
+    ec::precondition_failed,
+    "The notebook names the container image [" + image
+      + "], but Kubernetes is not configured on this node: set the tuttid option kubernetes-api, "
+        "or set notebook-ignore-image to run such notebooks on the host as the server's user"};
 }
 
 std::string notebook_params(const step_memory& mem) {
@@ -237,12 +237,12 @@ result<std::string> local_notebook_script(const step_memory& mem, const std::str
   auto program = quoted(papermill);
   // An init command may bring it.
   auto has_beginning = !beginning(command->init_command).empty();
-  std::string check = has_beginning
-                        ? ""
-                        : "command -v " + program
-                            + " >/dev/null || { echo 'papermill is not there: install it (pip "
-                              "install papermill ipykernel) and name it by the option papermill of "
-                              "tuttid' >&2; exit 127; }\n";
+  std::string check
+    = has_beginning
+        ? ""
+        : "command -v " + program
+            + " >/dev/null || { echo 'papermill was not found: install it (pip install papermill "
+              "ipykernel) and set the tuttid option papermill' >&2; exit 127; }\n";
   return check
          + papermill_line(*command, program,
                           "-f \"$TUTTI_PARAMS\" --no-progress-bar --stdout-file -")

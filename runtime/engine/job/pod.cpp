@@ -66,11 +66,11 @@ bool is_pod_name(std::string_view text) {
 
 status check(const model::kubernetes_command& x) {
   if (!x.image || x.image->empty())
-    return error{ec::bad_request, "kubernetes.image is missing, the image of the container"};
+    return error{ec::bad_request, "kubernetes.image is missing; set it to the container image"};
   if (!is_pod_name(*x.job_deduplication_key))
     return error{ec::bad_request,
                  "kubernetes.job_deduplication_key is [" + *x.job_deduplication_key
-                   + "], it names the pod: 1 to " + std::to_string(name_chars_max)
+                   + "]; as the pod name, it must have 1 to " + std::to_string(name_chars_max)
                    + " lower case letters, digits, '-' and '.', with a letter or digit at both "
                      "ends"};
   return unit{};

@@ -99,7 +99,7 @@ struct builder {
       return unit{};
     auto* s = v->as<std::string>();
     if (!s)
-      return bad("parameter " + std::string{name} + " must be a text, found "
+      return bad("parameter " + std::string{name} + " must be a string, found "
                  + std::string{params::type_name(*v)});
     out = *s;
     return unit{};
@@ -114,7 +114,7 @@ struct builder {
     else if (auto* line = v->as<std::string>())
       job.argv = {"/bin/sh", "-c", *line};
     else
-      return bad("parameter command must be a text or a list of texts, found "
+      return bad("parameter command must be a string or a list of strings, found "
                  + std::string{params::type_name(*v)});
     return unit{};
   }
@@ -130,7 +130,7 @@ struct builder {
     }
     auto* map = v->as<model::string_map>();
     if (!map)
-      return bad("parameter env must be a map of texts, found "
+      return bad("parameter env must be a map of strings, found "
                  + std::string{params::type_name(*v)});
     for (auto& [name, value] : *map)
       job.env.set(name, value);
@@ -148,7 +148,7 @@ struct builder {
     else if (auto* list = v->as<std::vector<std::string>>())
       out = *list;
     else
-      return bad("parameter node_labels must be a map or a list of texts, found "
+      return bad("parameter node_labels must be a map or a list of strings, found "
                  + std::string{params::type_name(*v)});
     std::sort(out.begin(), out.end());
     return unit{};
@@ -181,7 +181,7 @@ struct builder {
       if (!ok)
         return ok;
     if (job.argv.empty() == job.script.empty())
-      return bad("give either command or script");
+      return bad("set either command or script");
     job.params_json = model::to_text(boost::json::value(std::move(all)));
     return unit{};
   }

@@ -30,8 +30,9 @@ result<account> parse_account(const std::string& text) {
   const auto numeric = colon != npos || digits_at(out.name, 0) == out.name.size();
   if ((numeric && (out.uid < 0 || out.gid < 0)) || text.ends_with('/')
       || out.service_account.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-.") != npos)
-    return bad_request("run-as has the account '" + text
-                       + "', it must be USER, UID or UID:GID, and may end in /SERVICE-ACCOUNT");
+    return bad_request(
+      "run-as has the account '" + text
+      + "'; expected USER, UID or UID:GID, optionally followed by /SERVICE-ACCOUNT");
   return out;
 }
 
@@ -46,7 +47,7 @@ result<run_as_rules> parse_run_as_rules(std::string_view text) {
     if (equals == std::string::npos || owner.empty() || names.empty()
         || (owner != "*" && owner.find_first_of("*=") != std::string::npos))
       return bad_request("run-as has the rule '" + rule
-                         + "', it must be OWNER=ACCOUNT or *=ACCOUNT, with | between accounts and "
+                         + "'; expected OWNER=ACCOUNT or *=ACCOUNT, with | between accounts and "
                            "commas between rules");
     if (rules.contains(owner))
       return bad_request("run-as has two rules for '" + owner + "'");
@@ -73,7 +74,7 @@ result<account> choose_account(const run_as_rules& rules, const std::string& own
     allowed.append(allowed.empty() ? "" : ", ").append(name);
   }
   return error{ec::forbidden, "the owner [" + owner + "] may not run as [" + run_as + "], only as ["
-                                + allowed + "]; the option run-as of the server says who may"};
+                                + allowed + "]; see the server option run-as"};
 }
 
 } // namespace tutti::engine

@@ -64,7 +64,7 @@ result<std::vector<std::string>> worker_labels_of(const step_memory& memory) {
     for (const auto& [name, value] : *mixed)
       out.emplace_back(name).append("=").append(params::to_text(value));
   } else {
-    return bad_request("worker_labels must be a map or a list of texts, found "
+    return bad_request("worker_labels must be a map or a list of strings, found "
                        + std::string{params::type_name(given)});
   }
   std::erase(out, "");
@@ -84,7 +84,7 @@ result<worker_job> make_worker_job(const step_memory& memory) {
                      && (!memory.params || add_worker_params(all, *memory.params));
   auto text = model::to_text(boost::json::value(std::move(all)));
   if (!whole || text.size() > worker_params_max_bytes)
-    return error{ec::too_large, "No worker can get the job: its params have more than "
+    return error{ec::too_large, "The job cannot be sent to a worker: its params exceed "
                                   + std::to_string(worker_params_max_bytes) + " bytes as JSON"};
   const auto& state = memory.state;
   return worker_job{.step = memory.id,
@@ -103,7 +103,7 @@ result<worker_job> load_worker_job(const entity_id& step, std::int64_t fence,
     return memory.error();
   const auto& state = memory->state;
   if (!state.external || !state.worker || state.worker->fence != fence)
-    return error{ec::not_found, "job " + job_name(step) + " is not on offer any more"};
+    return error{ec::not_found, "job " + job_name(step) + " is no longer available"};
   return make_worker_job(*memory);
 }
 

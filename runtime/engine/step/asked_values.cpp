@@ -164,8 +164,8 @@ values_of_part(const std::string& inline_id, std::uint64_t ended,
       return latest.error();
     auto known = (ended >> ((i - 1) % chunk_size) & 1) != 0;
     if (known && (latest->run_id != run || !latest->over))
-      return error{ec::unavailable, "the end of iteration " + std::to_string(i) + " of loop ["
-                                      + inline_id + "] is not on disk yet"};
+      return error{ec::unavailable, "the result of iteration " + std::to_string(i) + " of loop ["
+                                      + inline_id + "] is not stored yet"};
     const auto step = step_entity(inline_id, i, latest->run_id, what.step_id);
     const auto gap = step_is_gap(step, *latest, reader);
     if (!gap)

@@ -130,7 +130,7 @@ void step_processor::begin_sleep() {
     auto* text = p->evaluated_result->as<std::string>();
     auto read = number ? std::optional{*number} : text ? params::parse_long(*text) : std::nullopt;
     if (!read) {
-      fail_at_once("sleep_seconds must be a number of whole seconds, it is "
+      fail_at_once("sleep_seconds must be an integer, found "
                    + (text ? "'" + *text + "'" : "a " + std::string{to_string(p->type)}));
       return;
     }

@@ -75,9 +75,9 @@ bool step_processor::too_many_leaves() const {
 }
 
 void step_processor::refuse_leaves() {
-  note(model::log_level::error, "The loop has run more than "
-                                  + std::to_string(ctx_.options->leaf_steps_max)
-                                  + " leaf steps (option leaf-steps-max): its run is stopped");
+  note(model::log_level::error,
+       "The loop has run more than " + std::to_string(ctx_.options->leaf_steps_max)
+         + " leaf steps (option leaf-steps-max), so its run is being stopped");
   send(run_of(mem_.id),
        terminate_run{stop_kind::stop, "maestro_end", false, "The loop has too many leaf steps."});
 }
@@ -121,7 +121,8 @@ void step_processor::on_foreach_iterations(const iterations_ended& x) {
     note(model::log_level::warn,
          "Foreach step will be failed after all running steps because of a step failure.");
   } else if (fails && !loop.running.empty()) {
-    note(model::log_level::info, "An iteration failed: the others are ended (FAIL_IMMEDIATELY)");
+    note(model::log_level::info,
+         "An iteration failed, so the others are being stopped (FAIL_IMMEDIATELY)");
     terminate_loop(mem_, {stop_kind::kill, "maestro", true, "An iteration has failed."}, out_);
   }
   launch_iterations(mem_, ctx_, out_);

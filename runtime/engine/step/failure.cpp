@@ -19,7 +19,7 @@ std::string failed_iterations_text(const foreach_state& loop) {
               + " iterations failed: " + intervals_text(failed);
   if (const auto left = loop.total - failed.count() - loop.succeeded.count() - loop.stopped.count();
       left > 0)
-    text += "; " + std::to_string(left) + " never began";
+    text += "; " + std::to_string(left) + " never started";
   return text;
 }
 

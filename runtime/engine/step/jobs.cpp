@@ -183,13 +183,13 @@ void step_processor::on_job_ended(const job_update& x) {
   take_artifacts(x.outputs_json);
   if (!x.outputs_error.empty()) {
     fail_at_once(
-      "The process ended well, but its outputs cannot be used: " + x.outputs_error
+      "The process succeeded, but its outputs cannot be used: " + x.outputs_error
         + (x.masked_outputs.empty() ? "" : "; " + params::describe_masked(x.masked_outputs.back())),
       failure_reason::invalid_outputs);
     return;
   }
   if (x.exit_code != 0 || x.signal != 0) {
-    auto how = x.signal != 0 ? "The process was ended by signal " + std::to_string(x.signal)
+    auto how = x.signal != 0 ? "The process was killed by signal " + std::to_string(x.signal)
                              : "The process ended with exit code " + std::to_string(x.exit_code);
     auto reported = read_reported_failure(x.outputs_json);
     mem_.state.traceback = std::move(reported.traceback);
@@ -201,11 +201,10 @@ void step_processor::on_job_ended(const job_update& x) {
                         : failure_info{failure_reason::exit_code, x.exit_code, cause};
     // The same node would not find it a minute later either.
     if (x.exit_code == command_not_found && mem_.definition().type == model::step_type::notebook)
-      fail_at_once(
-        how
-          + ". Is papermill there? 'pip install papermill ipykernel', or name it with the "
-            "option 'papermill' of the server",
-        info);
+      fail_at_once(how
+                     + ". Is papermill installed? Run 'pip install papermill ipykernel', or set "
+                       "its path with the server option 'papermill'",
+                   info);
     else
       fail_by_job(how, info);
     return;

@@ -22,7 +22,7 @@ std::string_view immediate_use(const params::masked_output& x, const run_context
       || x.member.find(mask_text) != std::string::npos)
     return "masking it changes the structure of the outputs";
   if (x.key == "artifacts" && x.member == "maestro_dynamic_output")
-    return "the signals would be announced with *** in its place";
+    return "the signals would be sent with *** in its place";
   const auto& loop_values = run.spec.loop_values;
   if (loop_values.contains(x.key) || (x.key == "params" && loop_values.contains(x.member)))
     return "the next iteration would get *** in its place";

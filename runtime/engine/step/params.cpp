@@ -75,9 +75,8 @@ void step_processor::note_gaps() {
   for (const auto& id : loops)
     if (const auto gaps = gaps_of(mem_, id); !gaps.empty())
       note(model::log_level::warn,
-           "params.getFromForeach leaves out the iterations of [" + id
-             + "] that failed or never ran: " + intervals_text(gaps)
-             + ". Ask for 'loop_index' to get the positions of the others.");
+           "params.getFromForeach omits the iterations of [" + id + "] that failed or never ran: "
+             + intervals_text(gaps) + ". Request 'loop_index' to get the positions of the others.");
 }
 
 void step_processor::forget_answers() {
@@ -142,7 +141,7 @@ void step_processor::on(const values_told& x) {
   }
   changed_ = true;
   if (question.size > ctx_.options->params_max_chars) {
-    internal_failure({ec::bad_request, "params." + question.function + " gives more than "
+    internal_failure({ec::bad_request, "params." + question.function + " returns more than "
                                          + std::to_string(ctx_.options->params_max_chars)
                                          + " characters (option params-max-chars)"});
     return;

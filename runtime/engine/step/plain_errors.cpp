@@ -10,6 +10,11 @@ bool is_exception_name(std::string_view word) {
              || (word.starts_with("Maestro") && word.ends_with("Error")));
 }
 
+void replace_phrase(std::string& text, std::string_view phrase, std::string_view replacement) {
+  if (const auto at = text.find(phrase); at != std::string::npos)
+    text.replace(at, phrase.size(), replacement);
+}
+
 bool remove_wrapper(std::string_view& error) {
   for (const std::string_view wrapper :
        {"BAD_REQUEST - ", "INTERNAL_ERROR - ", "Expression evaluation throws an exception, "})
@@ -30,9 +35,21 @@ std::string plain_error(std::string_view error) {
   while (remove_wrapper(error))
     continue;
   std::string out{error};
-  constexpr std::string_view expression_label = " for expr=[";
-  if (const auto at = out.find(expression_label); at != std::string::npos)
-    out.replace(at, expression_label.size(), " in the expression [");
+  replace_phrase(out, " for expr=[", " in the expression [");
+  return out;
+}
+
+std::string plain_note(std::string_view note) {
+  if (note == "Step instance is timed out.")
+    return "The step timed out";
+  std::string out{note};
+  if (!note.starts_with("User ["))
+    return out;
+  replace_phrase(out, "] take an action to ", "] requested ");
+  replace_phrase(out, " the running workflow instance run", "");
+  replace_phrase(out, " due to reason: [manual workflow instance API call]", "");
+  replace_phrase(out, " due to reason: [", ": [");
+  replace_phrase(out, "] take action [", "] requested [");
   return out;
 }
 

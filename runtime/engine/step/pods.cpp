@@ -17,8 +17,8 @@ using model::step_status;
 namespace {
 
 constexpr auto no_kubernetes
-  = "Steps of this type need Kubernetes, and the node knows none: name its API by the option "
-    "kubernetes-api of tuttid, or run tuttid in a pod with a service account";
+  = "Steps of this type require Kubernetes, which is not configured on this node: set the tuttid "
+    "option kubernetes-api, or run tuttid in a pod with a service account";
 
 /// Under which uploads of pods are kept.
 constexpr auto pod_job_type = "Kubernetes";
@@ -156,7 +156,7 @@ void step_processor::on_pod_lost(const pod_update& x) {
                                                           : failure_reason::job_lost;
   if (x.no_retry || reason == failure_reason::secret_unavailable)
     return fail_at_once(x.message, reason);
-  fail(step_status::platform_failed, x.message.empty() ? "Its pod was deleted" : x.message, reason);
+  fail(step_status::platform_failed, x.message.empty() ? "The pod was deleted" : x.message, reason);
 }
 
 /// With `forget` nobody wants to know.
@@ -190,7 +190,7 @@ void step_processor::on(const output_data_told& x) {
   if (pod->succeeded && mem_.state.external_id)
     record_external_id({});
   if (!pod->succeeded)
-    return fail_by_job(pod->message.empty() ? "Its pod has failed" : pod->message,
+    return fail_by_job(pod->message.empty() ? "The pod failed" : pod->message,
                        {failure_reason::job_failed, 0, pod->message});
   if (x.what.params && !x.what.params->empty() && !take_outputs(uploaded))
     return;
@@ -245,7 +245,7 @@ void step_processor::fail_by_job(const std::string& why, failure_info info) {
   auto* retry = artifact ? std::get_if<model::retry_artifact>(&artifact->v) : nullptr;
   if (!retry || retry->retryable)
     return fail(step_status::user_failed, why, std::move(info));
-  fail_at_once(why + "; its job says that it must not be tried again", std::move(info));
+  fail_at_once(why + "; the job marked the failure as non-retryable", std::move(info));
 }
 
 } // namespace tutti::engine

@@ -176,9 +176,9 @@ result<model::value> step_functions::call_below(std::string_view function,
     if (asked[i].function == function && asked[i].args == args)
       return answered(i);
   if (!may_ask_)
-    return kind::refuse(kind::validation, "The function params." + std::string{function}
-                                            + " cannot be called in a condition; let a param of "
-                                              "the step call it");
+    return kind::refuse(kind::validation,
+                        "The function params." + std::string{function}
+                          + " cannot be called in a condition; call it in a param of the step");
   // A step that the definition does not have would never answer.
   if (mem_.run->workflow->position(args[0]) == compiled_workflow::npos) {
     answers_.in_foreach = nullptr;
@@ -197,10 +197,10 @@ result<model::value> step_functions::call_below(std::string_view function,
 result<model::value> step_functions::answered(std::size_t number) {
   auto& question = mem_.state.questions[number];
   if (question.total > around_.options->params_max_chars)
-    return error{ec::bad_request, "The loop [" + question.args[0] + "] has "
-                                    + std::to_string(question.total)
-                                    + " iterations, more values than the params of a step may have "
-                                      "characters (option params-max-chars)"};
+    return error{
+      ec::bad_request,
+      "The loop [" + question.args[0] + "] has " + std::to_string(question.total)
+        + " iterations, too many for the size limit of a step's params (option params-max-chars)"};
   auto values = all_answers(mem_, static_cast<std::int64_t>(number), question);
   if (question.function == from_while)
     return while_value(question, values.empty() ? nullptr : values.front());

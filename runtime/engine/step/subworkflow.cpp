@@ -228,7 +228,7 @@ result<child_state> order_subworkflow(const step_memory& mem, const surroundings
   auto below = restart_below_step(*mem.run, mem.state.again, mem.id.step_id);
   if (goes_elsewhere(below, before->child))
     return error{ec::bad_request,
-                 "the restart asks for another child than that of step " + to_string(mem.id)};
+                 "the restart asks for a subworkflow other than that of step " + to_string(mem.id)};
   static const model::param_map none;
   auto params = child_params(mem.run->params(), mem.params ? *mem.params : none, definition,
                              explicit_params, around.options->default_params.get());

@@ -197,7 +197,7 @@ void step_processor::settle_job(const worker_report& x) {
   if (!x.artifacts_json.empty())
     take_artifacts("{\"artifacts\":" + x.artifacts_json + "}");
   const auto failure = [&] {
-    return "The job of worker [" + x.worker + "] has failed" + (x.message.empty() ? "" : ": ")
+    return "The job failed on worker [" + x.worker + "]" + (x.message.empty() ? "" : ": ")
            + short_message(x);
   };
   if (mem_.state.ending) {
@@ -252,7 +252,7 @@ void step_processor::on_worker_timer() {
     offer_job();
   else
     fail(step_status::platform_failed,
-         "Its workers fell silent " + std::to_string(job.expired_count) + " times",
+         "The lease of its worker expired " + std::to_string(job.expired_count) + " times",
          failure_reason::job_lost);
 }
 

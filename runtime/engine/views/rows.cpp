@@ -4,6 +4,7 @@
 #include "runtime/base/not_found.hpp"
 #include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/step/failure.hpp"
+#include "runtime/engine/step/plain_errors.hpp"
 #include "runtime/engine/views/run_pages.hpp"
 #include "runtime/model/json.hpp"
 
@@ -311,7 +312,7 @@ std::string last_message(const std::vector<model::timeline_event>& timeline) {
 
 std::string failure_message(const std::vector<model::timeline_event>& timeline) {
   auto text = last_error(timeline);
-  return text.empty() ? last_message(timeline) : text;
+  return text.empty() ? plain_note(last_message(timeline)) : text;
 }
 
 std::string failure_message(const step_state& attempt) {

@@ -184,7 +184,7 @@ bool read_json(json_reader& in, const json_place& at, const json::value& x, tag&
   }
   const auto* members = x.if_object();
   if (!members)
-    return in.expected(at, "a text or an object with name", x);
+    return in.expected(at, "a string or an object with name", x);
   for (const auto& member : *members) {
     auto name = key_of(member);
     json_place here{at, name};
@@ -227,7 +227,7 @@ bool read_json(json_reader& in, const json_place& at, const json::value& x, user
   }
   const auto* members = x.if_object();
   if (!members || absent(*members, "name"))
-    return in.expected(at, "a text or an object with name", x);
+    return in.expected(at, "a string or an object with name", x);
   if (!read_members(in, at, x, out, &out.extras))
     return false;
   out.as_object = out.extras.empty();
@@ -251,7 +251,7 @@ bool read_json(json_reader& in, const json_place& at, const json::value& x, run_
   }
   const auto* members = x.if_object();
   if (!members)
-    return in.expected(at, "a rule, a whole number or an object with rule", x);
+    return in.expected(at, "a rule, an integer or an object with rule", x);
   if (absent(*members, "rule"))
     return in.refuse(at, "has no rule, expected " + detail::choices<run_rule>());
   run_strategy read;
@@ -403,7 +403,7 @@ bool read_json(json_reader& in, const json_place& at, const json::value& x,
     return in.expected(at, "an object", x);
   for (auto name : server_members)
     if (members->contains(name))
-      return in.refuse(json_place{at, name}, "is set by the server, expected no such member");
+      return in.refuse(json_place{at, name}, "is set by the server, and must be omitted");
   if (const auto* active = members->if_contains("is_active"); active && active->is_null())
     return in.expected(json_place{at, "is_active"}, "true or false", *active);
   if (absent(*members, "workflow")) {

@@ -76,7 +76,7 @@ bool without_nulls(json_reader& in, const json_place& at, const json::value& x) 
     for (const auto& member : *members)
       if (member.value().is_null()) {
         auto name = key_of(member);
-        return in.expected(json_place{at, name}, "a text", member.value());
+        return in.expected(json_place{at, name}, "a string", member.value());
       }
   } else if (const auto* items = x.if_array())
     for (std::size_t i = 0; i < items->size(); ++i)
@@ -172,10 +172,10 @@ bool read_untyped_list(json_reader& in, const json_place& at, const json::value&
     return !((is_text(item) && is_text(items[0])) || (is_flag(item) && is_flag(items[0]))
              || (is_number(item) && is_number(items[0])));
   });
-  return in.expected(
-    json_place{at, static_cast<std::size_t>(odd - items.begin())},
-    "an item of a list of texts, of numbers or of booleans (write any other list as one JSON text)",
-    *odd);
+  return in.expected(json_place{at, static_cast<std::size_t>(odd - items.begin())},
+                     "an item of a list of strings, of numbers or of booleans (write any other "
+                     "list as one JSON string)",
+                     *odd);
 }
 
 // -- members of a param ---------------------------------------------------------------------------

@@ -74,7 +74,7 @@ bool json_reader::expected(const json_place& at, std::string_view what, const js
 bool json_reader::unknown(const json_place& at, const std::vector<std::string_view>& allowed) {
   if (rules.skip_unknown)
     return true;
-  std::string why = "unknown member, expected one of ";
+  std::string why = "unknown field, expected one of ";
   for (std::size_t i = 0; i < allowed.size(); ++i)
     (why += i == 0 ? "" : ", ") += allowed[i];
   return refuse(at, std::move(why));
@@ -190,7 +190,7 @@ bool read_json(json_reader& in, const json_place& at, const json::value& x, std:
   else if (const auto* flag = x.if_bool())
     out = *flag ? "true" : "false";
   else
-    return in.expected(at, "a text", x);
+    return in.expected(at, "a string", x);
   return true;
 }
 
@@ -214,7 +214,7 @@ bool read_json(json_reader& in, const json_place& at, const json::value& x, pars
   }
   auto number = number_text(x);
   if (!number)
-    return in.expected(at, "a number or text", x);
+    return in.expected(at, "a number or string", x);
   auto whole = whole_part(*number);
   if (!whole || *whole < 0)
     return in.expected(at, "a number that is not negative and has at most 64 bits", x);

@@ -32,7 +32,7 @@ bool read_json(json_reader& in, const json_place& at, const json::value& x, sign
   auto number = number_text(x);
   auto whole = number ? whole_part(*number) : std::nullopt;
   if (!whole)
-    return in.expected(at, "a text, or a number of at most 64 bits", x);
+    return in.expected(at, "a string, or a number of at most 64 bits", x);
   out.v = *whole;
   return true;
 }

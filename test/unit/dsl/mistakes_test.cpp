@@ -220,14 +220,16 @@ TEST_CASE("mistakes inside a map have the path of the entry") {
 // -- workflow -------------------------------------------------------------------------------------
 
 TEST_CASE("a workflow needs an id and jobs") {
-  CHECK(mistakes_of("workflow: {a: 1}")
-        == texts{"line 1, column 1: workflow.id: missing, expected a text",
-                 "line 1, column 1: workflow.jobs: missing, expected a list of jobs"});
+  CHECK(
+    mistakes_of("workflow: {a: 1}")
+    == texts{
+      "line 1, column 1: workflow.id: missing required key \"id\", expected a string",
+      "line 1, column 1: workflow.jobs: missing required key \"jobs\", expected a list of jobs"});
 }
 
 TEST_CASE("members of the workflow are checked") {
   CHECK(of_keys("owner: {team: a}")
-        == texts{"line 4, column 10: workflow.owner: found a map, expected a text"});
+        == texts{"line 4, column 10: workflow.owner: found a map, expected a string"});
   CHECK(
     of_keys("owner: 5")
     == texts{
@@ -267,9 +269,11 @@ TEST_CASE("an item of jobs is a map with one key, its kind") {
 TEST_CASE("a job needs an id and a type") {
   CHECK(
     of_jobs("- job: {name: a}")
-    == texts{"line 4, column 7: workflow.jobs[0].job.id: missing, expected a text",
-             "line 4, column 7: workflow.jobs[0].job.type: missing, expected a step type or a job "
-             "template"});
+    == texts{
+      "line 4, column 7: workflow.jobs[0].job.id: missing required key \"id\", expected a string",
+      "line 4, column 7: workflow.jobs[0].job.type: missing required key \"type\", expected a step "
+      "type or a job "
+      "template"});
 }
 
 TEST_CASE("an unknown type of a job may have a hint") {
@@ -303,9 +307,9 @@ TEST_CASE("members of jobs are checked") {
 }
 
 TEST_CASE("loops need jobs, and a while needs loop params and a condition") {
-  CHECK(
-    of_jobs("- foreach: {id: a}")
-    == texts{"line 4, column 7: workflow.jobs[0].foreach.jobs: missing, expected a list of jobs"});
+  CHECK(of_jobs("- foreach: {id: a}")
+        == texts{"line 4, column 7: workflow.jobs[0].foreach.jobs: missing required key \"jobs\", "
+                 "expected a list of jobs"});
   auto found = of_jobs("- while: {id: a}");
   REQUIRE(found.size() == 3);
   CHECK(found[0].starts_with("line 4, column 7: workflow.jobs[0].while.loop_params: missing"));

@@ -136,10 +136,12 @@ TEST_CASE("hints are given beside mistakes, and the first hundred at most") {
 
 TEST_CASE("a key that is missing names the one that was probably meant") {
   CHECK(mistakes_of("workflow:\n  id: w\n  Jobs: []\n")
-        == texts{"line 1, column 1: workflow.jobs: missing, expected a list of jobs; found the key "
+        == texts{"line 1, column 1: workflow.jobs: missing required key \"jobs\", expected a list "
+                 "of jobs; found the key "
                  "\"Jobs\" on line 3, did you mean \"jobs\"?"});
   CHECK(mistakes_of(jobs_with("- job: {ID: a, type: noop}"))
-        == texts{"line 4, column 7: workflow.jobs[0].job.id: missing, expected a text; found the "
+        == texts{"line 4, column 7: workflow.jobs[0].job.id: missing required key \"id\", expected "
+                 "a string; found the "
                  "key \"ID\" on line 4, did you mean \"id\"?"});
 }
 

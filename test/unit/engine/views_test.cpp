@@ -424,7 +424,7 @@ TEST_CASE("outputs that cannot be used are told as such, not as an exit code") {
   world.settle();
   auto why = object(views::why(world.reader(), {"job", 1, 1}, "run"))["reasons"].as_array();
   CHECK(why[0].as_object()["message"]
-        == "finished as FATALLY_FAILED: The process ended well, but its outputs cannot be used: "
+        == "finished as FATALLY_FAILED: The process succeeded, but its outputs cannot be used: "
            "outputs from the output file are not JSON");
 }
 

@@ -77,7 +77,7 @@ TEST_CASE("a user is a text, or an object when it came as one") {
 
 TEST_CASE("members that a step kind does not have are refused by path with the known ones") {
   CHECK(again<workflow_create_request>(with_step(R"(,"dependencies":[])"))
-        == "workflow.steps[0].step.dependencies: unknown member, expected one of id, name, "
+        == "workflow.steps[0].step.dependencies: unknown field, expected one of id, name, "
            "description, transition, type, sub_type, sub_type_version, failure_mode, retry_policy, "
            "tags, timeout, runs_on, secrets, signal_dependencies, signal_outputs, params");
   CHECK(!parse_json<step>(R"({"foreach":{"id":"a","retry_policy":{}}})"));
@@ -86,7 +86,7 @@ TEST_CASE("members that a step kind does not have are refused by path with the k
 
 TEST_CASE("an error names the path, what is expected and what is found") {
   CHECK(again<workflow_create_request>(with_step(R"(,"retry_policy":{"error_retry_limit":true})"))
-        == "workflow.steps[0].step.retry_policy.error_retry_limit: expected a number or text, "
+        == "workflow.steps[0].step.retry_policy.error_retry_limit: expected a number or string, "
            "found true");
   CHECK(again<workflow_create_request>(with_step(R"(,"timeout":-1)"))
         == "workflow.steps[0].step.timeout: expected a number that is not negative and has at most "
@@ -150,7 +150,7 @@ TEST_CASE("a backoff has the members of its type only") {
 TEST_CASE("members that the server sets cannot be extras of a push") {
   auto text = std::string{R"({"workflow":{"id":"w"},"source":"s","create_time":1})"};
   CHECK(again<workflow_create_request>(text)
-        == "create_time: is set by the server, expected no such member");
+        == "create_time: is set by the server, and must be omitted");
 }
 
 TEST_CASE("an explicit null for is_active is refused and an absent one means true") {

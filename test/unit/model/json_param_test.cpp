@@ -84,7 +84,7 @@ TEST_CASE("literals that do not fit their type are refused by name") {
   CHECK(literal("BOOLEAN", R"("maybe")") == R"(value: expected true or false, found "maybe")");
   CHECK(literal("LONG_ARRAY", "1") == "value: expected a list, found 1");
   CHECK(literal("LONG_ARRAY", R"([1,"a"])") == R"(value[1]: expected a whole number, found "a")");
-  CHECK(literal("STRING_MAP", R"({"k":null})") == "value.k: expected a text, found null");
+  CHECK(literal("STRING_MAP", R"({"k":null})") == "value.k: expected a string, found null");
   CHECK(literal("MAP", R"({"x":{"type":"LONG","value":"q"}})")
         == R"(value.x.value: expected a whole number, found "q")");
 }

@@ -192,7 +192,7 @@ TEST_CASE("a question whose leader cannot be reached is given back before its cl
   REQUIRE(world.answers.size() == 1);
   CHECK(world.answers[0].error().code == ec::unavailable);
   CHECK(world.answers[0].error().message
-        == "shard 0 has no leader that node 1 can reach; try again, or ask another node");
+        == "shard 0 has no leader that node 1 can reach; try again, or use another node");
 }
 
 TEST_CASE("a request that older nodes do not know waits until there are none") {
@@ -218,7 +218,7 @@ TEST_CASE("a request times out by the steady clock, with advice that fits it") {
   CHECK(world.answers.empty());
   world.pass(2'000);
   REQUIRE(world.answers.size() == 3);
-  const std::string timeout = "no answer in 30 s; what was asked may still happen. ";
+  const std::string timeout = "no response within 30 s; the request may still take effect. ";
   CHECK(world.answers[0].error().message
         == timeout + "Repeat the request with the same request id");
   CHECK(world.answers[1].error().message == timeout + "The request may be repeated");

@@ -128,7 +128,7 @@ TEST_CASE("what may not be called is refused, and nothing is sent") {
   caller.call(step, call_to(server.url()));
   const auto near = heard.next();
   CHECK(near.outcome == outcome::refused);
-  CHECK(near.message.find("the machine of the server itself") != std::string::npos);
+  CHECK(near.message.find("the server's own machine") != std::string::npos);
   http_caller trusting{may_call({"127.0.0.1"}), heard.tell()};
   for (auto* name : {"Host", "content-length", "Transfer-Encoding"}) {
     auto what = call_to(server.url());

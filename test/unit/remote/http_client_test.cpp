@@ -161,7 +161,7 @@ TEST_CASE("an answer over the limit is not taken, whether it says its length or 
     auto answer = exchange(client, what);
     REQUIRE_FALSE(answer);
     CHECK(answer.error().code == ec::too_large);
-    CHECK(answer.error().message == "the answer is longer than 10 bytes, the most that is taken");
+    CHECK(answer.error().message == "the response is larger than the limit of 10 bytes");
   }
   what.body_max = 11;
   CHECK(exchange(client, what).value().body.size() == 11);
@@ -373,7 +373,7 @@ TEST_CASE("the host of a URL is what the client connects to") {
   CHECK(host_of("http://[::1]:80/").value() == "::1");
   for (auto* url : {"", "example.com", "ftp://a/", "file:///etc/passwd", "http://", "http://a b/"})
     CHECK(host_of(url).error().code == ec::bad_request);
-  CHECK(host_of("ftp://a/").error().message == "the URL does not begin with http:// or https://");
+  CHECK(host_of("ftp://a/").error().message == "the URL does not start with http:// or https://");
   // Another name than the one that a list was asked for: U+FF0F becomes a slash.
   CHECK(host_of("http://evil.example\xEF\xBC\x8F.good.example/").error().code == ec::bad_request);
 }

@@ -133,7 +133,7 @@ TEST_CASE("a pod that fails tells its exit code, and outputs that are no JSON ar
   n.order("u1");
   n.next(phase::created);
   api.finish("u1", 3, "no\n");
-  CHECK(n.next(phase::failed).message == "Its pod has failed: exit code 3");
+  CHECK(n.next(phase::failed).message == "The pod failed: exit code 3");
   n.order("u2");
   n.next(phase::created);
   api.finish("u2", 0, "MAESTRO_OUTPUT_START_TOKEN{MAESTRO_OUTPUT_END_TOKEN");
@@ -169,7 +169,7 @@ TEST_CASE("a pod that others delete or evict is gone") {
   n.order("u1");
   n.next(phase::created);
   api.remove("u1");
-  CHECK(has(n.next(phase::gone).message, "deleted by somebody else"));
+  CHECK(has(n.next(phase::gone).message, "deleted externally"));
   n.order("u2");
   n.next(phase::created);
   api.evict("u2");
@@ -181,7 +181,7 @@ TEST_CASE("a name that another attempt has is refused") {
   api.put("same", "u0");
   node n{api};
   n.order("u1", false, "same");
-  CHECK(has(n.next(phase::refused).message, "of another attempt [u0]"));
+  CHECK(has(n.next(phase::refused).message, " exists for another attempt [u0]"));
   CHECK(api.made().empty());
 }
 

@@ -155,7 +155,7 @@ TEST_CASE("a folder of a newer format is refused with what to do") {
     });
     auto refused = open_rocks_store(folder.path);
     REQUIRE_FALSE(refused.has_value());
-    CHECK(contains(refused.error(), "it has format 9; this program knows format 1"));
+    CHECK(contains(refused.error(), "it has format 9; this program supports format 1"));
     CHECK(refused.error().code == ec::precondition_failed);
   }
   SUBCASE("by a column family") {
