@@ -236,7 +236,15 @@ std::string plain_words(const trigger& x, const flaw& found) {
            + "]; use a name such as Europe/Berlin, UTC or +05:30";
   if (found.kind != flaw_kind::expression || x.kind != trigger_kind::cron)
     return found.text;
-  const auto of_length = found.text.find("expect one of") != std::string::npos;
+  // The last part of the message explains a wrong number of fields.
+  auto count = 0;
+  auto in_field = false;
+  for (const char c : or_null(x.cron)) {
+    const auto is_space = c == ' ' || c == '\t';
+    count += !in_field && !is_space ? 1 : 0;
+    in_field = !is_space;
+  }
+  const auto of_length = count < 5 || count > 7;
   return "[" + or_null(x.cron) + "] is not a valid cron expression"
          + (of_length ? "" : " (" + found.text + ")")
          + "; expected 5 fields, minute hour day month weekday, such as \"30 6 * * MON-FRI\", or "

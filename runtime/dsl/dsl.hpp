@@ -54,7 +54,7 @@ struct mistake {
   bool operator==(const mistake&) const = default;
 };
 
-/// `line 12, column 9: workflow.jobs[1].foreach.ranges.i.to: found text "ten", expected …`
+/// `line 12, column 9: workflow.jobs[1].foreach.ranges.i.to: found string "ten", expected …`
 std::string to_string(const mistake& x);
 
 /// The `fields` of an `invalid_definition` error.

@@ -172,7 +172,7 @@ std::string describe(const node& x) {
     case scalar_kind::none:
       return "nothing";
     case scalar_kind::text:
-      return "text " + quoted(x.text);
+      return "string " + quoted(x.text);
     case scalar_kind::integer:
       return "integer " + shortened(x.text);
     case scalar_kind::decimal:

@@ -155,7 +155,7 @@ json::object param_rules() {
 
 /// The values of shaped keys.
 constexpr word shaped_definitions = R"yaml(
-time: &time {type: [string, number], description: "Seconds, or a text such as 90s, 5min, 1.5h"}
+time: &time {type: [string, number], description: "Seconds, or a string such as 90s, 5min, 1.5h"}
 count: &count {type: [integer, string]}
 longTags: {type: array, contains: {type: object, required: [name]}}
 longParams: &params

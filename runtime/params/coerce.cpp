@@ -199,7 +199,7 @@ result<value> as_string_map(std::string_view name, value raw) {
     if (!text)
       return kind::refuse(kind::illegal_argument,
                           "Param [" + std::string{name} + "] has the value [" + to_text(item)
-                            + "] for the key [" + key + "], expected a text");
+                            + "] for the key [" + key + "], expected a string");
     out.append(key, *text);
   }
   return value{std::move(out)};

@@ -69,7 +69,7 @@ result<std::int64_t> settled_ms(const parsable_long& written, const parsable_lon
   if (const auto whole = model::whole_duration_ms(text))
     return *whole;
   if (in_part && *in_part != 0 && text.find_first_of("-,.:/") != std::string::npos)
-    return bad_request("[" + text + "] is no time; write a text such as 90s, 5min, 1.5h");
+    return bad_request("[" + text + "] is not a duration; write it like 90s, 5min, 1.5h");
   return in_part;
 }
 

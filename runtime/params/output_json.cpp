@@ -119,7 +119,7 @@ void keep_digits(json::value& x, bool always) {
 result<param> read_plain(std::string_view name, json::value x, maybe_type declared,
                          std::int64_t now) {
   if (x.is_null())
-    return unfit_output(name, "found null, expected a text, number, boolean, array or object");
+    return unfit_output(name, "found null, expected a string, number, boolean, array or object");
   if (declared != param_type::decimal && declared != param_type::double_array)
     keep_digits(x, declared == param_type::string_map || declared == param_type::string_array
                      || (declared == param_type::text && !x.is_int64()));

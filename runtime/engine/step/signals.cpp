@@ -26,7 +26,7 @@ bool is_done(const model::signal_dependency& x) {
 
 error wrong_type(const std::string& name, const std::string& param) {
   return {ec::internal,
-          "param [" + param + "] of signal [" + name + "] is neither a text nor a whole number"};
+          "param [" + param + "] of signal [" + name + "] is neither a string nor an integer"};
 }
 
 std::optional<model::signal_value> signal_value_of(const model::value& x) {

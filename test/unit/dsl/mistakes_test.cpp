@@ -34,7 +34,7 @@ TEST_CASE("an error names line, column, path, what was found and what is expecte
   CHECK(got.error().code == ec::bad_request);
   CHECK(
     got.error().message
-    == "line 8, column 28: workflow.jobs[0].foreach.ranges.i.to: found text \"ten\", expected an "
+    == "line 8, column 28: workflow.jobs[0].foreach.ranges.i.to: found string \"ten\", expected an "
        "integer");
   CHECK(got.error().details == texts{got.error().message});
 }
@@ -45,7 +45,7 @@ TEST_CASE("all mistakes are told at once, in the order of their places") {
   REQUIRE_FALSE(got.has_value());
   const auto& all = got.error().details;
   REQUIRE(all.size() == 3);
-  CHECK(all[0].starts_with("line 2, column 8: workflow.dag: found text \"sequental\""));
+  CHECK(all[0].starts_with("line 2, column 8: workflow.dag: found string \"sequental\""));
   CHECK(all[1] == "line 4, column 9: workflow.jobs: found integer 5, expected a list of jobs");
   CHECK(all[2].starts_with("line 5, column 3: workflow.!x<lng>: unknown param type \"lng\""));
   CHECK(got.error().message == all[0] + " (and 2 more)");
@@ -90,7 +90,7 @@ TEST_CASE("another root key is refused, with a hint where it is nearly right") {
   CHECK(mistakes_of("[1]")
         == texts{"line 1, column 1: found a list, expected a map with one root key, workflow"});
   CHECK(mistakes_of("workflow: x")
-        == texts{"line 1, column 11: workflow: found text \"x\", expected a map"});
+        == texts{"line 1, column 11: workflow: found string \"x\", expected a map"});
 }
 
 TEST_CASE("broken YAML is refused with its place and a hint") {
@@ -199,9 +199,10 @@ TEST_CASE("values of params that have no type are refused") {
 }
 
 TEST_CASE("items that do not fit their list are refused") {
-  CHECK(of_keys("x: [1, a]")
-        == texts{"line 4, column 10: workflow.x[1]: found text \"a\", expected an integer like the "
-                 "first item of the list; for a list of strings put all items in quotes"});
+  CHECK(
+    of_keys("x: [1, a]")
+    == texts{"line 4, column 10: workflow.x[1]: found string \"a\", expected an integer like the "
+             "first item of the list; for a list of strings put all items in quotes"});
   CHECK(begins_with(of_keys("x: [a, 1]"), "line 4, column 10: workflow.x[1]: found integer 1"));
   CHECK(begins_with(of_keys("x: [a, ~]"), "line 4, column 10: workflow.x[1]: found nothing"));
   CHECK(
@@ -239,7 +240,7 @@ TEST_CASE("members of the workflow are checked") {
   CHECK(begins_with(of_keys("workflow_concurrency: many"), "line 4, column 25: "));
   CHECK(begins_with(of_keys("run_strategy: sequential\nworkflow_concurrency: 2"),
                     "line 5, column 25: workflow.workflow_concurrency: found 2, expected 1"));
-  CHECK(begins_with(of_keys("tags: a"), "line 4, column 9: workflow.tags: found text \"a\""));
+  CHECK(begins_with(of_keys("tags: a"), "line 4, column 9: workflow.tags: found string \"a\""));
   CHECK(begins_with(of_keys("tags: [a, {team: b}]"),
                     "line 4, column 13: workflow.tags[1]: found a map"));
   CHECK(
@@ -256,10 +257,10 @@ TEST_CASE("an item of jobs is a map with one key, its kind") {
     of_jobs("- jop: {id: a}")
     == texts{"line 4, column 7: workflow.jobs[0]: found the key \"jop\", expected a map with one "
              "key, one of job, subworkflow, foreach, while; did you mean \"job\"?"});
-  CHECK(begins_with(of_jobs("- a"), "line 4, column 7: workflow.jobs[0]: found text \"a\""));
+  CHECK(begins_with(of_jobs("- a"), "line 4, column 7: workflow.jobs[0]: found string \"a\""));
   CHECK(begins_with(of_jobs("- {}"), "line 4, column 7: workflow.jobs[0]: found an empty map"));
-  CHECK(
-    begins_with(of_jobs("- job: a"), "line 4, column 12: workflow.jobs[0].job: found text \"a\""));
+  CHECK(begins_with(of_jobs("- job: a"),
+                    "line 4, column 12: workflow.jobs[0].job: found string \"a\""));
   CHECK(of_jobs("- job:\n  id: a")
         == texts{
           "line 5, column 7: workflow.jobs[0]: found the key \"id\" beside \"job\", expected one "
@@ -283,9 +284,9 @@ TEST_CASE("an unknown type of a job may have a hint") {
 }
 
 TEST_CASE("a type that has a key of its own is refused as the type of a job") {
-  CHECK(
-    begins_with(of_jobs("- job: {id: a, type: FOREACH}"),
-                "line 4, column 26: workflow.jobs[0].job.type: found text \"FOREACH\", expected"));
+  CHECK(begins_with(
+    of_jobs("- job: {id: a, type: FOREACH}"),
+    "line 4, column 26: workflow.jobs[0].job.type: found string \"FOREACH\", expected"));
 }
 
 TEST_CASE("an id that is used twice is found, in other levels too") {
@@ -300,7 +301,7 @@ TEST_CASE("members of jobs are checked") {
   CHECK(begins_with(of_jobs("- job: {id: a, type: noop, job_params: x}"), "line 4, column 44: "));
   CHECK(begins_with(of_jobs("- job: {id: a, type: noop, transition: b}"), "line 4, column 44: "));
   CHECK(begins_with(of_jobs("- subworkflow: {id: a, sync: maybe}"),
-                    "line 4, column 34: workflow.jobs[0].subworkflow.sync: found text \"maybe\", "
+                    "line 4, column 34: workflow.jobs[0].subworkflow.sync: found string \"maybe\", "
                     "expected true or false"));
   CHECK(begins_with(of_jobs("- foreach: {id: a, jobs: [], concurrency: 1.5}"),
                     "line 4, column 47: workflow.jobs[0].foreach.concurrency: found number 1.5"));
@@ -356,11 +357,11 @@ TEST_CASE("OTHERWISE that is not the last entry is a mistake") {
 
 TEST_CASE("a dag is a known word or a map of known jobs to lists") {
   CHECK(of_keys("dag: sequental")
-        == texts{"line 4, column 8: workflow.dag: found text \"sequental\", expected sequential, "
+        == texts{"line 4, column 8: workflow.dag: found string \"sequental\", expected sequential, "
                  "parallel, or a map of job ids; did you mean \"sequential\"?"});
   CHECK(begins_with(of_keys("dag: [a]"), "line 4, column 8: workflow.dag: found a list"));
   CHECK(begins_with(of_keys("dag: {a: a}"),
-                    "line 4, column 12: workflow.dag.a: found text \"a\", expected a list"));
+                    "line 4, column 12: workflow.dag.a: found string \"a\", expected a list"));
   CHECK(
     mistakes_of("workflow: {id: w, jobs: [job: {id: load, type: noop}], dag: {laod: [load]}}")
     == texts{

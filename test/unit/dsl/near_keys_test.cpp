@@ -151,7 +151,7 @@ TEST_CASE("step_concurrency is a key of the workflow") {
   CHECK(x.workflow.params->empty());
   CHECK(read_good(workflow_with("step_concurrency:")).properties->step_concurrency == 20);
   CHECK(mistakes_of(workflow_with("step_concurrency: many"))
-        == texts{"line 4, column 21: workflow.step_concurrency: found text \"many\", expected an "
+        == texts{"line 4, column 21: workflow.step_concurrency: found string \"many\", expected an "
                  "integer"});
 }
 
