@@ -14,7 +14,7 @@ tutti_embed(python_files ${python_package} DEPENDS ${python_sources})
 tutti_library(tutti_actors
   SOURCES ${actors_sources}
   USES tutti_link tutti_engine tutti_storage tutti_config CAF::core Boost::url spdlog::spdlog
-    PkgConfig::cjose SQLite::SQLite3 ${PROMETHEUS_CORE}
+    PkgConfig::cjose SQLite::SQLite3 ${PROMETHEUS_CORE} ${ZIP_LIBRARY}
     OpenSSL::SSL OpenSSL::Crypto CURL::libcurl ZLIB::ZLIB tutti_web_files tutti_openapi_files
     tutti_python_files
   # A third of the time of a file that knows actors.

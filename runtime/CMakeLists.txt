@@ -16,7 +16,7 @@ tutti_library(tutti_runtime
 # evaluates params does without.
 tutti_library(tutti_engine
   SOURCES ${engine_sources}
-  USES tutti_runtime
+  USES tutti_runtime ${FMT_LIBRARY}
   PRECOMPILE <algorithm> <runtime/engine/messages/outcome.hpp> <runtime/engine/rows/rows.hpp>)
 # They know all messages in and out, and take as long as several others.
 set_source_files_properties(engine/messages/message.cpp engine/messages/stored_message.cpp engine/messages/stored_answer.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -1,6 +1,7 @@
 #include "runtime/dsl/script_files.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/dsl/bundles/bundle_keys.hpp"
 #include "runtime/dsl/short_forms.hpp"
 #include "runtime/dsl/yaml_text.hpp"
 #include "runtime/dsl/yaml_writer.hpp"
@@ -162,6 +163,18 @@ result<std::string> inline_script_files(std::string_view yaml, const file_reader
   script_inliner inliner{read, out};
   inliner.visit(*document, path{""});
   if (!inliner.changed() && out.count() == mistakes)
+    return std::string{yaml};
+  if (!out.empty())
+    return out.to_error();
+  placed_writer writer;
+  writer.write(*document);
+  return std::move(writer).take();
+}
+
+result<std::string> resolve_bundles(std::string_view yaml, const bundle_packer& pack) {
+  report out;
+  auto document = load_tree(yaml, out);
+  if (!document || !out.empty() || (!replace_bundle_keys(*document, pack, out) && out.empty()))
     return std::string{yaml};
   if (!out.empty())
     return out.to_error();

@@ -17,4 +17,12 @@ using file_reader = std::function<result<std::string>(const std::string& name)>;
 /// A document that names no file, or is no YAML, is returned as it is.
 result<std::string> inline_script_files(std::string_view yaml, const file_reader& read);
 
+/// Packs the directory that a document names, and returns the SHA-256 of the archive. Fails with
+/// not_found if there is no such directory.
+using bundle_packer = std::function<result<std::string>(const std::string& directory)>;
+
+/// The document with each `bundle: DIRECTORY` replaced by a reference to its archive. `pack` is
+/// called once for each directory. Otherwise as `inline_script_files`.
+result<std::string> resolve_bundles(std::string_view yaml, const bundle_packer& pack);
+
 } // namespace tutti::dsl

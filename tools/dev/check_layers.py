@@ -56,7 +56,8 @@ HOME = {
     "cxxopts": ["config/load", "tools"],
     "date": ["runtime/zones"],
     "doctest": ["test"],
-    "openssl": ["actors/blobs", "actors/security", "actors/transport", "tools/bench/load", "test"],
+    "openssl": ["actors/blobs", "actors/executors/files", "actors/security", "actors/transport",
+                "tools/bench/load", "test"],
     "prometheus": ["actors/node/metrics"],
     "rocksdb": ["storage/rocks", "test"],
     "spdlog": ["actors/node"],
@@ -64,6 +65,7 @@ HOME = {
     "histedit": ["tools/ctl/shell"],
     "toml": ["config/load"],
     "yaml": ["runtime/dsl"],
+    "zip": ["actors/executors/files"],
 }
 # What `runtime/` gets as arguments or does without, and so never asks the process for.
 AMBIENT = re.compile(

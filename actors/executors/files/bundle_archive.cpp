@@ -1,0 +1,208 @@
+#include "actors/executors/files/bundle_archive.hpp"
+
+#include "actors/executors/files/file_system.hpp"
+#include "actors/executors/process/run_folder.hpp"
+#include "runtime/base/relative_path.hpp"
+
+#include <fcntl.h>
+#include <fmt/core.h>
+#include <sys/stat.h>
+#include <zip.h>
+
+#include <array>
+#include <cerrno>
+#include <filesystem>
+#include <functional>
+#include <memory>
+#include <utility>
+
+namespace tutti::files {
+
+namespace {
+
+using zip_archive = std::unique_ptr<zip_t, decltype(&::zip_discard)>;
+using zip_buffer = std::unique_ptr<zip_source_t, decltype(&::zip_source_free)>;
+using zip_member = std::unique_ptr<zip_file_t, decltype(&::zip_fclose)>;
+
+/// A zip archive keeps the Unix mode in the upper half of the external attributes.
+constexpr unsigned zip_mode_shift = 16;
+
+result<zip_archive> open_zip(const zip_buffer& buffer, int flags) {
+  zip_error_t failure;
+  ::zip_error_init(&failure);
+  zip_archive archive{buffer ? ::zip_open_from_source(buffer.get(), flags, &failure) : nullptr,
+                      ::zip_discard};
+  const std::string cause = ::zip_error_strerror(&failure);
+  ::zip_error_fini(&failure);
+  if (!archive)
+    return bad_request("it is not a valid zip archive: " + cause);
+  ::zip_source_keep(buffer.get());
+  return archive;
+}
+
+bool add_to_zip(zip_t* archive, const archive_entry& entry) {
+  constexpr zip_uint16_t first_day_of_1980 = 33;
+  constexpr zip_uint32_t compression_level = 6;
+  auto* source = ::zip_source_buffer(archive, entry.content.data(), entry.content.size(), 0);
+  const auto added = ::zip_file_add(archive, entry.path.c_str(), source, ZIP_FL_ENC_GUESS);
+  if (added < 0) {
+    ::zip_source_free(source);
+    return false;
+  }
+  const auto index = static_cast<zip_uint64_t>(added);
+  const zip_uint32_t file_mode = entry.executable ? S_IFREG | 0755 : S_IFREG | 0644;
+  const zip_uint32_t mode = entry.link ? S_IFLNK | 0777 : file_mode;
+  return ::zip_file_set_dostime(archive, index, 0, first_day_of_1980, 0) == 0
+         && ::zip_set_file_compression(archive, index, ZIP_CM_DEFLATE, compression_level) == 0
+         && ::zip_file_set_external_attributes(archive, index, 0, ZIP_OPSYS_UNIX,
+                                               mode << zip_mode_shift)
+              == 0;
+}
+
+class unpacker {
+public:
+  unpacker(zip_t* archive, int root) : archive_(archive), root_(root) {}
+
+  status unpack_entry(zip_uint64_t index) {
+    const auto* raw = ::zip_get_name(archive_, index, ZIP_FL_ENC_RAW);
+    const std::string name = raw ? raw : "";
+    if (name == "./")
+      return unit{};
+    const auto path = normalize_relative_path(name);
+    if (!path)
+      return bad_request(fmt::format("its path {:?} is invalid or leads outside the bundle", name));
+    const auto mode = mode_of(index);
+    if (name.ends_with('/') || S_ISDIR(mode))
+      return make_directories(root_, *path);
+    if (S_ISLNK(mode))
+      return remember_link(index, *path);
+    if ((mode & S_IFMT) != 0 && !S_ISREG(mode))
+      return bad_request(fmt::format("{:?} is not a file, a directory or a link", name));
+    const auto file = create_file(root_, *path, (mode & S_IXUSR) != 0 ? 0555 : 0444);
+    if (!file)
+      return file.error();
+    return read_entry(index, *path, [&](std::string_view piece) -> status {
+      if (!worker::write_all(file->get(), piece))
+        return worker::io_error("cannot write " + *path, errno);
+      return unit{};
+    });
+  }
+
+  /// Links come last, so that nothing is written through one.
+  status create_links() const {
+    for (const auto& [path, target] : links_)
+      if (::symlinkat(target.c_str(), root_, path.c_str()) != 0)
+        return creation_error(path, errno);
+    for (const auto& [path, target] : links_)
+      if (!open_beneath(root_, path, O_PATH) && errno == EXDEV)
+        return outside_link(path);
+    return unit{};
+  }
+
+private:
+  static error outside_link(const std::string& path) {
+    return bad_request(fmt::format("its link {:?} leads outside the bundle", path));
+  }
+
+  mode_t mode_of(zip_uint64_t index) const {
+    zip_uint8_t system = 0;
+    zip_uint32_t attributes = 0;
+    ::zip_file_get_external_attributes(archive_, index, 0, &system, &attributes);
+    return system == ZIP_OPSYS_UNIX ? attributes >> zip_mode_shift : 0;
+  }
+
+  status remember_link(zip_uint64_t index, const std::string& path) {
+    std::string target;
+    auto read = read_entry(index, path, [&](std::string_view piece) -> status {
+      if (target.append(piece).size() > relative_path_max_bytes)
+        return bad_request(fmt::format("the target of its link {:?} is too long", path));
+      return unit{};
+    });
+    if (!read)
+      return read;
+    if (!link_stays_inside(path, target))
+      return outside_link(path);
+    links_.emplace_back(path, std::move(target));
+    return make_directories(root_, std::filesystem::path{path}.parent_path());
+  }
+
+  /// Counts the bytes that come out, because the sizes in the headers may be false.
+  status read_entry(zip_uint64_t index, const std::string& path,
+                    const std::function<status(std::string_view)>& consume) {
+    const zip_member member{::zip_fopen_index(archive_, index, 0), ::zip_fclose};
+    std::array<char, 65'536> piece{};
+    for (;;) {
+      const auto size = member ? ::zip_fread(member.get(), piece.data(), piece.size()) : -1;
+      if (size < 0)
+        return bad_request(
+          fmt::format("{:?} cannot be unpacked: {}", path,
+                      member ? ::zip_file_strerror(member.get()) : ::zip_strerror(archive_)));
+      if (size == 0)
+        return unit{};
+      unpacked_bytes_ += size;
+      if (unpacked_bytes_ > bundle_unpacked_max_bytes)
+        return error{ec::too_large, fmt::format("it unpacks to more than {} MiB",
+                                                bundle_unpacked_max_bytes >> 20U)};
+      if (auto consumed = consume({piece.data(), static_cast<std::size_t>(size)}); !consumed)
+        return consumed;
+    }
+  }
+
+  zip_t* archive_;
+  int root_;
+  std::int64_t unpacked_bytes_ = 0;
+  std::vector<std::pair<std::string, std::string>> links_;
+};
+
+} // namespace
+
+result<std::string> write_archive(const std::vector<archive_entry>& entries) {
+  const zip_buffer buffer{::zip_source_buffer_create(nullptr, 0, 0, nullptr), ::zip_source_free};
+  auto archive = open_zip(buffer, ZIP_TRUNCATE);
+  if (!archive)
+    return archive.error();
+  const auto failure = [&] {
+    return error{ec::io, fmt::format("cannot write the archive: {}", zip_strerror(archive->get()))};
+  };
+  for (const auto& entry : entries)
+    if (!add_to_zip(archive->get(), entry))
+      return failure();
+  if (::zip_close(archive->get()) != 0)
+    return failure();
+  [[maybe_unused]] const auto* closed = archive->release();
+  zip_stat_t info{};
+  if (::zip_source_stat(buffer.get(), &info) != 0 || ::zip_source_open(buffer.get()) != 0)
+    return error{ec::io, "cannot read the new archive"};
+  std::string bytes(info.size, '\0');
+  if (::zip_source_read(buffer.get(), bytes.data(), bytes.size()) != std::ssize(bytes))
+    return error{ec::io, "cannot read the new archive"};
+  return bytes;
+}
+
+status unpack_archive(const std::string& bytes, const std::string& directory) {
+  const zip_buffer buffer{::zip_source_buffer_create(bytes.data(), bytes.size(), 0, nullptr),
+                          ::zip_source_free};
+  const auto archive = open_zip(buffer, ZIP_RDONLY);
+  if (!archive)
+    return archive.error();
+  const auto count = static_cast<zip_uint64_t>(::zip_get_num_entries(archive->get(), 0));
+  if (count > bundle_entries_max)
+    return error{ec::too_large,
+                 fmt::format("it has {} entries, and the limit is {}", count, bundle_entries_max)};
+  const auto root = open_directory(directory);
+  if (!root)
+    return root.error();
+  unpacker tree{archive->get(), root->get()};
+  for (zip_uint64_t index = 0; index < count; ++index)
+    if (auto unpacked = tree.unpack_entry(index); !unpacked)
+      return unpacked;
+  return tree.create_links();
+}
+
+bool link_stays_inside(const std::string& path, const std::string& target) {
+  const auto resolved = (std::filesystem::path{path}.parent_path() / target).lexically_normal();
+  return !target.empty() && target.find('\0') == std::string::npos && resolved.is_relative()
+         && !is_at_or_below(resolved.native(), "..");
+}
+
+} // namespace tutti::files

@@ -1,0 +1,34 @@
+#pragma once
+
+#include "runtime/base/error.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+/// Writes and reads the zip archives of bundles.
+namespace tutti::files {
+
+inline constexpr std::size_t bundle_entries_max = 20'000;
+inline constexpr std::int64_t bundle_unpacked_max_bytes = std::int64_t{256} << 20U;
+
+struct archive_entry {
+  std::string path;
+  std::string content; ///< of a link: its target
+  bool executable = false;
+  bool link = false;
+};
+
+/// The same entries in the same order give the same bytes.
+result<std::string> write_archive(const std::vector<archive_entry>& entries);
+
+/// Unpacks into an empty directory, with files that everybody can read and nobody can write. Fails
+/// with bad_request or too_large for an archive that is damaged, is too large, or has a path or a
+/// link that leads outside. The caller removes the directory after a failure.
+status unpack_archive(const std::string& bytes, const std::string& directory);
+
+/// Whether a link at `path` stays inside its tree, if no other link is on the way.
+bool link_stays_inside(const std::string& path, const std::string& target);
+
+} // namespace tutti::files

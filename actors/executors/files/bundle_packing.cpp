@@ -1,0 +1,182 @@
+#include "actors/executors/files/bundle_packing.hpp"
+
+#include "actors/executors/files/bundle_archive.hpp"
+#include "actors/executors/files/file_system.hpp"
+#include "actors/executors/files/ignore_rules.hpp"
+#include "runtime/base/relative_path.hpp"
+#include "runtime/model/blob.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace tutti::files {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::string_view generated_names
+  = ".git\n.hg\n.svn\n__pycache__/\n.ipynb_checkpoints/\n.mypy_cache/\n.pytest_cache/\n"
+    ".ruff_cache/\n.DS_Store";
+constexpr std::string_view private_names
+  = ".env\n.env.*\n*.env\n.envrc\n*.pem\n*.key\n*.p12\n*.pfx\n*.jks\n*.keytab\nid_rsa*\nid_dsa*\n"
+    "id_ecdsa*\nid_ed25519*\n.ssh\n.aws\n.netrc\n.pgpass\n.pypirc\n.git-credentials";
+
+/// Lists the files of a bundle in a fixed order. Rules see absolute paths.
+class bundle_selection {
+public:
+  explicit bundle_selection(fs::path root) : root_(std::move(root)) {
+    generated_.add(generated_names, "/");
+    private_.add(private_names, "/");
+  }
+
+  /// The rules of the repository around the root apply too.
+  status read_outer_rules() {
+    std::error_code failure;
+    std::vector<fs::path> parents;
+    auto top = root_;
+    while (!fs::exists(top / ".git", failure)) {
+      if (top == top.parent_path())
+        return unit{};
+      top = parents.emplace_back(top.parent_path());
+    }
+    auto done = read_rules(git_, top, ".git/info/exclude");
+    for (auto parent = parents.rbegin(); done && parent != parents.rend(); ++parent)
+      done = read_rules(git_, *parent, ".gitignore");
+    return done;
+  }
+
+  status visit(const fs::path& directory) {
+    for (const auto& read :
+         {read_rules(git_, directory, ".gitignore"), read_rules(own_, directory, ".tuttiignore")})
+      if (!read)
+        return read;
+    std::error_code failure;
+    std::vector<fs::path> children;
+    for (fs::directory_iterator entry{directory, failure};
+         !failure && entry != fs::directory_iterator{}; entry.increment(failure))
+      children.push_back(entry->path());
+    if (failure)
+      return error{ec::io,
+                   fmt::format("cannot read {}: {}", directory.native(), failure.message())};
+    std::sort(children.begin(), children.end());
+    for (const auto& child : children)
+      if (auto added = add(child); !added)
+        return added;
+    return unit{};
+  }
+
+  result<packed_bundle> pack() {
+    if (entries_.empty())
+      return bad_request(
+        fmt::format("{} has no files to pack, or all are ignored", root_.native()));
+    auto bytes = write_archive(entries_);
+    if (!bytes)
+      return bytes.error();
+    if (std::ssize(*bytes) > model::bundle_max_bytes)
+      return too_large(fmt::format("{} MiB compressed", model::bundle_max_bytes >> 20U), {});
+    auto digest = sha256_of(*bytes);
+    return packed_bundle{std::move(*bytes), std::move(digest), entries_.size(),
+                         std::move(private_files_)};
+  }
+
+private:
+  static status read_rules(ignore_rules& rules, const fs::path& directory, const char* name) {
+    constexpr std::size_t rules_max_bytes = 1 << 20;
+    const auto text = read_small_file(directory / name, rules_max_bytes);
+    if (text)
+      rules.add(*text, directory / "");
+    return text || text.error().code == ec::not_found ? status{unit{}} : text.error();
+  }
+
+  bool is_left_out(const fs::path& path, const std::string& name, bool is_directory) {
+    if (const auto chosen = own_.ignores(path.native(), is_directory))
+      return *chosen;
+    std::error_code failure;
+    if (git_.ignores(path.native(), is_directory) == true
+        || generated_.ignores(path.native(), is_directory) == true
+        || (is_directory && fs::exists(path / "pyvenv.cfg", failure)))
+      return true;
+    if (private_.ignores(path.native(), is_directory) != true)
+      return false;
+    private_files_.push_back(name);
+    return true;
+  }
+
+  status add(const fs::path& path) {
+    std::error_code failure;
+    const auto info = fs::symlink_status(path, failure);
+    const std::string name = path.lexically_relative(root_);
+    if (fs::is_other(info) || is_left_out(path, name, fs::is_directory(info)))
+      return unit{};
+    if (!normalize_relative_path(name))
+      return bad_request(fmt::format("the path {:?} is too long or has a control character; rename "
+                                     "it or add it to .tuttiignore",
+                                     name));
+    if (fs::is_directory(info))
+      return visit(path);
+    if (entries_.size() == bundle_entries_max)
+      return too_large(fmt::format("{} files", bundle_entries_max), {});
+    if (fs::is_symlink(info))
+      return add_link(name, fs::read_symlink(path, failure));
+    auto content = read_small_file(path, static_cast<std::size_t>(bytes_left_));
+    if (!content && content.error().code == ec::too_large)
+      return too_large(fmt::format("{} MiB", bundle_unpacked_max_bytes >> 20U), name);
+    if (!content)
+      return content.error();
+    bytes_left_ -= std::ssize(*content);
+    const auto executable = (info.permissions() & fs::perms::owner_exec) != fs::perms::none;
+    entries_.push_back({name, std::move(*content), executable});
+    return unit{};
+  }
+
+  status add_link(const std::string& name, const std::string& target) {
+    if (!link_stays_inside(name, target))
+      return bad_request(fmt::format("the link {:?} leads outside the bundle, to {:?}; replace it "
+                                     "with a copy or add it to .tuttiignore",
+                                     name, target));
+    entries_.push_back({.path = name, .content = target, .link = true});
+    return unit{};
+  }
+
+  /// `largest` is the file that did not fit, or empty.
+  error too_large(const std::string& limit, std::string largest) {
+    constexpr std::size_t named_max = 3;
+    std::stable_sort(entries_.begin(), entries_.end(), [](const auto& left, const auto& right) {
+      return left.content.size() > right.content.size();
+    });
+    for (std::size_t i = 0; i < std::min(named_max, entries_.size()); ++i)
+      largest.append(largest.empty() ? "" : ", ").append(entries_[i].path);
+    return {ec::too_large,
+            fmt::format("the bundle of {} exceeds the limit of {}. Its largest files are {}; list "
+                        "what the steps do not need in .tuttiignore",
+                        root_.native(), limit, largest)};
+  }
+
+  fs::path root_;
+  ignore_rules git_;
+  ignore_rules own_;
+  ignore_rules generated_;
+  ignore_rules private_;
+  std::vector<archive_entry> entries_;
+  std::vector<std::string> private_files_;
+  std::int64_t bytes_left_ = bundle_unpacked_max_bytes;
+};
+
+} // namespace
+
+result<packed_bundle> pack_bundle(const std::filesystem::path& directory) {
+  std::error_code failure;
+  const auto root = fs::canonical(directory, failure);
+  if (failure || !fs::is_directory(root, failure))
+    return error{ec::not_found, fmt::format("there is no directory {}", directory.native())};
+  bundle_selection selection{root};
+  auto selected = selection.read_outer_rules();
+  if (selected)
+    selected = selection.visit(root);
+  return selected ? selection.pack() : selected.error();
+}
+
+} // namespace tutti::files

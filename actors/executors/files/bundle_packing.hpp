@@ -1,0 +1,25 @@
+#pragma once
+
+#include "runtime/base/error.hpp"
+
+#include <cstddef>
+#include <filesystem>
+#include <string>
+#include <vector>
+
+namespace tutti::files {
+
+struct packed_bundle {
+  std::string bytes{};
+  std::string sha256{};
+  std::size_t file_count = 0;
+  /// Left out because they usually hold credentials, although no ignore file names them.
+  std::vector<std::string> private_files{};
+};
+
+/// Packs a project directory as a zip archive that depends only on the names, contents and
+/// executable bits of its files. Honors `.gitignore` and `.tuttiignore`. Fails with not_found if
+/// there is no such directory.
+result<packed_bundle> pack_bundle(const std::filesystem::path& directory);
+
+} // namespace tutti::files
