@@ -1,18 +1,19 @@
 #include "actors/api/api.hpp"
 
-#include "actors/api/security/door.hpp"
-#include "actors/api/security/audit_routes.hpp"
 #include "actors/api/api_parts.hpp"
 #include "actors/api/blobs/routes.hpp"
-#include "actors/http/errors.hpp"
-#include "actors/api/runs/backfill.hpp"
-#include "actors/api/runs/iterations.hpp"
-#include "actors/api/system/openapi.hpp"
 #include "actors/api/insight/survey.hpp"
-#include "actors/api/system/web_files.hpp"
-#include "actors/api/workers/routes.hpp"
+#include "actors/api/runs/backfill.hpp"
+#include "actors/api/runs/files.hpp"
+#include "actors/api/runs/iterations.hpp"
+#include "actors/api/security/audit_routes.hpp"
+#include "actors/api/security/door.hpp"
 #include "actors/api/security/secret_routes.hpp"
 #include "actors/api/services/routes.hpp"
+#include "actors/api/system/openapi.hpp"
+#include "actors/api/system/web_files.hpp"
+#include "actors/api/workers/routes.hpp"
+#include "actors/http/errors.hpp"
 
 #include <charconv>
 #include <limits>
@@ -48,6 +49,7 @@ api::api(api_deps deps) {
   add_backfill_routes(*table, shared);
   add_log_routes(*table, shared);
   add_output_routes(*table, shared);
+  add_file_routes(*table, shared);
   add_openapi_routes(*table);
   add_survey_routes(*table, shared);
   add_bulk_pause_routes(*table, shared);

@@ -1,30 +1,31 @@
 #include "actors/node/node.hpp"
 
-#include "actors/security/authorization/checks.hpp"
-#include "actors/security/authorization/grants.hpp"
-#include "actors/executors/workers/job_broker.hpp"
-#include "actors/executors/process/python/python_files.hpp"
+#include "actors/executors/kubernetes/pods.hpp"
 #include "actors/executors/process/isolation/node_isolation.hpp"
+#include "actors/executors/process/python/python_files.hpp"
+#include "actors/executors/scheduler/credential_runner.hpp"
+#include "actors/executors/scheduler/executor.hpp"
+#include "actors/executors/scheduler/job_words.hpp"
+#include "actors/executors/scheduler/process_language.hpp"
+#include "actors/executors/workers/job_broker.hpp"
 #include "actors/node/blobs/blob_part.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
-#include "actors/node/security/credential_part.hpp"
 #include "actors/node/data_folder.hpp"
 #include "actors/node/default_params.hpp"
+#include "actors/node/file_part.hpp"
 #include "actors/node/hooks/mail_setup.hpp"
 #include "actors/node/kubernetes_place.hpp"
+#include "actors/node/monitoring/workflow_sizes.hpp"
 #include "actors/node/pod_rules_file.hpp"
 #include "actors/node/proxy_settings.hpp"
 #include "actors/node/remote_dispatch.hpp"
+#include "actors/node/security/credential_part.hpp"
 #include "actors/node/threads/scheduler_policy.hpp"
 #include "actors/node/uuid.hpp"
 #include "actors/node/version.hpp"
-#include "actors/node/monitoring/workflow_sizes.hpp"
-#include "actors/executors/kubernetes/pods.hpp"
-#include "actors/executors/scheduler/credential_runner.hpp"
-#include "actors/executors/scheduler/executor.hpp"
+#include "actors/security/authorization/checks.hpp"
+#include "actors/security/authorization/grants.hpp"
 #include "actors/shard/entity/gateway.hpp"
-#include "actors/executors/scheduler/job_words.hpp"
-#include "actors/executors/scheduler/process_language.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
 #include "config/options/machine.hpp"
 #include "runtime/base/list_text.hpp"
@@ -221,7 +222,8 @@ status node::open_runner(const data_folder& folder) {
   if (!isolation)
     return isolation.error();
   isolation_ = std::move(*isolation);
-  runs.running_max = static_cast<std::size_t>(options_.process_slots) + jobs::hook_slots;
+  runs.running_max = static_cast<std::size_t>(options_.process_slots) + jobs::hook_slots
+                     + files::environment_builds_max;
   runs.python = {.interpreter = options_.python,
                  .package = python_files(),
                  .directory = (folder.runs.parent_path() / "python").string(),
@@ -230,8 +232,8 @@ status node::open_runner(const data_folder& folder) {
   // The executor is spawned later; news before that cannot come, since nothing was launched.
   auto runner = worker::process_runner::open(
     std::move(runs), [this](const std::string& uuid, const worker::job_event& event) {
-      if (executor_)
-        caf::anon_send(executor_, wire::job_news{to_update(uuid, event, wall_ms())});
+      if (file_part_)
+        file_part_->runner()->on_runner_event(uuid, event);
     });
   if (!runner)
     return runner.error();
@@ -308,8 +310,13 @@ void node::start_executor() {
     return isolation_->plan_may_wait(job, login_required());
   };
   sandboxes.call_aside = std::bind_front(&credential_part::call_aside, credentials_);
+  file_part_ = std::make_shared<file_part>(
+    *this, options_,
+    file_part::connections{runner_, sandboxes.plan, [this](engine::job_update update) {
+                             caf::anon_send(executor_, wire::job_news{std::move(update)});
+                           }});
   work.credentials = std::make_shared<credential_runner>(
-    runner_, credentials_, std::move(sandboxes),
+    file_part_->runner(), credentials_, std::move(sandboxes),
     [this](const std::string& uuid, const worker::job_event& event) {
       caf::anon_send(executor_, wire::job_news{to_update(uuid, event, wall_ms())});
     });
@@ -491,8 +498,13 @@ void node::start_caller(const executor_deps& work) {
 }
 
 node::~node() {
+  // Transfers that the blob store cancels must not be reported as failures.
+  if (file_part_)
+    file_part_->runner()->stop();
   if (blobs_)
     blobs_->stop();
+  if (file_part_)
+    file_part_->stop();
   if (credentials_)
     credentials_->stop();
   if (broker_)

@@ -51,6 +51,7 @@ class job_broker;
 class credential_part;
 struct data_folder;
 struct executor_deps;
+class file_part;
 class node_isolation;
 
 /// For tests: changes how the store is opened, for example to a disk with faults.
@@ -192,6 +193,7 @@ private:
   std::shared_ptr<remote::http_caller> caller_;
   std::shared_ptr<credential_part> credentials_;
   std::shared_ptr<blob_part> blobs_;
+  std::shared_ptr<file_part> file_part_;
   std::shared_ptr<job_broker> broker_;
   std::shared_ptr<shard_map> map_;
   // Its handlers use the actors: it ends before the system does.

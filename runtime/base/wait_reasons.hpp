@@ -19,6 +19,7 @@ inline constexpr std::string_view signal = "signal";
 inline constexpr std::string_view signal_outputs = "signal_outputs";
 inline constexpr std::string_view permit = "permit";
 inline constexpr std::string_view process_slot = "process_slot";
+inline constexpr std::string_view environment = "environment";
 inline constexpr std::string_view worker_unassigned = "worker_unassigned";
 inline constexpr std::string_view pod_pending = "pod_pending";
 inline constexpr std::string_view sleeping = "sleeping";

@@ -15,6 +15,7 @@ add_executable(tutti-step
   supervisor.cpp
   warm_parent.cpp
   warm_sandbox.cpp
+  ${PROJECT_SOURCE_DIR}/actors/executors/process/attachments.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/attempt_files.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/job_cgroups.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/job_traces.cpp

@@ -1,5 +1,6 @@
 #include "tools/step/supervisor.hpp"
 
+#include "actors/executors/process/attachments.hpp"
 #include "actors/executors/process/job_cgroups.hpp"
 #include "actors/executors/process/job_traces.hpp"
 #include "actors/executors/process/process_tree.hpp"
@@ -497,6 +498,8 @@ std::string supervisor::report() const {
 
 supervisor::ending supervisor::deliver() {
   worker::remove_traces(order_);
+  if (!out_mask_.empty())
+    worker::mask_attachments(folder_.fd(), out_mask_);
   const auto text = report();
   // A listening daemon commits the end at once. A power cut before that loses one quick job.
   const auto how = link_.connected() && was_quick(result_) && !spent_ ? durable::no : durable::yes;

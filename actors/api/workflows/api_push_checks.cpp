@@ -1,5 +1,6 @@
 #include "actors/api/api_parts.hpp"
 #include "runtime/cron/push_checks.hpp"
+#include "runtime/engine/job/file_checks.hpp"
 #include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/run/dry_run.hpp"
 #include "runtime/model/step_types/settings.hpp"
@@ -22,6 +23,8 @@ public:
     if (x.params)
       check_params("workflow [" + x.id + "]", *x.params);
     check_steps(x.steps);
+    for (auto& problem : engine::check_file_params(x).errors)
+      add(std::move(problem));
   }
 
 private:

@@ -7,6 +7,7 @@
 #include "actors/api/workflows/unreadable_steps.hpp"
 #include "runtime/cron/schedule.hpp"
 #include "runtime/dsl/places.hpp"
+#include "runtime/engine/job/file_checks.hpp"
 #include "runtime/engine/run/validators.hpp"
 #include "runtime/model/durations.hpp"
 #include "runtime/model/json.hpp"
@@ -116,6 +117,8 @@ std::vector<dsl::mistake> located_hints(const model::workflow_create_request* re
     more.push_back(std::move(x));
   for (auto& x : engine::validator_hints(workflow))
     more.push_back(std::move(x));
+  for (auto& warning : engine::check_file_params(workflow).warnings)
+    more.push_back(std::move(warning));
   hint_at_time("workflow.timeout", workflow.timeout, more);
   hint_at_steps(workflow.steps, more);
   if (workflow.time_triggers) {

@@ -5,11 +5,18 @@
 #include "runtime/base/masker.hpp"
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
+
+namespace tutti::files {
+
+struct staging_request;
+
+} // namespace tutti::files
 
 namespace tutti::worker {
 
@@ -87,6 +94,8 @@ struct job_spec {
   std::string staged_work_dir{};
   /// What to store when the job has ended. Only noted, for whichever daemon sees the end.
   std::string file_plan{};
+  /// For the `staging_runner`, which sets the two fields above.
+  std::shared_ptr<const files::staging_request> staging{};
 };
 
 struct job_result {

@@ -117,6 +117,8 @@ std::vector<std::string> environment(const job_spec& spec, const runner_options&
   all["MAESTRO_OUTPUT_END"] = output_end_token;
   all["TUTTI_EXTERNAL_ID_FILE"] = folder + "/" + file_name::external_id;
   all["TUTTI_OUTPUT"] = folder + "/" + file_name::output;
+  all["TUTTI_ATTACHMENTS"] = folder + "/" + file_name::out;
+  all["TUTTI_WORK_DIR"] = folder + "/" + file_name::work;
   all["TUTTI_PARAMS"] = folder + "/" + file_name::params;
   all["TUTTI_STEP_UUID"] = spec.step_uuid;
   return flat_variables(all);
@@ -225,7 +227,8 @@ status write_job(const job_spec& spec, const runner_options& options, const run_
                                                 .sandbox = plan_with_defaults(spec, options, path),
                                                 .has_secrets = !spec.secrets.empty(),
                                                 .reserved_memory_mb = spec.reserved_memory_mb,
-                                                .warm = spec.warm}));
+                                                .warm = spec.warm,
+                                                .file_plan = spec.file_plan}));
 }
 
 result<bool> is_unstarted(const run_folder& folder, const std::string& step_uuid,

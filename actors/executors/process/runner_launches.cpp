@@ -107,6 +107,13 @@ status runner_loop::begin(job& one, job_spec& spec) {
     one.launched = false;
     return unit{};
   }
+  // Only now, because a folder that cannot be published is removed with all that is in it.
+  if (!spec.staged_work_dir.empty()) {
+    const auto work = path_of(spec.step_uuid) + "/" + file_name::work;
+    if (::rename(spec.staged_work_dir.c_str(), work.c_str()) != 0)
+      return io_error("cannot move the step's files to " + work, errno);
+    spec.staged_work_dir.clear();
+  }
   one.warm_key = warm_key(spec);
   auto started = supervisors_.assign(path_of(one.step_uuid), one.warm_key);
   if (!started)

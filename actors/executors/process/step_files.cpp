@@ -227,6 +227,8 @@ std::string encode(const step_order& order) {
   object["reused_folder"] = order.reused_folder;
   if (order.sandbox)
     object["sandbox"] = encode_plan(*order.sandbox);
+  if (!order.file_plan.empty())
+    object["file_plan"] = order.file_plan;
   if (order.has_secrets)
     object["has_secrets"] = true;
   if (order.reserved_memory_mb != 0)
@@ -251,6 +253,7 @@ result<step_order> decode_order(std::string_view text) {
   order.boot_id = text_of(*object, "boot_id");
   order.reused_folder = flag_of(*object, "reused_folder");
   order.has_secrets = flag_of(*object, "has_secrets");
+  order.file_plan = text_of(*object, "file_plan");
   order.reserved_memory_mb = int_of(*object, "reserved_memory_mb", 0);
   if (const auto* plan = object->if_contains("sandbox"); plan && plan->is_object())
     order.sandbox = decode_plan(plan->get_object());

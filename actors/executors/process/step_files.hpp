@@ -32,6 +32,8 @@ struct step_order {
   std::int64_t reserved_memory_mb = 0;
   /// If set, `argv` starts a warm parent, which forks the job.
   std::optional<warm_start> warm{};
+  /// For a later daemon; see `job_spec`.
+  std::string file_plan{};
 };
 
 /// Where the job finds its secret files. It is in memory.

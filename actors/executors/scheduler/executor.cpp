@@ -1,8 +1,10 @@
+#include "actors/executors/files/staging_request.hpp"
 #include "actors/executors/scheduler/credential_runner.hpp"
 #include "actors/executors/scheduler/executor_actor.hpp"
 #include "actors/executors/scheduler/job_words.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/overload.hpp"
+#include "runtime/engine/blob/client.hpp"
 #include "runtime/engine/job/process_spec.hpp"
 
 #include <algorithm>
@@ -310,6 +312,12 @@ status executor::launch_here(const launch_order& what) {
   if (deps_.peers)
     limits.lease_ms = deps_.lease_ms / 2;
   auto spec = spec_of(what.job, limits, deps_.grace_ms);
+  spec.staging = std::make_shared<const files::staging_request>(
+    files::staging_request{.step = what.step,
+                           .scope = engine::blob_scope_of(what.job.credentials, what.step),
+                           .files = what.job.files,
+                           .isolation = what.job.isolation,
+                           .copies_bundle = !what.job.python});
   // Its first news may be here before this function ends.
   steps_[what.job.step_uuid] = what.step;
   auto ok = deps_.credentials ? deps_.credentials->launch_for(what.step, what.job.credentials,
@@ -392,7 +400,8 @@ void executor::on_news(engine::job_update x) {
     untold_.add(x);
     look_later();
   }
-  if (x.phase == engine::job_update::phase_type::started)
+  if (x.phase == engine::job_update::phase_type::started
+      || x.phase == engine::job_update::phase_type::preparing)
     return;
   places_.free(x.step_uuid);
   deps_.slots->free(x.step_uuid);

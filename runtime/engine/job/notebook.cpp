@@ -1,6 +1,7 @@
 #include "runtime/engine/job/notebook.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/engine/job/file_params.hpp"
 #include "runtime/engine/job/papermill_json.hpp"
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/model/commands.hpp"
@@ -105,6 +106,15 @@ std::string papermill_line(const model::notebook_command& x, const std::string& 
                     || argument.starts_with("--start-timeout");
     }
   return has_timeout ? out : out + " --start_timeout 600";
+}
+
+/// Attaches the executed notebook however the script ends, unless it is from an earlier attempt.
+std::string attach_on_exit(const std::string& output_path) {
+  return "tutti_notebook=" + quoted(output_path) + R"(
+trap '[ ! -f "$tutti_notebook" ] || [ "$tutti_notebook" -ot "$TUTTI_PARAMS" ] ||
+  cp -- "$tutti_notebook" "$TUTTI_ATTACHMENTS/notebook.ipynb"' EXIT
+trap 'trap "" TERM; exit 143' TERM
+)";
 }
 
 // -- params ---------------------------------------------------------------------------------------
@@ -235,6 +245,10 @@ result<std::string> local_notebook_script(const step_memory& mem, const std::str
   if (!command)
     return command.error();
   auto program = quoted(papermill);
+  // The kernel runs in the environment of papermill, so that of the bundle takes precedence.
+  if (!bundle_of(mem.definition()).empty())
+    program = R"sh("$([ -n "$VIRTUAL_ENV" ] && command -v "$VIRTUAL_ENV/bin/papermill" || echo )sh"
+              + program + ")\"";
   // An init command may bring it.
   auto has_beginning = !beginning(command->init_command).empty();
   std::string check
@@ -243,7 +257,7 @@ result<std::string> local_notebook_script(const step_memory& mem, const std::str
         : "command -v " + program
             + " >/dev/null || { echo 'papermill was not found: install it (pip install papermill "
               "ipykernel) and set the tuttid option papermill' >&2; exit 127; }\n";
-  return check
+  return check + attach_on_exit(*command->output_path)
          + papermill_line(*command, program,
                           "-f \"$TUTTI_PARAMS\" --no-progress-bar --stdout-file -")
          + "\n";

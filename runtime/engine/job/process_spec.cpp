@@ -1,5 +1,6 @@
 #include "runtime/engine/job/process_spec.hpp"
 
+#include "runtime/engine/job/file_params.hpp"
 #include "runtime/engine/job/mail.hpp"
 #include "runtime/engine/job/notebook.hpp"
 #include "runtime/engine/job/variables.hpp"
@@ -291,6 +292,8 @@ result<launch_job> make_job(const step_memory& mem, const engine_options& option
   b.hand_on_params();
   const auto* type = model::step_types::find(mem.definition().type);
   const auto is_translated = type && type->make_command;
+  if (mem.params)
+    b.job.files = job_files_of(mem.run->workflow->workflow.steps, mem.definition(), *mem.params);
   auto is_notebook = mem.definition().type == model::step_type::notebook;
   for (auto ok :
        {is_translated ? status{unit{}}

@@ -2,6 +2,7 @@
 
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"
+#include "runtime/engine/job/file_checks.hpp"
 #include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/messages/outcome.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
@@ -131,6 +132,7 @@ std::uint64_t protocol_of_content(const message& x) {
   if (const auto* push = std::get_if<push_definition>(&x);
       push
       && (has_newer_secrets(push->request.workflow.steps)
+          || check_file_params(push->request.workflow).receives_files
           || has_pod_fields(push->request.workflow.steps)))
     return protocol_4;
   if (sets_newer_properties(x) || needs_newer_runs(x) || runs_in_gaps(x))

@@ -59,6 +59,7 @@ bool step_processor::launch_cancel_job(bool again) {
     return false;
   job->step_uuid = mem_.state.external_id->cancel_uuid;
   job->env.set("TUTTI_CANCEL", "1");
+  job->files.outputs.clear();
   job->credentials = credentials_of(mem_);
   job->again = again;
   job->dispatched_at = mem_.state.dispatched_at;

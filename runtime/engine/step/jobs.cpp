@@ -90,6 +90,8 @@ void step_processor::send_launch(bool again) {
 }
 
 void step_processor::on(const job_update& x) {
+  if (x.phase == job_update::phase_type::preparing)
+    return on_job_preparing(x);
   if (is_cancelling() && x.step_uuid == mem_.state.external_id->cancel_uuid)
     return on_cancel_job_update(x);
   auto known = x.step_uuid == mem_.state.step_uuid && !over() && mem_.state.external
@@ -162,6 +164,7 @@ void step_processor::on_job_ended(const job_update& x) {
   mem_.state.external = false;
   clear_timer(timer_kind::sleep, mem_.state.wake_due);
   record_process(x);
+  record_files(x.files);
   if (auto& ending = mem_.state.ending;
       ending && is_own_timeout(*ending) && ended_in_time(x, mem_.state.timeout_ms))
     ending.reset();
@@ -169,6 +172,8 @@ void step_processor::on_job_ended(const job_update& x) {
     end_as_asked();
     return;
   }
+  if (x.files.failure != model::file_failure::none)
+    return fail_for_files(x.files);
   if (x.phase == phase::lost || x.phase == phase::failed_to_start) {
     const auto reason = x.phase == phase::lost ? failure_reason::job_lost
                         : x.reason.empty()     ? legacy_start_failure(x.message)

@@ -29,7 +29,7 @@ void step_processor::begin_pod() {
   if (!ctx_.options->kubernetes)
     return fail_at_once(no_kubernetes);
   inherit_external_id();
-  if (broken_ || !check_external_id())
+  if (broken_ || !check_external_id() || !check_pod_files())
     return;
   auto& pod = mem_.state.pod.emplace();
   if (mem_.definition().type == model::step_type::notebook) {

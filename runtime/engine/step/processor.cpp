@@ -157,7 +157,8 @@ std::optional<outcome> decide_without_step(const entity_id& id, const message& w
   if (!news)
     return std::nullopt;
   outcome out;
-  if (news->phase != job_update::phase_type::started)
+  if (news->phase != job_update::phase_type::started
+      && news->phase != job_update::phase_type::preparing)
     out.effects.emplace_back(forget_job{news->step_uuid});
   return out;
 }

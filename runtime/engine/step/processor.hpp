@@ -140,6 +140,13 @@ private:
   void on_job_refused();
   void on_job_ended(const job_update& x);
 
+  // -- files and environments (files.cpp) ---------------------------------------------------------
+
+  void on_job_preparing(const job_update& update);
+  void record_files(const model::job_file_report& report);
+  void fail_for_files(const model::job_file_report& report);
+  bool check_pod_files();
+
   // -- pods, and what jobs of any kind report (pods.cpp) ------------------------------------------
 
   void begin_pod();

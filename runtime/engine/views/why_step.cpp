@@ -109,7 +109,7 @@ private:
     if (waits_for == "timer")
       return wait_reason::sleeping;
     for (const auto same : {wait_reason::breakpoint, wait_reason::permit, wait_reason::iterations,
-                            wait_reason::subworkflow})
+                            wait_reason::subworkflow, wait_reason::environment})
       if (waits_for == same)
         return same;
     return wait_reason::running;
@@ -332,6 +332,10 @@ private:
       out.waits_for = "process";
       out.message = "the queue for process slots is full; waiting to try again";
       out.until = attempt.wake_due;
+    } else if (attempt.awaits_environment && state.status == step_status::starting) {
+      out.waits_for = "environment";
+      out.message = "it waits for uv to build its Python environment; the timeout of the step has "
+                    "not started";
     } else {
       out.waits_for = "process";
       out.message = state.status == step_status::starting

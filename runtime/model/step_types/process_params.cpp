@@ -10,6 +10,15 @@ const std::vector<param_spec>& process_params() {
     {.name = "working_dir",
      .help = "An absolute path. Default: a new, empty directory, not the directory of the YAML "
              "file"},
+    {.name = "bundle",
+     .type = std::nullopt,
+     .help = "A directory of code to ship with the step, such as `.` or `{dir: project}`"},
+    {.name = "input_files",
+     .type = std::nullopt,
+     .help = "Files of upstream steps, by their local name: `{in.csv: extract/out.csv}`"},
+    {.name = "output_files",
+     .type = std::nullopt,
+     .help = "Files, directories and patterns to store after the step has succeeded"},
     {.name = "node_labels",
      .type = std::nullopt,
      .help = "Runs the step only on nodes that have all these labels. A map (`{gpu: a100}`) or a "

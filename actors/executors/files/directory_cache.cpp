@@ -1,0 +1,145 @@
+#include "actors/executors/files/directory_cache.hpp"
+
+#include "actors/executors/files/file_system.hpp"
+#include "actors/executors/process/run_folder.hpp"
+#include "actors/executors/process/tree_removal.hpp"
+#include "runtime/base/log.hpp"
+
+#include <fcntl.h>
+#include <fmt/core.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <charconv>
+#include <chrono>
+
+namespace tutti::files {
+
+namespace {
+
+constexpr char ready_suffix[] = ".ready";
+
+void remove_cached(const std::string& path) {
+  ::unlink((path + ready_suffix).c_str());
+  if (const auto removed = worker::remove_tree(path); !removed)
+    log::warning("cache-entry-not-removed", {{"why", removed.error().message}});
+}
+
+status mark_ready(const std::string& root, const cached_directory& directory) {
+  const auto folder = worker::run_folder::open(root);
+  const auto name = directory.path.substr(root.size() + 1) + ready_suffix;
+  return folder ? folder->write(name.c_str(), std::to_string(directory.bytes),
+                                worker::run_folder::durable::no)
+                : folder.error();
+}
+
+} // namespace
+
+directory_cache::directory_cache(std::string root, std::int64_t max_bytes, std::size_t max_entries)
+  : root_(std::move(root)),
+    max_bytes_(max_bytes),
+    max_entries_(max_entries) {
+  namespace fs = std::filesystem;
+  constexpr std::size_t marker_max_bytes = 32;
+  std::error_code failure;
+  for (fs::directory_iterator item{root_, failure}; !failure && item != fs::directory_iterator{};
+       item.increment(failure)) {
+    const std::string path = item->path();
+    std::error_code unknown;
+    if (path.ends_with(ready_suffix) && fs::exists(path.substr(0, path.rfind('.')), unknown))
+      continue;
+    const auto marker = read_small_file(path + ready_suffix, marker_max_bytes);
+    cached_directory directory{item->path().stem(), path};
+    if (!marker || marker->empty() || ready_.contains(directory.key)) {
+      remove_cached(path);
+      continue;
+    }
+    std::from_chars(marker->data(), marker->data() + marker->size(), directory.bytes);
+    ready_[directory.key] = {std::make_shared<const cached_directory>(directory),
+                             fs::last_write_time(path + ready_suffix, unknown)};
+  }
+}
+
+cache_pin directory_cache::find(const std::string& key) {
+  const std::scoped_lock guard{mutex_};
+  return find_locked(key);
+}
+
+cache_pin directory_cache::find_locked(const std::string& key) {
+  const auto found = ready_.find(key);
+  if (found == ready_.end())
+    return nullptr;
+  const auto& path = found->second.directory->path;
+  // An operator may have removed it to free disk space.
+  if (::access(path.c_str(), F_OK) != 0 && errno == ENOENT) {
+    remove_cached(path);
+    ready_.erase(found);
+    return nullptr;
+  }
+  ::utimensat(AT_FDCWD, (path + ready_suffix).c_str(), nullptr, 0);
+  found->second.last_use = std::filesystem::file_time_type::clock::now();
+  return found->second.directory;
+}
+
+void directory_cache::acquire(const std::string& key, const builder& build, waiter done) {
+  {
+    std::unique_lock guard{mutex_};
+    if (const auto pin = find_locked(key)) {
+      guard.unlock();
+      return done(pin);
+    }
+    auto& waiters = building_[key];
+    waiters.push_back(std::move(done));
+    if (waiters.size() > 1)
+      return;
+  }
+  const auto path = fmt::format("{}/{}.{:x}", root_, key,
+                                std::chrono::system_clock::now().time_since_epoch().count());
+  ::mkdir(root_.c_str(), 0700);
+  if (::mkdir(path.c_str(), 0700) != 0 || ::chmod(path.c_str(), 0755) != 0)
+    return finish(key, path, worker::io_error("cannot create " + path, errno));
+  build(path, [this, key, path](const status& built) { finish(key, path, built); });
+}
+
+void directory_cache::finish(const std::string& key, const std::string& path, const status& built) {
+  const auto pin = std::make_shared<const cached_directory>(
+    cached_directory{key, path, built ? tree_bytes(path) : 0});
+  const auto marked = built ? mark_ready(root_, *pin) : built;
+  if (!marked)
+    remove_cached(path);
+  std::vector<waiter> waiters;
+  {
+    const std::scoped_lock guard{mutex_};
+    if (marked)
+      ready_[key] = {pin, std::filesystem::file_time_type::clock::now()};
+    waiters = std::move(building_.extract(key).mapped());
+  }
+  evict();
+  for (const auto& done : waiters)
+    done(marked ? result<cache_pin>{pin} : marked.error());
+}
+
+void directory_cache::evict() {
+  std::vector<std::string> victims;
+  {
+    const std::scoped_lock guard{mutex_};
+    std::int64_t bytes = 0;
+    std::multimap<std::filesystem::file_time_type, std::string> unpinned;
+    for (const auto& [key, item] : ready_) {
+      bytes += item.directory->bytes;
+      if (item.directory.use_count() == 1)
+        unpinned.emplace(item.last_use, key);
+    }
+    for (const auto& candidate : unpinned) {
+      if (bytes <= max_bytes_ && ready_.size() <= max_entries_)
+        break;
+      const auto removed = ready_.extract(candidate.second);
+      bytes -= removed.mapped().directory->bytes;
+      victims.push_back(removed.mapped().directory->path);
+    }
+  }
+  std::for_each(victims.begin(), victims.end(), remove_cached);
+}
+
+} // namespace tutti::files

@@ -1,0 +1,65 @@
+#pragma once
+
+#include "runtime/base/error.hpp"
+
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+namespace tutti::files {
+
+struct cached_directory {
+  std::string key;
+  std::string path;
+  std::int64_t bytes = 0;
+};
+
+/// The directory is not removed while a copy of this pointer exists.
+using cache_pin = std::shared_ptr<const cached_directory>;
+
+/// Directories that are built once for each key, and are kept across restarts. Over its limits, it
+/// removes the least recently used ones that are not pinned. Thread-safe; calls wait for the disk.
+///
+///     ROOT/KEY.N/       the content; N differs for each build
+///     ROOT/KEY.N.ready  its size; written last, and touched on each use
+class directory_cache {
+public:
+  using completion = std::function<void(const status&)>;
+  /// Fills the empty directory, and then calls the completion once, on any thread.
+  using builder = std::function<void(const std::string& directory, completion done)>;
+  using waiter = std::function<void(const result<cache_pin>&)>;
+
+  /// Removes what interrupted builds have left. @pre `root` has no links in it
+  directory_cache(std::string root, std::int64_t max_bytes, std::size_t max_entries);
+
+  /// Null unless the directory is ready.
+  cache_pin find(const std::string& key);
+
+  /// Calls `build` unless the directory is ready or is being built. A failure is not remembered.
+  /// @pre the key has no dot or slash
+  void acquire(const std::string& key, const builder& build, waiter done);
+
+private:
+  struct entry {
+    cache_pin directory;
+    std::filesystem::file_time_type last_use;
+  };
+
+  cache_pin find_locked(const std::string& key);
+  void finish(const std::string& key, const std::string& path, const status& built);
+  void evict();
+
+  std::string root_;
+  std::int64_t max_bytes_;
+  std::size_t max_entries_;
+  std::mutex mutex_;
+  std::map<std::string, entry> ready_;
+  std::map<std::string, std::vector<waiter>> building_;
+};
+
+} // namespace tutti::files

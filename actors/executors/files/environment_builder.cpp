@@ -1,0 +1,212 @@
+#include "actors/executors/files/environment_builder.hpp"
+
+#include "actors/executors/files/file_system.hpp"
+#include "actors/executors/process/run_folder.hpp"
+#include "runtime/base/list_text.hpp"
+#include "runtime/base/log.hpp"
+#include "runtime/base/relative_path.hpp"
+#include "runtime/base/text.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <cerrno>
+
+namespace tutti::files {
+
+namespace {
+
+using lock_source = environment_recipe::source;
+
+constexpr std::string_view build_id_prefix = "environment-";
+constexpr std::size_t cache_key_chars = 24;
+constexpr int build_timeout_minutes = 30;
+constexpr int exit_code_of_timeout = 124;
+
+/// The arguments are uv, Python, the environment, the time limit, and the directory of the lock.
+/// A supplied lock comes as the job's params, which only have to be a file.
+std::string build_script(lock_source from) {
+  const std::string start = R"(set -e
+"$1" venv --quiet --no-project --python "$2" "$3"
+)";
+  if (from == lock_source::bundled_project)
+    return start + R"(UV_PROJECT_ENVIRONMENT="$3" exec timeout "$4" "$1" sync --frozen --no-dev \
+  --no-install-project --no-editable --compile-bytecode --python "$3/bin/python" --project "$5"
+)";
+  return start + (from == lock_source::supplied_lock ? "cp \"$TUTTI_PARAMS\" pylock.toml\n" : "")
+         + R"(exec timeout "$4" "$1" pip sync --allow-empty-requirements --compile-bytecode \
+  --python "$3/bin/python" "$5/pylock.toml"
+)";
+}
+
+/// Whether the lock installs something from the bundle, other than the project itself.
+bool installs_from_bundle(std::string_view lock) {
+  for (const std::string_view key : {"path", "directory", "editable"})
+    for (auto at = lock.find(key); at != std::string_view::npos; at = lock.find(key, at + 1)) {
+      const auto rest = trimmed(lock.substr(at + key.size()), " \t");
+      if (rest.starts_with('=') && (key != "editable" || !rest.starts_with("= \".\"")))
+        return true;
+    }
+  return false;
+}
+
+/// The real path names the minor version, which an upgrade of the machine may change.
+std::string interpreter_identity(const std::string& python) {
+  const auto defaults = worker::runner_options{}.base_env;
+  const auto search_path = std::find_if(defaults.begin(), defaults.end(),
+                                        [](const auto& item) { return item.first == "PATH"; });
+  std::error_code failure;
+  for (const auto& directory : split_list(search_path->second, ':'))
+    if (auto real = std::filesystem::canonical(std::filesystem::path{directory} / python, failure);
+        !failure)
+      return real;
+  return python;
+}
+
+std::string last_error_lines(const worker::process_runner& runner, const std::string& job_id,
+                             std::int64_t size) {
+  constexpr std::int64_t max_bytes = 2000;
+  const auto offset = std::max<std::int64_t>(0, size - max_bytes);
+  const auto log = runner.read_log(job_id, "stderr", offset, max_bytes);
+  if (!log)
+    return {};
+  const std::string_view text = log->data;
+  return std::string{trimmed(offset == 0 ? text : text.substr(text.find('\n') + 1))};
+}
+
+} // namespace
+
+result<std::optional<environment_recipe>> find_recipe(const std::string& supplied_lock,
+                                                      const cache_pin& bundle) {
+  constexpr std::size_t lock_max_bytes = 16 << 20;
+  if (!supplied_lock.empty())
+    return std::optional{environment_recipe{.lock = supplied_lock}};
+  if (!bundle)
+    return std::optional<environment_recipe>{};
+  for (const auto& [name, from] : {std::pair{"/pylock.toml", lock_source::bundled_lock},
+                                   std::pair{"/uv.lock", lock_source::bundled_project}}) {
+    auto lock = read_small_file(bundle->path + name, lock_max_bytes);
+    if (lock)
+      return std::optional{
+        environment_recipe{.from = from, .lock = std::move(*lock), .bundle = bundle}};
+    if (lock.error().code != ec::not_found)
+      return lock.error();
+  }
+  return std::optional<environment_recipe>{};
+}
+
+std::string environment_builder::key_of(const environment_recipe& recipe) const {
+  const auto uses_bundle = recipe.bundle && installs_from_bundle(recipe.lock);
+  return sha256_of(fmt::format("{:?} {} {} {:?} {:?} {}", recipe.owner, recipe.sandbox.has_value(),
+                               recipe.sandbox ? recipe.sandbox->uid : -1,
+                               interpreter_identity(tools_.python),
+                               uses_bundle ? recipe.bundle->key : "", recipe.lock))
+    .substr(0, cache_key_chars);
+}
+
+result<worker::job_spec> environment_builder::make_job(const environment_recipe& recipe,
+                                                       const std::string& directory) const {
+  auto uv = tools_.find_uv();
+  if (!uv)
+    return error{ec::precondition_failed,
+                 "uv is not installed on this node. Install it in the server's PATH, or set the "
+                 "server option uv"};
+  auto environment = directory;
+  auto lock_directory = recipe.bundle ? recipe.bundle->path : ".";
+  worker::job_spec job;
+  job.sandbox = recipe.sandbox;
+  if (auto& plan = job.sandbox) {
+    if (plan->uid >= 0
+        && ::chown(directory.c_str(), static_cast<uid_t>(plan->uid), static_cast<gid_t>(plan->gid))
+             != 0)
+      return worker::io_error("cannot give " + directory + " to the step's user", errno);
+    plan->mounts.push_back({*uv, "/step/uv", false});
+    *uv = plan->mounts.back().target;
+    environment = sandbox_environment_path;
+    plan->mounts.push_back({directory, environment, true});
+    if (recipe.bundle) {
+      lock_directory = sandbox_bundle_path;
+      plan->mounts.push_back({recipe.bundle->path, lock_directory, false});
+    }
+  }
+  job.step_uuid = fmt::format("{}{}", build_id_prefix, last_component(directory));
+  job.script = build_script(recipe.from);
+  job.argv = {*uv, tools_.python, environment, fmt::format("{}m", build_timeout_minutes),
+              lock_directory};
+  job.params_json = recipe.bundle ? "" : recipe.lock;
+  job.env = tools_.variables;
+  job.env.insert(job.env.end(), {{"UV_CACHE_DIR", "uv-cache"},
+                                 {"UV_LINK_MODE", job.sandbox ? "copy" : "hardlink"},
+                                 {"UV_PYTHON_DOWNLOADS", "never"},
+                                 {"UV_NO_PROGRESS", "1"},
+                                 {"NO_COLOR", "1"}});
+  job.limits.umask = 022;
+  // The next server would not know what the build is for.
+  job.limits.orphan_grace_ms = 0;
+  job.grace_ms = 0;
+  return job;
+}
+
+void environment_builder::build(const environment_recipe& recipe, const std::string& directory,
+                                directory_cache::completion done) {
+  auto job = make_job(recipe, directory);
+  if (!job)
+    return done(job.error());
+  log::info("environment-build-started", {{"owner", recipe.owner}, {"directory", directory}});
+  {
+    const std::scoped_lock guard{mutex_};
+    queued_.push_back({std::move(*job), directory, recipe.bundle, std::move(done)});
+  }
+  start_next();
+}
+
+void environment_builder::start_next() {
+  std::unique_lock guard{mutex_};
+  while (!queued_.empty() && running_.size() < environment_builds_max) {
+    auto next = std::move(queued_.front());
+    queued_.pop_front();
+    const auto job_id = next.job.step_uuid;
+    const auto launched = runner_->launch(next.job);
+    if (launched) {
+      running_.emplace(job_id, std::move(next));
+      continue;
+    }
+    guard.unlock();
+    next.done(launched);
+    guard.lock();
+  }
+}
+
+bool environment_builder::is_build(const std::string& job_id) {
+  return job_id.starts_with(build_id_prefix);
+}
+
+void environment_builder::on_ended(const std::string& job_id, const worker::job_result& outcome) {
+  std::unique_lock guard{mutex_};
+  const auto build = running_.extract(job_id);
+  guard.unlock();
+  start_next();
+  if (build)
+    build.mapped().done(judge(build.mapped(), outcome));
+  // What stays is removed with the other old run folders.
+  (void)runner_->erase(job_id);
+}
+
+status environment_builder::judge(const pending_build& build,
+                                  const worker::job_result& outcome) const {
+  if (outcome.how != worker::job_result::outcome::exited)
+    return error{ec::unavailable, "its build did not finish. " + outcome.message};
+  if (outcome.exit_code == exit_code_of_timeout)
+    return error{ec::unprocessable,
+                 fmt::format("uv did not finish within {} minutes", build_timeout_minutes)};
+  if (outcome.exit_code != 0)
+    return error{ec::unprocessable,
+                 last_error_lines(*runner_, build.job.step_uuid, outcome.stderr_bytes)};
+  // After a power failure, the cache must not find a marker beside empty files.
+  const auto directory = open_directory(build.directory);
+  if (directory && ::syncfs(directory->get()) != 0)
+    return worker::io_error("cannot write " + build.directory, errno);
+  return directory ? status{unit{}} : directory.error();
+}
+
+} // namespace tutti::files

@@ -1,0 +1,87 @@
+#pragma once
+
+#include "actors/executors/files/directory_cache.hpp"
+#include "actors/executors/process/process_runner.hpp"
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+
+namespace tutti::files {
+
+/// Where a sandbox sees its bundle and its environment.
+inline constexpr char sandbox_bundle_path[] = "/step/bundle";
+inline constexpr char sandbox_environment_path[] = "/step/env";
+
+/// Builds need this many places in the process runner, in addition to those of steps.
+inline constexpr std::size_t environment_builds_max = 4;
+
+struct environment_tools {
+  /// Returns the path of uv, or nothing if it is not installed.
+  std::function<std::optional<std::string>()> find_uv{};
+  std::string python{}; ///< a path, or a name in the PATH of steps
+  /// Proxies and certificates.
+  std::vector<std::pair<std::string, std::string>> variables{};
+};
+
+struct environment_recipe {
+  enum class source : std::uint8_t {
+    supplied_lock,
+    bundled_lock,    ///< `pylock.toml`
+    bundled_project, ///< `uv.lock` and `pyproject.toml`
+  };
+
+  source from = source::supplied_lock;
+  std::string lock{};
+  cache_pin bundle{}; ///< null with a supplied lock
+  std::string owner{};
+  std::optional<worker::sandbox_plan> sandbox{};
+};
+
+/// Nothing if there is no lock. Leaves the owner and the sandbox to the caller.
+result<std::optional<environment_recipe>> find_recipe(const std::string& supplied_lock,
+                                                      const cache_pin& bundle);
+
+/// Builds Python environments with uv. Installing can run foreign code, so each build is a job of
+/// the process runner, in a sandbox of the owner. Thread-safe.
+class environment_builder {
+public:
+  environment_builder(std::shared_ptr<worker::process_runner> runner, environment_tools tools)
+    : runner_(std::move(runner)),
+      tools_(std::move(tools)) {}
+
+  /// Equal for recipes that give the same environment.
+  std::string key_of(const environment_recipe& recipe) const;
+
+  /// Fails with unprocessable if uv fails, and with precondition_failed if there is no uv.
+  void build(const environment_recipe& recipe, const std::string& directory,
+             directory_cache::completion done);
+
+  static bool is_build(const std::string& job_id);
+
+  /// Waits for the disk. @pre `is_build(job_id)`
+  void on_ended(const std::string& job_id, const worker::job_result& outcome);
+
+private:
+  struct pending_build {
+    worker::job_spec job;
+    std::string directory;
+    cache_pin bundle;
+    directory_cache::completion done;
+  };
+
+  result<worker::job_spec> make_job(const environment_recipe& recipe,
+                                    const std::string& directory) const;
+  void start_next();
+  status judge(const pending_build& build, const worker::job_result& outcome) const;
+
+  std::shared_ptr<worker::process_runner> runner_;
+  environment_tools tools_;
+  std::mutex mutex_;
+  std::deque<pending_build> queued_;
+  std::map<std::string, pending_build> running_;
+};
+
+} // namespace tutti::files

@@ -1,0 +1,34 @@
+#pragma once
+
+#include "runtime/base/error.hpp"
+#include "runtime/engine/blob/client.hpp"
+#include "runtime/engine/views/files.hpp"
+
+#include <chrono>
+#include <functional>
+
+namespace tutti::files {
+
+/// The blob store, for one job. Repeats calls that fail for a temporary reason. Calls block.
+struct file_transfer {
+  engine::blob_client& blobs;
+  /// Waits, and returns false if the result is no longer needed.
+  std::function<bool(std::chrono::milliseconds)> pause;
+
+  /// Calls `attempt` until it succeeds or fails permanently, for about a minute.
+  status with_retries(const std::function<status()>& attempt) const;
+
+  /// Creates the files and directories in an empty directory.
+  status download(const engine::views::located_inputs& inputs, const std::string& directory) const;
+
+  /// Unpacks a bundle into an empty directory.
+  status unpack(const std::string& workflow_id, const std::string& sha256,
+                const std::string& directory) const;
+
+  result<model::blob_ref> upload(const model::blob_scope& scope, int fd) const;
+};
+
+/// Whether the failure is the user's, so that a retry would fail in the same way.
+bool is_permanent(const error& failure);
+
+} // namespace tutti::files

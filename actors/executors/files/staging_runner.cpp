@@ -1,0 +1,209 @@
+#include "actors/executors/files/staging_runner.hpp"
+
+#include "actors/executors/files/file_collection.hpp"
+#include "actors/executors/process/run_folder.hpp"
+#include "actors/executors/process/step_files.hpp"
+#include "actors/executors/process/tree_removal.hpp"
+
+namespace tutti::files {
+
+namespace {
+
+constexpr std::size_t cached_bundles_max = 256;
+constexpr std::size_t cached_environments_max = 64;
+
+} // namespace
+
+staging_runner::staging_runner(staging_deps deps)
+  : deps_(std::move(deps)),
+    boot_id_(worker::read_boot_id()),
+    bundles_(deps_.data_dir + "/bundles", deps_.bundle_cache_bytes, cached_bundles_max),
+    environments_(deps_.data_dir + "/environments", deps_.environment_cache_bytes,
+                  cached_environments_max),
+    builder_(deps_.runner, deps_.tools) {
+  // What stays is tried again at the next start.
+  (void)worker::remove_tree(staging_dir());
+  for (const auto& uuid : staging_runner::live_jobs())
+    if (auto survivor = recover_job(uuid))
+      jobs_.emplace(uuid, std::move(survivor));
+}
+
+status staging_runner::launch(worker::job_spec spec) {
+  if (!spec.staging)
+    return deps_.runner->launch(std::move(spec));
+  const auto request = spec.staging;
+  const auto& files = request->files;
+  const auto is_staged = !files.bundle.empty() || !files.inputs.empty()
+                         || !files.python_lock.empty();
+  const auto one = std::make_shared<job>();
+  one->uuid = spec.step_uuid;
+  one->plan = {request->scope, files.outputs, files.required_outputs};
+  // The files of a job that has a run folder are in place already, and may be in use.
+  if (find_job(one->uuid) || (is_staged && deps_.runner->knows(one->uuid)))
+    return attach(one->uuid);
+  const std::scoped_lock guard{mutex_};
+  if (!is_staged) {
+    spec.file_plan = encode_file_plan(one->plan);
+    auto launched = deps_.runner->launch(std::move(spec));
+    if (launched)
+      jobs_.emplace(one->uuid, one);
+    return launched;
+  }
+  one->state = phase::staging;
+  one->lease_ms = spec.limits.lease_ms;
+  one->lease_renewed = clock::now();
+  one->spec = std::move(spec);
+  jobs_.emplace(one->uuid, one);
+  deps_.call_aside([this, one] { stage_bundle(one); });
+  return unit{};
+}
+
+status staging_runner::attach(std::string step_uuid) {
+  const std::scoped_lock guard{mutex_};
+  const auto found = jobs_.find(step_uuid);
+  if (found == jobs_.end() || found->second->state == phase::running)
+    return deps_.runner->attach(std::move(step_uuid));
+  if (found->second->awaits_environment)
+    deps_.on_preparing(step_uuid);
+  return unit{};
+}
+
+bool staging_runner::knows(const std::string& step_uuid) const {
+  return find_job(step_uuid) || deps_.runner->knows(step_uuid);
+}
+
+result<bool> staging_runner::has_record(const std::string& step_uuid) const {
+  return find_job(step_uuid) ? result<bool>{true} : deps_.runner->has_record(step_uuid);
+}
+
+status staging_runner::terminate(const std::string& step_uuid, std::int64_t grace_ms) {
+  const std::scoped_lock guard{mutex_};
+  const auto found = jobs_.find(step_uuid);
+  if (found == jobs_.end() || found->second->state == phase::running) {
+    auto terminated = deps_.runner->terminate(step_uuid, grace_ms);
+    // A job of an earlier server that no step has claimed reports no end.
+    if (!terminated && terminated.error().code == ec::not_found)
+      jobs_.erase(step_uuid);
+    return terminated;
+  }
+  found->second->canceled = true;
+  canceled_.notify_all();
+  if (found->second->state == phase::staging) {
+    jobs_.erase(found);
+    deps_.on_event(step_uuid,
+                   worker::job_ended{{.how = worker::job_result::outcome::refused_to_start,
+                                      .message = "it was stopped before it started"}},
+                   {});
+  }
+  return unit{};
+}
+
+void staging_runner::keep_alive() {
+  deps_.runner->keep_alive();
+  const std::scoped_lock guard{mutex_};
+  const auto now = clock::now();
+  // An expired lease stays expired, because another node may have taken over the step.
+  for (const auto& [uuid, one] : jobs_)
+    if (now - one->lease_renewed < std::chrono::milliseconds{one->lease_ms})
+      one->lease_renewed = now;
+}
+
+std::vector<std::string> staging_runner::live_jobs() const {
+  auto uuids = deps_.runner->live_jobs();
+  std::erase_if(uuids, environment_builder::is_build);
+  return uuids;
+}
+
+void staging_runner::stop() {
+  const std::scoped_lock guard{mutex_};
+  stopping_ = true;
+  canceled_.notify_all();
+}
+
+staging_runner::job_ptr staging_runner::find_job(const std::string& uuid) const {
+  const std::scoped_lock guard{mutex_};
+  const auto found = jobs_.find(uuid);
+  return found == jobs_.end() ? nullptr : found->second;
+}
+
+/// A job of an earlier server. Null if it has no plan, or its run folder has been put away.
+staging_runner::job_ptr staging_runner::recover_job(const std::string& uuid) {
+  const auto folder = worker::run_folder::open(deps_.runs_dir + "/" + uuid);
+  const auto text = folder ? folder->read(worker::file_name::started, worker::spec_max_bytes)
+                           : folder.error();
+  const auto order = text ? worker::decode_order(*text) : text.error();
+  auto plan = order ? decode_file_plan(order->file_plan) : std::nullopt;
+  if (!plan)
+    return nullptr;
+  auto one = std::make_shared<job>();
+  one->uuid = uuid;
+  one->bundle = bundles_.find(plan->bundle_key);
+  one->environment = environments_.find(plan->environment_key);
+  one->plan = std::move(*plan);
+  return one;
+}
+
+/// `one` may be null, for a transfer that several jobs wait for.
+file_transfer staging_runner::transfer_for(const job_ptr& one) {
+  return {*deps_.blobs, [this, one](std::chrono::milliseconds backoff) {
+            std::unique_lock guard{mutex_};
+            // A canceled job still stores its files, but does not wait for the store.
+            const auto heeds_cancel = one && (one->state == phase::staging || backoff.count() > 0);
+            return !canceled_.wait_for(guard, backoff, [&] {
+              return stopping_ || (heeds_cancel && one->canceled);
+            });
+          }};
+}
+
+void staging_runner::on_runner_event(const std::string& uuid, const worker::job_event& event) {
+  const auto* ended = std::get_if<worker::job_ended>(&event);
+  if (environment_builder::is_build(uuid)) {
+    if (ended)
+      deps_.call_aside([this, uuid, outcome = ended->result] { builder_.on_ended(uuid, outcome); });
+  } else if (ended) {
+    on_job_ended(uuid, *ended);
+  } else {
+    deps_.on_event(uuid, event, {});
+  }
+}
+
+void staging_runner::on_job_ended(const std::string& uuid, const worker::job_ended& ended) {
+  using outcome = worker::job_result::outcome;
+  auto one = find_job(uuid);
+  if (!one)
+    one = recover_job(uuid);
+  if (!one)
+    return deps_.on_event(uuid, ended, {});
+  {
+    const std::scoped_lock guard{mutex_};
+    jobs_.emplace(uuid, one);
+    if (std::exchange(one->state, phase::collecting) == phase::collecting)
+      return;
+  }
+  // The process runner has not used it if the job never started.
+  if (!one->work_dir.empty() && ended.result.start_time == 0)
+    deps_.call_aside([path = one->work_dir] { (void)worker::remove_tree(path); });
+  const auto& how = ended.result;
+  // Nobody has masked the attachments of a lost job.
+  const auto has_run = how.how == outcome::exited || how.how == outcome::signalled;
+  const auto succeeded = how.how == outcome::exited && how.exit_code == 0
+                         && how.outputs_error.empty();
+  const auto folder = deps_.runs_dir + "/" + uuid;
+  if (!has_run || ((!succeeded || one->plan.outputs.empty()) && !has_attachments(folder)))
+    return report_end(*one, ended, {});
+  // A quick job has not reported its start, and its step would seem to wait for a slot.
+  deps_.on_event(uuid, worker::job_started{.time = how.start_time}, {});
+  deps_.call_aside([this, one, ended, folder, succeeded] {
+    report_end(*one, ended, collect_files(folder, one->plan, succeeded, transfer_for(one)));
+  });
+}
+
+void staging_runner::report_end(const job& one, const worker::job_ended& ended,
+                                model::job_file_report report) {
+  const std::scoped_lock guard{mutex_};
+  jobs_.erase(one.uuid);
+  if (!stopping_)
+    deps_.on_event(one.uuid, ended, std::move(report));
+}
+
+} // namespace tutti::files

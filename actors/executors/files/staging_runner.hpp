@@ -1,0 +1,128 @@
+#pragma once
+
+#include "actors/executors/files/directory_cache.hpp"
+#include "actors/executors/files/environment_builder.hpp"
+#include "actors/executors/files/file_transfer.hpp"
+#include "actors/executors/files/staging_request.hpp"
+#include "actors/executors/process/process_runner.hpp"
+
+#include <atomic>
+#include <chrono>
+#include <condition_variable>
+#include <map>
+#include <memory>
+#include <mutex>
+
+namespace tutti::files {
+
+struct staging_deps {
+  std::shared_ptr<worker::process_runner> runner{};
+  std::shared_ptr<engine::blob_client> blobs{};
+  /// Holds the caches. It is absolute and has no links.
+  std::string data_dir{};
+  std::string runs_dir{};
+  std::int64_t bundle_cache_bytes = 0;
+  std::int64_t environment_cache_bytes = 0;
+  environment_tools tools{};
+  std::function<result<engine::views::located_inputs>(const staging_request&)> locate_inputs{};
+  std::function<result<std::optional<worker::sandbox_plan>>(const model::job_isolation&)>
+    plan_sandbox{};
+  /// Makes a call on a thread that may block; not at all once the node stops.
+  std::function<void(std::function<void()>)> call_aside{};
+  /// Neither may block.
+  std::function<void(const std::string& uuid)> on_preparing{};
+  std::function<void(const std::string& uuid, const worker::job_event&, model::job_file_report)>
+    on_event{};
+};
+
+/// A runner that provides the bundle, the environment and the input files of a job before it
+/// starts, and stores its files before its end is reported. To the executor, the job is running
+/// during both. Neither is durable: after a restart, the step's repeated request starts them again.
+class staging_runner final : public worker::job_runner {
+public:
+  explicit staging_runner(staging_deps deps);
+
+  status launch(worker::job_spec spec) override;
+  status attach(std::string step_uuid) override;
+  bool knows(const std::string& step_uuid) const override;
+  result<bool> has_record(const std::string& step_uuid) const override;
+  status terminate(const std::string& step_uuid, std::int64_t grace_ms) override;
+  void keep_alive() override;
+  std::vector<std::string> live_jobs() const override;
+
+  void confirm_external_id(const std::string& step_uuid, std::int64_t seq) override {
+    deps_.runner->confirm_external_id(step_uuid, seq);
+  }
+
+  bool is_live(const std::string& step_uuid) const override {
+    return deps_.runner->is_live(step_uuid);
+  }
+
+  std::int64_t reserved_memory_mb(const std::string& step_uuid) const override {
+    return deps_.runner->reserved_memory_mb(step_uuid);
+  }
+
+  /// Takes the events of the process runner.
+  void on_runner_event(const std::string& uuid, const worker::job_event& event);
+
+  /// Cancels all transfers, and reports nothing more. Call it before the threads are joined.
+  void stop();
+
+private:
+  using clock = std::chrono::steady_clock;
+
+  enum class phase : std::uint8_t {
+    staging,
+    running,
+    collecting,
+  };
+
+  /// While it is staged, one task at a time uses it. The members with a note belong to the mutex.
+  struct job {
+    std::string uuid{};
+    worker::job_spec spec{};
+    file_plan plan{};
+    cache_pin bundle{};
+    cache_pin environment{};
+    std::string work_dir{};
+    phase state = phase::running;      ///< mutex
+    bool canceled = false;             ///< mutex
+    bool awaits_environment = false;   ///< mutex
+    std::int64_t lease_ms = 0;         ///< constant
+    clock::time_point lease_renewed{}; ///< mutex
+  };
+
+  using job_ptr = std::shared_ptr<job>;
+
+  // staging_runner.cpp
+  job_ptr find_job(const std::string& uuid) const;
+  job_ptr recover_job(const std::string& uuid);
+  file_transfer transfer_for(const job_ptr& one);
+  void on_job_ended(const std::string& uuid, const worker::job_ended& ended);
+  void report_end(const job& one, const worker::job_ended& ended, model::job_file_report report);
+
+  // staging_steps.cpp
+  void stage_bundle(const job_ptr& one);
+  void stage_environment(const job_ptr& one);
+  void on_environment(const job_ptr& one, const result<cache_pin>& built);
+  status fill_work_dir(const job_ptr& one);
+  void start(const job_ptr& one);
+  status launch_staged(job& one);
+  void fail(const job_ptr& one, const error& cause);
+
+  /// On the file system of the run folders, into which its directories are moved.
+  std::string staging_dir() const { return deps_.runs_dir + "/.staging"; }
+
+  staging_deps deps_;
+  std::string boot_id_;
+  directory_cache bundles_;
+  directory_cache environments_;
+  environment_builder builder_;
+  std::atomic<std::uint64_t> staged_count_{0};
+  mutable std::mutex mutex_;
+  std::condition_variable canceled_;
+  bool stopping_ = false;
+  std::map<std::string, job_ptr> jobs_; ///< each holds a process slot
+};
+
+} // namespace tutti::files

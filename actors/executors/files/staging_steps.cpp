@@ -1,0 +1,190 @@
+#include "actors/executors/files/file_system.hpp"
+#include "actors/executors/files/staging_runner.hpp"
+#include "actors/executors/files/work_directory.hpp"
+#include "actors/executors/process/run_folder.hpp"
+#include "actors/executors/process/tree_removal.hpp"
+
+#include <fmt/core.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cerrno>
+
+/// How a job is staged: its bundle, then its environment, then its working directory.
+namespace tutti::files {
+
+namespace {
+
+/// Makes a cached directory visible to the job, and returns the path that the job sees.
+std::string expose(worker::job_spec& spec, const cached_directory& directory,
+                   const char* sandbox_path) {
+  if (!spec.sandbox)
+    return directory.path;
+  spec.sandbox->mounts.push_back({directory.path, sandbox_path, false});
+  return sandbox_path;
+}
+
+/// A later variable replaces an earlier one of the same name.
+void activate_environment(worker::job_spec& spec, const std::string& path) {
+  auto variables = worker::runner_options{}.base_env;
+  variables.insert(variables.end(), spec.env.begin(), spec.env.end());
+  const auto search_path = std::find_if(variables.rbegin(), variables.rend(),
+                                        [](const auto& item) { return item.first == "PATH"; });
+  spec.env.emplace_back("VIRTUAL_ENV", path);
+  spec.env.emplace_back("PATH", fmt::format("{}/bin:{}", path, search_path->second));
+}
+
+} // namespace
+
+void staging_runner::stage_bundle(const job_ptr& one) {
+  constexpr std::size_t key_chars = 24;
+  const auto request = one->spec.staging;
+  const auto& digest = request->files.bundle;
+  if (digest.empty())
+    return stage_environment(one);
+  const auto& workflow_id = request->scope.workflow_id;
+  // With the workflow, a digest does not open another workflow's code. With the boot, nothing needs
+  // to be synced.
+  const auto key = sha256_of(fmt::format("{} {} {}", boot_id_, digest, workflow_id));
+  bundles_.acquire(
+    key.substr(0, key_chars),
+    [&](const std::string& directory, const directory_cache::completion& done) {
+      done(transfer_for(nullptr).unpack(workflow_id, digest, directory));
+    },
+    [this, one](const result<cache_pin>& unpacked) {
+      if (!unpacked)
+        return fail(one, unpacked.error());
+      one->bundle = *unpacked;
+      deps_.call_aside([this, one] { stage_environment(one); });
+    });
+}
+
+void staging_runner::stage_environment(const job_ptr& one) {
+  const auto request = one->spec.staging;
+  const auto& sandbox = one->spec.sandbox;
+  if (sandbox && !sandbox->image.empty())
+    return start(one);
+  auto found = find_recipe(request->files.python_lock, one->bundle);
+  if (!found)
+    return on_environment(one, found.error());
+  if (!*found)
+    return start(one);
+  auto& recipe = **found;
+  recipe.owner = request->isolation.owner;
+  recipe.sandbox = sandbox;
+  const auto key = builder_.key_of(recipe);
+  if (const auto ready = environments_.find(key))
+    return on_environment(one, ready);
+  if (sandbox) {
+    // The step's own limits, and `network: false`, are not meant for the installation.
+    auto planned = deps_.plan_sandbox(
+      {.owner = recipe.owner, .run_as = request->isolation.run_as, .sandbox = true});
+    if (!planned)
+      return on_environment(one, planned.error());
+    recipe.sandbox = std::move(*planned);
+  }
+  {
+    const std::scoped_lock guard{mutex_};
+    if (one->canceled)
+      return;
+    one->awaits_environment = true;
+    deps_.on_preparing(one->uuid);
+  }
+  environments_.acquire(
+    key,
+    [&](const std::string& directory, directory_cache::completion done) {
+      builder_.build(recipe, directory, std::move(done));
+    },
+    [this, one](const result<cache_pin>& built) {
+      deps_.call_aside([this, one, built] { on_environment(one, built); });
+    });
+}
+
+void staging_runner::on_environment(const job_ptr& one, const result<cache_pin>& built) {
+  if (!built)
+    return fail(one, {built.error().code,
+                      "Cannot build the Python environment: " + built.error().message});
+  one->environment = *built;
+  start(one);
+}
+
+status staging_runner::fill_work_dir(const job_ptr& one) {
+  const auto& request = *one->spec.staging;
+  const auto transfer = transfer_for(one);
+  result<engine::views::located_inputs> inputs = engine::views::located_inputs{};
+  const auto locate = [&] {
+    inputs = deps_.locate_inputs(request);
+    return inputs ? status{unit{}} : inputs.error();
+  };
+  auto done = request.files.inputs.empty() ? unit{} : transfer.with_retries(locate);
+  const auto copies_bundle = one->bundle && request.copies_bundle;
+  if (!done || (!copies_bundle && inputs->files.empty() && inputs->directories.empty()))
+    return done;
+  const auto parent = staging_dir();
+  one->work_dir = fmt::format("{}/{}.{}", parent, one->uuid, ++staged_count_);
+  ::mkdir(parent.c_str(), 0700);
+  if (::mkdir(one->work_dir.c_str(), 0700) != 0)
+    return worker::io_error("Cannot create the step's working directory", errno);
+  done = transfer.download(*inputs, one->work_dir);
+  if (done && copies_bundle)
+    done = copy_bundle(one->bundle->path, one->work_dir);
+  return done && one->spec.sandbox ? give_to_user(one->work_dir, *one->spec.sandbox) : done;
+}
+
+void staging_runner::start(const job_ptr& one) {
+  auto done = fill_work_dir(one);
+  auto& spec = one->spec;
+  if (one->bundle) {
+    spec.env.emplace_back("TUTTI_BUNDLE", expose(spec, *one->bundle, sandbox_bundle_path));
+    one->plan.bundle_key = one->bundle->key;
+  }
+  if (one->environment) {
+    activate_environment(spec, expose(spec, *one->environment, sandbox_environment_path));
+    one->plan.environment_key = one->environment->key;
+  }
+  spec.staged_work_dir = one->work_dir;
+  spec.file_plan = encode_file_plan(one->plan);
+  if (done)
+    done = launch_staged(*one);
+  if (!done)
+    fail(one, done.error());
+}
+
+status staging_runner::launch_staged(job& one) {
+  // Held during the launch, so that the job is known here or there at every moment.
+  const std::scoped_lock guard{mutex_};
+  if (one.canceled || stopping_)
+    return error{ec::unavailable, "The job was canceled"};
+  if (one.lease_ms != 0) {
+    const auto unconfirmed_ms = (clock::now() - one.lease_renewed) / std::chrono::milliseconds{1};
+    if (unconfirmed_ms > one.lease_ms / 2)
+      return error{ec::unavailable,
+                   "The node lost contact with the cluster while it prepared the step's files"};
+    one.spec.limits.lease_ms -= unconfirmed_ms;
+  }
+  auto launched = deps_.runner->launch(std::exchange(one.spec, {}));
+  if (launched) {
+    one.state = phase::running;
+    one.awaits_environment = false;
+  }
+  return launched;
+}
+
+void staging_runner::fail(const job_ptr& one, const error& cause) {
+  using model::file_failure;
+  if (!one->work_dir.empty())
+    (void)worker::remove_tree(one->work_dir);
+  const std::scoped_lock guard{mutex_};
+  if (one->canceled || stopping_)
+    return;
+  jobs_.erase(one->uuid);
+  const auto retryable = cause.code == ec::unprocessable ? file_failure::environment_build
+                                                         : file_failure::store_unavailable;
+  deps_.on_event(one->uuid,
+                 worker::job_ended{{.how = worker::job_result::outcome::refused_to_start,
+                                    .message = cause.message}},
+                 {.failure = is_permanent(cause) ? file_failure::invalid_files : retryable,
+                  .message = cause.message});
+}
+
+} // namespace tutti::files

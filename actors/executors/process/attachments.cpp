@@ -1,0 +1,75 @@
+#include "actors/executors/process/attachments.hpp"
+
+#include "actors/executors/process/run_folder.hpp"
+#include "runtime/base/text.hpp"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdio>
+
+namespace tutti::worker {
+
+namespace {
+
+bool is_raster_image(const std::string& name) {
+  const auto extensions = {".png", ".jpg", ".jpeg", ".gif", ".webp"};
+  return std::any_of(extensions.begin(), extensions.end(),
+                     [&](const char* extension) { return lower(name).ends_with(extension); });
+}
+
+bool replace_with_masked(int directory, const std::string& name, masker secrets) {
+  constexpr char copy_name[] = ".tutti-masked";
+  const unique_fd source{
+    ::openat(directory, name.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)};
+  const unique_fd copy{
+    ::openat(directory, copy_name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)};
+  std::array<char, 65'536> piece{};
+  auto size = source && copy ? ssize_t{1} : ssize_t{-1};
+  while (size > 0) {
+    size = ::read(source.get(), piece.data(), piece.size());
+    if (size > 0
+        && !write_all(copy.get(), secrets.feed({piece.data(), static_cast<std::size_t>(size)})))
+      size = -1;
+  }
+  if (size == 0 && write_all(copy.get(), secrets.finish())
+      && ::renameat(directory, copy_name, directory, name.c_str()) == 0)
+    return true;
+  ::unlinkat(directory, copy_name, 0);
+  return false;
+}
+
+} // namespace
+
+std::vector<std::string> attachment_names(int directory) {
+  constexpr std::size_t names_max = 1000;
+  auto names = names_in(directory, names_max + 1);
+  // Of a longer list, the supervisor and the server might see different parts.
+  if (!names || names->size() > names_max)
+    return {};
+  std::erase_if(*names, [](const std::string& name) {
+    return name.starts_with('.') || name.starts_with("output.json")
+           || name.starts_with("external_id");
+  });
+  std::sort(names->begin(), names->end());
+  return std::move(*names);
+}
+
+void mask_attachments(int run_folder, const masker& secrets) {
+  const unique_fd directory{
+    ::openat(run_folder, file_name::out, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)};
+  if (!directory)
+    return;
+  // The job may have made it read-only.
+  ::fchmod(directory.get(), 0700);
+  for (const auto& name : attachment_names(directory.get()))
+    if (struct stat info = {};
+        ::fstatat(directory.get(), name.c_str(), &info, AT_SYMLINK_NOFOLLOW) == 0
+        && S_ISREG(info.st_mode) && !is_raster_image(name)
+        && !replace_with_masked(directory.get(), name, secrets))
+      ::unlinkat(directory.get(), name.c_str(), 0);
+}
+
+} // namespace tutti::worker

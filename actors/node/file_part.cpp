@@ -1,0 +1,112 @@
+#include "actors/node/file_part.hpp"
+
+#include "actors/executors/scheduler/job_words.hpp"
+#include "actors/node/cluster/cluster_part.hpp"
+#include "actors/node/kubernetes_place.hpp"
+#include "actors/node/node.hpp"
+#include "actors/shard/entity/shard_rows.hpp"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <map>
+
+namespace tutti::actors {
+
+namespace {
+
+/// Looked up for each build, so that installing uv needs no restart.
+std::optional<std::string> locate_uv(const std::string& name) {
+  namespace fs = std::filesystem;
+  std::error_code failure;
+  const auto beside_server = fs::read_symlink("/proc/self/exe", failure).parent_path() / name;
+  for (const auto& path : {beside_server, fs::path{program_path(name, real_surroundings())}})
+    if (auto real = fs::canonical(path, failure);
+        !failure && path.has_parent_path() && ::access(real.c_str(), X_OK) == 0)
+      return real;
+  return std::nullopt;
+}
+
+files::environment_tools environment_tools_of(const config::node_options& options) {
+  files::environment_tools tools{.find_uv = [name = options.uv] { return locate_uv(name); },
+                                 .python = options.python};
+  const auto server = real_surroundings();
+  for (const auto* name : {"HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy", "NO_PROXY",
+                           "no_proxy", "SSL_CERT_FILE", "SSL_CERT_DIR", "UV_HTTP_TIMEOUT"})
+    if (auto value = server.variable(name); !value.empty())
+      tools.variables.emplace_back(name, std::move(value));
+  return tools;
+}
+
+result<engine::views::located_inputs> locate_inputs_on(const node& owner,
+                                                       const files::staging_request& request) {
+  auto* cluster = owner.cluster();
+  const read_session session{cluster ? &cluster->rows() : nullptr};
+  std::map<engine::shard_no, shard_rows> local;
+  engine::shard_reader reader;
+  reader.shards = owner.shards();
+  reader.rows = [&](engine::shard_no shard) -> const engine::row_reader& {
+    if (cluster)
+      return cluster->rows().rows(shard);
+    return local.try_emplace(shard, owner.rows(), shard).first->second;
+  };
+  return engine::views::locate_inputs(reader, request.step, request.files.inputs);
+}
+
+} // namespace
+
+file_part::file_part(const node& owner, const config::node_options& options,
+                     const connections& with)
+  // Each job has at most one call at a time.
+  : thread_count_(
+    static_cast<std::size_t>(std::clamp<std::int64_t>(options.process_slots, 4, 32))) {
+  std::error_code failure;
+  const auto data = std::filesystem::canonical(options.data, failure);
+  runner_ = std::make_shared<files::staging_runner>(files::staging_deps{
+    .runner = with.runner,
+    .blobs = owner.blobs(),
+    .data_dir = data,
+    .runs_dir = data / "runs",
+    .bundle_cache_bytes = options.bundle_cache_bytes,
+    .environment_cache_bytes = options.environment_cache_bytes,
+    .tools = environment_tools_of(options),
+    .locate_inputs = [&owner](const auto& request) { return locate_inputs_on(owner, request); },
+    .plan_sandbox = with.plan_sandbox,
+    .call_aside = [this](std::function<void()> call) { call_aside(std::move(call)); },
+    .on_preparing =
+      [report = with.report](const std::string& uuid) {
+        engine::job_update update;
+        update.step_uuid = uuid;
+        update.phase = engine::job_update::phase_type::preparing;
+        update.time = wall_ms();
+        report(std::move(update));
+      },
+    .on_event =
+      [report = with.report](const std::string& uuid, const worker::job_event& event,
+                             model::job_file_report stored) {
+        auto update = to_update(uuid, event, wall_ms());
+        update.files = std::move(stored);
+        report(std::move(update));
+      }});
+}
+
+void file_part::call_aside(std::function<void()> call) {
+  const std::scoped_lock guard{mutex_};
+  if (stopping_)
+    return;
+  if (!pool_)
+    pool_.emplace(thread_count_);
+  (*pool_)(std::move(call));
+}
+
+void file_part::stop() {
+  {
+    const std::scoped_lock guard{mutex_};
+    stopping_ = true;
+  }
+  if (pool_)
+    pool_->stop();
+}
+
+} // namespace tutti::actors

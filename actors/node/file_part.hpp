@@ -1,0 +1,44 @@
+#pragma once
+
+#include "actors/executors/files/staging_runner.hpp"
+#include "actors/node/threads/call_pool.hpp"
+#include "config/options/node_options.hpp"
+#include "runtime/engine/messages/message.hpp"
+
+#include <optional>
+
+namespace tutti::actors {
+
+class node;
+
+/// Connects the `staging_runner` to a node, and owns its threads. They start with the first job
+/// that has files.
+class file_part {
+public:
+  struct connections {
+    std::shared_ptr<worker::process_runner> runner;
+    std::function<result<std::optional<worker::sandbox_plan>>(const model::job_isolation&)>
+      plan_sandbox;
+    /// Sends an update to the executor. Must not block.
+    std::function<void(engine::job_update)> report;
+  };
+
+  /// @pre `owner` outlives the call of `stop`
+  file_part(const node& owner, const config::node_options& options, const connections& with);
+
+  const std::shared_ptr<files::staging_runner>& runner() const { return runner_; }
+
+  /// Waits for the calls that have started. @pre the runner is stopped
+  void stop();
+
+private:
+  void call_aside(std::function<void()> call);
+
+  std::size_t thread_count_;
+  std::shared_ptr<files::staging_runner> runner_;
+  std::mutex mutex_;
+  bool stopping_ = false;
+  std::optional<call_pool> pool_;
+};
+
+} // namespace tutti::actors

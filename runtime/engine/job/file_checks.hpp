@@ -1,0 +1,21 @@
+#pragma once
+
+#include "runtime/model/definition.hpp"
+
+#include <string>
+#include <vector>
+
+namespace tutti::engine {
+
+struct file_findings {
+  std::vector<std::string> errors{};
+  /// About values that look like file settings, but are ordinary params.
+  std::vector<std::string> warnings{};
+  /// Some step has a bundle or input files, which nodes of older versions would ignore.
+  bool receives_files = false;
+};
+
+/// Checks `bundle`, `input_files` and `output_files` in all steps of a definition.
+file_findings check_file_params(const model::workflow& definition);
+
+} // namespace tutti::engine

@@ -1,0 +1,37 @@
+#pragma once
+
+#include "runtime/base/error.hpp"
+#include "runtime/model/definition.hpp"
+#include "runtime/model/step_files.hpp"
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+/// The params `bundle`, `input_files` and `output_files`. Definitions may use these names for their
+/// own purposes, so a value that does not have the expected form is an ordinary param.
+namespace tutti::engine {
+
+inline constexpr std::string_view input_files_param = "input_files";
+inline constexpr std::string_view output_files_param = "output_files";
+
+/// Empty unless the definition of the step names a bundle. A run cannot choose another one.
+std::string bundle_of(const model::step& step);
+
+/// The string entries of `input_files`: evaluated if they are, and otherwise as written.
+ordered_map<std::string> input_files_of(const model::param_map& params);
+
+/// The normalized paths of `output_files`. Empty if one of them is not a relative path.
+std::vector<std::string> output_files_of(const model::param_map& params);
+
+/// Whether `source` is `STEP/PATH`, and STEP, one of `steps`, can have output files.
+bool names_file_producer(const std::vector<model::step>& steps, std::string_view source);
+
+/// Whether one of the patterns selects the path, a directory above it, or files below it.
+bool covers_output(const std::vector<std::string>& patterns, std::string_view path);
+
+/// The files of the job of `step`, one of `steps`. `params` are evaluated.
+model::job_files job_files_of(const std::vector<model::step>& steps, const model::step& step,
+                              const model::param_map& params);
+
+} // namespace tutti::engine

@@ -1,0 +1,263 @@
+#include "runtime/engine/views/files.hpp"
+
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/reason.hpp"
+#include "runtime/base/relative_path.hpp"
+#include "runtime/base/text.hpp"
+#include "runtime/engine/job/file_params.hpp"
+#include "runtime/engine/views/rows.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+
+namespace tutti::engine::views {
+
+namespace {
+
+struct attempt_in_run {
+  std::int64_t run_id = 0;
+  step_state state{};
+};
+
+result<attempt_in_run> effective_attempt(const shard_reader& from, const run_view& view,
+                                         std::size_t position, std::int64_t number = 0) {
+  auto id = step_entity(view.name.workflow_id, view.name.instance_id, view.name.run_id,
+                        view.steps()[position].id);
+  auto attempt = read_attempt(from, id, number);
+  while (attempt && attempt->attempt == 0 && !view.in_dag[position] && id.run_id > 1) {
+    --id.run_id;
+    attempt = read_attempt(from, id, number);
+  }
+  if (!attempt)
+    return attempt.error();
+  return attempt_in_run{id.run_id, std::move(*attempt)};
+}
+
+model::blob_scope file_scope(const run_view& view) {
+  if (!view.run->loop)
+    return {view.name.workflow_id, view.name.instance_id};
+  const auto outermost = defining_step(view.run->loop->spec);
+  return {outermost.workflow_id, outermost.instance_id};
+}
+
+// -- lists ----------------------------------------------------------------------------------------
+
+std::string url_component(std::string_view name) {
+  std::string encoded;
+  for (const unsigned char byte : name)
+    if ((byte < 0x80 && std::isalnum(byte) != 0) || byte == '.' || byte == '-' || byte == '_')
+      encoded += static_cast<char>(byte);
+    else
+      encoded += fmt::format("%{:02X}", byte);
+  return encoded;
+}
+
+json::object file_entry(const model::step_file& file, const model::blob_scope& scope) {
+  constexpr std::array<std::string_view, 6> kinds{"output", "file", "markdown",
+                                                  "image",  "link", "notebook"};
+  const auto kind = static_cast<std::size_t>(file.kind);
+  json::object entry{{"name", text(file.name)},
+                     {"kind", text(kind < kinds.size() ? kinds[kind] : "file")}};
+  if (file.kind == model::file_kind::link) {
+    entry["link"] = text(file.link);
+    return entry;
+  }
+  const auto blob = fmt::format("/api/v3/workflows/{}/instances/{}/blobs/{}",
+                                url_component(scope.workflow_id), scope.instance_id, file.sha256);
+  entry["size"] = file.size;
+  entry["sha256"] = text(file.sha256);
+  entry["url"] = text(blob + "?filename=" + url_component(last_component(file.name)));
+  // An SVG image can hold scripts, so it is only offered as a download.
+  if (const auto format = lower(file.name.substr(file.name.rfind('.') + 1));
+      file.kind == model::file_kind::image && format != "svg")
+    entry["image_url"] = text(blob + "?type=image/" + (format == "jpg" ? "jpeg" : format));
+  return entry;
+}
+
+/// Returns the bytes that it has added.
+std::size_t list_files(const run_view& view, std::size_t position, const attempt_in_run& attempt,
+                       json::array& list) {
+  const auto scope = file_scope(view);
+  std::size_t bytes = 0;
+  for (const auto& file : attempt.state.files) {
+    auto entry = file_entry(file, scope);
+    entry["step_id"] = text(view.steps()[position].id);
+    entry["workflow_run_id"] = attempt.run_id;
+    entry["step_attempt_id"] = attempt.state.attempt;
+    bytes += written_bytes(list.emplace_back(std::move(entry)));
+  }
+  return bytes;
+}
+
+// -- inputs ---------------------------------------------------------------------------------------
+
+class input_locator {
+public:
+  explicit input_locator(const shard_reader& from) : from_(from) {}
+
+  located_inputs take() { return std::move(found_); }
+
+  /// `source` starts with a step of `view`. Below a foreach, `target` is a directory and ends with
+  /// a slash.
+  status add(const run_view& view, std::string_view source, const std::string& target) {
+    const auto id = take_component(source);
+    const auto position = view.run->workflow->position(id);
+    if (position == compiled_workflow::npos)
+      return bad_request(fmt::format("there is no step [{}]", id));
+    const auto attempt = effective_attempt(from_, view, position);
+    if (!attempt)
+      return attempt.error();
+    const auto& state = attempt->state;
+    if (state.loop)
+      return add_iterations(*state.loop, source, target.ends_with('/') ? target : target + "/");
+    if (state.attempt == 0 || state.state.status != model::step_status::succeeded)
+      return bad_request(fmt::format("step [{}] is {}, so it has no output files", id,
+                                     to_string(state.attempt == 0 ? model::step_status::not_created
+                                                                  : state.state.status)));
+    if (const auto below = run_below(state))
+      return add_from_run(*below, source, target);
+    const auto name = target.ends_with('/') ? last_component(source) : "";
+    if (add_outputs(state.files, file_scope(view), source, target + std::string{name}) == 0)
+      return bad_request(fmt::format("step [{}] has not stored [{}]", id, source));
+    return found_.files.size() > input_files_max ? too_many() : status{unit{}};
+  }
+
+private:
+  static status too_many() {
+    return error{ec::too_large,
+                 fmt::format("a step can read at most {} files or iterations", input_files_max)};
+  }
+
+  status add_from_run(const run_name& name, std::string_view source, const std::string& target) {
+    const auto view = read_run(from_, name);
+    return view ? add(*view, source, target) : view.error();
+  }
+
+  /// Leaves out the iterations in which a step has failed, as `getFromForeach` does.
+  status add_iterations(const foreach_state& loop, std::string_view source,
+                        const std::string& target) {
+    found_.directories.push_back(target);
+    for (auto number = loop.succeeded.next_inside(1); number != 0 && number <= loop.total;
+         number = loop.succeeded.next_inside(number + 1)) {
+      if (++iterations_ > input_files_max)
+        return too_many();
+      if (loop.with_errors.contains(number))
+        continue;
+      const auto added = add_from_run(run_of_iteration(loop, number), source,
+                                      fmt::format("{}{}/", target, number));
+      if (!added)
+        return error{added.error().code,
+                     fmt::format("iteration {}: {}", number, added.error().message)};
+    }
+    return unit{};
+  }
+
+  std::size_t add_outputs(const std::vector<model::step_file>& files,
+                          const model::blob_scope& scope, std::string_view path,
+                          const std::string& target) {
+    const auto before = found_.files.size();
+    for (const auto& file : files)
+      if (file.kind == model::file_kind::output && is_at_or_below(file.name, path))
+        found_.files.push_back({target + file.name.substr(path.size()), scope, file});
+    return found_.files.size() - before;
+  }
+
+  const shard_reader& from_;
+  located_inputs found_;
+  std::size_t iterations_ = 0;
+};
+
+/// The run of a step, and then the runs that have the loops around it.
+result<std::vector<run_view>> enclosing_runs(const shard_reader& from, entity_id step) {
+  std::vector<run_view> runs;
+  for (;;) {
+    auto view = read_run(from, {step.workflow_id, step.instance_id, step.run_id});
+    if (!view)
+      return view.error();
+    const auto& loop = runs.emplace_back(std::move(*view)).run->loop;
+    if (!loop)
+      return runs;
+    step = loop->spec.parent;
+  }
+}
+
+status locate_input(input_locator& locator, const std::vector<run_view>& runs,
+                    const std::string& name, const std::string& source) {
+  const auto target = normalize_relative_path(name);
+  const auto path = normalize_relative_path(source);
+  if (!target || !path)
+    return bad_request("both names must be relative paths without ..");
+  const auto id = path->substr(0, path->find('/'));
+  const auto run = std::find_if(runs.begin(), runs.end(), [&](const run_view& view) {
+    return view.run->workflow->position(id) != compiled_workflow::npos;
+  });
+  return locator.add(run == runs.end() ? runs.front() : *run, *path, *target);
+}
+
+} // namespace
+
+json_result step_files(const shard_reader& from, const run_name& name, const std::string& step_id,
+                       std::int64_t attempt) {
+  const auto view = read_run(from, name);
+  if (!view)
+    return view.error();
+  const auto missing = [&](const std::string& message) {
+    return with_reason({ec::not_found, message}, error_reason::step_not_found,
+                       {{"workflow_id", name.workflow_id}, {"step_id", step_id}});
+  };
+  const auto position = view->run->workflow->position(step_id);
+  if (position == compiled_workflow::npos)
+    return missing(fmt::format("workflow [{}] has no step [{}]", name.workflow_id, step_id));
+  const auto found = effective_attempt(from, *view, position, attempt);
+  if (!found)
+    return found.error();
+  if (attempt != 0 && found->state.attempt == 0)
+    return missing(fmt::format("step [{}] has no attempt {}", step_id, attempt));
+  json::array list;
+  list_files(*view, position, *found, list);
+  return json::value(json::object{{"files", std::move(list)}});
+}
+
+json_result run_files(const shard_reader& from, const run_name& name) {
+  const auto view = read_run(from, name);
+  if (!view)
+    return view.error();
+  json::array list;
+  std::size_t bytes = 0;
+  for (std::size_t position = 0; position < view->steps().size(); ++position) {
+    const auto found = effective_attempt(from, *view, position);
+    if (!found)
+      return found.error();
+    bytes += list_files(*view, position, *found, list);
+    if (bytes > list_bytes_max)
+      return error{ec::too_large,
+                   "this run has too many files for one list; list them at steps/STEP/files"};
+  }
+  return json::value(json::object{{"files", std::move(list)}});
+}
+
+result<located_inputs> locate_inputs(const shard_reader& from, const entity_id& step,
+                                     const ordered_map<std::string>& inputs) {
+  const auto runs = enclosing_runs(from, step);
+  if (!runs)
+    return runs.error();
+  const auto names_producer = [&](const auto& input) {
+    return std::any_of(runs->begin(), runs->end(), [&](const run_view& view) {
+      return names_file_producer(view.steps(), input.second);
+    });
+  };
+  if (std::none_of(inputs.begin(), inputs.end(), names_producer))
+    return located_inputs{};
+  input_locator locator{from};
+  for (const auto& [name, source] : inputs)
+    if (const auto added = locate_input(locator, *runs, name, source); !added)
+      return error{added.error().code,
+                   fmt::format("Cannot provide the input file [{}] from [{}]: {}", name, source,
+                               added.error().message)};
+  return locator.take();
+}
+
+} // namespace tutti::engine::views

@@ -1,0 +1,36 @@
+#pragma once
+
+#include "runtime/engine/views/views.hpp"
+#include "runtime/model/blob.hpp"
+#include "runtime/model/step_files.hpp"
+
+/// The files that steps have stored. A step that a restart did not repeat has the files of the run
+/// in which it ran.
+namespace tutti::engine::views {
+
+inline constexpr std::size_t input_files_max = 10'000;
+
+/// The output files and attachments of one attempt; attempt 0 is the latest.
+json_result step_files(const shard_reader& from, const run_name& name, const std::string& step_id,
+                       std::int64_t attempt);
+
+/// Those of the latest attempt of each step. Fails with too_large over `list_bytes_max`.
+json_result run_files(const shard_reader& from, const run_name& name);
+
+struct input_file {
+  std::string path{}; ///< in the working directory
+  model::blob_scope scope{};
+  model::step_file file{};
+};
+
+struct located_inputs {
+  std::vector<input_file> files{};
+  std::vector<std::string> directories{}; ///< must exist even if they are empty
+};
+
+/// Finds the stored files that the `input_files` of a step name. Finds nothing if no source names a
+/// step that can have files. Fails with bad_request or too_large where a retry would not help.
+result<located_inputs> locate_inputs(const shard_reader& from, const entity_id& step,
+                                     const ordered_map<std::string>& inputs);
+
+} // namespace tutti::engine::views
