@@ -49,6 +49,7 @@ nav:
           - guide/workflows.md
           - guide/schedules.md
           - guide/passing-data.md
+          - guide/files.md
           - guide/loops.md
           - guide/backfills.md
           - guide/signals.md
