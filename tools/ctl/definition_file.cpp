@@ -2,6 +2,7 @@
 
 #include "actors/api/api_parts.hpp"
 #include "actors/api/workflows/definition_advice.hpp"
+#include "actors/executors/files/bundle_packing.hpp"
 #include "actors/executors/scheduler/process_language.hpp"
 #include "config/options/node_options.hpp"
 #include "runtime/base/error_reasons.hpp"
@@ -61,6 +62,22 @@ result<std::string> read_script(const std::filesystem::path& name) {
     return bad_request("file '" + name.string() + "' cannot be read");
   text.resize(static_cast<std::size_t>(in.gcount()));
   return text;
+}
+
+/// Packs a directory, which is relative to the file. @returns the digest
+result<std::string> add_bundle(definition_file& file, const std::string& directory) {
+  auto packed = files::pack_bundle(std::filesystem::path{file.name}.parent_path() / directory);
+  if (!packed)
+    return packed.error();
+  auto summary = "bundle " + directory + ": "
+                 + counted(static_cast<std::int64_t>(packed->file_count), "file") + ", "
+                 + size_text(std::ssize(packed->bytes));
+  for (const auto& name : packed->private_files)
+    summary
+      .append(&name == packed->private_files.data() ? "; left out as possible credentials: " : ", ")
+      .append(name);
+  file.bundles.push_back({packed->sha256, std::move(packed->bytes), std::move(summary)});
+  return packed->sha256;
 }
 
 bool is_definition_name(std::string_view name) {
@@ -125,6 +142,10 @@ result<definition_file> read_definition(const std::string& name) {
   auto whole = dsl::inline_script_files(file.text, [&](const std::string& script) {
     return read_script(std::filesystem::path{name}.parent_path() / script);
   });
+  if (whole)
+    whole = dsl::resolve_bundles(*whole, [&](const std::string& directory) {
+      return add_bundle(file, directory);
+    });
   if (whole)
     file.text = *std::move(whole);
   else
