@@ -5,7 +5,7 @@
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/names/worker_type.hpp"
-#include "runtime/model/signal_flaws.hpp"
+#include "runtime/model/signals/signal_flaws.hpp"
 
 #include <algorithm>
 #include <array>

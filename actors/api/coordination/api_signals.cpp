@@ -3,7 +3,7 @@
 #include "actors/http/errors.hpp"
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/model/ids.hpp"
-#include "runtime/model/signal_flaws.hpp"
+#include "runtime/model/signals/signal_flaws.hpp"
 
 #include <cmath>
 

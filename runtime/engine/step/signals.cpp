@@ -8,7 +8,7 @@
 #include "runtime/engine/step/start_over.hpp"
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/json.hpp"
-#include "runtime/model/signal_flaws.hpp"
+#include "runtime/model/signals/signal_flaws.hpp"
 
 #include <algorithm>
 

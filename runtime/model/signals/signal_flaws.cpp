@@ -1,4 +1,4 @@
-#include "runtime/model/signal_flaws.hpp"
+#include "runtime/model/signals/signal_flaws.hpp"
 
 #include <algorithm>
 #include <unordered_set>
