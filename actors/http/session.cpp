@@ -323,7 +323,12 @@ void session::answer(std::uint64_t request_number, response with) {
   process();
 }
 
+/// The response ends only when its last piece is written, so the idle timeout cannot cut it.
 void session::request_piece() {
+  if (remainder_.size == 0) {
+    remainder_ = {};
+    return end_answer();
+  }
   if (std::exchange(awaits_piece_, true))
     return;
   remainder_.read_next([box = host_.box, weak = weak_from_this()](result<std::string> piece) {
@@ -343,10 +348,7 @@ void session::on_piece(result<std::string> piece) {
     return close();
   remainder_.size -= piece->size();
   out_ = std::move(*piece);
-  if (remainder_.size != 0)
-    return process();
-  remainder_ = {};
-  end_answer();
+  process();
 }
 
 void session::choose_error_shape() {

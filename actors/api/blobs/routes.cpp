@@ -42,9 +42,10 @@ result<blobs::upload_piece> upload_piece_of(param_reader& params) {
   const auto& incoming = params.asked();
   if (const auto& step = incoming.caller.step;
       step && *scope != model::blob_scope{step->workflow_id, step->instance_id})
-    return error{ec::forbidden, fmt::format("the token of a step may write blobs only to its own "
-                                            "instance, {}/{} ($TUTTI_BLOB_SCOPE)",
-                                            step->workflow_id, step->instance_id)};
+    return error{ec::forbidden,
+                 fmt::format("the token of a step may write blobs only to its own instance, {}/{}; "
+                             "this request needs a user's token and [run on workflow]",
+                             step->workflow_id, step->instance_id)};
   const auto size = params.int64("size");
   const auto offset = params.int64("offset");
   const auto* id = params.text("upload");

@@ -25,7 +25,7 @@ bool brings_new_work(const engine::message& x) {
     return change->action != engine::backfill_action::stop;
   return is_any_of<engine::push_definition, engine::start_run, engine::restart_instance,
                    engine::restart_iteration, engine::announce_signal, engine::put_job_template,
-                   engine::start_backfill>(x);
+                   engine::start_backfill, engine::put_blob_rows>(x);
 }
 
 bool cleans_up(const engine::message& x) {
