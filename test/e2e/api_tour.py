@@ -4,6 +4,7 @@
 Run as a program, it records what it sent and got as the examples of that document."""
 
 import dataclasses
+import hashlib
 import json
 import pathlib
 import tempfile
@@ -93,8 +94,8 @@ class Tour:
                 content = b"".join(iter(answer.readline, b"\n")).decode() + "\n"
         else:
             headers = {"Content-Type": "application/yaml"} if isinstance(body, str) else {}
-            bare = "text/plain" in operation["responses"].get("200", {}).get("content", {})
-            headers["Accept"] = "text/plain" if bare else "application/json"
+            bare = {"text/plain", "application/octet-stream"} & operation["responses"].get("200", {}).get("content", {}).keys()
+            headers["Accept"] = min(bare, default="application/json")
             answer = self.node.call(method.upper(), target, body, headers, base="")
             assert answer.status < 300, (name, answer.body)
             content = answer.body.decode() if bare else json.loads(answer.body or "null")
@@ -235,6 +236,14 @@ def visit_waiting_runs(call):
     call.each("list_breakpoints remove_breakpoint", **step)
 
 
+def visit_blobs(call):
+    content = "day,rows\n20260101,5\n"
+    digest = hashlib.sha256(content.encode()).hexdigest()
+    for kind in ("bundle", "blob"):
+        call(f"upload_{kind}", content, sha256=digest)
+        call(f"download_{kind}", sha256=digest)
+
+
 def visit_roles(call):
     grant = {"subject": "group:sales", "role": "run", "scope": "namespace:sales."}
     call("grant_role", grant)
@@ -284,7 +293,7 @@ def visit_login(call):
 def take_tour(node):
     tour = Tour(node)
     for visit in (visit_definitions, visit_run, visit_loop, visit_login, visit_roles, visit_waiting_runs, visit_workers,
-                  visit_services, visit_security, visit_node):
+                  visit_services, visit_blobs, visit_security, visit_node):
         visit(tour)
     return tour
 

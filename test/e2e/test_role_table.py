@@ -43,14 +43,14 @@ TABLE = [
         list_iteration_outputs list_run_files list_step_files
         list_step_iterations get_step_iteration summarize_step_iterations get_inline_path get_inline_workflow_id
         find_run_by_request get_run_status get_run_outputs get_run get_instance list_instance_runs list_instances
-        list_backfills get_stored_backfill
+        list_backfills get_stored_backfill download_bundle download_blob
         get_backfill get_progress stream_progress explain_run explain_step explain_workflow get_grid"""),
     ("run on workflow", from_role("run", *WORKFLOW) | {"owner"}, """pause_workflow resume_workflow add_breakpoint
         remove_breakpoint resume_attempt restart_step stop_step kill_step skip_step bypass_signals restart_iterations
         start_run restart_instance stop_instance kill_instance stop_run kill_run stop_all_runs kill_all_runs
-        unblock_instance unblock_run unblock_workflow start_backfill stop_backfill resume_backfill"""),
+        unblock_instance unblock_run unblock_workflow start_backfill stop_backfill resume_backfill upload_blob"""),
     ("edit on workflow", from_role("edit", *WORKFLOW) | {"owner"}, """push_workflow push_workflow_yaml update_properties
-        add_tag remove_tag activate_version deactivate_workflow upload_outputs"""),
+        add_tag remove_tag activate_version deactivate_workflow upload_outputs upload_bundle"""),
     ("admin on workflow", from_role("admin", *WORKFLOW) | {"owner"}, "delete_workflow"),
     ("admin on scope", from_role("admin", *WORKFLOW) | {"owner"}, "grant_role revoke_role"),
     ("view on signal", from_role("view", *SIGNAL), "list_signal_instances get_signal_instance"),
@@ -67,7 +67,7 @@ TABLE = [
 ]
 # What a step of another workflow may do, although its owner is an admin of the cluster.
 OPEN_TO_STEPS = """get_caller start_run get_version find_run_by_request get_run_status get_progress stream_progress explain_run
-    renew_step_token upload_outputs announce_signal list_signal_instances get_signal_instance"""
+    renew_step_token upload_outputs announce_signal list_signal_instances get_signal_instance download_bundle download_blob"""
 EXPECTED = {name: (right, allowed) for right, allowed, names in TABLE for name in names.split()}
 
 VALUES = USUAL | {"workflowId": "shop.orders", "signalName": "shop.key", "name": "shop.key", "stepType": "enrich",
