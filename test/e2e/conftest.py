@@ -5,6 +5,7 @@ import subprocess
 
 import pytest
 from harness import BIN, ROOT, Cluster, Node
+from minio_harness import Minio
 from service_harness import build_example
 from skips import pytest_make_collect_report, pytest_runtest_makereport, unsupported  # noqa: F401
 
@@ -51,6 +52,14 @@ def start_cluster(tmp_path_factory):
     yield start
     for started in clusters:
         started.stop()
+
+
+@pytest.fixture(scope="module")
+def minio(tmp_path_factory):
+    """A real S3 service on loopback, shared by the tests of a file."""
+    started = Minio(tmp_path_factory.mktemp("minio"))
+    yield started
+    started.stop()
 
 
 @pytest.fixture(scope="session")

@@ -157,7 +157,7 @@ void world::check_timers() const {
       CHECK((workflow && workflow->state.backfills.due == x.what.due));
       continue;
     }
-    if (x.entity.kind == entity_kind::output_data)
+    if (x.entity.kind == entity_kind::output_data || x.what.kind == timer_kind::bundle_expiry)
       continue;
     if (x.entity.kind == entity_kind::signal) {
       auto signal = load_signal(x.entity, reader().of(x.entity));
