@@ -68,6 +68,7 @@ nav:
           - operate/install.md
           - operate/node.md
           - operate/cluster.md
+          - operate/blob-store.md
           - operate/upgrade.md
       - Maintain:
           - guide/retention.md
