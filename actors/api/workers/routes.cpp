@@ -3,8 +3,9 @@
 #include "actors/api/workers/poll_json.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/security/authorization/checks.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 
-#include <set>
+#include <map>
 
 namespace tutti::http {
 
@@ -84,10 +85,13 @@ json::object step_type_json(const jobs::step_type_counts& x) {
           {"running", running}, {"capacity", capacity}, {"workers", std::move(workers)}};
 }
 
-void gather_worker_types(const std::vector<model::step>& steps, std::set<std::string>& out) {
+/// Maps each type to a hint, if a step seems to mean the built-in type of that name.
+void gather_worker_types(const std::vector<model::step>& steps,
+                         std::map<std::string, std::string>& out) {
   for (const auto& x : steps) {
     if (x.type == model::step_type::worker && x.sub_type)
-      out.insert(*x.sub_type);
+      if (auto& hint = out[*x.sub_type]; hint.empty())
+        hint = model::step_types::worker_type_hint(x);
     if (x.steps)
       gather_worker_types(*x.steps, out);
   }
@@ -113,17 +117,17 @@ void add_worker_routes(route_table& to, const deps_ptr& deps) {
 }
 
 std::vector<std::string> unserved_types(const api_deps& deps, const model::workflow& definition) {
-  std::set<std::string> types;
+  std::map<std::string, std::string> types;
   gather_worker_types(definition.steps, types);
   std::vector<std::string> out;
   if (types.empty() || !deps.broker)
     return out;
   const auto counts = deps.broker->counts();
-  for (const auto& type : types)
+  for (const auto& [type, hint] : types)
     if (!jobs::find_served(counts, type))
-      out.push_back("no worker for " + type
-                    + " is connected, so its steps will wait for one; if a job template was meant, "
-                      "create it and push again");
+      out.push_back(
+        "no worker for " + type + " is connected, so its steps will wait for one; "
+        + (hint.empty() ? "if a job template was meant, create it and push again" : hint));
   return out;
 }
 
