@@ -157,3 +157,16 @@ test('a notebook is scheduled for every morning', async ({ page, node }) => {
     steps: [{ step: { type: 'Notebook' } }],
   });
 });
+
+test('the form of a built-in type comes from its descriptor', async ({ page, node }) => {
+  await page.goto('/new/Jar');
+  await expect(page.getByLabel('jar.java')).toHaveValue('java');
+  await button(page, 'Start now').click();
+  await expect(page.getByRole('alert')).toContainText('A value is required');
+  await page.getByLabel('jar.path').fill('report.jar');
+  await page.getByLabel('jar.java').fill('/bin/echo');
+  await page.getByLabel('Workflow name').fill('ed_jar');
+  await button(page, 'Start now').click();
+  await expect(page).toHaveURL('/w/ed_jar/1');
+  expect(await node.ended('ed_jar', 1)).toBe('SUCCEEDED');
+});

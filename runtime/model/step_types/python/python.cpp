@@ -88,7 +88,7 @@ std::vector<param_spec> entries() {
      .type = param_type::boolean,
      .help = "Whether the step may start as a fork of a running interpreter",
      .default_value = value{true}},
-    {.name = "runner", .help = "Set by the Python SDK"}};
+    {.name = "runner", .help = "Set by the Python SDK", .in_form = false}};
 }
 
 } // namespace

@@ -1,7 +1,9 @@
 import { useInfiniteQuery, useQuery } from '@tanstack/react-query';
 import { get, path } from '../../api/client';
+import { useApi } from '../../api/queries';
 import type { Paged, Params } from '../../api/types';
 import { isFixed } from '../../lib/params';
+import { builtInTemplates, SCHEMA_ROUTE, type TypeCatalog } from './stepTypes';
 
 export interface Template {
   job_type: string;
@@ -10,61 +12,11 @@ export interface Template {
   inherit_from?: Record<string, string>;
 }
 
-const text = (description: string, internal_mode = 'REQUIRED') => ({
-  type: 'STRING',
-  internal_mode,
-  description,
-});
-
-/** Step types, offered like templates. */
-const BUILT_IN: Template[] = [
-  {
-    job_type: 'Notebook',
-    description: 'a Jupyter notebook',
-    params: {
-      notebook: {
-        type: 'MAP',
-        value: {
-          input_path: text(
-            'The full path of the notebook where it runs, or its path in the repository.',
-          ),
-          output_path: text(
-            'Where to save the executed notebook, such as /reports/${RUN_DATE}.ipynb.',
-            'OPTIONAL',
-          ),
-          git_repo: text('A repository to clone first.', 'OPTIONAL'),
-        },
-      },
-      kubernetes: {
-        type: 'MAP',
-        value: { image: text('Only where notebooks run in Kubernetes.', 'OPTIONAL') },
-      },
-    },
-  },
-  {
-    job_type: 'Shell',
-    description: 'a script',
-    params: { script: text('$name is a param; write $$name for a shell variable.') },
-  },
-  {
-    job_type: 'Http',
-    description: 'an HTTP request',
-    params: {
-      http: {
-        type: 'MAP',
-        value: {
-          url: text('The server must allow its host.'),
-          method: { type: 'STRING', value: 'GET' },
-          body: { type: 'STRING' },
-        },
-      },
-    },
-  },
-];
-
-export const builtIn = (name: string) => BUILT_IN.find(({ job_type }) => job_type === name);
+const named = (templates: Template[], name: string) =>
+  templates.find(({ job_type }) => job_type === name);
 
 export function useTemplates() {
+  const builtIn = builtInTemplates(useApi<TypeCatalog>(SCHEMA_ROUTE, { live: false }).data);
   const query = useInfiniteQuery({
     queryKey: ['templates'],
     queryFn: ({ pageParam }) =>
@@ -82,7 +34,7 @@ export function useTemplates() {
   return {
     query,
     stored,
-    all: [...BUILT_IN, ...stored.filter(({ job_type }) => !builtIn(job_type))],
+    all: [...builtIn, ...stored.filter(({ job_type }) => !named(builtIn, job_type))],
   };
 }
 
@@ -104,7 +56,9 @@ export const useTemplateParams = (name: string) =>
   useQuery({
     queryKey: ['template', name],
     queryFn: async (): Promise<Params> => {
-      const all = builtIn(name)?.params ?? (await inheritedParams(name, 'default', new Map()));
+      const builtIn = builtInTemplates(await get<TypeCatalog>(SCHEMA_ROUTE));
+      const all =
+        named(builtIn, name)?.params ?? (await inheritedParams(name, 'default', new Map()));
       return Object.fromEntries(
         Object.entries(all).filter(
           ([, param]) => !isFixed(param) && param.internal_mode !== 'RESERVED',

@@ -1,0 +1,65 @@
+import type { Param, Params } from '../../api/types';
+
+export const SCHEMA_ROUTE = '/schemas/workflow';
+
+interface ParamSpec {
+  name: string;
+  help: string;
+  required: boolean;
+  in_form: boolean;
+  type?: string;
+  default?: unknown;
+  choices: string[];
+  entries: ParamSpec[];
+}
+
+interface StepType {
+  name: string;
+  summary: string;
+  accepts_pod: boolean;
+  params: ParamSpec[];
+}
+
+/** The part of the workflow schema that describes the server's step types. */
+export interface TypeCatalog {
+  definitions?: { stepTypes?: { const: { types: StepType[] } } };
+}
+
+const POD: Params = {
+  kubernetes: {
+    type: 'MAP',
+    value: { image: { type: 'STRING', description: 'Only if the step runs in Kubernetes.' } },
+  },
+};
+
+const plain = (markdown: string) => markdown.replaceAll('`', '');
+
+function paramOf(spec: ParamSpec): Param {
+  if (spec.type === 'MAP' && spec.entries.length)
+    return { type: 'MAP', value: paramsOf(spec.entries) };
+  return {
+    type: spec.type ?? 'STRING',
+    value: spec.default,
+    description: `${plain(spec.help)}.`,
+    internal_mode: spec.required ? 'REQUIRED' : 'OPTIONAL',
+    validator: spec.choices.map((choice) => `param == '${choice}'`).join(' || ') || undefined,
+  };
+}
+
+const paramsOf = (specs: ParamSpec[]): Params =>
+  Object.fromEntries(
+    specs.filter((spec) => spec.in_form).map((spec) => [spec.name, paramOf(spec)]),
+  );
+
+/** The step types that have something to set, in the shape of job templates. */
+export const builtInTemplates = (schema?: TypeCatalog) =>
+  (schema?.definitions?.stepTypes?.const.types ?? [])
+    .filter(({ params }) => params.length)
+    .map(({ name, summary, accepts_pod, params }) => {
+      const own = paramsOf(params);
+      return {
+        job_type: name,
+        description: plain(summary),
+        params: accepts_pod && !own.kubernetes ? { ...own, ...POD } : own,
+      };
+    });
