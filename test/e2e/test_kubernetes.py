@@ -226,3 +226,28 @@ def test_a_retry_replaces_the_failed_pod_of_its_deduplication_key(start_node, sp
     assert (second["metadata"]["name"], second["metadata"]["uid"] != first["metadata"]["uid"]) == ("nightly", True)
     space.finish(second)
     assert result(node, 2)[0] == "SUCCEEDED"
+
+
+def test_a_process_type_runs_in_a_pod(start_node, space):
+    node = start_node(*space.options)
+    node.push(definition().replace("type: kubernetes", "jar: {path: /app.jar, args: [$$x]}\n        env: {TEAM: data}")
+              .replace("command: [work],", ""))
+    node.tutti("run", "pod", "--detach")
+    pod = space.run_next()
+    container = pod["spec"]["containers"][0]
+    # The kubelet makes $x of it.
+    assert container["command"] == ["java", "-jar", "/app.jar", "$$x"]
+    assert {"name": "TEAM", "value": "data"} in container["env"]
+    space.finish(pod, log=OUTPUT)
+    assert result(node)[0] == "SUCCEEDED"
+
+
+def test_the_next_pod_gets_the_external_id(start_node, space):
+    node = start_node(*space.options)
+    start(node)
+    first = space.run_next()
+    node.ok("PUT", "/output-data", {
+        "external_job_type": "Kubernetes", "external_job_id": first["metadata"]["name"], "workflow_id": "pod",
+        "params": {"tutti_external_id": {"type": "STRING", "value": "job-1"}}})
+    space.finish(first, exit_code=1)
+    assert {"name": "TUTTI_EXTERNAL_ID", "value": "job-1"} in space.run_next()["spec"]["containers"][0]["env"]
