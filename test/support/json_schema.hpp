@@ -35,7 +35,7 @@ private:
   std::string check_rule(const std::string& name, const value& rule, const object& schema,
                          const value& x, const std::string& at) const {
     if (name == "$schema" || name == "title" || name == "description" || name == "definitions"
-        || name == "examples")
+        || name == "examples" || name == "default")
       return {};
     if (name == "$ref") {
       const auto target
