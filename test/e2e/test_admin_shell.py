@@ -206,7 +206,7 @@ def test_sql_neither_writes_nor_touches_files(node, tmp_path):
 
 
 def test_a_query_over_a_limit_fails_and_gives_no_partial_aggregate(node):
-    assert "more than 50 ms" in refusal(node, f"sql --timeout 50ms {ENDLESS} select count(*) from n")
+    assert "longer than 50 ms" in refusal(node, f"sql --timeout 50ms {ENDLESS} select count(*) from n")
     assert "64 MB" in refusal(node, f"sql --timeout 20s {ENDLESS} select i, hex(zeroblob(9000)) from n order by -i")
     for query, count in ((f"--max 3 {ENDLESS} select i from n", 3), (f"{ENDLESS} select hex(zeroblob(9000)) from n", 232)):
         cut = shell(node, "-e", "sql " + query, code=4)
@@ -254,7 +254,7 @@ def test_the_manual_has_all_commands_and_tables_and_its_queries_run(node):
     ("--yes", 2, "unknown command"),
     ("select stauts from steps", 4, "no such column: stauts (at byte 8)"),
     ("attach 2", 4, "no node 2"),
-    ("drain --yes", 4, "alone"),
+    ("drain --yes", 4, "not part of a cluster"),
     ("snapshot ../x --yes", 4, "is not a valid snapshot"),
     ("log-level loud --yes", 4, "must be debug"),
 ])

@@ -90,7 +90,7 @@ def test_a_client_that_asks_for_problems_gets_all_errors_in_one_shape(node, meth
     answer = node.call(method, path, body, PROBLEMS | headers)
     assert (answer.status, answer.headers["Content-Type"]) == (status, "application/problem+json")
     problem = answer.json
-    assert problem.keys() == {"type", "title", "status", "detail", "instance", "code", "errors", "retryable"}
+    assert problem.keys() == {"type", "title", "status", "detail", "instance", "code", "errors", "retryable", "reason", "fields"}
     assert (problem["status"], problem["code"]) == (status, code)
     # The size is refused before the path is read.
     assert problem["instance"] == ("" if status == 413 else "/api/v3" + path)
