@@ -19,6 +19,7 @@ from concurrent.futures import ThreadPoolExecutor
 EXEMPT = pathlib.Path("tools/dev/lint_exempt.txt")
 BUILD = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else "build/dev")
 TOOLS = pathlib.Path("build/lint/bin")
+SDK_USERS = ("sdk/python/src/", "examples/python/")
 # clang-tidy walks a syntax tree of gigabytes; huge pages save most of its page faults.
 HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}
 
@@ -104,11 +105,15 @@ def lint_cpp(files: list[str]) -> list[str]:
 
 
 def lint_python(files: list[str]) -> list[str]:
-    folders = grouped([x for x in files if not x.startswith("test/")], os.path.dirname)
+    folders = grouped([x for x in files if not x.startswith(("test/", *SDK_USERS, "sdk/python/tests/"))], os.path.dirname)
     calls = [["ruff", "check", "--quiet", "--no-cache", *files]] if files else []
     calls += [["mypy", "--strict", "--no-error-summary", "--ignore-missing-imports", "--follow-imports=silent",
                "--scripts-are-modules", "--untyped-calls-exclude=nodes", "--cache-dir=/dev/null", *x]
               for x in folders.values()]
+    # The package and its examples are checked together, against the libraries of its test environment.
+    if package := [x for x in files if x.startswith(SDK_USERS)]:
+        calls.append(["mypy", "--strict", "--no-error-summary", "--python-executable=build/python/bin/python",
+                      "--disable-error-code=import-untyped", f"--cache-dir={BUILD}/lint/mypy", *package])
     done = [subprocess.run([str(TOOLS / x[0]), *x[1:]], capture_output=True, text=True, check=False) for x in calls]
     return [x.stdout + x.stderr for x in done if x.returncode != 0]
 
