@@ -1,0 +1,98 @@
+"""Write Tutti workflows as Python functions. See docs/guide/python.md."""
+
+from __future__ import annotations
+
+import importlib
+
+__version__ = "0.2.0"
+
+# Every step imports this package, so a name loads its module only when it is used.
+_EXPORTS = {
+    "AsyncClient": "client.async_client",
+    "AsyncRun": "client.async_client",
+    "Client": "client.sync_client",
+    "Context": "_api.context",
+    "DefinitionError": "errors",
+    "Fatal": "errors",
+    "HttpResponse": "steps.http",
+    "Job": "_api.job",
+    "Run": "client.sync_client",
+    "RunFailed": "errors",
+    "Step": "_api.step",
+    "StepOptions": "_api.options",
+    "Stored": "_values.stored",
+    "TuttiError": "errors",
+    "Worker": "_api.worker",
+    "Workflow": "_api.workflow",
+    "announce": "_api.signals",
+    "chat": "steps.messages",
+    "current": "_api.context",
+    "each": "_api.control",
+    "http": "steps.http",
+    "is_none": "_api.control",
+    "job": "steps.generic",
+    "mail": "steps.messages",
+    "notebook": "steps.notebook",
+    "repeat": "_api.control",
+    "run_date": "_api.control",
+    "run_time": "_api.control",
+    "serve": "workers.serve",
+    "shell": "steps.shell",
+    "step": "_api.step",
+    "wait_for": "_api.signals",
+    "webhook": "steps.messages",
+    "worker": "_api.worker",
+    "workflow": "_api.workflow",
+}
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from tutti import errors as errors
+    from tutti._api.context import Context as Context
+    from tutti._api.context import current as current
+    from tutti._api.control import each as each
+    from tutti._api.control import is_none as is_none
+    from tutti._api.control import repeat as repeat
+    from tutti._api.control import run_date as run_date
+    from tutti._api.control import run_time as run_time
+    from tutti._api.job import Job as Job
+    from tutti._api.options import StepOptions as StepOptions
+    from tutti._api.signals import announce as announce
+    from tutti._api.signals import wait_for as wait_for
+    from tutti._api.step import Step as Step
+    from tutti._api.step import step as step
+    from tutti._api.worker import Worker as Worker
+    from tutti._api.worker import worker as worker
+    from tutti._api.workflow import Workflow as Workflow
+    from tutti._api.workflow import workflow as workflow
+    from tutti._values.stored import Stored as Stored
+    from tutti.client.async_client import AsyncClient as AsyncClient
+    from tutti.client.async_client import AsyncRun as AsyncRun
+    from tutti.client.sync_client import Client as Client
+    from tutti.client.sync_client import Run as Run
+    from tutti.errors import DefinitionError as DefinitionError
+    from tutti.errors import Fatal as Fatal
+    from tutti.errors import RunFailed as RunFailed
+    from tutti.errors import TuttiError as TuttiError
+    from tutti.steps.generic import job as job
+    from tutti.steps.http import HttpResponse as HttpResponse
+    from tutti.steps.http import http as http
+    from tutti.steps.messages import chat as chat
+    from tutti.steps.messages import mail as mail
+    from tutti.steps.messages import webhook as webhook
+    from tutti.steps.notebook import notebook as notebook
+    from tutti.steps.shell import shell as shell
+    from tutti.workers.serve import serve as serve
+else:
+    __all__ = list(_EXPORTS)
+
+    def __getattr__(name):
+        if name == "errors":
+            return importlib.import_module("tutti.errors")
+        if name not in _EXPORTS:
+            raise AttributeError(f"module 'tutti' has no attribute {name!r}")
+        globals()[name] = getattr(importlib.import_module(f"tutti.{_EXPORTS[name]}"), name)
+        return globals()[name]
+
+    def __dir__():
+        return __all__

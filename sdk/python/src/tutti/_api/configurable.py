@@ -1,0 +1,40 @@
+"""What steps of all kinds have in common."""
+
+from __future__ import annotations
+
+import copy
+from typing import TYPE_CHECKING, Any
+
+from tutti._api.options import StepOptions, check_options
+
+if TYPE_CHECKING:
+    from typing_extensions import Self, Unpack
+
+
+class Configurable:
+    """Each method returns a copy, so a change applies only to the calls of that copy."""
+
+    def __init__(self, name: str, options: StepOptions) -> None:
+        check_options(options, StepOptions)
+        self._name = name
+        self._options = options
+        self._after: tuple[Any, ...] = ()
+
+    def named(self, step_id: str) -> Self:
+        """Sets the ID of the step."""
+        changed = copy.copy(self)
+        changed._name = step_id
+        return changed
+
+    def after(self, *results: object) -> Self:
+        """Makes the step wait for the steps that produce these results."""
+        changed = copy.copy(self)
+        changed._after = self._after + results
+        return changed
+
+    def options(self, **options: Unpack[StepOptions]) -> Self:
+        """Overrides options."""
+        check_options(options, StepOptions)
+        changed = copy.copy(self)
+        changed._options = self._options | options
+        return changed

@@ -1,0 +1,108 @@
+"""`tutti.current()`: what a running step knows about itself."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Mapping
+from contextvars import ContextVar
+from typing import Any
+
+from tutti._api.active import active_tracer
+from tutti.errors import TuttiError
+
+_IMAGE_SUFFIXES = (".png", ".jpg", ".jpeg", ".gif", ".webp", ".svg")
+
+
+class Context:
+    """The running attempt of a step. In a plain call, the IDs are empty and attachments are only kept in `attachments`."""
+
+    def __init__(self) -> None:
+        self.workflow_id = ""
+        self.instance_id = 0
+        self.step_id = ""
+        self.attempt = 1
+        self.uuid = ""
+        self.params: Mapping[str, Any] = {}
+        self.secrets: Mapping[str, str] = os.environ
+        self.fence = 0
+        self.attachments: dict[str, bytes] = {}
+        self._external_id = ""
+
+    @property
+    def stopping(self) -> bool:
+        """In a worker: whether the job must end, because its step is being stopped or another worker has it."""
+        return False
+
+    @property
+    def external_id(self) -> str:
+        """The ID of work in another system that this or an earlier attempt has started. Setting it returns once it is stored."""
+        return self._external_id
+
+    @external_id.setter
+    def external_id(self, value: str) -> None:
+        self._store_external_id(value)
+        self._external_id = value
+
+    def log(self, message: object) -> None:
+        """Writes to the step's log."""
+        print(message, flush=True)
+
+    def progress(self, fraction: float, message: str = "") -> None:
+        """Reports progress from 0 to 1."""
+        print(f"{fraction:.0%} {message}".rstrip(), file=sys.stderr)
+
+    def report(self, markdown: str, name: str = "report") -> None:
+        """Attaches a Markdown report for the web UI."""
+        self._attach(_file_name(name.removesuffix(".md")) + ".md", markdown.encode())
+
+    def link(self, url: str, title: str = "link") -> None:
+        """Attaches a link."""
+        if not url.startswith(("http://", "https://")):
+            raise ValueError(f"a link must start with http:// or https://, found {url!r}")
+        self._attach(_file_name(title) + ".url", url.encode())
+
+    def image(self, image: Any, name: str = "") -> None:
+        """Attaches an image: the path of a file, the bytes of a PNG, or a Matplotlib figure."""
+        suffix = ".png"
+        if isinstance(image, (str, os.PathLike)):
+            stem, suffix = os.path.splitext(os.path.basename(image))
+            if suffix.lower() not in _IMAGE_SUFFIXES:
+                raise ValueError(f"{image} is not an image; the name must end with one of {', '.join(_IMAGE_SUFFIXES)}")
+            name = name or stem
+            with open(image, "rb") as file:
+                image = file.read()
+        elif not isinstance(image, bytes):
+            import io
+
+            buffer = io.BytesIO()
+            image.savefig(buffer, format="png")
+            image = buffer.getvalue()
+        self._attach(_file_name(name.removesuffix(suffix) or "image") + suffix.lower(), image)
+
+    def _attach(self, name: str, content: bytes) -> None:
+        self.attachments[name] = content
+
+    def _store_external_id(self, value: str) -> None:
+        pass
+
+
+def _file_name(title: str) -> str:
+    return "".join(c if c.isprintable() and c not in "/\\" else "-" for c in title).lstrip(". ")[:60] or "untitled"
+
+
+# A worker sets the context of each job. A step's process has one context, which its threads see too.
+job_context: ContextVar[Context | None] = ContextVar("tutti_context", default=None)
+_process_context = Context()
+
+
+def set_process_context(context: Context) -> None:
+    global _process_context  # noqa: PLW0603
+    _process_context = context
+
+
+def current() -> Context:
+    """The context of the step or worker job that is running."""
+    if active_tracer.get():
+        raise TuttiError("tutti.current() describes a running step, so call it inside a step")
+    return job_context.get() or _process_context

@@ -1,0 +1,91 @@
+"""Loops, and values that only the engine knows."""
+
+from __future__ import annotations
+
+import datetime as dt
+import itertools
+from collections.abc import Callable, Iterable, Iterator
+from typing import TYPE_CHECKING, Any, TypedDict, TypeVar, cast, overload
+
+from tutti._api.active import active_tracer
+from tutti._api.options import check_options
+
+if TYPE_CHECKING:
+    from typing_extensions import TypeIs, Unpack
+
+A = TypeVar("A")
+B = TypeVar("B")
+C = TypeVar("C")
+D = TypeVar("D")
+
+
+class LoopOptions(TypedDict, total=False):
+    concurrency: int
+    skip_failed: bool
+    max_failures: int | str
+    name: str
+
+
+@overload
+def each(a: Iterable[A], /, **options: Unpack[LoopOptions]) -> Iterator[A]: ...
+@overload
+def each(a: Iterable[A], b: Iterable[B], /, **options: Unpack[LoopOptions]) -> Iterator[tuple[A, B]]: ...
+@overload
+def each(a: Iterable[A], b: Iterable[B], c: Iterable[C], /, **options: Unpack[LoopOptions]) -> Iterator[tuple[A, B, C]]: ...
+@overload
+def each(a: Iterable[A], b: Iterable[B], c: Iterable[C], d: Iterable[D], /, *more: Iterable[Any],
+         **options: Unpack[LoopOptions]) -> Iterator[tuple[Any, ...]]: ...
+def each(first: Iterable[Any], /, *more: Iterable[Any], **options: Unpack[LoopOptions]) -> Iterator[Any]:
+    """Runs the body of a `for` in parallel, once for each item, or for each combination of items from several lists."""
+    check_options(options, LoopOptions)
+    if tracer := active_tracer.get():
+        from tutti._trace.loops import trace_each
+
+        return trace_each(tracer, (first, *more), options)
+    return itertools.product(first, *more) if more else iter(first)
+
+
+def repeat(body: Callable[[A], A], state: A, *, until: Callable[[A], object], name: str = "") -> A:
+    """Runs `state = body(state)` as long as `until(state)` is false, and returns the last state."""
+    if tracer := active_tracer.get():
+        from tutti._trace.loops import trace_repeat
+
+        return cast(A, trace_repeat(tracer, body, state, until, name))
+    while not until(state):
+        state = body(state)
+    return state
+
+
+def is_none(value: object) -> TypeIs[None]:
+    """`value is None`, in a form that also works on the result of a step."""
+    if active_tracer.get():
+        from tutti._trace.placeholder import trace_is_none
+
+        return cast(bool, trace_is_none(value))
+    return value is None
+
+
+def run_date() -> dt.date:
+    """The logical date of the run, in the time zone of its schedule. In a plain call, today."""
+    if active_tracer.get():
+        from tutti._trace.expr import RUN_DATE
+        from tutti._trace.placeholder import Placeholder
+
+        return cast(dt.date, Placeholder(RUN_DATE))
+    from tutti._api.context import current
+
+    day = current().params.get("TARGET_RUN_DATE")
+    return dt.date(int(day[:4]), int(day[4:6]), int(day[6:])) if day else dt.date.today()
+
+
+def run_time() -> dt.datetime:
+    """The logical time of the run, in UTC. In a plain call, now."""
+    if active_tracer.get():
+        from tutti._trace.expr import RUN_TIME
+        from tutti._trace.placeholder import Placeholder
+
+        return cast(dt.datetime, Placeholder(RUN_TIME))
+    from tutti._api.context import current
+
+    milliseconds = current().params.get("RUN_TS")
+    return dt.datetime.fromtimestamp(milliseconds / 1000, dt.timezone.utc) if milliseconds else dt.datetime.now(dt.timezone.utc)

@@ -1,0 +1,49 @@
+"""Steps that are not Python functions. The modules of `tutti.steps` build on this."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Generic, TypeVar, cast
+
+from tutti._api.active import active_tracer
+from tutti._api.configurable import Configurable
+from tutti._api.options import StepOptions
+from tutti.errors import TuttiError
+
+R_co = TypeVar("R_co", covariant=True)
+
+
+class Reference(str):
+    """A string in which the engine substitutes `${name}`. In all other strings, `$` is an ordinary character."""
+
+
+class ProjectFile(str):
+    """An absolute path that the definition gets as a path relative to the bundle."""
+
+
+class Job(Configurable, Generic[R_co]):
+    """A step of any type. Calling it in a workflow adds the step, with the keyword arguments as further parameters.
+
+    `params` may hold results of other steps. `outputs` is a record class whose fields are the step's outputs. `fields` are added to the
+    step's JSON. With `bundle`, the project's files are shipped with the step. With `ordered`, later calls wait for the step even though
+    it returns something."""
+
+    def __init__(self, *, type: str, name: str, params: Mapping[str, Any], outputs: type[R_co] | None = None,
+                 options: StepOptions | None = None, fields: Mapping[str, Any] | None = None, bundle: bool = False,
+                 ordered: bool = False) -> None:
+        super().__init__(name, options or {})
+        self.type = type
+        self.params = {key: value for key, value in params.items() if value is not None}
+        self.outputs: Any = outputs
+        self.fields = dict(fields or {})
+        self.bundle = bundle
+        self.ordered = ordered
+        tracer = active_tracer.get()
+        self._created_at = tracer.note_created_job() if tracer else ""
+
+    def __call__(self, /, **inputs: Any) -> R_co:
+        if tracer := active_tracer.get():
+            from tutti._trace.calls import call_job
+
+            return cast(R_co, call_job(tracer, self, inputs))
+        raise TuttiError(f"the {self.type} step {self._name} runs only on a server. In a test, use the fixture tutti_node, or mock the step")

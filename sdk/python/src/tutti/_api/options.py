@@ -1,0 +1,72 @@
+"""The options of steps and workflows. docs/reference/python.md describes them; tutti._compile translates them."""
+
+from __future__ import annotations
+
+import datetime as dt
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Literal, TypedDict
+
+from tutti.errors import DefinitionError
+
+if TYPE_CHECKING:
+    from tutti._api.job import Job
+    from tutti._api.step import Step
+
+Duration = str | float | dt.timedelta
+
+
+class StepOptions(TypedDict, total=False):
+    retries: int
+    platform_retries: int
+    timeout_retries: int
+    backoff: Duration
+    backoff_factor: int
+    backoff_max: Duration
+    timeout: Duration
+    failure_mode: Literal["FAIL_AFTER_RUNNING", "FAIL_IMMEDIATELY", "IGNORE_FAILURE"]
+    tags: Sequence[str]
+    description: str
+    secrets: Mapping[str, str | Mapping[str, Any]]
+    env: Mapping[str, str]
+    memory_mb: int
+    labels: Mapping[str, str] | Sequence[str]
+    image: str
+    run_as: str
+    sandbox: Mapping[str, Any]
+    warm: bool
+    params: Mapping[str, Any]
+    extra: Mapping[str, Any]
+
+
+class WorkflowOptions(TypedDict, total=False):
+    id: str
+    name: str
+    description: str
+    owner: str
+    tags: Sequence[str]
+    schedule: str | dt.timedelta | Sequence[str | dt.timedelta]
+    timezone: str
+    on_signal: str | Sequence[str] | Mapping[str, Sequence[str]]
+    on_failure: Step[..., Any] | Job[Any] | Sequence[Step[..., Any] | Job[Any]]
+    on_success: Step[..., Any] | Job[Any] | Sequence[Step[..., Any] | Job[Any]]
+    timeout: Duration
+    due: str
+    run_strategy: Literal["SEQUENTIAL", "STRICT_SEQUENTIAL", "FIRST_ONLY", "LAST_ONLY", "SERIAL_LATEST_ONLY", "PARALLEL"]
+    concurrency: int
+    step_concurrency: int
+    retention: Mapping[str, Any]
+    access_control: Mapping[str, Any]
+    step_defaults: StepOptions
+    properties: Mapping[str, Any]
+    extra: Mapping[str, Any]
+
+
+def check_options(options: Mapping[str, Any], declared: Any) -> None:
+    for name in options.keys() - declared.__annotations__.keys():
+        import difflib
+
+        from tutti._trace.frames import user_location
+
+        similar = difflib.get_close_matches(name, declared.__annotations__, 1)
+        advice = f"did you mean {similar[0]}?" if similar else f"the options are {', '.join(declared.__annotations__)}"
+        raise DefinitionError(f"unknown option {name}; {advice}", user_location())

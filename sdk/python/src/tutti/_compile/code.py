@@ -1,0 +1,29 @@
+"""The link between a definition and the code that it runs."""
+
+from __future__ import annotations
+
+import os
+from dataclasses import dataclass, field
+from typing import Any
+
+from tutti._values.params import escape
+
+
+@dataclass
+class CodeReferences:
+    """The parts of a definition that depend on its bundle, which can be built only when all of them are known."""
+
+    bundled_params: list[dict[str, Any]] = field(default_factory=list)  # The parameters of steps that need the bundle.
+    python_settings: list[dict[str, Any]] = field(default_factory=list)  # The entries of each `python` parameter.
+    file_params: list[tuple[dict[str, Any], str]] = field(default_factory=list)  # Parameters that name a file of the project.
+    names: set[str] = field(default_factory=set)  # Functions and classes, as `module:name`.
+    kinds: set[str] = field(default_factory=set)  # The kinds of values that steps exchange.
+
+    def link(self, root: str, sha256: str, preload: list[str]) -> None:
+        for params in self.bundled_params:
+            params["bundle"] = {"type": "STRING", "value": f"blob:sha256:{sha256}"}
+        for settings in self.python_settings:
+            if preload and "warm" not in settings:
+                settings["preload"] = {"type": "STRING_ARRAY", "value": preload}
+        for param, path in self.file_params:
+            param["value"] = escape(os.path.relpath(path, root))

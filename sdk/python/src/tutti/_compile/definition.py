@@ -1,0 +1,103 @@
+"""From a workflow function to its definition."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Any
+
+from tutti._api.options import StepOptions, check_options
+from tutti._api.workflow import Workflow
+from tutti._compile.code import CodeReferences
+from tutti._compile.hooks import hook_nodes
+from tutti._compile.lower import lower
+from tutti._compile.names import assign_names
+from tutti._compile.reads import GATE_PARAM, Reads
+from tutti._compile.steps import Json, StepWriter
+from tutti._compile.workflow_options import workflow_json
+from tutti._trace.expr import Argument
+from tutti._trace.frames import function_location
+from tutti._trace.graph import Node
+from tutti._trace.merge import merge_paths
+from tutti._trace.paths import trace_paths
+from tutti._values.signature import argument_schemas
+from tutti.errors import DefinitionError, EncodingError
+
+
+@dataclass
+class Compiled:
+    workflow: Workflow[..., Any]
+    definition: Json
+    code: CodeReferences
+    subworkflows: list[Workflow[..., Any]]
+
+    def version_pointers(self) -> Iterator[tuple[str, str]]:
+        """For each subworkflow step, the JSON pointer of its version, and the ID of its workflow."""
+
+        def search(steps: list[Json], pointer: str) -> Iterator[tuple[str, str]]:
+            for index, entry in enumerate(steps):
+                ((kind, step),) = entry.items()
+                if kind == "subworkflow":
+                    yield f"{pointer}/{index}/{kind}/params/subworkflow_version/value", step["params"]["subworkflow_id"]["value"]
+                yield from search(step.get("steps", []), f"{pointer}/{index}/{kind}/steps")
+
+        return search(self.definition["workflow"]["steps"], "/workflow/steps")
+
+
+def _connect(steps: dict[Node, Json], gates: dict[Node, Json], upstream: dict[Node, list[Node]]) -> None:
+    def add_edge(source: Json, target: Json, condition: str = "true") -> None:
+        source.setdefault("transition", {"successors": {}})["successors"][target["id"]] = condition
+
+    for node, step in steps.items():
+        if node in gates:
+            add_edge(gates[node], step, GATE_PARAM)
+        for source in upstream[node]:
+            add_edge(steps[source], gates.get(node, step))
+            # A gate always runs, so its edge lets the step start although the conditional step did not run.
+            if source in gates:
+                add_edge(gates[source], gates.get(node, step))
+
+
+def _write_steps(nodes: list[Node], arguments: list[str], defaults: StepOptions, code: CodeReferences) -> list[Json]:
+    reads = Reads(assign_names(nodes, arguments))
+    writer = StepWriter(reads, defaults, code)
+    written = {node: writer.write(node) for node in nodes}
+    gates = {node: writer.write_gate(node) for node in nodes if node.condition is not None}
+    writer.finish_plans()
+    _connect({node: step for node, (_, step) in written.items()}, gates, reads.direct_upstream(nodes))
+
+    def body(parent: Node | None) -> list[Json]:
+        steps = []
+        for node in (node for node in nodes if node.parent is parent):
+            kind, step = written[node]
+            if kind in ("foreach", "while"):
+                step["params"] |= reads.loop_inputs[node]
+                step["steps"] = body(node) or [{"step": {"id": f"{node.id}_item", "type": "NoOp"}}]
+            steps += [{"step": gates[node]}, {kind: step}] if node in gates else [{kind: step}]
+        return steps
+
+    return body(None)
+
+
+def compile_workflow(workflow: Workflow[..., Any]) -> Compiled:
+    function = workflow.function
+    location = function_location(function)
+    if inspect.iscoroutinefunction(function) or inspect.isgeneratorfunction(function):
+        raise DefinitionError("a workflow must be a plain function. Call async steps without `await`", location)
+    defaults = workflow.settings.get("step_defaults", {})
+    check_options(defaults, StepOptions)
+    try:
+        schemas = argument_schemas(function)
+        properties, fields = workflow_json(function, workflow.settings, schemas)
+    except (ValueError, TypeError, EncodingError) as error:
+        raise DefinitionError(f"workflow {workflow.id}: {error}", location) from None
+    arguments = {name: Argument(name, schema) for name, schema in schemas.items()}
+    nodes = merge_paths(trace_paths(function, arguments))
+    if not nodes:
+        raise DefinitionError(f"the workflow {workflow.id} calls no steps. Decorate the functions that it calls with @tutti.step", location)
+    nodes = lower(nodes + hook_nodes(workflow, arguments))
+    code = CodeReferences()
+    steps = _write_steps(nodes, list(arguments), defaults, code)
+    definition = {"properties": properties, "workflow": {"id": workflow.id, **fields, "steps": steps}}
+    return Compiled(workflow, definition, code, [node.target for node in nodes if node.kind == "workflow"])

@@ -1,0 +1,50 @@
+"""The steps of `on_failure` and `on_success`."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Mapping
+from typing import Any
+
+from tutti._api.job import Job
+from tutti._api.step import Step
+from tutti._api.worker import Worker
+from tutti._api.workflow import Workflow
+from tutti._compile.workflow_options import one_or_many
+from tutti._trace.capture import capture_ungrouped
+from tutti._trace.expr import Builtin, Expr
+from tutti._trace.frames import function_location
+from tutti._trace.graph import Node
+from tutti._values.schema import STR
+from tutti._values.signature import result_schema
+from tutti.errors import DefinitionError
+
+_HOOK_PARAMS = {name: Builtin(name, STR) for name in ("run_status", "failed_step", "failure_message", "run_message")}
+
+
+def _function_node(hook: Step[..., Any], available: Mapping[str, Expr]) -> Node:
+    location = function_location(hook.function)
+    parameters = inspect.signature(hook.function).parameters
+    for name, parameter in parameters.items():
+        if name not in available and parameter.default is parameter.empty:
+            raise DefinitionError(f"the hook {hook._name} cannot get the argument {name}; it can take {', '.join(available)}", location)
+    return Node("worker" if isinstance(hook, Worker) else "python", hook._name, None, location, result_schema(hook.function), hook,
+                dict(hook._options), args={name: available[name] for name in parameters if name in available})
+
+
+def hook_nodes(workflow: Workflow[..., Any], arguments: Mapping[str, Expr]) -> list[Node]:
+    settings: Mapping[str, Any] = workflow.settings
+    location = function_location(workflow.function)
+    nodes = []
+    for option, result in (("on_failure", "FAILURE"), ("on_success", "SUCCESS")):
+        for hook in one_or_many(settings.get(option, [])):
+            if isinstance(hook, Step):
+                node = _function_node(hook, {**arguments, **_HOOK_PARAMS})
+            elif isinstance(hook, Job):
+                node = Node("job", hook._name, None, location, target=hook, options=dict(hook._options),
+                            args={name: capture_ungrouped(value) for name, value in hook.params.items()})
+            else:
+                raise DefinitionError(f"{option} takes steps, such as a @tutti.step or tutti.mail(...), found {hook!r}", location)
+            node.options["extra"] = {**node.options.get("extra", {}), "runs_on": result}
+            nodes.append(node)
+    return nodes

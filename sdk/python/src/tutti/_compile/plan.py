@@ -1,0 +1,89 @@
+"""Writes the arguments of a Python step as a plan, which tutti._runtime.plan evaluates."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+from tutti._compile.lower import constant_value, is_constant
+from tutti._compile.names import Names
+from tutti._compile.reads import Reads, needs_json
+from tutti._compile.sel import Leaf
+from tutti._trace.expr import Argument, Builtin, Collection, Expr, Gather, Item, Operation, Output, Select
+from tutti._trace.graph import Node
+from tutti._values.codec import Codec
+from tutti._values.params import literal_param, native_problem
+from tutti._values.schema import optional
+
+
+def _is_trusted(leaf: Leaf) -> bool:
+    """Only what a Python step has encoded may contain pickles."""
+    return not isinstance(leaf, Argument) and not (isinstance(leaf, Output) and leaf.node.kind in ("job", "worker"))
+
+
+class PlanWriter:
+    """`inputs` are the parameters that the plan reads."""
+
+    def __init__(self, node: Node, reads: Reads) -> None:
+        self.inputs: dict[str, Any] = {}
+        self.gathers = False
+        self._node = node
+        self._reads = reads
+        self._names = Names()
+        self._named: dict[Expr, str] = {}
+        self._columns: dict[Node, tuple[set[str], set[str]]] = {}  # For each loop that is being gathered, the steps and outputs to fetch.
+
+    def write(self, expr: Expr, name: str) -> list[Any]:
+        if is_constant(expr):
+            return self._constant(expr, name)
+        if isinstance(expr, (Argument, Builtin, Item, Output)):
+            return self._leaf(expr, name)
+        if isinstance(expr, Gather):
+            return self._gather(expr, name)
+        assert isinstance(expr, (Collection, Operation, Select))
+        parts = [self.write(part, name) for part in expr.parts]
+        if isinstance(expr, Operation):
+            return ["field", parts[0], expr.key] if expr.name == "field" else ["operator", expr.name, parts]
+        if isinstance(expr, Select):
+            return ["select", *parts]
+        return ["record", expr.record.to_json(), parts] if expr.record else ["collection", expr.kind, parts]
+
+    def _constant(self, expr: Expr, name: str) -> list[Any]:
+        value, schema = constant_value(expr), expr.schema
+        if native_problem(Codec().encode(value, schema), schema):
+            schema = optional(schema)
+        name = self._names.claim(name)
+        self.inputs[name] = literal_param(value, schema)
+        return ["input", name, schema.to_json(), "trusted"]
+
+    def _leaf(self, leaf: Leaf, name: str) -> list[Any]:
+        schema, flags = leaf.schema.to_json(), ["trusted"] if _is_trusted(leaf) else []
+        if isinstance(leaf, Item) and leaf.loop in self._columns:
+            return ["item", [leaf.loop.id, leaf.loop.item_names[leaf.index]], schema, *flags]
+        if isinstance(leaf, Output) and leaf.node.parent and leaf.node.parent in self._columns:
+            steps, outputs = self._columns[leaf.node.parent]
+            steps.add(leaf.node.id)
+            outputs.add(leaf.name)
+            return ["output", [leaf.node.parent.id, leaf.node.id, leaf.name], schema, *flags]
+        as_json = needs_json(leaf)
+        if leaf not in self._named:
+            self._named[leaf] = self._names.claim(name)
+            self.inputs[self._named[leaf]] = {"type": "STRING" if as_json else leaf.schema.param_type,
+                                              "expression": self._reads.code(leaf, self._node, as_json, guarded=True)}
+        return ["input", self._named[leaf], schema, *flags, *(["json"] if as_json else [])]
+
+    def _gather(self, expr: Gather, name: str) -> list[Any]:
+        loop = expr.loop
+        self.gathers = True
+        self._reads.order(loop, self._node)
+        enclosing = self._columns.get(loop)
+        steps, outputs = self._columns[loop] = (set[str](), set[str]())
+        body = self.write(expr.parts[0], name)
+        del self._columns[loop]
+        self._columns |= {loop: enclosing} if enclosing else {}
+        parent = loop.parent.id if loop.parent and loop.parent in self._columns else None
+        return ["gather", {"loop": loop.id, "inside": parent, "steps": sorted(steps), "outputs": sorted(outputs)}, body]
+
+
+def plan_text(plan: dict[str, Any]) -> str:
+    return json.dumps(plan, separators=(",", ":"))

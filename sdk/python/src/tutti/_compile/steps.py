@@ -1,0 +1,194 @@
+"""Writes the JSON of each step."""
+
+from __future__ import annotations
+
+import inspect
+import json
+import os
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from tutti._api.job import ProjectFile, Reference
+from tutti._compile.code import CodeReferences
+from tutti._compile.plan import PlanWriter, plan_text
+from tutti._compile.reads import GATE_PARAM, Reads
+from tutti._compile.sel import Leaf, render
+from tutti._compile.step_options import applies, apply_step_options
+from tutti._trace.expr import Collection, Expr, Literal, Output
+from tutti._trace.graph import Node
+from tutti._values.names import name_of
+from tutti._values.params import RESERVED_NAMES, escape
+from tutti._values.schema import Schema
+from tutti.errors import DefinitionError
+
+Json = dict[str, Any]
+
+_RUN_ADDRESS = " + '/' + ".join(f"params.getFromInstance('{name}')" for name in ("workflow_id", "workflow_instance_id", "workflow_run_id"))
+
+
+def _text(value: str) -> Json:
+    return {"type": "STRING", "value": escape(value)}
+
+
+def _map(entries: Json) -> Json:
+    return {"type": "MAP", "value": entries}
+
+
+class StepWriter:
+    def __init__(self, reads: Reads, defaults: Mapping[str, Any], code: CodeReferences) -> None:
+        self.plans: dict[Node, tuple[Json, Json]] = {}  # The plan of each Python step, and the parameter that will hold it.
+        self._reads = reads
+        self._defaults = defaults
+        self._code = code
+
+    def write(self, node: Node) -> tuple[str, Json]:
+        """The kind of step and its fields, without transitions and without the body of a loop."""
+        for upstream in node.after:
+            self._reads.order(upstream, node)
+        write = {"python": self._python, "evaluate": self._python, "split": self._python, "worker": self._worker, "job": self._job,
+                 "workflow": self._subworkflow, "foreach": self._foreach, "while": self._while}.get(node.kind, self._noop)
+        try:
+            step: Json = {"id": node.id, **write(node)}
+        except (ValueError, TypeError) as error:
+            raise DefinitionError(f"step {node.id}: {error}", node.location) from None
+        if node.is_result:  # For clients that do not have the workflow function.
+            step["params"]["value_type"] = _text(json.dumps(node.schema.to_json()))
+        return {"workflow": "subworkflow", "foreach": "foreach", "while": "while"}.get(node.kind, "step"), step
+
+    def write_gate(self, node: Node) -> Json:
+        """A step starts if any one of its incoming edges is true, so all edges end at a NoOp, and only that one decides."""
+        assert node.condition is not None
+        return {"id": node.gate_id, "type": "NoOp", "params": {GATE_PARAM: self._param(node.condition, node)}}
+
+    def finish_plans(self) -> None:
+        """Whether a result must stay inline is known only when all its readers are written."""
+        for node, (plan, param) in self.plans.items():
+            param |= _text(plan_text(plan | {name: True for name in ("inline", "as_text") if getattr(node, name)}))
+
+    def _param(self, expr: Expr, node: Node) -> Json:
+        if isinstance(expr, Collection):
+            entries = {pair.parts[0].value: self._param(pair.parts[1], node) for pair in expr.parts
+                       if isinstance(pair, Collection) and isinstance(pair.parts[0], Literal)}
+            if all(entry["type"] == "STRING" and "value" in entry for entry in entries.values()) and not self._has_file(expr):
+                return {"type": "STRING_MAP", "value": {escape(name): entry["value"] for name, entry in entries.items()}}
+            return _map(entries)
+        if isinstance(expr, Literal):
+            value = str(expr.value) if isinstance(expr.value, Reference) else escape(json.loads(expr.text))
+            param = {"type": expr.schema.param_type, "value": value}
+            if isinstance(expr.value, ProjectFile):
+                if not os.path.exists(expr.value):
+                    raise ValueError(f"the file {expr.value} does not exist")
+                self._code.file_params.append((param, expr.value))
+            return param
+
+        def read(leaf: Leaf) -> str:
+            if isinstance(leaf, Output) and leaf.schema.is_native and not node.is_result and node.kind != "value":
+                leaf.node.inline = True
+            return self._reads.code(leaf, node)
+
+        return {"type": expr.schema.param_type if expr.schema.is_native else "STRING", "expression": render(expr, read)}
+
+    @staticmethod
+    def _has_file(expr: Expr) -> bool:
+        return any(isinstance(part, Literal) and isinstance(part.value, ProjectFile) for part in expr.walk())
+
+    def _params(self, node: Node) -> Json:
+        return {name: self._param(expr, node) for name, expr in node.args.items()}
+
+    def _with_options(self, step: Json, step_type: str, node: Node) -> Json:
+        defaults = {name: value for name, value in self._defaults.items() if step_type != "subworkflow" and applies(name, step_type)}
+        if node.kind in ("evaluate", "split"):
+            defaults = {name: value for name, value in defaults.items() if name not in ("tags", "failure_mode", "memory_mb")}
+        options = defaults | node.options
+        apply_step_options(step, step_type, options)
+        if options.get("warm") is False:
+            step["params"]["python"]["value"]["warm"] = {"type": "BOOLEAN", "value": False}
+        return step
+
+    def _note_schemas(self, schemas: list[Schema]) -> None:
+        parts = [part for schema in schemas for part in schema.walk()]
+        self._code.names |= {part.cls for part in parts if part.cls}
+        self._code.kinds |= {part.kind for part in parts}
+
+    def _python(self, node: Node) -> Json:
+        writer = PlanWriter(node, self._reads)
+        plan: Json = {"args": {name: writer.write(expr, name) for name, expr in node.args.items()}, "returns": node.schema.to_json()}
+        self._note_schemas([node.schema, *node.items, *(part.schema for expr in node.args.values() for part in expr.walk())])
+        step: Json = {"type": "Python"}
+        function = "tutti._runtime.plan:identity"
+        if node.kind == "python":
+            function = name_of(node.target.function)
+            self._code.names.add(function)
+            parameters = inspect.signature(node.target.function).parameters.values()
+            if any(parameter.kind not in (parameter.POSITIONAL_OR_KEYWORD, parameter.KEYWORD_ONLY) for parameter in parameters):
+                plan["bind"] = True
+            if summary := (inspect.getdoc(node.target.function) or "").partition("\n\n")[0]:
+                step["description"] = summary[:1000]
+        elif node.kind == "split":
+            plan["split"] = node.items[0].to_json()
+        # The server accepts only identifiers, but a file such as daily-report.py can be imported too.
+        shown = re.sub(r"(?<!\w)(?=\d)|[^\w.:]", "_", function, flags=re.ASCII)
+        if shown != function:
+            plan["function"] = function
+        if writer.gathers:
+            writer.inputs["tutti_run"] = {"type": "STRING", "expression": _RUN_ADDRESS}
+        settings = {"function": _text(shown), **({"args": _map(writer.inputs)} if writer.inputs else {}), "runner": {}}
+        self.plans[node] = (plan, settings["runner"])
+        step["params"] = {"python": _map(settings)}
+        self._code.python_settings.append(settings)
+        self._code.bundled_params.append(step["params"])
+        return self._with_options(step, "Python", node)
+
+    def _worker(self, node: Node) -> Json:
+        if taken := node.args.keys() & (RESERVED_NAMES - {"env", "script", "command"}):
+            raise ValueError(f"a worker cannot have an argument named {min(taken)}; rename it")
+        if any(part.kind == "pickle" for part in node.schema.walk()):
+            raise ValueError("the result of a worker cannot be a pickle; return plain data, a data frame or an array")
+        self._note_schemas([node.schema])
+        return self._with_options({"type": "Worker", "sub_type": node.target.step_type, "params": self._params(node)}, "Worker", node)
+
+    def _job(self, node: Node) -> Json:
+        job = node.target
+        step = {"type": job.type, **job.fields, "params": self._params(node)}
+        for name, param in step["params"].items():
+            if name in job.params and param["type"] == "STRING_MAP" and name not in ("env", "hook_body"):
+                step["params"][name] = _map({key: {"type": "STRING", "value": value} for key, value in param["value"].items()})
+        if job.bundle:
+            self._code.bundled_params.append(step["params"])
+        return self._with_options(step, job.type, node)
+
+    def _subworkflow(self, node: Node) -> Json:
+        params = {name: param | {"interpolate_once": True} if "$" in str(param.get("value")) else param for name, param in self._params(node).items()}
+        params |= {"subworkflow_id": _text(node.target.id), "subworkflow_version": _text("default")}
+        return self._with_options({"explicit_params": True, "params": params}, "subworkflow", node)
+
+    def _foreach(self, node: Node) -> Json:
+        lists = {}
+        # The engine varies the first parameter fastest, and itertools.product the last.
+        for name, expr in reversed(list(zip(node.item_names, node.args.values(), strict=True))):
+            if isinstance(expr, Literal) and isinstance(span := expr.value, range):
+                lists[name] = {"type": "LONG_ARRAY", "expression": f"Util.intsBetween({span.start}, {span.stop}, {span.step});"}
+            else:
+                lists[name] = self._param(expr, node)
+        step: Json = {"params": {"loop_params": _map(lists)}}
+        if node.options.get("skip_failed"):
+            if "max_failures" in node.options:
+                raise ValueError("skip_failed runs all iterations, so it cannot be combined with max_failures")
+            step |= {"max_failures": "all", "failure_mode": "IGNORE_FAILURE"}
+        return step | {name: node.options[name] for name in ("concurrency", "max_failures") if name in node.options}
+
+    def _while(self, node: Node) -> Json:
+        initial = dict(zip(node.item_names, self._params(node).values(), strict=True))
+        return {"condition": f"!{node.item_names[1]}", "params": {"loop_params": _map(initial)}}
+
+    def _noop(self, node: Node) -> Json:
+        params = self._params(node)
+        if node.kind == "wait_for":
+            match = {name: {"param": param, "operator": "="} for name, param in params.items()}
+            return {"type": "NoOp", "signal_dependencies": [{"name": escape(node.target), "match_params": match}]}
+        if node.kind == "announce":
+            return {"type": "NoOp", "signal_outputs": [{"name": escape(node.target), "params": params}]}
+        if node.kind == "next" and node.parent:
+            params = dict(zip(node.parent.item_names, params.values(), strict=True))
+        return {"type": "NoOp", "params": params}

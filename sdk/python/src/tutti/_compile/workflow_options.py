@@ -1,0 +1,124 @@
+"""Translates `WorkflowOptions` and the arguments of a workflow function into the JSON of a definition."""
+
+from __future__ import annotations
+
+import datetime as dt
+import inspect
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from tutti._api.options import WorkflowOptions
+from tutti._compile.durations import duration_text
+from tutti._compile.sel import constant, quote, zero
+from tutti._compile.step_options import tag_list
+from tutti._values.codec import Codec
+from tutti._values.params import literal_param, tree_to_param
+from tutti._values.schema import Schema
+from tutti.errors import EncodingError
+
+_DEFAULT_CONCURRENCY = 20
+_INITIATOR = "params.getFromInstance('INITIATOR_TYPE')"
+
+# Options that become a field of `workflow`, and those that become a field of `properties`.
+_FIELDS: dict[str, Callable[[Any], Any]] = {"name": str, "description": str, "tags": tag_list, "timeout": duration_text}
+_PROPERTIES: dict[str, Callable[[Any], Any]] = {
+    "owner": str,
+    "due": str,
+    "step_concurrency": int,
+    "access_control": dict,
+    "retention": lambda policy: {name: duration_text(value) if isinstance(value, dt.timedelta) else value for name, value in policy.items()},
+}
+
+
+def one_or_many(value: Any) -> list[Any]:
+    return list(value) if isinstance(value, (list, tuple)) else [value]
+
+
+def _time_trigger(schedule: str | dt.timedelta, timezone: str) -> dict[str, Any]:
+    if isinstance(schedule, dt.timedelta):
+        return {"type": "INTERVAL", "interval": duration_text(schedule)}
+    when = {"type": "PREDEFINED", "expression": schedule} if schedule.startswith("@") else {"type": "CRON", "cron": schedule}
+    return {**when, "timezone": timezone, "run_in_gap": True}
+
+
+def _signals(options: WorkflowOptions) -> dict[str, list[str]]:
+    """For each signal of the trigger, its parameters that become arguments."""
+    signals = options.get("on_signal", {})
+    if isinstance(signals, Mapping):
+        return {name: one_or_many(keys) for name, keys in signals.items()}
+    return {name: [] for name in one_or_many(signals)}
+
+
+def _signal_trigger(signals: dict[str, list[str]]) -> dict[str, Any]:
+    shared = [key for key in next(iter(signals.values())) if all(key in keys for keys in signals.values())]
+    return {"definitions": {name: {"join_keys": shared} if shared and len(signals) > 1 else {} for name in signals}}
+
+
+def _trigger_param(signal: str, key: str, schema: Schema) -> dict[str, Any]:
+    prefix = "" if schema.kind == "int" else "'' + "  # A date may arrive as the integer 20260131.
+    return {"type": schema.param_type, "expression": f"{prefix}params.getFromSignal({quote(signal)}, {quote(key)})"}
+
+
+def _run_strategy(options: WorkflowOptions) -> dict[str, Any]:
+    is_sequential = "schedule" in options and "concurrency" not in options
+    rule = options.get("run_strategy", "SEQUENTIAL" if is_sequential else "PARALLEL").upper()
+    if rule != "PARALLEL" and "concurrency" in options:
+        raise ValueError("the option concurrency needs the run strategy PARALLEL")
+    return {"rule": rule, "workflow_concurrency": options.get("concurrency", _DEFAULT_CONCURRENCY)} if rule == "PARALLEL" else {"rule": rule}
+
+
+def _argument_param(name: str, schema: Schema, default: Any, signal: str | None) -> dict[str, Any]:
+    is_required = default is inspect.Parameter.empty
+    if not is_required and signal is None:
+        return literal_param(default, schema)
+    if is_required:
+        # A parameter cannot lack a value, but a start is rejected if an expression fails. A push evaluates it too.
+        message = quote(f"the argument {name} is required")
+        code = f"if ({_INITIATOR} != 'VALIDATION') {{ throw {message}; }} return {zero(schema.param_type)};"
+    else:
+        code = f"return {constant(tree_to_param(Codec().encode(default, schema), schema, Codec(), inline=True)['value'])};"
+    if signal is not None:
+        if schema.kind not in ("int", "str", "date", "datetime"):
+            raise ValueError(f"the argument {name} comes from a signal, so it must be an int, a str or a date")
+        code = f"if ({_INITIATOR} == 'SIGNAL') {{ return params.getFromSignal({quote(name)}); }} {code}"
+    return {"type": schema.param_type, "expression": code}
+
+
+def _argument_params(function: Callable[..., Any], schemas: Mapping[str, Schema], sources: Mapping[str, str]) -> dict[str, Any]:
+    if unknown := sources.keys() - schemas.keys():
+        raise ValueError(f"on_signal names the parameter {min(unknown)}, but the workflow has no such argument")
+    params = {}
+    for name, parameter in inspect.signature(function).parameters.items():
+        if name not in schemas:
+            raise ValueError(f"a workflow cannot take *{name}; declare each argument")
+        if any(part.kind == "pickle" for part in schemas[name].walk()):
+            raise ValueError(f"the argument {name} would be a pickle, and anyone who can start the workflow could run code with it. "
+                             "Pass plain data, or remove @tutti.workflow so that the function is inlined where it is called")
+        try:
+            params[name] = _argument_param(name, schemas[name], parameter.default, sources.get(name))
+        except EncodingError as error:
+            raise ValueError(f"the default of the argument {name}: {error}") from None
+    return params
+
+
+def workflow_json(function: Callable[..., Any], options: WorkflowOptions, schemas: Mapping[str, Schema]) -> tuple[dict[str, Any], dict[str, Any]]:
+    """The properties, and the workflow without its ID and steps. Raises ValueError for an invalid option."""
+    values: dict[str, Any] = dict(options)
+    if description := inspect.getdoc(function):
+        values.setdefault("description", description)
+    properties: dict[str, Any] = {"run_strategy": _run_strategy(options), "step_concurrency": _DEFAULT_CONCURRENCY}
+    properties |= {name: convert(values[name]) for name, convert in _PROPERTIES.items() if name in values}
+    workflow = {name: convert(values[name]) for name, convert in _FIELDS.items() if name in values}
+    if "schedule" in options:
+        workflow["time_triggers"] = [_time_trigger(schedule, options.get("timezone", "UTC")) for schedule in one_or_many(options["schedule"])]
+    elif "timezone" in options:
+        if "due" not in options:
+            raise ValueError("the option timezone needs schedule or due")
+        properties["due"] += "" if " " in properties["due"] else f" {options['timezone']}"
+    signals = _signals(options)
+    sources = {key: signal for signal, keys in signals.items() for key in keys}
+    workflow["params"] = _argument_params(function, schemas, sources)
+    if signals:
+        trigger_params = {key: _trigger_param(signal, key, schemas[key]) for key, signal in sources.items()}
+        workflow["signal_triggers"] = [_signal_trigger(signals) | ({"params": trigger_params} if trigger_params else {})]
+    return properties | dict(options.get("properties", {})), workflow | dict(options.get("extra", {}))

@@ -1,0 +1,1 @@
+"""HTTP access to a server, shared by the client, workers and the step runner."""

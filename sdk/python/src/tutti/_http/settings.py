@@ -1,0 +1,94 @@
+"""Which server to call and with which credentials, from the same contexts and variables as the CLI."""
+
+from __future__ import annotations
+
+import json
+import os
+import ssl
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple
+
+from tutti.errors import TuttiError
+
+DEFAULT_SERVER = "http://127.0.0.1:8080"
+_VARIABLES = {"token": "TUTTI_TOKEN", "ca_file": "TUTTI_CA_FILE", "ca_pem": "TUTTI_CA_PEM", "cert_file": "TUTTI_CLIENT_CERT",
+              "key_file": "TUTTI_CLIENT_KEY"}
+
+
+class Settings(NamedTuple):
+    servers: tuple[str, ...]
+    user: str = ""
+    token: str = ""
+    ca_file: str = ""
+    ca_pem: str = ""
+    cert_file: str = ""
+    key_file: str = ""
+    tls_server_name: str = ""
+
+    def __repr__(self) -> str:
+        return f"Settings(servers={self.servers!r}, user={self.user!r})"
+
+    def headers(self) -> dict[str, str]:
+        headers = {"Accept": "application/json, application/problem+json"}
+        if self.user:
+            headers["user"] = self.user
+        if self.token:
+            headers["Authorization"] = f"Bearer {self.token}"
+        return headers
+
+    def tls_context(self) -> ssl.SSLContext:
+        context = ssl.create_default_context(cafile=self.ca_file or None)
+        if self.ca_pem:
+            context.load_verify_locations(cadata=self.ca_pem)
+        if self.cert_file:
+            context.load_cert_chain(self.cert_file, self.key_file or None)
+        return context
+
+
+def _normalized(server: str) -> str:
+    server = server.strip().rstrip("/")
+    return server if "://" in server else f"http://{server}"
+
+
+def _read_contexts(environment: Mapping[str, str]) -> dict[str, Any]:
+    directory = environment.get("XDG_CONFIG_HOME") or (environment.get("HOME") and os.path.join(environment["HOME"], ".config"))
+    path = os.path.join(directory or "", "tutti", "contexts.json")
+    if not directory or not os.path.exists(path):
+        return {"contexts": {}}
+    try:
+        with open(path, encoding="utf-8-sig") as file:
+            saved = json.load(file)
+        return {"current": saved.get("current", ""), "contexts": {name: dict(entry) for name, entry in saved["contexts"].items()}}
+    except (OSError, ValueError, KeyError, TypeError, AttributeError):
+        raise TuttiError(f"{path} is not a JSON object with the field 'contexts'; correct or remove it") from None
+
+
+def load_settings(server: str | Sequence[str] | None = None, *, context: str | None = None, token: str | None = None,
+                  user: str | None = None, environment: Mapping[str, str] = os.environ) -> Settings:
+    saved = _read_contexts(environment)
+    contexts = saved["contexts"]
+    variable_server = environment.get("TUTTI_SERVER", "")
+    named = server or ("" if context else variable_server)
+    servers = tuple(map(_normalized, [named] if isinstance(named, str) else named)) if named else ()
+    name = context or environment.get("TUTTI_CONTEXT") or saved.get("current", "")
+    if servers and not context:
+        # A stored credential is sent only to its own server.
+        matching = [key for key, entry in contexts.items() if (entry.get("server"),) == servers]
+        name = name if name in matching else next(iter(matching), "")
+    if name and name not in contexts:
+        raise TuttiError(f"there is no context {name!r}; `tutti context` lists them")
+    login = dict(contexts.get(name, {}))
+    if context and servers and servers != (login.get("server"),):
+        raise TuttiError(f"the context {context!r} is for {login.get('server')}; pass either a server or a context")
+    if not context:
+        variables = {key: environment.get(variable, "").strip() for key, variable in _VARIABLES.items()}
+        if variables["token"].count(".") == 1:  # The token with which a node joins a cluster.
+            del variables["token"]
+        login |= {key: value for key, value in variables.items() if value}
+    if token:
+        login["token"] = token
+    uses_variable_server = bool(variable_server) and servers == (_normalized(variable_server),)
+    return Settings(servers or (login.get("server") or DEFAULT_SERVER,),
+                    user=user or environment.get("TUTTI_USER") or environment.get("USER") or "anonymous",
+                    tls_server_name=environment.get("TUTTI_TLS_SERVER_NAME", "") if uses_variable_server else "",
+                    **{key: login.get(key, "") for key in _VARIABLES})

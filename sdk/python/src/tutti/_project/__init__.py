@@ -1,0 +1,1 @@
+"""Packs workflows together with their code and dependencies."""

@@ -1,0 +1,76 @@
+"""Builds the zip archive with a workflow's code. The same files always give the same bytes, so an unchanged workflow is not pushed again."""
+
+from __future__ import annotations
+
+import hashlib
+import io
+import os
+import zipfile
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+
+import tutti
+from tutti._project.layout import ProjectFiles, list_files
+from tutti._project.lock import LOCK_NAME
+from tutti.errors import TuttiError
+
+LIBRARY_DIRECTORY = ".tutti/lib"
+_BYTES_MAX = 16 << 20
+_UNPACKED_BYTES_MAX = 256 << 20
+_FILES_MAX = 20_000
+
+
+@dataclass(frozen=True)
+class Bundle:
+    data: bytes
+    sha256: str
+    file_count: int
+    private_files: list[str]
+
+    def summary(self) -> str:
+        left_out = f"; left out as credentials: {', '.join(self.private_files)}" if self.private_files else ""
+        return f"Bundled {self.file_count} {'file' if self.file_count == 1 else 'files'} ({len(self.data) // 1024} KiB){left_out}"
+
+
+def _package_files() -> dict[str, str]:
+    """A step runs with the version of this package that traced it, and nodes need none installed."""
+    package = os.path.dirname(tutti.__file__)
+    paths = [os.path.join(directory, name) for directory, _, names in os.walk(package) for name in names if not name.endswith(".pyc")]
+    return {f"{LIBRARY_DIRECTORY}/tutti/{os.path.relpath(path, package)}": path for path in paths}
+
+
+def _too_large(root: str, files: Mapping[str, str], problem: str) -> TuttiError:
+    sizes: dict[str, int] = {}
+    for name, path in files.items():
+        top = name.partition("/")[0]
+        sizes[top] = sizes.get(top, 0) + os.path.getsize(path)
+    largest = ", ".join(f"{name} ({sizes[name] / 2**20:.1f} MiB)" for name in sorted(sizes, key=sizes.__getitem__, reverse=True)[:5])
+    return TuttiError(f"the files in {root} {problem}. The largest entries are {largest}. List what steps do not need in .tuttiignore")
+
+
+def build_bundle(root: str, required: Iterable[str], generated: Mapping[str, bytes], whole_project: bool) -> Bundle:
+    """`required` files are included even if they are ignored."""
+    listed = list_files(root) if whole_project else ProjectFiles()
+    project = {os.path.relpath(path, root): path for path in (*listed.included, *required)}
+    for name in (LOCK_NAME, "uv.lock"):  # Only the exported lock decides about the environment.
+        project.pop(name, None)
+    if len(project) > _FILES_MAX - 1000 or sum(map(os.path.getsize, project.values())) > _UNPACKED_BYTES_MAX:
+        raise _too_large(root, project, f"exceed {_FILES_MAX - 1000} files or {_UNPACKED_BYTES_MAX >> 20} MiB")
+    files = project | _package_files()
+    buffer = io.BytesIO()
+    with zipfile.ZipFile(buffer, "w") as archive:
+        for name in sorted({*files, *generated}):
+            entry = zipfile.ZipInfo(name)
+            entry.create_system = 3
+            entry.external_attr = (0o100755 if name in project and os.stat(project[name]).st_mode & 0o100 else 0o100644) << 16
+            if name in generated:
+                archive.writestr(entry, generated[name], zipfile.ZIP_DEFLATED)
+            else:
+                with open(files[name], "rb") as file:
+                    archive.writestr(entry, file.read(), zipfile.ZIP_DEFLATED)
+            if buffer.tell() > _BYTES_MAX:
+                break
+    data = buffer.getvalue()
+    if len(data) > _BYTES_MAX:
+        raise _too_large(root, project, f"exceed {_BYTES_MAX >> 20} MiB when compressed")
+    return Bundle(data, hashlib.sha256(data).hexdigest(), len(project), [os.path.relpath(path, root) for path in listed.private])

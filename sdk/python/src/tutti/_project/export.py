@@ -1,0 +1,104 @@
+"""Everything that a push needs: the definitions of workflows and their subworkflows, with their bundles."""
+
+from __future__ import annotations
+
+import os
+import sys
+from dataclasses import dataclass
+from types import ModuleType
+from typing import Any
+
+from tutti._api.workflow import Workflow
+from tutti._compile.definition import Compiled, compile_workflow
+from tutti._project.bundle import LIBRARY_DIRECTORY, Bundle, build_bundle
+from tutti._project.imports import scan_imports
+from tutti._project.layout import find_root, import_directories
+from tutti._project.lock import LOCK_NAME, export_lock
+from tutti._project.pickled import pickled_files, pickled_objects
+from tutti._runtime.runner import IMPORT_PATHS_FILE
+from tutti._trace.frames import function_location, is_user_file
+from tutti._values.names import resolve
+from tutti.errors import DefinitionError
+
+
+@dataclass
+class Exported:
+    compiled: Compiled
+    bundle: Bundle | None = None
+
+
+def _compile_all(workflows: list[Workflow[..., Any]]) -> list[Compiled]:
+    """Subworkflows come before their parents."""
+    compiled: dict[str, Compiled] = {}
+
+    def visit(workflow: Workflow[..., Any], callers: tuple[Any, ...]) -> None:
+        location = function_location(workflow.function)
+        if workflow.function in callers:
+            raise DefinitionError(f"the workflow {workflow.id} calls itself. Use tutti.repeat", location)
+        if workflow.id not in compiled:
+            result = compile_workflow(workflow)
+            for child in result.subworkflows:
+                visit(child, (*callers, workflow.function))
+            compiled.setdefault(workflow.id, result)
+        if compiled[workflow.id].workflow.function is not workflow.function:
+            raise DefinitionError(f"two workflows have the ID {workflow.id}; give one another with id=", location)
+
+    for workflow in workflows:
+        visit(workflow, ())
+    return list(compiled.values())
+
+
+def _source_file(workflow: Workflow[..., Any]) -> str | None:
+    """None in a notebook, and for a workflow from an installed package."""
+    path = getattr(sys.modules.get(workflow.function.__module__), "__file__", None)
+    return os.path.abspath(path) if path and os.path.isfile(path) and is_user_file(os.path.abspath(path)) else None
+
+
+def _check_inside(path: str, root: str, workflow: Workflow[..., Any]) -> None:
+    if not path.startswith(os.path.join(root, "")):
+        raise DefinitionError(f"{path} is outside the project {root}, so it cannot be bundled. Put a pyproject.toml in a directory that "
+                              "contains both", function_location(workflow.function))
+
+
+def _cell_libraries(objects: dict[str, Any]) -> list[ModuleType]:
+    """The modules that pickled functions refer to through their globals."""
+    functions = [target for target in objects.values() if hasattr(target, "__code__")]
+    used = [function.__globals__.get(name) for function in functions for name in function.__code__.co_names]
+    modules = [value if isinstance(value, ModuleType) else sys.modules.get(getattr(value, "__module__", None) or "") for value in used]
+    return [module for module in modules if module is not None and module.__name__.partition(".")[0] not in ("__main__", "tutti")]
+
+
+class _Bundler:
+    def __init__(self) -> None:
+        self._locks: dict[tuple[str, str | None], bytes | None] = {}
+
+    def link(self, compiled: Compiled) -> Bundle:
+        code, workflow = compiled.code, compiled.workflow
+        path = _source_file(workflow)
+        root = find_root(path) if path else os.getcwd()
+        objects = pickled_objects(code.names)
+        modules = [sys.modules[module] for name in code.names if (module := resolve(name).__module__) in sys.modules]
+        cell_modules = _cell_libraries(objects)
+        files, preload = scan_imports(modules + cell_modules, root, code.kinds)
+        cell_libraries = {module.__name__ for module in cell_modules if not is_user_file(getattr(module, "__file__", None) or "<frozen")}
+        preload = sorted({*preload, *cell_libraries})
+        for _, file in code.file_params:
+            _check_inside(file, root, workflow)
+            files.add(file)
+        generated = {f"{LIBRARY_DIRECTORY}/{name}": content for name, content in pickled_files(objects).items()} if objects else {}
+        if path:
+            generated[IMPORT_PATHS_FILE] = "\n".join(os.path.relpath(directory, root) for directory in import_directories(root, path)).encode()
+        if (root, path) not in self._locks:
+            self._locks[root, path] = export_lock(root, path)
+        if lock := self._locks[root, path]:
+            generated[LOCK_NAME] = lock
+        # The working directory of a notebook is often a home directory, so only the files that it uses are taken from there.
+        bundle = build_bundle(root, files, generated, whole_project=path is not None)
+        code.link(root, bundle.sha256, preload)
+        return bundle
+
+
+def export(workflows: list[Workflow[..., Any]]) -> list[Exported]:
+    """In the order in which they must be pushed."""
+    bundler = _Bundler()
+    return [Exported(compiled, bundler.link(compiled) if compiled.code.bundled_params else None) for compiled in _compile_all(workflows)]

@@ -1,0 +1,122 @@
+"""The entry point of Python steps. The launcher calls `main`, and reports the exception that leaves it."""
+
+from __future__ import annotations
+
+import importlib
+import json
+import os
+import sys
+from collections.abc import Callable, Coroutine
+from typing import Any
+
+from tutti._api.context import set_process_context
+from tutti._runtime.context import StepContext
+from tutti._runtime.plan import Evaluator
+from tutti._runtime.server import StepServer
+from tutti._values.codec import Codec
+from tutti._values.names import resolve
+from tutti._values.params import Param, to_outputs
+from tutti._values.schema import Schema
+from tutti.errors import EncodingError, TuttiError
+
+# Written by tutti._project.bundle: the directories of the bundle that hold importable modules.
+IMPORT_PATHS_FILE = ".tutti/import-paths"
+
+
+def warm_up() -> None:
+    """Loads, once in a warm parent, what each step and its module would otherwise load."""
+    for module in ("_api.step", "_api.workflow", "_api.control", "_api.signals", "_api.job", "_values.signature", "_http.blobs", "_runtime.split"):
+        importlib.import_module(f"tutti.{module}")
+    for module in ("atexit", "base64", "encodings.idna", "pickle", "shutil", "tempfile"):
+        importlib.import_module(module)
+
+
+def _extend_import_path() -> None:
+    bundle = os.environ.get("TUTTI_BUNDLE")
+    if bundle and os.path.exists(listing := os.path.join(bundle, IMPORT_PATHS_FILE)):
+        with open(listing, encoding="utf-8") as file:
+            sys.path[:0] = [os.path.join(bundle, directory) for directory in file.read().splitlines()]
+
+
+def _load(name: str) -> Callable[..., Any]:
+    try:
+        target = resolve(name)
+    except ModuleNotFoundError as error:
+        if error.name and f"{name.partition(':')[0]}.".startswith(f"{error.name}."):
+            raise EncodingError(f"cannot import {name}: there is no module {error.name}. Ship it with `bundle`, or install it") from None
+        raise
+    function: Callable[..., Any] = target.function if hasattr(type(target), "named") else target
+    return function
+
+
+def _call(function: Callable[..., Any], arguments: dict[str, Any], bind: bool) -> Any:
+    if bind:
+        import inspect
+
+        bound = inspect.signature(function).bind_partial()
+        bound.arguments.update(arguments)
+        result = function(*bound.args, **bound.kwargs)
+    else:
+        result = function(**arguments)
+    if isinstance(result, Coroutine):
+        import asyncio
+
+        return asyncio.run(result)
+    return result
+
+
+def _planned_arguments(plan: dict[str, Any], inputs: dict[str, Any], server: StepServer) -> dict[str, Any]:
+    evaluator = Evaluator(inputs, server)
+    arguments = {}
+    for name, argument in plan["args"].items():
+        try:
+            arguments[name] = evaluator.evaluate(argument)
+        except EncodingError as error:
+            raise EncodingError(f"the argument {name}: {error}") from None
+        except (ArithmeticError, LookupError, AttributeError, TypeError) as error:
+            if argument[0] in ("input", "collection"):
+                raise
+            raise EncodingError(f"cannot compute the argument {name} as the workflow function describes: {error!r}") from None
+    return arguments
+
+
+def _outputs(result: Any, plan: dict[str, Any], codec: Codec) -> dict[str, Param]:
+    if "split" in plan:
+        from tutti._runtime.split import split
+
+        return {"value": split(result, Schema.from_json(plan["split"]), codec)}
+    schema = Schema.from_json(plan["returns"])
+    if plan.get("as_text") and not schema.is_native and isinstance(tree := codec.encode(result, schema), str):
+        return {"value": {"type": "STRING", "value": tree}}
+    return to_outputs(result, schema, codec, plan.get("inline", False))
+
+
+def _run_planned(function: Callable[..., Any], plan: dict[str, Any], inputs: dict[str, Any], server: StepServer) -> dict[str, Param]:
+    result = _call(function, _planned_arguments(plan, inputs, server), plan.get("bind", False))
+    try:
+        return _outputs(result, plan, Codec(server, trust=True))
+    except EncodingError as error:
+        raise EncodingError(f"the result of {function.__name__}: {error}") from None
+
+
+def _run_declared(function: Callable[..., Any], inputs: dict[str, Any], server: StepServer) -> dict[str, Param]:
+    """A step from a YAML or JSON definition has no plan, so the function's annotations decide."""
+    from tutti._values.handler import decode_arguments, encode_result
+
+    codec = Codec(server)
+    return encode_result(function, _call(function, decode_arguments(function, inputs, codec, strict=True), bind=False), codec)
+
+
+def main(params: dict[str, Any]) -> None:
+    if os.environ.get("TUTTI_CANCEL"):
+        raise TuttiError(f"a Python step cannot cancel its external work {os.environ.get('TUTTI_EXTERNAL_ID')}; cancel it manually")
+    settings = params["python"]
+    plan = json.loads(settings.get("runner") or "{}")
+    _extend_import_path()
+    set_process_context(StepContext(params))
+    function = _load(plan.get("function", settings["function"]))
+    inputs, server = settings.get("args") or {}, StepServer()
+    outputs = _run_planned(function, plan, inputs, server) if plan else _run_declared(function, inputs, server)
+    if outputs:
+        with open(os.environ["TUTTI_OUTPUT"], "w", encoding="utf-8") as file:
+            file.write(json.dumps({"params": outputs}, ensure_ascii=False))

@@ -1,0 +1,50 @@
+"""The steps of a traced workflow."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, Literal
+
+from tutti._values.schema import NONE, Schema
+
+if TYPE_CHECKING:
+    from tutti._trace.expr import Expr
+
+# `evaluate` and `split` are Python steps of this package, for expressions that the engine cannot evaluate. `value` is a NoOp that holds a
+# value, and `next` is the NoOp that sets the state of a while loop.
+Kind = Literal["python", "evaluate", "split", "worker", "job", "workflow", "foreach", "while", "next", "value", "wait_for", "announce"]
+
+
+@dataclass(eq=False)
+class Node:
+    """One step. All paths through the workflow function share the node of a call."""
+
+    kind: Kind
+    name: str
+    parent: Node | None = None  # The loop around the step.
+    location: str = ""
+    schema: Schema = NONE  # Of the result.
+    target: Any = None  # The function, job, workflow or signal name.
+    options: dict[str, Any] = field(default_factory=dict)
+    items: list[Schema] = field(default_factory=list)  # Of a loop's parameters.
+    is_result: bool = False  # The step that holds the result of the workflow.
+
+    # Set when the paths are merged.
+    args: dict[str, Expr] = field(default_factory=dict)
+    condition: Expr | None = None  # None if the step runs whenever its parent does.
+    after: set[Node] = field(default_factory=set)
+
+    # Set by the compiler.
+    id: str = ""
+    gate_id: str = ""
+    item_names: list[str] = field(default_factory=list)
+    inline: bool = False  # The engine reads the result, so it must not become a blob.
+    as_text: bool = False  # A step that is not Python reads the result, so a string must not be quoted.
+
+    @property
+    def loops(self) -> list[Node]:
+        """The loops around the step, outermost first."""
+        return [*self.parent.loops, self.parent] if self.parent else []
+
+    def __repr__(self) -> str:
+        return f"<{self.kind} {self.id or self.name}>"

@@ -1,0 +1,1 @@
+"""Encoding of the values that steps exchange, directed by type annotations."""

@@ -1,0 +1,72 @@
+"""JSON forms of the types that contain no other values. A wrong value raises TypeError or ValueError."""
+
+from __future__ import annotations
+
+import datetime as dt
+import importlib
+import math
+import operator
+from collections.abc import Callable
+from typing import Any
+
+
+def _instance(value: Any, cls: type | tuple[type, ...]) -> Any:
+    if not isinstance(value, cls):
+        raise TypeError
+    return value
+
+
+def _encode_float(value: Any) -> float | str:
+    if isinstance(value, (str, bytes)):
+        raise TypeError
+    return float(value) if math.isfinite(value) else str(float(value))
+
+
+def _encode_bool(value: Any) -> bool:
+    return bool(value if type(value).__name__ in ("bool", "bool_") else _instance(value, bool))
+
+
+def _encode_str(value: Any) -> str:
+    str.encode(value)  # Rejects other types, and lone surrogates, which JSON cannot carry.
+    return str.__str__(value)
+
+
+def _encode_date(value: Any) -> str:
+    if isinstance(value, dt.datetime):
+        raise TypeError
+    return dt.date.isoformat(value)
+
+
+def _decode_date(text: Any) -> dt.date:
+    """Also accepts 20260131, the form of the built-in dates."""
+    text = str(_instance(text, (str, int)))
+    return dt.date.fromisoformat(f"{text[:4]}-{text[4:6]}-{text[6:]}" if len(text) == 8 and text.isdigit() else text)
+
+
+def _encode_timedelta(value: Any) -> int | float | list[int]:
+    seconds: float = _instance(value, dt.timedelta).total_seconds()
+    return seconds if dt.timedelta(seconds=seconds) == value else [value.days, value.seconds, value.microseconds]
+
+
+def _text_form(module: str, name: str) -> tuple[Callable[[Any], Any], Callable[[Any], Any]]:
+    def cls() -> Any:
+        return getattr(importlib.import_module(module), name)
+
+    return lambda value: str(_instance(value, cls())), lambda text: cls()(str(text))
+
+
+# For each kind: how to encode, and how to decode.
+ATOMS: dict[str, tuple[Callable[[Any], Any], Callable[[Any], Any]]] = {
+    "none": (lambda value: _instance(value, type(None)), lambda _: None),
+    "int": (lambda value: int(operator.index(value)), lambda value: int(_instance(value, (int, str)))),
+    "float": (_encode_float, float),
+    "bool": (_encode_bool, lambda value: _instance(value, bool)),
+    "str": (_encode_str, lambda value: _instance(value, str)),
+    "date": (_encode_date, _decode_date),
+    "datetime": (dt.datetime.isoformat, lambda text: dt.datetime.fromisoformat(str.replace(text, "Z", "+00:00"))),
+    "time": (dt.time.isoformat, dt.time.fromisoformat),
+    "timedelta": (_encode_timedelta, lambda value: dt.timedelta(*value) if isinstance(value, list) else dt.timedelta(seconds=value)),
+    "range": (lambda value: [_instance(value, range).start, value.stop, value.step], lambda value: range(*value)),
+    "decimal": _text_form("decimal", "Decimal"),
+    "uuid": _text_form("uuid", "UUID"),
+}

@@ -1,0 +1,69 @@
+"""Names of the form `module:qualname` for classes and functions, and the way back from a name to its object."""
+
+from __future__ import annotations
+
+import importlib
+import os
+import sys
+from typing import Any
+
+from tutti.errors import EncodingError
+
+# The module of objects that cannot be imported, such as those from notebook cells. The bundle has them as a pickle.
+PICKLED_MODULE = "tutti_pickled"
+
+_named: dict[str, Any] = {}
+
+
+def module_of_file(path: str) -> tuple[str, str]:
+    """The directory that must be on `sys.path` to import a file, and the name of its module."""
+    directory, name = os.path.split(os.path.splitext(os.path.abspath(path))[0])
+    while os.path.isfile(os.path.join(directory, "__init__.py")):
+        directory, package = os.path.split(directory)
+        name = package if name == "__init__" else f"{package}.{name}"
+    return directory, name
+
+
+def _importable_module(target: Any) -> str | None:
+    module = sys.modules.get(target.__module__)
+    path = getattr(module, "__file__", None)
+    if "<" in target.__qualname__ or not path or not os.path.isfile(path):
+        return None
+    found: Any = module
+    for part in target.__qualname__.split("."):
+        found = getattr(found, part, None)
+    if found is not target and getattr(found, "__wrapped__", None) is not target:
+        return None
+    return module_of_file(path)[1] if target.__module__ in ("__main__", "__mp_main__") else str(target.__module__)
+
+
+def name_of(target: Any) -> str:
+    module = _importable_module(target)
+    if module is not None:
+        name = f"{module}:{target.__qualname__}"
+    else:
+        base = name = f"{PICKLED_MODULE}:{target.__name__.strip('<>')}"
+        count = 1
+        while _named.get(name, target) is not target:
+            count += 1
+            name = f"{base}_{count}"
+    _named[name] = target
+    return name
+
+
+def resolve(name: str) -> Any:
+    if name in _named:
+        return _named[name]
+    module, _, qualname = name.partition(":")
+    found: Any = importlib.import_module(module)
+    for part in qualname.split("."):
+        if not hasattr(found, part):
+            raise EncodingError(f"the module {module} has no attribute {qualname}")
+        found = getattr(found, part)
+    return found
+
+
+def register(objects: dict[str, Any]) -> dict[str, Any]:
+    """Gives unpickled objects the names that they had when they were pickled."""
+    _named.update({f"{PICKLED_MODULE}:{name}": target for name, target in objects.items()})
+    return objects

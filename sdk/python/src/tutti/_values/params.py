@@ -1,0 +1,111 @@
+"""Converts between Python values and the parameters and outputs of the engine."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+from tutti._values import formats
+from tutti._values.codec import Codec, to_text
+from tutti._values.schema import Schema
+from tutti.errors import EncodingError
+
+Param = dict[str, Any]
+
+INLINE_CHARS_MAX = 16 * 1024
+_FIELD_CHARS_MAX = 1024
+# A value that is too large for a parameter is replaced by this prefix and a reference to a blob with its JSON.
+_SPILLED = "tutti-blob:"
+_TEXT_KINDS = frozenset({"str", "date", "datetime", "time", "path", "enum", "uuid", "decimal"})
+
+# Names that mean something to the engine or to a step type. They are not used for outputs or loop parameters.
+RESERVED_NAMES = frozenset({
+    "value", "value_type", "python", "script", "command", "interpreter", "env", "working_dir", "node_labels", "job_memory_mb", "run_as", "sandbox",
+    "container", "bundle", "input_files", "output_files", "notebook", "kubernetes", "http", "worker_labels", "loop_params", "loop_index",
+    "owner", "workflow_id", "workflow_instance_id", "workflow_run_id", "step_id", "step_attempt_id", "step_instance_uuid",
+    "subworkflow_id", "subworkflow_version", "params", "artifacts", "failure", "util", "maestro", "scheduler",
+})
+
+
+def is_free_name(name: str) -> bool:
+    return name.isascii() and name.isidentifier() and name[0] != "_" and "__" not in name and name.lower() not in RESERVED_NAMES
+
+
+def escape(value: Any) -> Any:
+    """Doubles `$`, so that the engine does not look for references in a literal."""
+    if isinstance(value, list):
+        return [escape(item) for item in value]
+    return value.replace("$", "$$") if isinstance(value, str) else value
+
+
+def native_problem(tree: Any, schema: Schema) -> str | None:
+    """Why a parameter of the schema's own type cannot hold the value."""
+    if schema.is_array:
+        return next(filter(None, (native_problem(item, schema.args[0]) for item in tree)), None)
+    if schema.kind == "float" and isinstance(tree, str):
+        return f"a parameter cannot hold {tree}. Annotate the value as `float | None`, which can also be NaN or infinite"
+    if schema.kind == "int" and not -(2**63) <= tree < 2**63:
+        return f"{tree} does not fit in 64 bits. Annotate the value as `int | None`, which has no limit"
+    return None
+
+
+def spill(tree: Any, codec: Codec) -> str:
+    return _SPILLED + to_text(formats.write_bytes(to_text(tree).encode(), "json", codec.store))
+
+
+def tree_to_param(tree: Any, schema: Schema, codec: Codec, inline: bool) -> Param:
+    """With `inline`, the value stays readable for the engine however large it is."""
+    problem = native_problem(tree, schema)
+    if problem and (inline or schema.is_scalar):
+        raise EncodingError(problem)
+    is_ambiguous = schema.kind == "str" and tree.startswith(_SPILLED)
+    if problem or (is_ambiguous and codec.has_store) or (not inline and len(to_text(tree)) > INLINE_CHARS_MAX):
+        return {"type": "STRING", "value": spill(tree, codec)}
+    return {"type": schema.param_type, "value": tree if schema.is_native else to_text(tree)}
+
+
+def literal_param(value: Any, schema: Schema) -> Param:
+    """A parameter for a definition or a start request."""
+    codec = Codec()
+    param = tree_to_param(codec.encode(value, schema), schema, codec, inline=True)
+    return param | {"value": escape(param["value"])}
+
+
+def output_fields(schema: Schema) -> dict[str, Schema]:
+    """The fields of a record that are also outputs of their own."""
+    return {name: field for name, field in schema.fields.items() if field.is_scalar and is_free_name(name)}
+
+
+def to_outputs(value: Any, schema: Schema, codec: Codec, inline: bool) -> dict[str, Param]:
+    tree = codec.encode(value, schema)
+    if schema.kind == "none":
+        return {}
+    outputs = {"value": tree_to_param(tree, schema, codec, inline)}
+    for name, field in output_fields(schema).items():
+        if schema.kind != "typeddict" or name in value:
+            item = codec.encode(value[name] if schema.kind == "typeddict" else getattr(value, name), field)
+            if not native_problem(item, field) and (inline or len(str(item)) <= _FIELD_CHARS_MAX):
+                outputs[name] = {"type": field.param_type, "value": item}
+    return outputs
+
+
+def param_to_tree(raw: Any, schema: Schema, codec: Codec) -> Any:
+    if not isinstance(raw, str):
+        return raw
+    if raw.startswith(_SPILLED + "{"):
+        return json.loads(formats.read_bytes(json.loads(raw.removeprefix(_SPILLED)), codec.store))
+    if schema.is_scalar:
+        return raw
+    # People write `-p name=text`, without the quotes of JSON.
+    kind = schema.args[0].kind if schema.kind == "optional" else schema.kind
+    try:
+        tree = json.loads(raw)
+    except ValueError:
+        if kind in _TEXT_KINDS or kind == "any":
+            return raw
+        raise EncodingError(f"expected {schema} as JSON, found {raw[:80]!r}") from None
+    return raw if kind in ("str", "path", "decimal") and isinstance(tree, (int, float)) else tree
+
+
+def from_param(raw: Any, schema: Schema, codec: Codec) -> Any:
+    return codec.decode(param_to_tree(raw, schema, codec), schema)

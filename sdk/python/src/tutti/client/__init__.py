@@ -1,0 +1,1 @@
+"""Push workflows, start runs and follow them: `tutti.Client` and `tutti.AsyncClient`."""

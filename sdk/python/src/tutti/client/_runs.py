@@ -1,0 +1,153 @@
+"""Operations on one run."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import time
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from tutti._api.workflow import Workflow
+from tutti._http.blobs import ServerStore
+from tutti._http.connection import Connection
+from tutti._http.protocol import Api, Operation, Request, api_path
+from tutti._values.codec import Codec
+from tutti._values.params import from_param
+from tutti._values.schema import ANY, NONE, STR, Schema
+from tutti._values.signature import result_schema
+from tutti.client._workflows import request_uuid, run_params
+from tutti.errors import RunFailed, StepNotFound, WaitTimeout
+
+UNFINISHED = ("CREATED", "IN_PROGRESS", "PAUSED")
+_WAIT_MS_MAX = 30_000
+_FAILED_STEPS = ("FATALLY_FAILED", "INTERNALLY_FAILED", "TIMED_OUT", "USER_FAILED", "PLATFORM_FAILED", "TIMEOUT_FAILED")
+
+
+def _without_classes(schema: Schema) -> Schema:
+    if schema.kind == "enum":
+        return ANY
+    args = tuple(map(_without_classes, schema.args))
+    return Schema("typeddict", args, schema.names) if schema.fields else Schema(schema.kind, args)
+
+
+def _plain_schema(params: Mapping[str, Any]) -> Schema:
+    """The schema that the step `result` names. A caller who has only the workflow's ID lacks its classes, so records become dicts."""
+    if isinstance(params.get("value_type"), str):
+        return _without_classes(Schema.from_json(json.loads(params["value_type"])))
+    return STR if isinstance(params.get("value"), str) else ANY
+
+
+class RunOperations:
+    def __init__(self, api: Api, workflow: Workflow[..., Any] | str, instance_id: int, run_id: int) -> None:
+        self.api = api
+        self.workflow = workflow
+        self.workflow_id = workflow if isinstance(workflow, str) else workflow.id
+        self.instance_id = instance_id
+        self.run_id = run_id
+
+    def __str__(self) -> str:
+        return f"{self.workflow_id}/{self.instance_id} run {self.run_id}"
+
+    def _instance_path(self, *segments: object, **query: object) -> str:
+        return api_path("workflows", self.workflow_id, "instances", self.instance_id, *segments, **query)
+
+    def _path(self, *segments: object, **query: object) -> str:
+        return self._instance_path("runs", self.run_id, *segments, **query)
+
+    def get(self, *segments: object, **query: object) -> Operation[Any]:
+        return self.api.call("GET", self._path(*segments, **query))
+
+    def wait(self, timeout: float | None) -> Operation[str]:
+        deadline = None if timeout is None else time.monotonic() + timeout
+        while True:
+            wait_ms = _WAIT_MS_MAX if deadline is None else max(0, min(_WAIT_MS_MAX, round((deadline - time.monotonic()) * 1000)))
+            status: str = (yield from self.get("status", wait_ms=wait_ms))["status"]
+            if status not in UNFINISHED:
+                return status
+            if deadline is not None and time.monotonic() >= deadline:
+                raise WaitTimeout(f"{self} is still {status} after {timeout} seconds")
+
+    def raw_result(self, timeout: float | None) -> Operation[tuple[Any, Schema]]:
+        """The result as the engine holds it, and how to decode it."""
+        status = yield from self.wait(timeout)
+        if status != "SUCCEEDED":
+            raise (yield from self._failure(status))
+        schema = None if isinstance(self.workflow, str) else result_schema(self.workflow.function)
+        if schema == NONE:
+            return None, NONE
+        try:
+            step = yield from self.api.call("GET", self._instance_path("steps", "result"))
+        except StepNotFound:
+            return None, NONE
+        params = {name: param.get("evaluated_result") for name, param in step.get("params", {}).items()}
+        return params.get("value"), schema or _plain_schema(params)
+
+    def _failure(self, status: str) -> Operation[RunFailed]:
+        steps = (yield from self.get("progress"))["steps"]
+        failures = {step["step_id"]: step.get("message", step["status"]) for step in steps if step["status"] in _FAILED_STEPS}
+        # For a loop or a subworkflow, `why` also tells what failed inside.
+        reasons = {reason.get("step_id"): reason["message"] for reason in (yield from self.get("why"))["reasons"]}
+        kinds = {step["step_id"]: step["type"] for step in steps}
+        failures |= {name: reasons[name] for name in failures if name in reasons and kinds[name] in ("foreach", "while", "subworkflow")}
+        lines = [f"{self} is {status}", *(f"step {name}: {message}" for name, message in failures.items())]
+        for name in [name for name in failures if kinds[name] == "Python"][:1]:
+            with contextlib.suppress(StepNotFound):
+                log = yield from self.logs(name, "stderr", "latest")
+                lines += ["", log[log.rfind("Traceback (most recent"):][-8000:].rstrip()] if "Traceback (most recent" in log else []
+        return RunFailed("\n".join(lines), status, failures)
+
+    def logs(self, step_id: str, stream: str, attempt: int | str) -> Operation[str]:
+        pieces, offset = [], 0
+        while True:
+            page = yield from self.get("steps", step_id, "attempts", attempt, "logs", stream=stream, offset=offset, limit=1 << 20)
+            pieces.append(page["text"])
+            if page["complete"] or page["next_offset"] == offset or page["next_offset"] >= page["size"]:
+                return "".join(pieces)
+            offset = page["next_offset"]
+
+    def end(self, action: str) -> Operation[Any]:
+        """`stop` or `kill`. Naming the run keeps a repeated request from ending a later one."""
+        return self.api.call("PUT", self._path("actions", action))
+
+    def restart(self, from_beginning: bool, version: int | str | None, params: Mapping[str, Any]) -> Operation[RunOperations]:
+        policy = "RESTART_FROM_BEGINNING" if from_beginning else "RESTART_FROM_INCOMPLETE"
+        body: dict[str, Any] = {"request_id": request_uuid(None), "restart_policy": policy,
+                                "run_params": (yield from run_params(self.api, self.workflow, version or "default", params))}
+        if version is not None:
+            body["version"] = version
+        yield from self.api.call("POST", self._instance_path("actions", "restart", validate=True), body)
+        restarted = yield from self.api.call("GET", api_path("workflows", self.workflow_id, "requests", body["request_id"]))
+        return RunOperations(self.api, self.workflow, self.instance_id, restarted["workflow_run_id"])
+
+    def watch(self, show: Callable[[dict[str, Any]], None]) -> Operation[str]:
+        """Calls `show` with each change of the progress. A stream that breaks is opened again."""
+        pending = bytearray()
+
+        def read_events(piece: bytes) -> bool:
+            *events, rest = (pending + piece).split(b"\n\n")
+            pending[:] = rest
+            for event in events:
+                fields = dict(line.partition(b": ")[::2] for line in bytes(event).splitlines())
+                if fields.get(b"event") == b"progress":
+                    show(json.loads(fields[b"data"]))
+            return True
+
+        while True:
+            pending.clear()
+            yield Request("GET", self._path("progress", "stream"), sink=read_events)
+            progress = yield from self.get("progress")
+            show(progress)
+            if progress["status"] not in UNFINISHED:
+                return str(progress["status"])
+            yield 0.5
+
+    def decode(self, raw: Any, schema: Schema, connection: Connection, trust: bool) -> Any:
+        """Blocks while it downloads blobs."""
+        return from_param(raw, schema, Codec(ServerStore(connection, self.api, self.workflow_id, self.instance_id), trust))
+
+
+def find_run(api: Api, workflow: Workflow[..., Any] | str, instance_id: int | str, run_id: int | str) -> Operation[RunOperations]:
+    workflow_id = workflow if isinstance(workflow, str) else workflow.id
+    found = yield from api.call("GET", api_path("workflows", workflow_id, "instances", instance_id, "runs", run_id, "status"))
+    return RunOperations(api, workflow, found["workflow_instance_id"], found["workflow_run_id"])

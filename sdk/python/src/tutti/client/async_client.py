@@ -1,0 +1,123 @@
+"""`tutti.AsyncClient`: the methods of `tutti.Client` as coroutines."""
+
+from __future__ import annotations
+
+import asyncio
+import datetime as dt
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, TypeVar, cast, overload
+
+from tutti._api.workflow import Workflow
+from tutti._http.async_connection import AsyncConnection
+from tutti._http.connection import Connection
+from tutti._http.protocol import Api
+from tutti._http.settings import load_settings
+from tutti.client import _workflows
+from tutti.client._display import live_display
+from tutti.client._runs import RunOperations, find_run
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
+
+P = ParamSpec("P")
+R = TypeVar("R")
+
+
+class AsyncRun(Generic[R]):
+    """Like `tutti.Run`."""
+
+    def __init__(self, connection: AsyncConnection, operations: RunOperations) -> None:
+        self._connection = connection
+        self._operations = operations
+        self.workflow_id = operations.workflow_id
+        self.instance_id = operations.instance_id
+        self.run_id = operations.run_id
+
+    async def status(self) -> str:
+        return str((await self._connection.run(self._operations.get("status")))["status"])
+
+    async def wait(self, timeout: float | None = None) -> str:
+        return await self._connection.run(self._operations.wait(timeout))
+
+    async def result(self, timeout: float | None = None, *, trust: bool = False) -> R:
+        raw, schema = await self._connection.run(self._operations.raw_result(timeout))
+        blocking = Connection(self._connection.settings)
+        try:
+            return cast(R, await asyncio.to_thread(self._operations.decode, raw, schema, blocking, trust))
+        finally:
+            blocking.close()
+
+    async def watch(self) -> str:
+        return await self._connection.run(self._operations.watch(live_display(self._connection.server)))
+
+    async def steps(self) -> dict[str, str]:
+        return {step["step_id"]: step["status"] for step in (await self._connection.run(self._operations.get("progress")))["steps"]}
+
+    async def outputs(self) -> dict[str, dict[str, Any]]:
+        return dict((await self._connection.run(self._operations.get("outputs")))["outputs"])
+
+    async def logs(self, step_id: str, stream: Literal["stdout", "stderr"] = "stdout", attempt: int | str = "latest") -> str:
+        return await self._connection.run(self._operations.logs(step_id, stream, attempt))
+
+    async def why(self) -> list[dict[str, Any]]:
+        return list((await self._connection.run(self._operations.get("why")))["reasons"])
+
+    async def stop(self) -> None:
+        await self._connection.run(self._operations.end("stop"))
+
+    async def kill(self) -> None:
+        await self._connection.run(self._operations.end("kill"))
+
+    async def restart(self, *, from_beginning: bool = False, version: int | str | None = None,
+                      params: Mapping[str, Any] | None = None) -> AsyncRun[R]:
+        return AsyncRun(self._connection, await self._connection.run(self._operations.restart(from_beginning, version, params or {})))
+
+    def __repr__(self) -> str:
+        return f"<AsyncRun {self._operations}>"
+
+
+class AsyncClient:
+    """Like `tutti.Client`. Needs httpx."""
+
+    def __init__(self, server: str | Sequence[str] | None = None, *, context: str | None = None, token: str | None = None,
+                 user: str | None = None, retry_timeout: float = 30) -> None:
+        self._connection = AsyncConnection(load_settings(server, context=context, token=token, user=user))
+        self._api = Api(retry_timeout)
+
+    async def push(self, workflow: Workflow[..., Any]) -> int:
+        from tutti._project.export import export
+
+        exported = await asyncio.to_thread(export, [workflow])
+        return await self._connection.run(_workflows.push(self._api, exported, self._connection.settings.user))
+
+    @overload
+    async def start(self, workflow: Workflow[P, R], /, *args: P.args, **kwargs: P.kwargs) -> AsyncRun[R]: ...
+    @overload
+    async def start(self, workflow: str, /, **kwargs: Any) -> AsyncRun[Any]: ...
+    async def start(self, workflow: Workflow[..., Any] | str, /, *args: Any, **kwargs: Any) -> AsyncRun[Any]:
+        return await self.submit(workflow, _workflows.bind_arguments(workflow, args, kwargs))
+
+    async def submit(self, workflow: Workflow[..., R] | str, params: Mapping[str, Any] | None = None, *, request_id: str | None = None,
+                     version: int | str | None = None, run_time: dt.datetime | None = None) -> AsyncRun[R]:
+        version = version or ("active" if isinstance(workflow, str) else await self.push(workflow))
+        operation = _workflows.start(self._api, workflow, version, params or {}, request_id, run_time)
+        _, instance_id, run_id = await self._connection.run(operation)
+        return AsyncRun(self._connection, RunOperations(self._api, workflow, instance_id, run_id))
+
+    async def get_run(self, workflow: Workflow[..., R] | str, instance_id: int | str = "latest", run_id: int | str = "latest") -> AsyncRun[R]:
+        return AsyncRun(self._connection, await self._connection.run(find_run(self._api, workflow, instance_id, run_id)))
+
+    async def signal(self, name: str, /, **params: int | str | dt.date) -> bool:
+        return await self._connection.run(_workflows.send_signal(self._api, name, params))
+
+    async def get(self, path: str) -> Any:
+        return await self._connection.run(self._api.call("GET", f"/api/v3/{path.lstrip('/')}"))
+
+    async def close(self) -> None:
+        await self._connection.close()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()

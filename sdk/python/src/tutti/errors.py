@@ -1,0 +1,120 @@
+"""The exceptions of this package."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+
+class TuttiError(Exception):
+    """The base of all errors that this package raises."""
+
+    tutti_plain = True  # A step reports the message without a traceback.
+
+
+class Fatal(Exception):
+    """Raise this in a step or a worker to fail it without a retry."""
+
+    tutti_retryable = False
+
+
+class DefinitionError(TuttiError):
+    """A workflow cannot be turned into a definition. `location` is `FILE:LINE` in the user's code, if it is known."""
+
+    def __init__(self, message: str, location: str = "") -> None:
+        super().__init__(f"{location}: error: {message}" if location else f"error: {message}")
+        self.message = message
+        self.location = location
+
+
+class EncodingError(TuttiError):
+    """A value does not match its annotation, or cannot be passed between steps."""
+
+    tutti_retryable = False
+
+
+class UntrustedValue(EncodingError):
+    """Decoding a value would run code from a source that is not trusted."""
+
+
+class RunFailed(TuttiError):
+    """A run finished with a status other than SUCCEEDED. `failures` maps the IDs of failed steps to their messages."""
+
+    def __init__(self, message: str, status: str = "", failures: Mapping[str, str] | None = None) -> None:
+        super().__init__(message)
+        self.status = status
+        self.failures = dict(failures or {})
+
+
+class WaitTimeout(TuttiError, TimeoutError):
+    """A run did not finish within the caller's timeout. It keeps running."""
+
+
+class ConnectionFailed(TuttiError, ConnectionError):
+    """No server responded."""
+
+
+class ApiError(TuttiError):
+    """The server rejected a request. `reason` is its reason code, and `fields` are the details of that reason."""
+
+    def __init__(self, message: str, status: int = 0, reason: str = "", fields: Mapping[str, Any] | None = None) -> None:
+        super().__init__(message)
+        self.status = status
+        self.reason = reason
+        self.fields = dict(fields or {})
+
+
+class BadRequest(ApiError):
+    """The request is invalid."""
+
+
+class InvalidDefinition(BadRequest):
+    """The server rejected a definition."""
+
+
+class InvalidParameter(BadRequest):
+    """A parameter of a start or restart is missing or invalid."""
+
+
+class NotAuthenticated(ApiError):
+    """The request has no valid credential."""
+
+
+class PermissionDenied(ApiError):
+    """The caller lacks a role."""
+
+
+class NotFound(ApiError):
+    """The resource does not exist."""
+
+
+class WorkflowNotFound(NotFound):
+    """The workflow or the version does not exist."""
+
+
+class RunNotFound(NotFound):
+    """The instance or the run does not exist."""
+
+
+class RunExpired(RunNotFound):
+    """Retention has deleted the run."""
+
+
+class StepNotFound(NotFound):
+    """The step does not exist or has not started."""
+
+
+class Conflict(ApiError):
+    """The request conflicts with an earlier or concurrent one."""
+
+
+class InvalidState(Conflict):
+    """The action is not allowed in the current status."""
+
+
+class TooLarge(ApiError):
+    """A size limit was exceeded."""
+
+
+class Unavailable(ApiError):
+    """The server stayed overloaded or unavailable for as long as the request was retried."""

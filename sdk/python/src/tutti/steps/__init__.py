@@ -1,0 +1,1 @@
+"""Step types other than Python functions, one module for each."""

@@ -1,0 +1,27 @@
+"""`tutti.notebook`."""
+
+from __future__ import annotations
+
+import os
+import sys
+from typing import TYPE_CHECKING, Any, TypeVar, overload
+
+from tutti._api.job import Job, ProjectFile
+from tutti._api.options import StepOptions
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+R = TypeVar("R")
+
+
+@overload
+def notebook(path: str | os.PathLike[str], **options: Unpack[StepOptions]) -> Job[None]: ...
+@overload
+def notebook(path: str | os.PathLike[str], *, outputs: type[R], **options: Unpack[StepOptions]) -> Job[R]: ...
+def notebook(path: str | os.PathLike[str], *, outputs: type[Any] | None = None, **options: Unpack[StepOptions]) -> Job[Any]:
+    """A notebook step, whose parameters are the arguments of the call. `path` is relative to the calling file."""
+    directory = os.path.dirname(sys._getframe(1).f_globals.get("__file__", ""))
+    file = ProjectFile(os.path.abspath(os.path.join(directory, path)))
+    name = os.path.splitext(os.path.basename(file))[0]
+    return Job(type="Notebook", name=name, params={"notebook": {"input_path": file}}, outputs=outputs, options=options, bundle=True)

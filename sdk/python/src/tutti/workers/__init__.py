@@ -1,0 +1,1 @@
+"""Runs `@tutti.worker` functions for a server: `tutti.serve`."""

@@ -1,0 +1,105 @@
+"""Runs the function of one job, in a thread or in a process of the pool."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import traceback
+from collections.abc import Callable, Coroutine
+from typing import Any, Protocol
+
+from tutti._api.context import Context, job_context
+from tutti._http.blobs import ServerStore
+from tutti._http.connection import Connection
+from tutti._http.protocol import Api
+from tutti._http.settings import Settings
+from tutti._trace.frames import is_package_file
+from tutti._values.codec import Codec
+from tutti._values.handler import decode_arguments, encode_result
+from tutti.errors import ConnectionFailed, TuttiError, Unavailable
+from tutti.workers._ledger import Report
+
+_BLOB_RETRY_SECONDS = 120
+
+
+class Channel(Protocol):
+    """The way from a running job to the worker that holds it."""
+
+    def is_stopping(self) -> bool: ...
+    def update(self, changes: Report) -> None:
+        """With `external_id`, returns when the server has committed it."""
+
+
+class JobContext(Context):
+    def __init__(self, job: dict[str, Any], channel: Channel) -> None:
+        super().__init__()
+        self.workflow_id = job["defining_workflow_id"]
+        self.instance_id = job["defining_instance_id"]
+        self.step_id = job["step_id"]
+        self.attempt = job["step_attempt_id"]
+        self.params = job["params"]
+        self.uuid = self.params.get("step_instance_uuid", "")
+        self.secrets = job.get("secrets", {})
+        self.fence = job["fence"]
+        self._external_id = job.get("external_id", "")
+        self._channel = channel
+
+    @property
+    def stopping(self) -> bool:
+        return self._channel.is_stopping()
+
+    def log(self, message: object) -> None:
+        self._channel.update({"log": str(message).splitlines()})
+
+    def progress(self, fraction: float, message: str = "") -> None:
+        if not 0 <= fraction <= 1:
+            raise ValueError(f"progress must be between 0 and 1, found {fraction}")
+        self._channel.update({"progress": float(fraction), **({"message": message} if message else {})})
+
+    def _store_external_id(self, value: str) -> None:
+        self._channel.update({"external_id": value})
+
+    def _attach(self, name: str, content: bytes) -> None:
+        raise TuttiError("a worker cannot attach reports, images or links; return the data to a Python step that does")
+
+
+def _failure(error: BaseException, context: JobContext) -> Report:
+    if getattr(error, "tutti_plain", False):
+        message = str(error)
+    else:
+        summary = traceback.TracebackException.from_exception(error)
+        own = [frame for frame in summary.stack if not is_package_file(frame.filename)]
+        summary.stack[:] = [frame for frame in own if not frame.filename.startswith((os.path.dirname(asyncio.__file__), "<"))
+                            and f"concurrent{os.sep}futures" not in frame.filename]
+        context.log("".join(summary.format()))
+        message = ": ".join(filter(None, [type(error).__name__, str(error)]))
+    if not getattr(error, "tutti_retryable", True):
+        return {"status": "fatally_failed", "message": message}
+    return {"status": "platform_failed" if isinstance(error, (ConnectionFailed, Unavailable)) else "user_failed", "message": message}
+
+
+def run_job(function: Callable[..., Any], job: dict[str, Any], settings: Settings, channel: Channel,
+            run_coroutine: Callable[[Coroutine[Any, Any, Any]], Any]) -> Report:
+    """Returns the final report."""
+    context = JobContext(job, channel)
+    # Blobs are read and written with the step's own token, if there is one.
+    connection = Connection(settings._replace(token=context.secrets.get("TUTTI_TOKEN", settings.token)))
+    store = ServerStore(connection, Api(_BLOB_RETRY_SECONDS), context.workflow_id, context.instance_id)
+    codec = Codec(store)
+    token = job_context.set(context)
+    try:
+        result = function(**decode_arguments(function, job["params"], codec, strict=False))
+        if isinstance(result, Coroutine):
+            result = run_coroutine(result)
+        if context.stopping:
+            return {"status": "released"}
+        outputs = encode_result(function, result, codec)
+        # An output would have to take the type of a parameter with its name.
+        values = {name: param["value"] for name, param in outputs.items() if name == "value" or name not in job["params"]}
+        return {"status": "succeeded", "outputs": values}
+    except BaseException as error:
+        return {"status": "released"} if context.stopping else _failure(error, context)
+    finally:
+        job_context.reset(token)
+        store.clear()
+        connection.close()

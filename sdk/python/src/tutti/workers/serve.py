@@ -1,0 +1,75 @@
+"""`tutti.serve`."""
+
+from __future__ import annotations
+
+import contextlib
+import signal
+import threading
+import time
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from tutti._api.worker import Worker
+from tutti._http.settings import load_settings
+from tutti.workers._executors import ProcessExecutor, ThreadExecutor
+from tutti.workers._poller import Poller
+
+_RELEASE_SECONDS = 5
+
+
+@contextlib.contextmanager
+def _stopping_on_signals(stop: threading.Event) -> Iterator[None]:
+    """A second signal has its usual effect."""
+    if threading.current_thread() is not threading.main_thread():
+        yield
+        return
+    previous = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM)}
+
+    def restore() -> None:
+        for number, handler in previous.items():
+            signal.signal(number, handler)
+
+    def on_signal(*_: object) -> None:
+        restore()
+        threading.Thread(target=stop.set).start()  # The interrupted thread may hold the event's lock.
+
+    for number in previous:
+        signal.signal(number, on_signal)
+    try:
+        yield
+    finally:
+        restore()
+
+
+def _shut_down(pollers: list[Poller], grace: float) -> None:
+    deadline = time.monotonic() + grace
+    for poller in pollers:
+        poller.drain()
+    for poller in pollers:
+        if not poller.wait_until_idle(max(0, deadline - time.monotonic())):
+            poller.release_all()
+    for poller in pollers:
+        poller.wait_until_idle(_RELEASE_SECONDS)
+
+
+def serve(*workers: Worker[..., Any], server: str | Sequence[str] | None = None, context: str | None = None, token: str | None = None,
+          labels: Sequence[str] = (), processes: int = 0, lease: float = 30, grace: float = 30, stop: threading.Event | None = None) -> None:
+    """Runs jobs until SIGINT, SIGTERM or `stop`. Running jobs then get `grace` seconds to finish, and are handed back after that.
+
+    With `processes`, jobs run in that many processes instead of threads. Use this for code that holds the interpreter lock for longer than
+    the `lease`, which would keep the worker from sending heartbeats."""
+    if not workers or not all(isinstance(worker, Worker) for worker in workers):
+        raise TypeError("tutti.serve takes one or more functions that are decorated with @tutti.worker")
+    settings = load_settings(server, context=context, token=token)
+    stop = stop or threading.Event()
+    executor = ProcessExecutor(settings, processes, list(workers)) if processes else ThreadExecutor(settings)
+    with contextlib.closing(executor), contextlib.ExitStack() as stack, _stopping_on_signals(stop):
+        pollers = [stack.enter_context(contextlib.closing(Poller(worker, processes or worker.capacity, settings, executor.run, labels, lease)))
+                   for worker in workers]
+        for poller in pollers:
+            poller.start()
+        while not any(poller.failure for poller in pollers) and not stop.wait(0.2):
+            pass
+        _shut_down(pollers, grace)
+    if failure := next((poller.failure for poller in pollers if poller.failure), None):
+        raise failure
