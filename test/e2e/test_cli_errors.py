@@ -70,7 +70,7 @@ def test_a_failed_expression_shows_no_java_exception(node):
 
 
 def test_a_failed_step_has_its_reason_code_and_traceback(node):
-    job = """{id: a, type: shell, retry: 0, script: "python3 -c 'int(None)'"}"""
+    job = """{id: a, type: shell, retry: {errors: 0}, script: "python3 -c 'int(None)'"}"""
     [summary] = json.loads(node.run(single_job("crash", job), code=1).stdout)["failed_steps"]
     [step] = json.loads(node.tutti("errors", "crash").stdout)["steps"]
     assert summary["reason"] == step["reason"] == "exit_code"

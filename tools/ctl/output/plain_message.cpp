@@ -38,7 +38,7 @@ constexpr rewording rewordings[] = {
    "an exception, ArithmeticException: division by zero"},
   {"NumberFormatException: For input string: * for expr=",
    "NumberFormatException: $1 is not a number for expr="},
-  {"the expression [*] is not readable: Expression evaluation throws an exception, #: * for "
+  {"the expression [*] cannot be parsed: Expression evaluation throws an exception, #: * for "
    "expr=[*]",
    "syntax error in the expression [$1]: $3"},
   {"Expression evaluation throws an exception, #: * for expr=[*]",
