@@ -155,9 +155,11 @@ std::optional<std::string> python_file_of(const std::string& argument) {
 }
 
 std::string python_interpreter(const surroundings& around, const std::filesystem::path& file) {
-  if (auto named = around.variables("TUTTI_PYTHON").value_or(""); !named.empty())
-    return named;
   std::error_code ignored;
+  if (auto named = around.variables("TUTTI_PYTHON").value_or(""); !named.empty())
+    return named.find('/') == std::string::npos
+             ? named
+             : std::filesystem::absolute(named, ignored).string();
   std::vector<std::filesystem::path> environments;
   if (const auto active = around.variables("VIRTUAL_ENV").value_or(""); !active.empty())
     environments.push_back(std::filesystem::absolute(active, ignored));

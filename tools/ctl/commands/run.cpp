@@ -97,16 +97,25 @@ result<bool> needs_node(const invocation& call, const run_order& order) {
   return true;
 }
 
+/// Gives Python steps the user's interpreter, and the uv that is installed with it.
+std::vector<std::string> python_node_options(const invocation& call) {
+  const auto& argument = call.given.words.front();
+  const auto python = python_interpreter(call.around, python_file_of(argument).value_or(argument));
+  const auto uv = std::filesystem::path{python}.parent_path() / "uv";
+  std::vector<std::string> options{"--python", python};
+  if (std::error_code ignored; uv.is_absolute() && !call.around.variables("TUTTI_UV")
+                               && std::filesystem::exists(uv, ignored))
+    options.insert(options.end(), {"--uv", uv.string()});
+  return options;
+}
+
 status start_node(const invocation& call, const run_order& order, embedded_node& node) {
   call.around.interrupts.set([&node] {
     node.stop();
     node.remove_temporary_folder();
   });
-  // Python steps get the packages that the user has at hand.
-  const auto& argument = call.given.words.front();
-  const auto python = python_interpreter(call.around, python_file_of(argument).value_or(argument));
   auto ok = node.start(call.around.program_folder + "/tuttid", order.data_folder,
-                       node_start_timeout_ms, {"--python", python});
+                       node_start_timeout_ms, python_node_options(call));
   if (!ok)
     return ok;
   call.err() << "tutti: started a node for this run: " << node.url() << ", data in "
