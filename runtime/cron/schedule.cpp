@@ -89,6 +89,7 @@ trigger trigger_of(const model::time_trigger& x) {
   }
   out.timezone = x.timezone;
   out.run_in_gap = x.run_in_gap.value_or(false);
+  out.every_minute = x.every_minute.value_or(false);
   out.fuzzy_max_delay = x.fuzzy_max_delay;
   return out;
 }
@@ -202,6 +203,20 @@ bool meets_gap(const trigger& x) {
   return parsed && where && next_gap_run(*parsed, *where, year_2026_ms, std::nullopt);
 }
 
+bool needs_every_minute(const trigger& x) {
+  constexpr std::int64_t year_2026_ms = 1'767'225'600'000;
+  constexpr int runs_checked = 64;
+  const auto made = make_schedule(x, {}, year_2026_ms);
+  auto previous = made ? made->next(year_2026_ms) : std::nullopt;
+  for (auto i = 0; previous && i < runs_checked; ++i) {
+    const auto following = made->next(*previous);
+    if (following && *following - *previous < run_distance_min_ms)
+      return true;
+    previous = following;
+  }
+  return false;
+}
+
 std::vector<flaw> check_trigger(const trigger& x, std::string_view workflow_id,
                                 std::int64_t now_ms) {
   std::vector<flaw> out;
@@ -219,10 +234,11 @@ std::vector<flaw> check_trigger(const trigger& x, std::string_view workflow_id,
     auto made = make_schedule(plain, workflow_id, now_ms);
     auto first = made ? made->next(now_ms) : std::nullopt;
     auto second = first ? made->next(*first) : std::nullopt;
-    if (second && *second - *first < run_distance_min_ms)
+    const auto distance_min_ms = x.every_minute ? minute_distance_min_ms : run_distance_min_ms;
+    if (second && *second - *first < distance_min_ms)
       out.push_back({flaw_kind::distance, "the interval between time triggers is less than the "
                                           "minimal value ["
-                                            + std::to_string(run_distance_min_ms) + "] millis"});
+                                            + std::to_string(distance_min_ms) + "] millis"});
   }
   if (x.fuzzy_max_delay)
     if (auto good = check_delay(*x.fuzzy_max_delay); !good)

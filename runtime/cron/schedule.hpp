@@ -28,6 +28,7 @@ struct trigger {
   std::optional<std::string> interval;
   std::optional<std::int64_t> start_ms;
   bool run_in_gap = false;
+  bool every_minute = false;
 };
 
 /// The trigger of a definition.
@@ -88,8 +89,13 @@ result<schedule> make_schedule(const trigger& x, std::string_view workflow_id,
 /// Whether the clock of its zone skips a time at which the trigger fires, in some year.
 bool meets_gap(const trigger& x);
 
+/// Whether two of its first runs in a fixed year are so close that it needs `every_minute`.
+bool needs_every_minute(const trigger& x);
+
 /// Next runs must not be closer than this; checked for the next two runs only.
 inline constexpr std::int64_t run_distance_min_ms = 120'000;
+/// The same for a trigger with `every_minute`.
+inline constexpr std::int64_t minute_distance_min_ms = 60'000;
 inline constexpr std::int64_t delay_max_ms = 120LL * 24 * 3600 * 1000;
 
 /// What is wrong with a trigger at push, in the order of the checks of §4; empty = nothing. The

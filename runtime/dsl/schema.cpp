@@ -175,6 +175,7 @@ schedule:
       start: {type: [string, integer], description: First run of an interval}
       fuzzy_max_delay: *time
       run_in_gap: {type: boolean, description: Also run on the day whose clock skips the time}
+      every_minute: {type: boolean, description: Allow runs that are one minute apart}
 timeTrigger:
   type: object
   required: [type]

@@ -119,6 +119,15 @@ void check_cron(json::object& trigger, const node& text, const node& x, const pa
                      cron::plain_words(asked, flaw));
   if (!trigger.contains("run_in_gap") && cron::meets_gap(asked))
     trigger["run_in_gap"] = true;
+  if (!trigger.contains("every_minute") && cron::needs_every_minute(asked))
+    trigger["every_minute"] = true;
+}
+
+void check_interval(json::object& trigger, const node& every) {
+  trigger["type"] = "INTERVAL";
+  const auto ms = model::whole_duration_ms(every.text);
+  if (!trigger.contains("every_minute") && ms && *ms < cron::run_distance_min_ms)
+    trigger["every_minute"] = true;
 }
 
 json::value schedule_item(const node& x, const path& where, const form_context& ctx) {
@@ -133,8 +142,8 @@ json::value schedule_item(const node& x, const path& where, const form_context& 
   if (x.kind != node_kind::scalar && (expression != nullptr) == (x.find("every") != nullptr))
     out.add(x.at, where,
             R"(expected either cron or every, such as {cron: "30 6 * * *"} or {every: 15min})");
-  else if (x.find("every"))
-    trigger["type"] = "INTERVAL";
+  else if (const auto* every = x.find("every"))
+    check_interval(trigger, every->value);
   else
     check_cron(trigger, expression ? expression->value : x, x, where, ctx);
   return trigger;

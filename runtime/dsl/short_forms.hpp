@@ -13,8 +13,8 @@ struct form_context {
   const model::param_map& params; ///< of that
 };
 
-inline constexpr std::string_view schedule_words[] = {"cron",  "every",           "timezone",
-                                                      "start", "fuzzy_max_delay", "run_in_gap"};
+inline constexpr std::string_view schedule_words[]
+  = {"cron", "every", "timezone", "start", "fuzzy_max_delay", "run_in_gap", "every_minute"};
 inline constexpr std::string_view retry_words[] = {"errors", "platform", "timeouts", "backoff",
                                                    "first",  "factor",   "most"};
 

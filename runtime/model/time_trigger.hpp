@@ -47,6 +47,8 @@ struct time_trigger {
   time_trigger_type type = time_trigger_type::cron;
   /// A run whose time of day the clock skips begins when the clock has jumped. Maestro omits it.
   std::optional<bool> run_in_gap{};
+  /// Allows runs that are one minute apart. Maestro requires two minutes.
+  std::optional<bool> every_minute{};
 
   using own_json = void;
 
@@ -59,7 +61,8 @@ struct time_trigger {
                       field(4, "interval", &self::interval), field(5, "start", &self::start),
                       field(6, "timezone", &self::timezone),
                       field(7, "type", &self::type, emit::always),
-                      field(8, "run_in_gap", &self::run_in_gap));
+                      field(8, "run_in_gap", &self::run_in_gap),
+                      field(240, "every_minute", &self::every_minute));
   }
 };
 
