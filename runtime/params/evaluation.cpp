@@ -5,6 +5,7 @@
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/interpolate.hpp"
+#include "runtime/params/iso_dates.hpp"
 #include "runtime/params/kinds.hpp"
 #include "runtime/params/masked.hpp"
 #include "runtime/params/merge.hpp"
@@ -385,6 +386,10 @@ result<value> evaluation::resolve_in_workflow(std::string_view name) {
     return own_value(name, *own);
   if (const auto* known = find_default(system_defaults(), name))
     return default_value(*known);
+  if (const auto date = date_of_iso_name(name)) {
+    const auto found = resolve(*date);
+    return found ? result<value>{to_iso_date(*found)} : found;
+  }
   auto at = name.find(separator);
   if (at != std::string_view::npos)
     return from_signal(name.substr(0, at), name.substr(at + separator.size()));
@@ -427,6 +432,10 @@ result<value> evaluation::resolve_in_step(std::string_view name) {
     return default_value(*known);
   if (own)
     return own_value(name, *own);
+  if (const auto date = date_of_iso_name(name)) {
+    const auto found = resolve(*date);
+    return found ? result<value>{to_iso_date(*found)} : found;
+  }
   // Only a step that is satisfied has anything evaluated.
   if (name == satisfied_param)
     return value{true};

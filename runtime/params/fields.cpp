@@ -4,6 +4,7 @@
 #include "runtime/model/durations.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/interpolate.hpp"
+#include "runtime/params/iso_dates.hpp"
 
 #include <algorithm>
 #include <array>
@@ -30,6 +31,9 @@ public:
     if (const auto* known = instance_ ? find_default(system_defaults(), name) : nullptr)
       if (auto out = known->derive(*instance_, nullptr); !out.is_null())
         return out;
+    if (const auto date = date_of_iso_name(name))
+      if (const auto plain = resolve(*date))
+        return to_iso_date(*plain);
     return error{ec::bad_request, "Cannot find the referenced param [" + std::string{name}
                                     + "] among the workflow's evaluated params"};
   }

@@ -2,6 +2,7 @@
 
 #include "runtime/model/step_types/settings.hpp"
 #include "runtime/params/interpolate.hpp"
+#include "runtime/params/iso_dates.hpp"
 
 #include <algorithm>
 
@@ -50,6 +51,13 @@ void add_indexed_param(std::string_view rest, reference_set& out) {
     out.emplace(name);
 }
 
+/// An ISO date is derived from its plain date, so it refers to both.
+void add_name(std::string_view name, reference_set& out) {
+  out.emplace(name);
+  if (const auto date = date_of_iso_name(name))
+    out.emplace(*date);
+}
+
 void add_expression_references(std::string_view text, reference_set& out) {
   for (auto at = text.find_first_of(identifier_chars); at != std::string_view::npos;) {
     const auto end = std::min(text.find_first_not_of(identifier_chars, at), text.size());
@@ -58,7 +66,7 @@ void add_expression_references(std::string_view text, reference_set& out) {
     if (word == "getFromStep")
       add_step_call(text.substr(end), out);
     else if (!is_quoted || word.find(step_separator) == std::string_view::npos)
-      out.emplace(word);
+      add_name(word, out);
     if (word == "params")
       add_indexed_param(text.substr(end), out);
     at = text.find_first_of(identifier_chars, end);
@@ -66,8 +74,8 @@ void add_expression_references(std::string_view text, reference_set& out) {
 }
 
 void add_string_references(std::string_view text, reference_set& out) {
-  for (auto& name : references_in(text))
-    out.insert(std::move(name));
+  for (const auto& name : references_in(text))
+    add_name(name, out);
 }
 
 void add_map_references(const model::param_map& params, reference_set& out) {

@@ -75,7 +75,8 @@ std::vector<std::string> dates_read_by(const model::workflow& definition) {
   const auto json = model::json_text(definition);
   std::vector<std::string> out;
   for (const auto& x : params::system_defaults())
-    if (!x.from.empty() && json_mentions(json, x.name)
+    if (!x.from.empty()
+        && (json_mentions(json, x.name) || json_mentions(json, std::string{x.name} + "_ISO"))
         && !(definition.params && definition.params->contains(x.name)))
       out.emplace_back(x.name);
   return out;

@@ -4,6 +4,7 @@
 #include "runtime/model/step_types/settings.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/interpolate.hpp"
+#include "runtime/params/iso_dates.hpp"
 
 #include <set>
 
@@ -15,8 +16,12 @@ namespace {
 class names_in_sight {
 public:
   explicit names_in_sight(const model::workflow& x) {
-    for (auto& one : params::system_defaults())
+    for (auto& one : params::system_defaults()) {
       add(std::string{one.name});
+      if (auto iso = std::string{one.name}.append(params::iso_date_suffix);
+          params::date_of_iso_name(iso))
+        add(std::move(iso));
+    }
     for (auto& one : params::step_defaults())
       add(std::string{one.name});
     add_all(params::workflow_default_params());

@@ -20,6 +20,7 @@ export interface Vocabulary {
 
 const BUILT_IN = [
   'RUN_DATE',
+  'RUN_DATE_ISO',
   'RUN_DATE_MINUS_1',
   'RUN_TS',
   'TARGET_RUN_DATE',
