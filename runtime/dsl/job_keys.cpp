@@ -9,6 +9,7 @@
 #include "runtime/dsl/near_keys.hpp"
 #include "runtime/dsl/pod_keys.hpp"
 #include "runtime/dsl/secrets.hpp"
+#include "runtime/model/loops/loop_rows.hpp"
 #include "runtime/model/names/worker_type.hpp"
 
 #include <span>
@@ -239,11 +240,29 @@ private:
     return true;
   }
 
+  /// False if the entry is an ordinary param, as it was before the key existed.
+  bool read_loop_rows(const entry& item, const path& here) {
+    if (item.value.kind != node_kind::map)
+      return false;
+    for (const auto* other : {"loop_params", "params", "ranges"})
+      if (item_.value.find(other)) {
+        in_.out.hint(item.key.at, here,
+                     std::string{"beside "} + other
+                       + " this is an ordinary param; to combine both, nest two loops");
+        return false;
+      }
+    loop_params_.replace(item.value, here);
+    has_loop_params_ = has_loop_rows_ = true;
+    return true;
+  }
+
   bool read_loop_key(const entry& item) {
     auto foreach = x_.step.kind == step_kind::foreach;
     const auto& key = item.key.text;
     path here{where_, key};
     member_reader member{item, here, in_.out};
+    if (foreach && key == "loop_rows")
+      return read_loop_rows(item, here);
     if (key == "loop_params" || key == "params") {
       if (member.is(node_kind::map, "a map of loop params")) {
         loop_params_.replace(item.value, here);
@@ -356,9 +375,13 @@ private:
       missing_condition();
     if (x_.step.condition)
       x_.step.condition = qualify_util_calls(*x_.step.condition);
-    if (!as_param)
-      params_.set("loop_params", literal_param(model::param_type::map,
-                                               model::value{std::move(loop_params_).take()}));
+    if (!as_param) {
+      auto values = literal_param(model::param_type::map,
+                                  model::value{std::move(loop_params_).take()});
+      if (has_loop_rows_)
+        model::mark_loop_rows(values);
+      params_.set("loop_params", std::move(values));
+    }
     if (!jobs_ || jobs_->value.kind == node_kind::null)
       missing("jobs", "a list of jobs");
     x_.step.steps = read_level(jobs_, dag_, where_, in_);
@@ -421,6 +444,7 @@ private:
   param_collector loop_params_;
   bool seen_id_ = false;
   bool has_loop_params_ = false;
+  bool has_loop_rows_ = false;
   std::optional<std::string> target_;
   std::optional<std::string> version_;
   const model::step_types::descriptor* settings_type_ = nullptr;

@@ -64,6 +64,7 @@ constexpr key_decl of_foreach[] = {
   {"job_concurrency", form::integer, "The same as concurrency", {}, false, "concurrency"},
   {"loop_params", form::params, "Arrays to iterate over, in all combinations"},
   {"params", form::params, "The same as loop_params", {}, false, "loop_params"},
+  {"loop_rows", form::params, "Arrays of equal length to iterate over together"},
   {"ranges", form::ranges, "Integer ranges to iterate over"},
   {"jobs", form::jobs, "The jobs of an iteration", {}, true},
   {"dag", form::dag, "Order of the jobs that do not define a transition", dag_words},

@@ -4,6 +4,7 @@
 #include "runtime/dsl/shaped_keys.hpp"
 #include "runtime/dsl/write_params.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/loops/loop_rows.hpp"
 
 #include <boost/json/value.hpp>
 
@@ -149,6 +150,8 @@ private:
         item.second.meta.erase("interpolate_once");
       take_target(x, params);
     }
+    if (model::has_loop_rows(x))
+      take_loop_rows(params);
     if (const auto* found = params.find("loop_params"); loops && found && fits_loop_keys(*found)) {
       loop_params(x, *found->literal->as<model::param_map>());
       params.erase("loop_params");
@@ -178,6 +181,20 @@ private:
 
   static bool fits_loop_keys(const model::param& x) {
     return x.literal && x.literal->as<model::param_map>() && !x.mode && has_short_form("x", x);
+  }
+
+  /// Writes and removes `loop_params`, if the key `loop_rows` can stand for it.
+  void take_loop_rows(model::param_map& params) {
+    auto values = *params.find("loop_params");
+    values.meta.erase(model::loop_rows_field);
+    if (params.size() != 1 || !fits_loop_keys(values)
+        || values.literal->as<model::param_map>()->empty())
+      return;
+    out_.open("loop_rows");
+    write_params(out_, *values.literal->as<model::param_map>(),
+                 [](std::string_view) { return false; });
+    out_.close();
+    params.erase("loop_params");
   }
 
   void loop_params(const step& x, model::param_map plain) {

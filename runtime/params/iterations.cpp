@@ -1,5 +1,6 @@
 #include "runtime/params/iterations.hpp"
 
+#include "runtime/model/loops/loop_rows.hpp"
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/kinds.hpp"
 
@@ -47,13 +48,39 @@ result<model::value_map> loop_entries(const model::param_map& step_params, const
   return *entries;
 }
 
+result<std::int64_t> row_count(const model::value_map& loop) {
+  const auto& [first_name, first] = *loop.begin();
+  const auto count = array_length(first).value_or(0);
+  for (const auto& [name, x] : loop)
+    if (const auto size = array_length(x); size && *size != count)
+      return error{ec::bad_request, "The arrays of loop_rows must have the same length, but ["
+                                      + first_name + "] has " + std::to_string(count)
+                                      + " items and [" + name + "] has " + std::to_string(*size)};
+  return static_cast<std::int64_t>(std::min<std::uint64_t>(count, INT64_MAX));
+}
+
 } // namespace
 
+bool is_rows_marker(std::string_view name, const value& x) {
+  return name.empty() && x.as<bool>();
+}
+
+bool has_rows_marker(const model::value_map& loop) {
+  const auto* marker = loop.find("");
+  return marker && is_rows_marker("", *marker);
+}
+
 result<model::value_map> loop_values(const model::param_map& step_params, std::string_view step) {
-  return loop_entries(step_params, "foreach step [" + std::string{step} + "]", is_array, "");
+  auto out
+    = loop_entries(step_params, "foreach step [" + std::string{step} + "]", is_array, "");
+  if (out && !out->empty() && model::is_loop_rows(*step_params.find("loop_params")))
+    out->set("", value{true});
+  return out;
 }
 
 result<std::int64_t> iteration_count(const model::value_map& loop) {
+  if (has_rows_marker(loop))
+    return row_count(loop);
   std::int64_t count = loop.empty() ? 0 : 1;
   for (const auto& [name, x] : loop) {
     auto size = array_length(x);
@@ -102,13 +129,16 @@ model::param_map iteration_params(const model::value_map& loop, std::int64_t ind
   out.reserve(loop.size() + 1);
   out.append("loop_index", loop_param(value{index}, now));
   auto rest = static_cast<std::uint64_t>(index);
+  const auto in_rows = has_rows_marker(loop);
   for (const auto& [name, x] : loop) {
+    if (is_rows_marker(name, x))
+      continue;
     auto size = array_length(x).value_or(0);
     assert(size > 0);
     if (size == 0)
       continue;
     out.set(name, loop_param(element(x, rest % size), now));
-    rest /= size;
+    rest /= in_rows ? 1 : size;
   }
   return out;
 }

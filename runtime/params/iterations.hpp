@@ -10,11 +10,17 @@
 /// length, as ranges are never expanded.
 namespace tutti::params {
 
+/// Whether an entry of loop values is no array, but marks that the arrays are walked together.
+/// Stored: that entry has an empty name and is a boolean.
+bool is_rows_marker(std::string_view name, const model::value& x);
+bool has_rows_marker(const model::value_map& loop);
+
 /// The evaluated loop parameters of a foreach step, in order. Refuses what is no array.
 /// @param step names the step in errors
 result<model::value_map> loop_values(const model::param_map& step_params, std::string_view step);
 
 /// The product of the lengths: 0 if one is empty or there are none. Refuses more than 2^63 - 1.
+/// For rows it is their common length; arrays of different lengths are refused.
 result<std::int64_t> iteration_count(const model::value_map& loop);
 
 /// The length of an array, or nothing for other values.

@@ -6,6 +6,7 @@
 #include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/messages/outcome.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
+#include "runtime/model/loops/loop_rows.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/params/references.hpp"
 
@@ -125,8 +126,18 @@ bool calls_get_from_while(const message& x) {
   });
 }
 
+/// An older leader would run all combinations.
+bool has_loop_rows(const std::vector<model::step>& steps) {
+  return std::any_of(steps.begin(), steps.end(), [](const model::step& step) {
+    return model::has_loop_rows(step) || (step.steps && has_loop_rows(*step.steps));
+  });
+}
+
 /// The protocol that newer fields of an older message require.
 std::uint64_t protocol_of_content(const message& x) {
+  if (const auto* push = std::get_if<push_definition>(&x);
+      push && has_loop_rows(push->request.workflow.steps))
+    return protocol_4;
   if (sets_allowed_params(x) || calls_get_from_while(x))
     return protocol_4;
   if (const auto* push = std::get_if<push_definition>(&x);

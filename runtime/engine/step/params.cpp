@@ -5,6 +5,7 @@
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/questions.hpp"
+#include "runtime/model/loops/loop_rows.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/json_size.hpp"
 
@@ -47,6 +48,10 @@ bool step_processor::evaluate_params() {
       changed_ = true;
       return false;
     }
+    // A restart that overrides the values does not change how they are combined.
+    if (auto* values = params ? params->find("loop_params") : nullptr;
+        values && model::has_loop_rows(definition))
+      model::mark_loop_rows(*values);
     if (params && definition.steps)
       if (auto ok = add_outer_params(*params, in); !ok)
         params = ok.error();

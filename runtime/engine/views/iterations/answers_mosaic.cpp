@@ -91,8 +91,13 @@ views::json_result status_json(const shard_reader& from, loop_snapshot loop) {
   for (const auto& x : *definition.steps)
     steps.push_back(views::text(x.id));
   auto& lists = out["loop_params"].emplace_array();
+  // The columns of `loop_rows` form one dimension, which the first of them labels.
+  std::int64_t cells = 1;
   for (const auto& x : *axes)
-    lists.push_back(axis_json(x));
+    if (loop.total == 0 || x.stride == cells) {
+      lists.push_back(axis_json(x));
+      cells = x.stride * x.size;
+    }
   out["counts"] = counts_json(loop.statuses);
   out["codes"] = json::array(code_names.begin(), code_names.end());
   out["statuses"] = to_base64(packed_statuses(loop));

@@ -33,10 +33,13 @@ result<std::vector<axis>> read_axes(const shard_reader& from, const loop_snapsho
   if (!lists)
     return lists.error();
   std::int64_t stride = loop.total == 0 ? 0 : 1;
+  const auto in_rows = params::has_rows_marker(*lists);
   for (auto& [name, values] : *lists) {
+    if (params::is_rows_marker(name, values))
+      continue;
     const auto size = static_cast<std::int64_t>(params::array_length(values).value_or(0));
     out.push_back({.name = name, .values = std::move(values), .size = size, .stride = stride});
-    stride *= size;
+    stride *= in_rows ? 1 : size;
   }
   return out;
 }
