@@ -54,6 +54,7 @@ nav:
           - guide/backfills.md
           - guide/signals.md
           - guide/secrets.md
+          - guide/connections.md
           - guide/limits.md
       - Handle failures:
           - guide/retries.md

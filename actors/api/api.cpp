@@ -7,6 +7,7 @@
 #include "actors/api/runs/files.hpp"
 #include "actors/api/runs/iterations.hpp"
 #include "actors/api/security/audit_routes.hpp"
+#include "actors/api/security/connection_routes.hpp"
 #include "actors/api/security/door.hpp"
 #include "actors/api/security/secret_routes.hpp"
 #include "actors/api/services/routes.hpp"
@@ -59,6 +60,7 @@ api::api(api_deps deps) {
   add_node_routes(*table, shared);
   add_cluster_routes(*table, shared);
   add_secret_routes(*table, shared);
+  add_connection_routes(*table, shared);
   add_audit_routes(*table, shared);
   add_grant_routes(*table, shared);
   for (const auto& add_routes : shared->more_routes)

@@ -11,9 +11,9 @@ namespace tutti::access {
 namespace {
 
 constexpr std::array<std::string_view, 5> role_names{"none", "view", "run", "edit", "admin"};
-constexpr std::array<std::string_view, 7> resource_names{"cluster", "namespace", "workflow",
+constexpr std::array<std::string_view, 8> resource_names{"cluster", "namespace", "workflow",
                                                          "signal",  "secret",    "step-type",
-                                                         "metrics"};
+                                                         "metrics", "connection"};
 
 bool takes_name(resource x) {
   return x != resource::cluster && x != resource::metrics;
@@ -74,7 +74,7 @@ result<right> parse_right(std::string_view role_name, std::string_view scope) {
   if (kind == resource_names.end())
     return bad_request("scope: found [" + std::string{scope}
                        + "], expected cluster, namespace:PREFIX, workflow:ID, signal:NAME, "
-                         "secret:NAME, step-type:NAME or metrics");
+                         "secret:NAME, connection:NAME, step-type:NAME or metrics");
   right out{*level, static_cast<resource>(kind - resource_names.begin())};
   if (colon != std::string_view::npos)
     out.name = trimmed(scope.substr(colon + 1));

@@ -26,6 +26,7 @@ enum class resource : std::uint8_t {
   secret = 4,    ///< `view` lists it, `run` gives it to steps, `edit` sets and deletes it
   step_type = 5, ///< `run` takes its jobs as a worker
   metrics = 6,
+  connection = 7, ///< `view` lists it, `run` gives it to steps, `edit` pushes and deletes it
 };
 
 struct right {

@@ -51,9 +51,10 @@ bool gives(const grant& held, const right& wanted, const workflow_facts& facts) 
   const std::string_view name = held.name;
   switch (held.on) {
     case resource::cluster:
-      // Secrets, and the jobs that workers get, show more than running a workflow does.
+      // Secrets, connections and the jobs that workers get, show more than running a workflow does.
       return held.level == role::admin
-             || (wanted.on != resource::secret && wanted.on != resource::step_type);
+             || (wanted.on != resource::secret && wanted.on != resource::step_type
+                 && wanted.on != resource::connection);
     case resource::name_space:
       return (wanted.on == resource::name_space || wanted.on == resource::workflow
               || wanted.on == resource::signal)

@@ -256,6 +256,10 @@ def visit_security(call):
     (call.node.data / "secret.key").write_text(call.node.tutti("secret", "keygen").stdout)
     call("set_secret", {"value": "correct horse"}, name="db/password")
     call.each("list_secrets reseal_secrets")
+    call("push_connection", {"connection": {"name": "dwh", "url": "postgresql://etl@db.example.com/shop", "max_steps": 4,
+                                            "password": {"secret": "db/password"}}})
+    call("list_connections")
+    call("delete_connection", name="dwh")
     call("delete_secret", name="db/password")
     # Steps have tokens only behind a login.
     folder = call.node.folder / "closed"

@@ -13,7 +13,8 @@ from role_harness import User, definition, grant
 
 ROLES = ("view", "run", "edit", "admin")
 SCOPES = {"cluster": "cluster", "namespace": "namespace:shop.", "group": "namespace:shop.", "workflow": "workflow:shop.orders",
-          "signal": "signal:shop.*", "secret": "secret:shop.key", "type": "step-type:enrich", "metrics": "metrics"}
+          "signal": "signal:shop.*", "secret": "secret:shop.key", "type": "step-type:enrich", "metrics": "metrics",
+          "connection": "connection:shop.key"}
 WORKFLOW = ("cluster", "namespace", "group", "workflow", "list")
 SIGNAL = ("cluster", "namespace", "group", "signal")
 
@@ -56,6 +57,8 @@ TABLE = [
     ("view on signal", from_role("view", *SIGNAL), "list_signal_instances get_signal_instance"),
     ("run on signal", from_role("run", *SIGNAL), "announce_signal"),
     ("edit on secret", from_role("edit", "secret"), "set_secret delete_secret"),
+    ("view on each connection", USERS, "list_connections"),
+    ("edit on connection", from_role("edit", "connection"), "push_connection delete_connection"),
     ("run on step-type", from_role("run", "type"), "poll_jobs"),
     ("view on metrics", from_role("view", "cluster", "metrics"), "get_metrics get_metric_history"),
     ("view on cluster", from_role("view", "cluster"), """get_node get_cluster list_tag_permits
@@ -79,6 +82,7 @@ BODIES = {
     "get_inline_workflow_id": [{"workflow_id": "shop.orders", "instance_id": 1, "run_id": 1, "step_id": "load"}],
     "add_breakpoint": {"workflow_id": "shop.orders", "step_id": "load"},
     "upload_outputs": {"workflow_id": "shop.orders", "external_job_id": "pod"},
+    "push_connection": {"connection": {"name": "shop.key", "url": "sqlite:///shop.db"}},
     "announce_signal": {"name": "shop.key"},
     "grant_role": {name: VALUES[name] for name in ("subject", "role", "scope")},
 }

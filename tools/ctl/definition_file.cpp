@@ -6,6 +6,7 @@
 #include "actors/executors/scheduler/process_language.hpp"
 #include "config/options/node_options.hpp"
 #include "runtime/base/error_reasons.hpp"
+#include "runtime/dsl/connections/reader.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/dsl/script_files.hpp"
 #include "runtime/model/json.hpp"
@@ -119,6 +120,10 @@ std::string_view definition_file::content_type() const {
   return json ? "application/json" : "application/yaml";
 }
 
+bool definition_file::is_connection() const {
+  return dsl::is_connection_document(text);
+}
+
 result<definition_file> read_definition(const std::string& name) {
   definition_file file{name, {}, false};
   std::ostringstream text;
@@ -137,7 +142,7 @@ result<definition_file> read_definition(const std::string& name) {
   if (file.text.starts_with("\xEF\xBB\xBF"))
     file.text.erase(0, 3);
   file.json = has_ending(name, ".json") || begins_with_brace(file.text);
-  if (file.json)
+  if (file.json || file.is_connection())
     return file;
   auto whole = dsl::inline_script_files(file.text, [&](const std::string& script) {
     return read_script(std::filesystem::path{name}.parent_path() / script);
@@ -192,6 +197,10 @@ result<model::workflow_create_request> read_request(const definition_file& file)
 }
 
 findings examine(const definition_file& file) {
+  if (file.is_connection()) {
+    const auto connection = dsl::read_connection(file.text);
+    return {connection ? std::vector<diagnostic>{} : mistakes_of(file, connection.error()), {}};
+  }
   std::vector<dsl::mistake> hints;
   const auto request = read(file, &hints);
   const auto refusal = judged(request);

@@ -41,6 +41,9 @@ struct definition_file {
   std::vector<version_pin> pins{};
 
   std::string_view content_type() const;
+
+  /// Whether it defines a connection and no workflow.
+  bool is_connection() const;
 };
 
 /// The definitions of one argument, in the order in which to push them. A Python file can have

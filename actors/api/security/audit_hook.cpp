@@ -239,7 +239,7 @@ decltype(access_deps::audit) audit_hook(std::shared_ptr<actors::audit_log> to,
     const auto source = audit_source_of(asked, by);
     const auto frequent = is_frequent_change(by);
     if (by && source == audit_source::members && !frequent
-        && by->needs.on != access::resource::secret)
+        && by->needs.on != access::resource::secret && by->needs.on != access::resource::connection)
       add_telling_members(entry.detail, asked.body);
     return [to, by, source, frequent, unrestricted = is_unrestricted(asked), notes = asked.notes,
             entry = std::move(entry)](response answer, const std::string& rights,

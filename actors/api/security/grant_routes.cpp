@@ -5,6 +5,7 @@
 #include "actors/http/filters.hpp"
 #include "actors/security/authorization/grants.hpp"
 #include "runtime/base/log.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 
 #include <algorithm>
 
@@ -74,6 +75,9 @@ void give_grant(const api_deps& deps, const request& asked, const responder& to)
   const auto grants = x ? all_grants(deps) : x.error();
   if (!grants)
     return reply(to, grants.error());
+  if (const auto& protocol = deps.rights.cluster_protocol;
+      x->on == access::resource::connection && protocol && protocol() < engine::protocol_4)
+    return reply(to, engine::not_all_know());
   const auto key = grant_key(x->subject, x->what());
   if (!(*grants)->contains(key) && grants_on(**grants, x->what()).size() >= grants_per_scope_max)
     return reply(to, bad_request(

@@ -9,6 +9,7 @@
 #include "runtime/engine/run/restricted_preflight.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/access/param_origin.hpp"
+#include "runtime/model/step_types/connections.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -123,6 +124,22 @@ status check_signal_rights(const request& asked, const model::workflow& definiti
   return unit{};
 }
 
+/// The job template of a step may name any connection.
+status check_connection_rights(const request& asked, const model::step& step) {
+  auto names = model::step_types::named_connections(step);
+  if (!names)
+    return names.error();
+  if (model::step_types::may_inherit_connection(step))
+    names->set("", "*");
+  for (const auto& entry : *names)
+    if (auto ok
+        = asked.rights->require({{access::role::run, access::resource::connection, entry.second},
+                                 "change steps of another owner that can use this connection"});
+        !ok)
+      return ok;
+  return unit{};
+}
+
 /// Who writes a step can read its secrets, so the owner's right to them is not enough.
 status check_secret_rights(const request& asked, const std::vector<model::step>& steps) {
   for (const auto& step : steps) {
@@ -132,6 +149,8 @@ status check_secret_rights(const request& asked, const std::vector<model::step>&
                                    "change steps of another owner that get this secret"});
           !ok)
         return ok;
+    if (auto ok = check_connection_rights(asked, step); !ok)
+      return ok;
     if (auto ok = step.steps ? check_secret_rights(asked, *step.steps) : unit{}; !ok)
       return ok;
   }

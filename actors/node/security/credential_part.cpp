@@ -6,6 +6,7 @@
 #include "actors/node/node.hpp"
 #include "actors/security/audit/audit_log.hpp"
 #include "actors/security/authorization/checks.hpp"
+#include "actors/security/connections/connection_store.hpp"
 #include "actors/security/secrets/secret_store.hpp"
 #include "actors/security/secrets/step_tokens.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
@@ -81,6 +82,15 @@ audit_deps audit_deps_of(node& of, const config::node_options& options) {
            });
   };
   return {store, wall_ms, of.id(), options.audit_retention_ms, options.audit_max_bytes};
+}
+
+/// Marks an error that the user has to fix, so that the step is not retried.
+error launch_refusal(error why, const std::string& prefix) {
+  if (why.code == ec::forbidden || why.code == ec::not_found || why.code == ec::bad_request) {
+    why.message.insert(0, prefix);
+    why.reason = failure_reason::secret_unavailable;
+  }
+  return why;
 }
 
 bool passes_soon(const error& why) {
@@ -226,15 +236,16 @@ bool credential_part::pause(std::chrono::milliseconds time) {
 result<engine::credentials> credential_part::look_up(const engine::credential_request& request) {
   engine::credentials out;
   for (const auto& [name, wanted] : request.order.secrets) {
-    auto value = secret_for(request, wanted);
-    if (!value) {
-      auto why = value.error();
-      if (why.code == ec::forbidden || why.code == ec::not_found || why.code == ec::bad_request) {
-        why.message.insert(0, std::string{engine::secret_refusal} + "[" + wanted.secret + "]: ");
-        why.reason = failure_reason::secret_unavailable;
-      }
-      return why;
+    if (wanted.secret.starts_with(model::connection_prefix)) {
+      const auto connection = wanted.secret.substr(model::connection_prefix.size());
+      if (auto added = add_connection(request, name, connection, out); !added)
+        return added.error();
+      continue;
     }
+    auto value = secret_for(request, wanted);
+    if (!value)
+      return launch_refusal(value.error(),
+                            std::string{engine::secret_refusal} + "[" + wanted.secret + "]: ");
     auto& list = wanted.as == model::secret_form::file ? out.files : out.variables;
     list.emplace_back(name, wanted.prefix.value_or("") + *value);
     if (!wanted.mask.value_or(true))
@@ -253,14 +264,13 @@ result<engine::credentials> credential_part::look_up(const engine::credential_re
   return out;
 }
 
-result<std::string> credential_part::secret_for(const engine::credential_request& request,
-                                                const model::secret_reference& wanted) const {
+/// The permission is checked first, so that a refusal does not tell what exists.
+status credential_part::require_of_owner(const engine::credential_request& request,
+                                         const access::right& right) const {
   const auto& order = request.order;
-  const access::right right{access::role::run, access::resource::secret, wanted.secret};
-  // The right comes first, so that a refusal does not tell whether the secret exists.
-  const auto allowed = node_.login_required()
-                         ? http::require_of_user(*node_.records(), order.owner, right)
-                         : status{unit{}};
+  auto allowed = node_.login_required()
+                   ? http::require_of_user(*node_.records(), order.owner, right)
+                   : status{unit{}};
   if (!allowed && allowed.error().code == ec::forbidden && options_.audit != "off")
     audit_->add({.user = order.owner,
                  .via = order.workflow_id + "/"
@@ -270,6 +280,29 @@ result<std::string> credential_part::secret_for(const engine::credential_request
                  .method = "LAUNCH",
                  .right = to_string(right),
                  .status = 403});
+  return allowed;
+}
+
+/// The permission to use a connection covers its secrets.
+status credential_part::add_connection(const engine::credential_request& request,
+                                       const std::string& variable, const std::string& name,
+                                       engine::credentials& to) const {
+  const auto allowed = require_of_owner(request,
+                                        {access::role::run, access::resource::connection, name});
+  auto resolved = allowed ? resolve_connection(*node_.records(), *secrets_, name) : allowed.error();
+  if (!resolved)
+    return launch_refusal(resolved.error(), "The step cannot use the connection [" + name + "]: ");
+  to.files.emplace_back(variable, std::move(resolved->json));
+  to.masked.insert(to.masked.end(), resolved->masked.begin(), resolved->masked.end());
+  to.masked_names.insert(to.masked_names.end(), resolved->masked_names.begin(),
+                         resolved->masked_names.end());
+  return unit{};
+}
+
+result<std::string> credential_part::secret_for(const engine::credential_request& request,
+                                                const model::secret_reference& wanted) const {
+  const auto allowed
+    = require_of_owner(request, {access::role::run, access::resource::secret, wanted.secret});
   auto value = allowed ? secrets_->open(wanted.secret) : allowed.error();
   if (value && wanted.as != model::secret_form::file && value->find('\0') != std::string::npos)
     return bad_request(

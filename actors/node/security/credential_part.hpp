@@ -3,6 +3,7 @@
 #include "actors/node/threads/call_pool.hpp"
 #include "actors/security/secrets/step_server.hpp"
 #include "config/options/node_options.hpp"
+#include "runtime/access/right.hpp"
 #include "runtime/engine/job/credentials.hpp"
 
 #include <atomic>
@@ -61,6 +62,10 @@ private:
   /// False once the part stops.
   bool pause(std::chrono::milliseconds time);
   result<engine::credentials> look_up(const engine::credential_request& request);
+  status require_of_owner(const engine::credential_request& request,
+                          const access::right& right) const;
+  status add_connection(const engine::credential_request& request, const std::string& variable,
+                        const std::string& name, engine::credentials& to) const;
   result<std::string> secret_for(const engine::credential_request& request,
                                  const model::secret_reference& wanted) const;
   engine::default_environment server_variables(bool is_local) const;

@@ -17,6 +17,10 @@ namespace tutti::engine {
 
 struct step_memory;
 
+/// `connection:NAME` for each connection of the attempt, by the variable for its file.
+ordered_map<std::string> connections_of(const step_memory& memory);
+
+/// The connections of the attempt are among the secrets, under those names.
 credential_order credentials_of(const step_memory& memory);
 
 /// Begins the message of a job that got no credentials for a reason that a retry does not mend.

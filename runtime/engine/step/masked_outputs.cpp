@@ -1,4 +1,5 @@
 #include "runtime/base/masker.hpp"
+#include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/masked.hpp"
@@ -64,11 +65,13 @@ bool step_processor::check_external_id() {
   if (!mem_.state.worker && !mem_.state.external_id)
     return true;
   auto& id = mem_.state.worker ? mem_.state.worker->external_id : mem_.state.external_id->id;
-  const auto& secrets = mem_.definition().secrets;
-  if (!secrets || id.find(mask_text) == std::string::npos)
+  if (id.find(mask_text) == std::string::npos)
+    return true;
+  const auto secrets = credentials_of(mem_).secrets;
+  if (secrets.empty())
     return true;
   std::string names;
-  for (const auto& x : *secrets)
+  for (const auto& x : secrets)
     names.append(names.empty() ? "" : ", ").append(x.second.secret);
   fail_at_once("Cannot resume the work with external_id [" + std::exchange(id, {})
                + "], which may still be running: a secret of the step [" + names

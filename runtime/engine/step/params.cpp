@@ -6,6 +6,7 @@
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/questions.hpp"
 #include "runtime/model/loops/loop_rows.hpp"
+#include "runtime/model/step_types/connections.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/json_size.hpp"
 
@@ -54,6 +55,11 @@ bool step_processor::evaluate_params() {
       model::mark_loop_rows(*values);
     if (params && definition.steps)
       if (auto ok = add_outer_params(*params, in); !ok)
+        params = ok.error();
+    if (params)
+      if (auto ok = model::step_types::check_attempt_connections(
+            definition, *params, {in.run_params, in.restart_params});
+          !ok)
         params = ok.error();
     if (params && definition.runs_on)
       params = escape_inserted_values(std::move(*params), in);

@@ -1,4 +1,5 @@
 #include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/run/carried_leaves.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/tags.hpp"
@@ -58,6 +59,9 @@ std::vector<wanted_tag> tags_of(const step_memory& mem, const engine_options& op
       out.push_back({x.name, std::nullopt, 0});
   for (auto& x : mem.state.template_tags)
     out.push_back({x.name, std::nullopt, 0});
+  for (const auto& entry : connections_of(mem))
+    if (std::none_of(out.begin(), out.end(), [&](auto& tag) { return tag.name == entry.second; }))
+      out.push_back({entry.second, std::nullopt, 0});
   return out;
 }
 

@@ -42,6 +42,8 @@ struct param_spec {
   bool is_data = false;
   /// The string is an expression, whose syntax is checked when the definition is pushed.
   bool is_expression = false;
+  /// The string names a connection, which each attempt gets as a file (connections.hpp).
+  bool is_connection = false;
   bool in_form = true;               ///< the web form has a field for it
   std::vector<param_spec> entries{}; ///< of a map with fixed keys
 };

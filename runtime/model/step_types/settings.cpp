@@ -2,6 +2,7 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/step_types/connections.hpp"
 
 #include <boost/json/parse.hpp>
 #include <boost/json/value.hpp>
@@ -286,6 +287,8 @@ status check_settings(const descriptor& type, const step& definition) {
   for (const std::string name : {"script", "command"})
     if (find_param(name))
       return bad_request("a " + std::string{type.name} + " step does not accept " + name);
+  if (const auto connections = named_connections(definition); !connections)
+    return connections.error();
   const auto partial = definition.sub_type.has_value();
   if (const auto* map = find_param(type.map))
     return check_setting(*map_spec(type), std::string{type.map}, *map, partial);

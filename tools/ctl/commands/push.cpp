@@ -14,10 +14,24 @@ std::string pushed_line(const json_value& response) {
   return "pushed " + made.workflow_id + " version " + made.version + (active ? ", active\n" : "\n");
 }
 
+exit_code push_connection_file(const invocation& call, const definition_file& file) {
+  const auto response = call.link().send("POST", "/api/v3/connections", file.text,
+                                         file.content_type());
+  if (!response)
+    return report_definition_error(call, file, response.error());
+  const auto name = one_line(text_of(*response, "name"));
+  print(call, *response,
+        "pushed connection " + name + " version " + text_of(*response, "version")
+          + "\nNext: tutti connection test " + name + "\n");
+  return exit_code::ok;
+}
+
 exit_code handle_push(const invocation& call) {
   const auto definitions = load_definitions(call, call.given.words.front());
   if (!definitions)
     return report_load_error(call, definitions.error());
+  if (definitions->files.size() == 1 && definitions->files.front().is_connection())
+    return push_connection_file(call, definitions->files.front());
   for (const auto& file : definitions->files)
     print_definition_warnings(call, file);
   const auto [responses, failure] = push_definitions(call, call.link(), *definitions, false);
@@ -50,7 +64,8 @@ command push_command() {
     = "  FILE is YAML, JSON or Python; - is standard input. FILE.py pushes all its workflows, and\n"
       "  FILE.py:NAME one with its subworkflows. A definition with an error is rejected. Script\n"
       "  files and bundle directories are read relative to FILE, and bundles are uploaded.\n"
-      "  Triggers that the new version removes are reported on standard error.\n",
+      "  Triggers that the new version removes are reported on standard error. A file with the\n"
+      "  root key connection stores a connection.\n",
     .examples = "  tutti push backfill.yaml\n"
                 "  tutti push flow.py:sweep\n"
                 "  generate | tutti push -\n",

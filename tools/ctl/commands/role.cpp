@@ -113,7 +113,7 @@ command role_command() {
     .flags = {{"on", 0, "SCOPE", "the scope of the role"}},
     .help = "  ROLE is view, run, edit or admin. SUBJECT is user:NAME, group:NAME or everyone.\n"
             "  SCOPE is cluster, namespace:PREFIX, workflow:ID, signal:NAME, secret:NAME,\n"
-            "  step-type:NAME or metrics. A NAME can end in *.\n",
+            "  connection:NAME, step-type:NAME or metrics. A NAME can end in *.\n",
     .examples = "  tutti role grant edit group:sales --on namespace:sales.\n"
                 "  tutti role check run --on workflow:sales.daily\n",
     .subcommands = role_subcommands(),

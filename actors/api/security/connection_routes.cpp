@@ -1,0 +1,166 @@
+#include "actors/api/security/connection_routes.hpp"
+
+#include "actors/api/security/permissions.hpp"
+#include "actors/http/errors.hpp"
+#include "actors/http/filters.hpp"
+#include "actors/security/connections/connection_store.hpp"
+#include "actors/shard/records/record_store.hpp"
+#include "runtime/dsl/connections/reader.hpp"
+#include "runtime/engine/messages/protocol.hpp"
+
+namespace tutti::http {
+
+namespace {
+
+boost::json::object connection_json(const model::connection& connection) {
+  boost::json::object out{{"name", connection.name},
+                          {"kind", connection.kind},
+                          {"url", connection.url}};
+  if (!connection.description.empty())
+    out["description"] = connection.description;
+  if (connection.max_steps)
+    out["max_steps"] = *connection.max_steps;
+  const auto options = model::parse_text(connection.options);
+  out["options"] = options ? *options : boost::json::value(boost::json::object{});
+  out["version"] = connection.version;
+  out["modify_time"] = connection.modify_time;
+  out["modified_by"] = connection.modified_by;
+  return out;
+}
+
+engine::views::json_result list_connections(const api_deps& deps, const request& asked) {
+  filter_reader read{asked, deps.now()};
+  const auto prefix = read.text("prefix");
+  const auto cursor = read.text("cursor");
+  const auto size = read.number("first", 50, 1, 200);
+  if (auto ok = read.check(); !ok)
+    return ok.error();
+  const auto all = deps.records->table(actors::connections_table);
+  if (!all)
+    return all.error();
+  boost::json::array elements;
+  boost::json::object page_info{{"has_next_page", false}};
+  for (auto at = (*all)->lower_bound(std::max(prefix, cursor));
+       at != (*all)->end() && at->first.starts_with(prefix); ++at) {
+    const auto& [name, stored] = *at;
+    if (name == cursor || !may(asked, {access::role::view, access::resource::connection, name}))
+      continue;
+    if (std::ssize(elements) == size) {
+      page_info["has_next_page"] = true;
+      break;
+    }
+    const auto connection = model::decode<model::connection>(stored.value);
+    if (!connection)
+      return connection.error();
+    page_info["end_cursor"] = name;
+    elements.emplace_back(connection_json(*connection));
+  }
+  return boost::json::value(
+    boost::json::object{{"page_info", std::move(page_info)}, {"elements", std::move(elements)}});
+}
+
+/// Who can change the URL can send the secrets to another server, so both need permission.
+status check_connection_push(const api_deps& deps, const request& asked,
+                             const model::connection& connection) {
+  if (auto ok = require(asked, {access::role::edit, access::resource::connection, connection.name});
+      !ok)
+    return ok;
+  for (const auto& secret : connection.secrets)
+    if (auto ok = require(asked, {access::role::run, access::resource::secret, secret},
+                          "push a connection that uses this secret");
+        !ok)
+      return ok;
+  if (deps.rights.cluster_protocol && deps.rights.cluster_protocol() < engine::protocol_4)
+    return engine::not_all_know();
+  return unit{};
+}
+
+/// Sets the limit of the connection's permit tag, or removes it.
+void set_connection_limit(const api_deps& deps, const std::string& name,
+                          std::optional<std::int64_t> limit, const std::string& user,
+                          answer_handler done) {
+  engine::change_tag_permit change;
+  change.request.tag = std::string{model::connection_prefix} + name;
+  change.request.max_allowed = static_cast<decltype(change.request.max_allowed)>(limit.value_or(0));
+  change.remove = !limit;
+  change.author = {user, {}, false};
+  deps.ask(engine::permits_entity(), engine::make_message(std::move(change)), std::move(done));
+}
+
+void store_connection(actors::record_store& records, const model::connection& connection,
+                      std::int64_t expected, const responder& to) {
+  records.write({{actors::connections_table, connection.name, model::encode(connection), expected}},
+                [to, connection](const result<std::int64_t>& written) {
+                  to(written ? json_response(connection_json(connection))
+                             : to_response(written.error()));
+                });
+}
+
+/// The limit is set first, so that no step finds the connection without it.
+void push_connection(const api_deps& deps, const request& asked, const responder& to) {
+  auto connection = dsl::read_connection(asked.body);
+  const auto allowed = connection ? check_connection_push(deps, asked, *connection)
+                                  : connection.error();
+  const auto stored = allowed ? deps.records->get(actors::connections_table, connection->name)
+                              : allowed.error();
+  if (!stored)
+    return to(to_response(stored.error()));
+  connection->version = 1;
+  if (*stored)
+    if (const auto before = model::decode<model::connection>((*stored)->value))
+      connection->version += before->version;
+  connection->modify_time = deps.now();
+  connection->modified_by = asked.user;
+  set_connection_limit(deps, connection->name, connection->max_steps, asked.user,
+                       [records = deps.records, pushed = *connection, to,
+                        expected = *stored ? (*stored)->version
+                                           : 0](const result<engine::answer>& limited) {
+                         if (limited)
+                           store_connection(*records, pushed, expected, to);
+                         else
+                           to(to_response(limited.error()));
+                       });
+}
+
+void delete_connection(const deps_ptr& deps, const request& asked, const responder& to) {
+  const auto* name = find_value(asked.query, "name");
+  const auto found = name ? actors::find_connection(*deps->records, *name)
+                          : bad_request("the parameter 'name' is missing");
+  if (!found)
+    return to(to_response(found.error()));
+  const auto respond = [to, name = *name](const result<engine::answer>& limited) {
+    to(limited ? json_response(boost::json::object{{"name", name}, {"deleted", true}})
+               : to_response(limited.error()));
+  };
+  deps->records->write({{actors::connections_table, *name, std::nullopt}},
+                       [deps, to, respond, name = *name,
+                        user = asked.user](const result<std::int64_t>& written) {
+                         if (written)
+                           set_connection_limit(*deps, name, std::nullopt, user, respond);
+                         else
+                           to(to_response(written.error()));
+                       });
+}
+
+} // namespace
+
+void add_connection_routes(route_table& to, const deps_ptr& deps) {
+  if (!deps->secrets)
+    return;
+  const std::string path = "/api/v3/connections";
+  constexpr auto resource = access::resource::connection;
+  to.add(needs::filtered(resource),
+         {"GET", path, [deps](const request& asked, const responder& answer) {
+            reply(answer, list_connections(*deps, asked));
+          }});
+  to.add(needs::in_handler(access::role::edit, resource),
+         {"POST", path, [deps](const request& asked, const responder& answer) {
+            push_connection(*deps, asked, answer);
+          }});
+  to.add(needs::named(access::role::edit, resource, "name"),
+         {"DELETE", path, [deps](const request& asked, const responder& answer) {
+            delete_connection(deps, asked, answer);
+          }});
+}
+
+} // namespace tutti::http

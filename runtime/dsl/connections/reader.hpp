@@ -1,0 +1,16 @@
+#pragma once
+
+#include "runtime/base/error.hpp"
+#include "runtime/model/connections/connection.hpp"
+
+#include <string_view>
+
+/// Documents with the root key `connection`, in YAML or JSON.
+namespace tutti::dsl {
+
+bool is_connection_document(std::string_view text);
+
+/// Fails like `read_workflow`, with all mistakes and their positions.
+result<model::connection> read_connection(std::string_view text);
+
+} // namespace tutti::dsl
