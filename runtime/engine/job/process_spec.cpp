@@ -227,6 +227,11 @@ struct builder {
                                              && !(mixed && mixed->contains(name))
                                              && !(strings && strings->contains(name)))
         launch.job_variables.push_back(name);
+    // A definition has these params only if it refers to them. A param of the same name stays.
+    all.emplace("workflow_id", launch.scope);
+    all.emplace("step_id", mem.id.step_id);
+    all.emplace("step_attempt_id", mem.state.attempt);
+    all.emplace("step_instance_uuid", mem.state.step_uuid);
     job.python = std::move(launch);
     return text("interpreter", job.interpreter);
   }
