@@ -9,6 +9,8 @@
 #include "runtime/model/json.hpp"
 #include "runtime/params/masked.hpp"
 
+#include <boost/json/value.hpp>
+
 namespace tutti::engine {
 
 using model::step_status;
@@ -229,7 +231,12 @@ bool step_processor::take_outputs(const std::string& outputs_json,
 void step_processor::take_artifacts(const std::string& outputs_json) {
   if (outputs_json.find("\"artifacts\"") == std::string::npos)
     return;
-  auto read = model::parse_json<model::output_data>(outputs_json);
+  auto outputs = model::parse_text(outputs_json);
+  if (!outputs || !outputs->is_object())
+    return;
+  // See `read_reported_failure`.
+  outputs->get_object().erase("failure");
+  auto read = model::from_json<model::output_data>(*outputs);
   if (!read || !read->artifacts || read->artifacts->empty())
     return;
   if (!mem_.state.artifacts)
