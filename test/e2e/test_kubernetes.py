@@ -242,12 +242,17 @@ def test_a_process_type_runs_in_a_pod(start_node, space):
     assert result(node)[0] == "SUCCEEDED"
 
 
-def test_the_next_pod_gets_the_external_id(start_node, space):
+@pytest.mark.parametrize("lost", [False, True])
+def test_the_next_pod_gets_the_external_id(start_node, space, lost):
     node = start_node(*space.options)
     start(node)
     first = space.run_next()
-    node.ok("PUT", "/output-data", {
+    uploaded = node.call("PUT", "/output-data", {
         "external_job_type": "Kubernetes", "external_job_id": first["metadata"]["name"], "workflow_id": "pod",
         "params": {"tutti_external_id": {"type": "STRING", "value": "job-1"}}})
-    space.finish(first, exit_code=1)
+    assert uploaded.status < 300, uploaded.body
+    if lost:
+        space.api.ok("DELETE", f"{space.path}/pods/{first['metadata']['name']}?gracePeriodSeconds=0")
+    else:
+        space.finish(first, exit_code=1)
     assert {"name": "TUTTI_EXTERNAL_ID", "value": "job-1"} in space.run_next()["spec"]["containers"][0]["env"]
