@@ -10,9 +10,9 @@ void ignore_rules::add(std::string_view text, const std::string& directory) {
   constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
   text.remove_prefix(text.starts_with(byte_order_mark) ? byte_order_mark.size() : 0);
   while (!text.empty()) {
-    auto line = text.substr(0, text.find('\n'));
+    auto line = text.substr(0, text.find_first_of("\r\n"));
     text.remove_prefix(std::min(line.size() + 1, text.size()));
-    while (line.ends_with('\r') || (line.ends_with(' ') && !line.ends_with("\\ ")))
+    while (line.ends_with(' ') && !line.ends_with("\\ "))
       line.remove_suffix(1);
     if (line.starts_with('#'))
       continue;
