@@ -139,6 +139,7 @@ result<worker::job_spec> environment_builder::make_job(const environment_recipe&
                                  {"UV_LINK_MODE", job.sandbox ? "copy" : "hardlink"},
                                  {"UV_PYTHON_DOWNLOADS", "never"},
                                  {"UV_NO_PROGRESS", "1"},
+                                 {"UV_PREVIEW_FEATURES", "pylock"},
                                  {"NO_COLOR", "1"}});
   job.limits.umask = 022;
   // The next server would not know what the build is for.
