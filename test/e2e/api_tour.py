@@ -32,6 +32,7 @@ ORDERS = """workflow:
         type: shell
         script: |
           echo loaded 5 rows
+          echo '# Loaded' > "$$TUTTI_ATTACHMENTS/report.md"
           echo '{"rows": 5}' > "$$TUTTI_OUTPUT"
         announce: {orders_ready: {day: 20260101}}
 """
