@@ -1,6 +1,7 @@
 """What the token of a step may do with blobs."""
 
 import json
+import uuid
 
 import pytest
 from blob_harness import MANUAL, Blobs, new_instance
@@ -28,7 +29,8 @@ def in_loop(job):
 
 
 def token_of(node, kind):
-    job = node.ok("POST", f"/workers/{kind}/poll", {"worker": "w", "wait_ms": 60000, "lease_ms": 600000})["jobs"][0]
+    poll = {"worker": uuid.uuid4().hex, "wait_ms": 60000, "lease_ms": 600000}
+    job = node.ok("POST", f"/workers/{kind}/poll", poll)["jobs"][0]
     return bearer(job["secrets"]["TUTTI_TOKEN"])
 
 
