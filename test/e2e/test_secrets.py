@@ -219,6 +219,23 @@ def test_a_pod_gets_a_secret_that_is_masked_after_a_rotation_and_a_restart(start
     assert files_with(node, MARK) == []
 
 
+@pytest.mark.parametrize("env", [{}, PASSWORD], ids=["without-secrets", "with-secrets"])
+def test_a_pod_finds_the_server_and_its_blob_scope_without_authentication(start_node, env):
+    kubernetes = Kubernetes()
+    with serving(kubernetes) as url:
+        node = start_node("--shards", 1, "--kubernetes-api", url, "--step-server", "http://tutti.example:8080")
+        set_secret(node, "db/password", VALUE)
+        push_job(node, "pod", type="kubernetes", kubernetes={"image": "busybox", "env": env | {"A": "b"}})
+        Run(node, "pod")
+        variables = eventually(lambda: kubernetes.objects.get("pods"))["spec"]["containers"][0]["env"]
+    # The kubelet skips an optional reference to a key that the Secret does not have.
+    keys = kubernetes.objects.get("secrets", {}).get("data", {})
+    server = [entry for entry in variables if entry["name"] == "TUTTI_SERVER"
+              and ("TUTTI_SERVER" in keys or not entry.get("valueFrom", {}).get("secretKeyRef", {}).get("optional"))]
+    assert server == [{"name": "TUTTI_SERVER", "value": "http://tutti.example:8080"}]
+    assert {"name": "TUTTI_BLOB_SCOPE", "value": "pod/1"} in variables
+
+
 def test_a_masked_output_of_a_pod_is_marked(start_node):
     kubernetes = Kubernetes(f"MAESTRO_OUTPUT_START_TOKEN {json.dumps({'url': 'db:' + VALUE})} MAESTRO_OUTPUT_END_TOKEN", "Succeeded")
     with serving(kubernetes) as url:

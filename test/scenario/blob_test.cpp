@@ -28,7 +28,7 @@ void upload_bundle(world& w, int number) {
 }
 
 std::string using_bundle(int number) {
-  return "jobs: [job: {id: a, type: shell, script: x, job_params: {bundle: 'blob:sha256:"
+  return "jobs: [job: {id: a, type: shell, job_params: {script: x, bundle: 'blob:sha256:"
          + digest_of(number) + "'}}]";
 }
 
