@@ -10,7 +10,7 @@ import sys
 from collections.abc import Iterator
 
 # The directories of actors/, lowest first. Each may include only those before it.
-ACTOR_LAYERS = ["transport", "shard", "cluster", "executors", "blobs", "http", "security", "api", "node", "admin"]
+ACTOR_LAYERS = ["transport", "shard", "cluster", "executors", "http", "security", "api", "node", "admin"]
 # Folder -> folders it may include besides itself. The longest match counts.
 MAY_USE = {
     "runtime/base": [],
@@ -52,11 +52,11 @@ HOME = {
     "boost": ["actors", "sdk/cpp", "tools", "test", "runtime"],
     "caf": ["actors", "sdk/cpp", "tools", "test"],
     "cjose": ["actors/security/authentication"],
-    "curl": ["actors/blobs", "actors/executors/http", "actors/executors/kubernetes"],
+    "curl": ["actors/executors/blobs", "actors/executors/http", "actors/executors/kubernetes"],
     "cxxopts": ["config/load", "tools"],
     "date": ["runtime/zones"],
     "doctest": ["test"],
-    "openssl": ["actors/blobs", "actors/executors/files", "actors/security", "actors/transport",
+    "openssl": ["actors/executors/blobs", "actors/executors/files", "actors/security", "actors/transport",
                 "tools/bench/load", "test"],
     "prometheus": ["actors/node/metrics"],
     "rocksdb": ["storage/rocks", "test"],

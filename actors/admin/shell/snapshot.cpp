@@ -1,6 +1,6 @@
 #include "actors/admin/shell/snapshot.hpp"
 
-#include "actors/blobs/object_store.hpp"
+#include "actors/executors/blobs/object_store.hpp"
 #include "actors/executors/process/unique_fd.hpp"
 #include "actors/node/blobs/blob_part.hpp"
 #include "actors/transport/peer/durable_file.hpp"

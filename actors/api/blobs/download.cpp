@@ -1,6 +1,6 @@
 #include "actors/api/blobs/download.hpp"
 
-#include "actors/blobs/blob_service.hpp"
+#include "actors/executors/blobs/blob_service.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/transport/http_client/percent_encode.hpp"
 #include "runtime/base/text.hpp"

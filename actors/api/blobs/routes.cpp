@@ -1,7 +1,7 @@
 #include "actors/api/blobs/routes.hpp"
 
 #include "actors/api/blobs/download.hpp"
-#include "actors/blobs/blob_service.hpp"
+#include "actors/executors/blobs/blob_service.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"

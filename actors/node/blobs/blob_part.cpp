@@ -1,6 +1,6 @@
 #include "actors/node/blobs/blob_part.hpp"
 
-#include "actors/blobs/s3_client.hpp"
+#include "actors/executors/blobs/s3_client.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/proxy_settings.hpp"

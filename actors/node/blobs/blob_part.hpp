@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/blobs/blob_service.hpp"
+#include "actors/executors/blobs/blob_service.hpp"
 #include "actors/node/threads/call_pool.hpp"
 #include "config/options/node_options.hpp"
 

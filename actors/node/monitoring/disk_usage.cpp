@@ -1,6 +1,6 @@
 #include "actors/node/monitoring/disk_usage.hpp"
 
-#include "actors/blobs/object_store.hpp"
+#include "actors/executors/blobs/object_store.hpp"
 
 #include <sys/stat.h>
 

@@ -1,6 +1,6 @@
 #include "tools/ctl/api/blobs.hpp"
 
-#include "actors/blobs/sha256.hpp"
+#include "actors/executors/blobs/sha256.hpp"
 #include "runtime/model/blob.hpp"
 #include "tools/ctl/api/address.hpp"
 #include "tools/ctl/api/start_run.hpp"

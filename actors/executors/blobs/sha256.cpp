@@ -1,4 +1,4 @@
-#include "actors/blobs/sha256.hpp"
+#include "actors/executors/blobs/sha256.hpp"
 
 #include "runtime/base/invariant.hpp"
 

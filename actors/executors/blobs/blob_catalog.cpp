@@ -1,4 +1,4 @@
-#include "actors/blobs/blob_catalog.hpp"
+#include "actors/executors/blobs/blob_catalog.hpp"
 
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"

@@ -1,5 +1,5 @@
-#include "actors/blobs/file_io.hpp"
-#include "actors/blobs/object_store.hpp"
+#include "actors/executors/blobs/file_io.hpp"
+#include "actors/executors/blobs/object_store.hpp"
 #include "actors/executors/process/unique_fd.hpp"
 
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-#include "actors/blobs/blob_names.hpp"
+#include "actors/executors/blobs/blob_names.hpp"
 
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/blob/reasons.hpp"

@@ -1,6 +1,6 @@
-#include "actors/blobs/s3_client.hpp"
+#include "actors/executors/blobs/s3_client.hpp"
 
-#include "actors/blobs/s3_exchange.hpp"
+#include "actors/executors/blobs/s3_exchange.hpp"
 #include "actors/transport/http_client/percent_encode.hpp"
 #include "runtime/base/base64.hpp"
 #include "runtime/base/md5.hpp"

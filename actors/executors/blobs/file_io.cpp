@@ -1,4 +1,4 @@
-#include "actors/blobs/file_io.hpp"
+#include "actors/executors/blobs/file_io.hpp"
 
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"

@@ -1,6 +1,6 @@
-#include "actors/blobs/s3_exchange.hpp"
+#include "actors/executors/blobs/s3_exchange.hpp"
 
-#include "actors/blobs/sha256.hpp"
+#include "actors/executors/blobs/sha256.hpp"
 #include "actors/transport/http_client/percent_encode.hpp"
 
 #include <curl/curl.h>

@@ -1,6 +1,6 @@
-#include "actors/blobs/staging.hpp"
+#include "actors/executors/blobs/staging.hpp"
 
-#include "actors/blobs/file_io.hpp"
+#include "actors/executors/blobs/file_io.hpp"
 #include "actors/executors/process/unique_fd.hpp"
 #include "actors/transport/peer/durable_file.hpp"
 #include "runtime/base/error_reasons.hpp"

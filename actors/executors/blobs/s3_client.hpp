@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/blobs/s3_settings.hpp"
+#include "actors/executors/blobs/s3_settings.hpp"
 #include "runtime/base/error.hpp"
 
 #include <atomic>

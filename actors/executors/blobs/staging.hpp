@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/blobs/sha256.hpp"
+#include "actors/executors/blobs/sha256.hpp"
 #include "runtime/base/error.hpp"
 
 #include <atomic>

@@ -1,8 +1,8 @@
 #pragma once
 
-#include "actors/blobs/blob_catalog.hpp"
-#include "actors/blobs/object_store.hpp"
-#include "actors/blobs/staging.hpp"
+#include "actors/executors/blobs/blob_catalog.hpp"
+#include "actors/executors/blobs/object_store.hpp"
+#include "actors/executors/blobs/staging.hpp"
 #include "runtime/engine/blob/client.hpp"
 
 #include <atomic>

@@ -1,7 +1,7 @@
-#include "actors/blobs/blob_service.hpp"
+#include "actors/executors/blobs/blob_service.hpp"
 
-#include "actors/blobs/blob_names.hpp"
-#include "actors/blobs/file_io.hpp"
+#include "actors/executors/blobs/blob_names.hpp"
+#include "actors/executors/blobs/file_io.hpp"
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/blob/reasons.hpp"
 

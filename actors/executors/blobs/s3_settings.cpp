@@ -1,4 +1,4 @@
-#include "actors/blobs/s3_settings.hpp"
+#include "actors/executors/blobs/s3_settings.hpp"
 
 #include "actors/executors/http/http_client.hpp"
 #include "runtime/base/list_text.hpp"
