@@ -8,7 +8,9 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any, TypedDict, TypeVar, cast, overload
 
 from tutti._api.active import active_tracer
+from tutti._api.context import current
 from tutti._api.options import check_options
+from tutti.errors import Fatal
 
 if TYPE_CHECKING:
     from typing_extensions import TypeIs, Unpack
@@ -65,6 +67,14 @@ def is_none(value: object) -> TypeIs[None]:
     return value is None
 
 
+def _built_in(name: str) -> str:
+    """Empty in a plain call."""
+    context = current()
+    if context.uuid and name not in context.params:
+        raise Fatal(f"this step did not get the parameter {name}. Pass the date or time as an argument")
+    return str(context.params.get(name, ""))
+
+
 def run_date() -> dt.date:
     """The logical date of the run, in the time zone of its schedule. In a plain call, today."""
     if active_tracer.get():
@@ -72,9 +82,7 @@ def run_date() -> dt.date:
         from tutti._trace.placeholder import Placeholder
 
         return cast(dt.date, Placeholder(RUN_DATE))
-    from tutti._api.context import current
-
-    day = current().params.get("TARGET_RUN_DATE")
+    day = _built_in("TARGET_RUN_DATE")
     return dt.date(int(day[:4]), int(day[4:6]), int(day[6:])) if day else dt.date.today()
 
 
@@ -85,7 +93,5 @@ def run_time() -> dt.datetime:
         from tutti._trace.placeholder import Placeholder
 
         return cast(dt.datetime, Placeholder(RUN_TIME))
-    from tutti._api.context import current
-
-    milliseconds = current().params.get("RUN_TS")
-    return dt.datetime.fromtimestamp(milliseconds / 1000, dt.timezone.utc) if milliseconds else dt.datetime.now(dt.timezone.utc)
+    milliseconds = _built_in("RUN_TS")
+    return dt.datetime.fromtimestamp(int(milliseconds) / 1000, dt.timezone.utc) if milliseconds else dt.datetime.now(dt.timezone.utc)

@@ -15,7 +15,7 @@ from tutti._compile.lower import lower
 from tutti._compile.names import assign_names
 from tutti._compile.reads import GATE_PARAM, Reads
 from tutti._compile.steps import Json, StepWriter
-from tutti._compile.workflow_options import workflow_json
+from tutti._compile.workflow_options import signal_sources, workflow_json
 from tutti._trace.expr import Argument
 from tutti._trace.frames import function_location
 from tutti._trace.graph import Node
@@ -92,7 +92,8 @@ def compile_workflow(workflow: Workflow[..., Any]) -> Compiled:
         properties, fields = workflow_json(function, workflow.settings, schemas)
     except (ValueError, TypeError, EncodingError) as error:
         raise DefinitionError(f"workflow {workflow.id}: {error}", location) from None
-    arguments = {name: Argument(name, schema) for name, schema in schemas.items()}
+    sources = signal_sources(workflow.settings)
+    arguments = {name: Argument(name, schema, sources.get(name, "")) for name, schema in schemas.items()}
     nodes = merge_paths(trace_paths(function, arguments))
     if not nodes:
         raise DefinitionError(f"the workflow {workflow.id} calls no steps. Decorate the functions that it calls with @tutti.step", location)

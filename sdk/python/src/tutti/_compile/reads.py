@@ -13,6 +13,7 @@ from tutti._trace.graph import Node
 from tutti.errors import DefinitionError
 
 GATE_PARAM = "condition"
+SIGNALED_PARAM = "started_by_signal"
 
 
 def _own_level_code(output: Output) -> str:
@@ -22,6 +23,15 @@ def _own_level_code(output: Output) -> str:
     if node.kind == "while":
         return f"params.getFromWhile({quote(node.id)}, {quote(node.item_names[0])})"
     return f"params.getFromStep({quote(node.id)}, {quote(output.name)})"
+
+
+def _argument_code(argument: Argument) -> str:
+    code = f"params[{quote(argument.name)}]"
+    if not argument.signal:
+        return code
+    # Only steps can read a signal event. A date may arrive as the integer 20260131.
+    prefix = "" if argument.schema.kind == "int" else "'' + "
+    return f"({SIGNALED_PARAM} ? {prefix}params.getFromSignal({quote(argument.signal)}, {quote(argument.name)}) : {code})"
 
 
 def needs_json(leaf: Leaf) -> bool:
@@ -40,8 +50,10 @@ class Reads:
         """With `guarded`, the code is also valid if the step that produces the value did not run."""
         if isinstance(leaf, Builtin):
             return leaf.code
-        if isinstance(leaf, (Argument, Item)):
-            return f"params[{quote(leaf.name if isinstance(leaf, Argument) else leaf.loop.item_names[leaf.index])}]"
+        if isinstance(leaf, Argument):
+            return _argument_code(leaf)
+        if isinstance(leaf, Item):
+            return f"params[{quote(leaf.loop.item_names[leaf.index])}]"
         node = leaf.node
         self.order(node, reader)
         if node.parent is not reader.parent:

@@ -80,10 +80,7 @@ def _render_select(expr: Select, render_part: Callable[[Expr], str]) -> str:
     test = render_part(condition)
     if yes in (TRUE, FALSE) and no in (TRUE, FALSE):
         return test if yes == TRUE else f"(!{test})"
-    if no in (TRUE, FALSE):
-        return f"({test} && {render_part(yes)})" if no == FALSE else f"(!{test} || {render_part(yes)})"
-    if yes in (TRUE, FALSE):
-        return f"({test} || {render_part(no)})" if yes == TRUE else f"(!{test} && {render_part(no)})"
+    # `&&` and `||` would evaluate both operands, and the second may read a step that did not run.
     return f"({test} ? {render_part(yes)} : {render_part(no)})"
 
 

@@ -15,6 +15,7 @@ from tutti._compile.plan import PlanWriter, plan_text
 from tutti._compile.reads import GATE_PARAM, Reads
 from tutti._compile.sel import Leaf, render
 from tutti._compile.step_options import applies, apply_step_options
+from tutti._runtime.context import CONTEXT_FIELDS, CONTEXT_PARAM, RUN_PARAM
 from tutti._trace.expr import Collection, Expr, Literal, Output
 from tutti._trace.graph import Node
 from tutti._values.names import name_of
@@ -131,11 +132,13 @@ class StepWriter:
         shown = re.sub(r"(?<!\w)(?=\d)|[^\w.:]", "_", function, flags=re.ASCII)
         if shown != function:
             plan["function"] = function
-        if writer.gathers:
-            writer.inputs["tutti_run"] = {"type": "STRING", "expression": _RUN_ADDRESS}
         settings = {"function": _text(shown), **({"args": _map(writer.inputs)} if writer.inputs else {}), "runner": {}}
         self.plans[node] = (plan, settings["runner"])
         step["params"] = {"python": _map(settings)}
+        if writer.gathers:
+            step["params"][RUN_PARAM] = {"type": "STRING", "expression": _RUN_ADDRESS}
+        if node.kind == "python":
+            step["params"][CONTEXT_PARAM] = {"type": "STRING", "expression": " + '/' + ".join(CONTEXT_FIELDS)}
         self._code.python_settings.append(settings)
         self._code.bundled_params.append(step["params"])
         return self._with_options(step, "Python", node)

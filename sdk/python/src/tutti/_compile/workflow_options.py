@@ -9,10 +9,10 @@ from typing import Any
 
 from tutti._api.options import WorkflowOptions
 from tutti._compile.durations import duration_text
-from tutti._compile.sel import constant, quote, zero
+from tutti._compile.reads import SIGNALED_PARAM
+from tutti._compile.sel import quote, zero
 from tutti._compile.step_options import tag_list
-from tutti._values.codec import Codec
-from tutti._values.params import literal_param, tree_to_param
+from tutti._values.params import literal_param
 from tutti._values.schema import Schema
 from tutti.errors import EncodingError
 
@@ -49,14 +49,14 @@ def _signals(options: WorkflowOptions) -> dict[str, list[str]]:
     return {name: [] for name in one_or_many(signals)}
 
 
+def signal_sources(options: WorkflowOptions) -> dict[str, str]:
+    """The signal that each argument comes from, in a run that the trigger starts."""
+    return {key: signal for signal, keys in _signals(options).items() for key in keys}
+
+
 def _signal_trigger(signals: dict[str, list[str]]) -> dict[str, Any]:
     shared = [key for key in next(iter(signals.values())) if all(key in keys for keys in signals.values())]
     return {"definitions": {name: {"join_keys": shared} if shared and len(signals) > 1 else {} for name in signals}}
-
-
-def _trigger_param(signal: str, key: str, schema: Schema) -> dict[str, Any]:
-    prefix = "" if schema.kind == "int" else "'' + "  # A date may arrive as the integer 20260131.
-    return {"type": schema.param_type, "expression": f"{prefix}params.getFromSignal({quote(signal)}, {quote(key)})"}
 
 
 def _run_strategy(options: WorkflowOptions) -> dict[str, Any]:
@@ -67,21 +67,15 @@ def _run_strategy(options: WorkflowOptions) -> dict[str, Any]:
     return {"rule": rule, "workflow_concurrency": options.get("concurrency", _DEFAULT_CONCURRENCY)} if rule == "PARALLEL" else {"rule": rule}
 
 
-def _argument_param(name: str, schema: Schema, default: Any, signal: str | None) -> dict[str, Any]:
-    is_required = default is inspect.Parameter.empty
-    if not is_required and signal is None:
+def _argument_param(name: str, schema: Schema, default: Any, from_signal: bool) -> dict[str, Any]:
+    if from_signal and schema.kind not in ("int", "str", "date", "datetime"):
+        raise ValueError(f"the argument {name} comes from a signal, so it must be an int, a str or a date")
+    if default is not inspect.Parameter.empty:
         return literal_param(default, schema)
-    if is_required:
-        # A parameter cannot lack a value, but a start is rejected if an expression fails. A push evaluates it too.
-        message = quote(f"the argument {name} is required")
-        code = f"if ({_INITIATOR} != 'VALIDATION') {{ throw {message}; }} return {zero(schema.param_type)};"
-    else:
-        code = f"return {constant(tree_to_param(Codec().encode(default, schema), schema, Codec(), inline=True)['value'])};"
-    if signal is not None:
-        if schema.kind not in ("int", "str", "date", "datetime"):
-            raise ValueError(f"the argument {name} comes from a signal, so it must be an int, a str or a date")
-        code = f"if ({_INITIATOR} == 'SIGNAL') {{ return params.getFromSignal({quote(name)}); }} {code}"
-    return {"type": schema.param_type, "expression": code}
+    # A parameter cannot lack a value, but a start is rejected if an expression fails. A push evaluates the expression too.
+    is_missing = " && ".join(f"{_INITIATOR} != '{initiator}'" for initiator in ["VALIDATION", *(["SIGNAL"] if from_signal else [])])
+    message = quote(f"the argument {name} is required")
+    return {"type": schema.param_type, "expression": f"if ({is_missing}) {{ throw {message}; }} return {zero(schema.param_type)};"}
 
 
 def _argument_params(function: Callable[..., Any], schemas: Mapping[str, Schema], sources: Mapping[str, str]) -> dict[str, Any]:
@@ -95,7 +89,7 @@ def _argument_params(function: Callable[..., Any], schemas: Mapping[str, Schema]
             raise ValueError(f"the argument {name} would be a pickle, and anyone who can start the workflow could run code with it. "
                              "Pass plain data, or remove @tutti.workflow so that the function is inlined where it is called")
         try:
-            params[name] = _argument_param(name, schemas[name], parameter.default, sources.get(name))
+            params[name] = _argument_param(name, schemas[name], parameter.default, name in sources)
         except EncodingError as error:
             raise ValueError(f"the default of the argument {name}: {error}") from None
     return params
@@ -116,9 +110,10 @@ def workflow_json(function: Callable[..., Any], options: WorkflowOptions, schema
             raise ValueError("the option timezone needs schedule or due")
         properties["due"] += "" if " " in properties["due"] else f" {options['timezone']}"
     signals = _signals(options)
-    sources = {key: signal for signal, keys in signals.items() for key in keys}
+    sources = signal_sources(options)
     workflow["params"] = _argument_params(function, schemas, sources)
+    if sources:
+        workflow["params"][SIGNALED_PARAM] = {"type": "BOOLEAN", "expression": f"{_INITIATOR} == 'SIGNAL'"}
     if signals:
-        trigger_params = {key: _trigger_param(signal, key, schemas[key]) for key, signal in sources.items()}
-        workflow["signal_triggers"] = [_signal_trigger(signals) | ({"params": trigger_params} if trigger_params else {})]
+        workflow["signal_triggers"] = [_signal_trigger(signals)]
     return properties | dict(options.get("properties", {})), workflow | dict(options.get("extra", {}))

@@ -88,7 +88,8 @@ def load_settings(server: str | Sequence[str] | None = None, *, context: str | N
     if token:
         login["token"] = token
     uses_variable_server = bool(variable_server) and servers == (_normalized(variable_server),)
-    return Settings(servers or (login.get("server") or DEFAULT_SERVER,),
-                    user=user or environment.get("TUTTI_USER") or environment.get("USER") or "anonymous",
+    # A credential says who the caller is. A user name beside it asks to act as someone else.
+    default_user = "" if login.get("token") or login.get("cert_file") else environment.get("TUTTI_USER") or environment.get("USER") or "anonymous"
+    return Settings(servers or (login.get("server") or DEFAULT_SERVER,), user=user or default_user,
                     tls_server_name=environment.get("TUTTI_TLS_SERVER_NAME", "") if uses_variable_server else "",
                     **{key: login.get(key, "") for key in _VARIABLES})

@@ -17,7 +17,7 @@ from tutti._project.lock import LOCK_NAME, export_lock
 from tutti._project.pickled import pickled_files, pickled_objects
 from tutti._runtime.runner import IMPORT_PATHS_FILE
 from tutti._trace.frames import function_location, is_user_file
-from tutti._values.names import resolve
+from tutti._values.names import module_of_file, resolve
 from tutti.errors import DefinitionError
 
 
@@ -68,6 +68,14 @@ def _cell_libraries(objects: dict[str, Any]) -> list[ModuleType]:
     return [module for module in modules if module is not None and module.__name__.partition(".")[0] not in ("__main__", "tutti")]
 
 
+def _import_paths(root: str, path: str | None, files: set[str]) -> str:
+    """The directories from which the project's modules were imported, also those that the user has added to `sys.path`."""
+    added = [directory for directory in map(os.path.abspath, sys.path) if directory.startswith(os.path.join(root, ""))
+             and any(module_of_file(file)[0] == directory for file in files)]
+    directories = dict.fromkeys([*(import_directories(root, path) if path else [root]), *sorted(added)])
+    return "\n".join(os.path.relpath(directory, root) for directory in directories)
+
+
 class _Bundler:
     def __init__(self) -> None:
         self._locks: dict[tuple[str, str | None], bytes | None] = {}
@@ -86,8 +94,7 @@ class _Bundler:
             _check_inside(file, root, workflow)
             files.add(file)
         generated = {f"{LIBRARY_DIRECTORY}/{name}": content for name, content in pickled_files(objects).items()} if objects else {}
-        if path:
-            generated[IMPORT_PATHS_FILE] = "\n".join(os.path.relpath(directory, root) for directory in import_directories(root, path)).encode()
+        generated[IMPORT_PATHS_FILE] = _import_paths(root, path, files).encode()
         if (root, path) not in self._locks:
             self._locks[root, path] = export_lock(root, path)
         if lock := self._locks[root, path]:

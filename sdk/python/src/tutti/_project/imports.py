@@ -14,10 +14,15 @@ _PRELOAD_MAX = 200
 _KIND_LIBRARIES = {"pandas": ("pandas", "pyarrow", "pyarrow.pandas_compat"), "arrow": ("pyarrow",), "polars": ("polars",), "numpy": ("numpy",)}
 
 
+def _is_in_project(path: str, root: str) -> bool:
+    """A virtual environment inside the project is not part of it."""
+    path = os.path.abspath(path)
+    return path.startswith(os.path.join(root, "")) and is_user_file(path)
+
+
 def _project_file(module: ModuleType | None, root: str) -> str | None:
     path = getattr(module, "__dict__", {}).get("__file__")
-    is_own = isinstance(path, str) and path.startswith(os.path.join(root, "")) and is_user_file(path) and os.path.isfile(path)
-    return path if is_own else None
+    return os.path.abspath(path) if isinstance(path, str) and _is_in_project(path, root) and os.path.isfile(path) else None
 
 
 def _imported_names(path: str, package: str) -> Iterator[str]:
@@ -51,7 +56,6 @@ def scan_imports(modules: Collection[ModuleType], root: str, kinds: Collection[s
                 continue
             if _project_file(sys.modules[name], root):
                 pending.append(sys.modules[name])
-            elif not any(str(directory).startswith(os.path.join(root, "")) and is_user_file(str(directory) + os.sep)
-                         for directory in getattr(top_level, "__path__", ())):
+            elif not any(_is_in_project(directory, root) for directory in getattr(top_level, "__path__", ())):
                 libraries.add(name)
     return files, sorted(libraries)[:_PRELOAD_MAX]

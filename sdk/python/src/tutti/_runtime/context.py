@@ -8,17 +8,23 @@ from typing import Any
 
 from tutti._api.context import Context
 
+# A job gets only the built-in parameters that its definition refers to, so each step has one parameter that joins these with slashes.
+CONTEXT_PARAM = "tutti_context"
+CONTEXT_FIELDS = ("step_id", "step_attempt_id", "RUN_TS", "TARGET_RUN_DATE")
+# `WORKFLOW/INSTANCE/RUN` of the run or iteration that the step is in, for a step that reads the results of a loop.
+RUN_PARAM = "tutti_run"
+
 
 class StepContext(Context):
     def __init__(self, params: dict[str, Any]) -> None:
         super().__init__()
-        # Inside a loop, the parameter workflow_instance_id is the number of the iteration.
-        workflow_id, _, instance_id = os.environ.get("TUTTI_BLOB_SCOPE", "").partition("/")
-        self.workflow_id = workflow_id or params.get("workflow_id", "")
-        self.instance_id = int(instance_id or params.get("workflow_instance_id", 0))
+        if CONTEXT_PARAM in params:
+            params = dict(zip(CONTEXT_FIELDS, params[CONTEXT_PARAM].split("/"), strict=True)) | params
+        self.workflow_id, _, instance_id = os.environ.get("TUTTI_BLOB_SCOPE", "").partition("/")
+        self.instance_id = int(instance_id or 0)
         self.step_id = params.get("step_id", "")
-        self.attempt = params.get("step_attempt_id", 1)
-        self.uuid = params.get("step_instance_uuid", "")
+        self.attempt = int(params.get("step_attempt_id", 0))
+        self.uuid = os.environ.get("TUTTI_STEP_UUID", "")
         self.params = params
         self._external_id = os.environ.get("TUTTI_EXTERNAL_ID", "")
 

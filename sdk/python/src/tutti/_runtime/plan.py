@@ -6,6 +6,8 @@ import json
 import operator
 from typing import Any, NamedTuple
 
+from tutti._api.context import current
+from tutti._runtime.context import RUN_PARAM
 from tutti._runtime.server import StepServer
 from tutti._values.codec import TAG, Codec, build_record
 from tutti._values.params import param_to_tree
@@ -90,7 +92,7 @@ class Evaluator:
         if source["inside"]:
             run = [self._iterations[source["inside"]][name] for name in ("workflow_id", "workflow_instance_id", "workflow_run_id")]
         else:
-            run = self._inputs["tutti_run"].split("/")
+            run = current().params[RUN_PARAM].split("/")
         items: list[Any] = []
         loop = source["loop"]
         enclosing = self._iterations.get(loop, {})

@@ -51,10 +51,11 @@ class Builtin(Expr):
 
 @dataclass(frozen=True)
 class Argument(Expr):
-    """An argument of the workflow."""
+    """An argument of the workflow. If a trigger starts the run, it is the parameter of that name in the event of `signal`."""
 
     name: str
     type: Schema
+    signal: str = ""
 
     @property
     def schema(self) -> Schema:

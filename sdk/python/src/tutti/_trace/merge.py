@@ -15,13 +15,16 @@ class _BranchLeavesLoop(Exception):
     pass
 
 
+def _keys(mapping: Collection) -> list[Expr]:
+    return [pair.parts[0] for pair in mapping.parts if isinstance(pair, Collection)]
+
+
 def _same_shape(one: Expr, other: Expr) -> bool:
     if not (isinstance(one, Collection) and isinstance(other, Collection)) or len(one.parts) != len(other.parts):
         return False
     if replace(one, parts=()) != replace(other, parts=()) or any(isinstance(part, Gather) for part in one.parts + other.parts):
         return False
-    keys = [[pair.parts[0] for pair in side.parts if isinstance(pair, Collection)] for side in (one, other)]
-    return one.kind != "dict" or keys[0] == keys[1]
+    return one.kind != "dict" or _keys(one) == _keys(other)
 
 
 def _select(condition: Expr, yes: Expr, no: Expr, loops: frozenset[Node]) -> Expr:

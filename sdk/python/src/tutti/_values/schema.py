@@ -53,8 +53,8 @@ class Schema(NamedTuple):
     def from_json(data: Any) -> Schema:
         if isinstance(data, str):
             return Schema(data)
-        kind, args, names, cls = data if len(data) == 4 else (*data, (), "")
-        return Schema(kind, tuple(map(Schema.from_json, args)), tuple(names), cls)
+        schema = Schema(data[0], tuple(map(Schema.from_json, data[1])))
+        return schema._replace(names=tuple(data[2]), cls=data[3]) if len(data) > 2 else schema
 
     def __str__(self) -> str:
         if self.cls:

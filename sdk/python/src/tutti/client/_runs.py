@@ -17,7 +17,7 @@ from tutti._values.params import from_param
 from tutti._values.schema import ANY, NONE, STR, Schema
 from tutti._values.signature import result_schema
 from tutti.client._workflows import request_uuid, run_params
-from tutti.errors import RunFailed, StepNotFound, WaitTimeout
+from tutti.errors import NotFound, RunFailed, StepNotFound, WaitTimeout
 
 UNFINISHED = ("CREATED", "IN_PROGRESS", "PAUSED")
 _WAIT_MS_MAX = 30_000
@@ -90,9 +90,10 @@ class RunOperations:
         reasons = {reason.get("step_id"): reason["message"] for reason in (yield from self.get("why"))["reasons"]}
         kinds = {step["step_id"]: step["type"] for step in steps}
         failures |= {name: reasons[name] for name in failures if name in reasons and kinds[name] in ("foreach", "while", "subworkflow")}
-        lines = [f"{self} is {status}", *(f"step {name}: {message}" for name, message in failures.items())]
+        cause = "" if failures or None not in reasons else f": {reasons[None]}"
+        lines = [f"{self} is {status}{cause}", *(f"step {name}: {message}" for name, message in failures.items())]
         for name in [name for name in failures if kinds[name] == "Python"][:1]:
-            with contextlib.suppress(StepNotFound):
+            with contextlib.suppress(NotFound):
                 log = yield from self.logs(name, "stderr", "latest")
                 lines += ["", log[log.rfind("Traceback (most recent"):][-8000:].rstrip()] if "Traceback (most recent" in log else []
         return RunFailed("\n".join(lines), status, failures)

@@ -38,7 +38,7 @@ class JobContext(Context):
         self.step_id = job["step_id"]
         self.attempt = job["step_attempt_id"]
         self.params = job["params"]
-        self.uuid = self.params.get("step_instance_uuid", "")
+        self.uuid = f"{job['job']}/{self.attempt}"
         self.secrets = job.get("secrets", {})
         self.fence = job["fence"]
         self._external_id = job.get("external_id", "")
