@@ -46,6 +46,7 @@ nav:
           - migrate/maestro.md
   - Guides:
       - Build pipelines:
+          - guide/python.md
           - guide/workflows.md
           - guide/schedules.md
           - guide/passing-data.md
@@ -84,6 +85,7 @@ nav:
           - operate/isolation.md
   - Reference:
       - reference/cli.md
+      - reference/python.md
       - reference/yaml.md
       - reference/params.md
       - reference/step-types.md
