@@ -1,0 +1,22 @@
+import os
+import pathlib
+import sys
+
+import pytest
+from harness import BIN
+from skips import pytest_make_collect_report, pytest_runtest_makereport  # noqa: F401
+
+from tutti.testing import Node
+
+SOURCES = pathlib.Path(__file__).resolve().parents[1] / "src"
+
+sys.path.insert(0, str(pathlib.Path(__file__).with_name("project")))
+for name in [name for name in os.environ if name.startswith("TUTTI_") and name not in ("TUTTI_STRICT_SKIPS", "TUTTI_SKIP_REPORT")]:
+    del os.environ[name]
+os.environ |= {"TUTTI_BIN": str(BIN), "TUTTI_PYTHON": sys.executable, "PYTHONPATH": str(SOURCES), "XDG_CONFIG_HOME": "/nonexistent"}
+
+
+@pytest.fixture(scope="session")
+def node():
+    with Node() as started:
+        yield started

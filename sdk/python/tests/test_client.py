@@ -1,0 +1,165 @@
+"""The clients, with workflows that need no Python steps."""
+
+import asyncio
+import contextlib
+import http.client
+import http.server
+import json
+import sys
+import threading
+import types
+
+import pytest
+from harness import PATIENCE, free_address
+
+import tutti
+from tutti import errors
+from tutti._http.settings import load_settings
+
+
+@tutti.workflow
+def doubling(n: int = 1, ratio: float = 0.5) -> int:
+    tutti.shell('echo "n is $n, ratio $ratio"')(n=n, ratio=ratio)
+    return n * 2
+
+
+@tutti.workflow
+def waiting(key: str) -> str:
+    tutti.wait_for("client/go", key=key)
+    return key
+
+
+@tutti.workflow
+def failing() -> None:
+    tutti.shell("echo '<b>broken</b>' >&2; exit 3")()
+
+
+def test_start_by_id_uses_the_declared_types(node):
+    node.push(doubling)
+    run = node.start("doubling", n=4, ratio=2)
+    assert run.result(PATIENCE) == 8
+    assert run.logs("shell") == "n is 4, ratio 2.0\n"
+
+
+def test_errors_are_typed(node):
+    run = node.start(doubling)
+    with pytest.raises(errors.WorkflowNotFound) as raised:
+        node.start("unknown")
+    assert (raised.value.status, raised.value.reason, raised.value.fields["workflow_id"]) == (404, "workflow_not_found", "unknown")
+    with pytest.raises(errors.RunNotFound):
+        node.get_run("doubling", 999)
+    with pytest.raises(errors.StepNotFound):
+        run.logs("unknown")
+    with pytest.raises(errors.InvalidParameter):
+        node.start(doubling, n="four")
+    with pytest.raises(errors.ConnectionFailed):
+        tutti.Client(free_address(), retry_timeout=0).get("/node")
+
+
+def test_timeout_stop_and_restart(node):
+    run = node.start(waiting, "later")
+    with pytest.raises(errors.WaitTimeout):
+        run.result(0.05)
+    run.stop()
+    with pytest.raises(tutti.RunFailed) as raised:
+        run.result(PATIENCE)
+    assert raised.value.status == "STOPPED"
+    node.signal("client/go", key="now")
+    assert run.restart(from_beginning=True, params={"key": "now"}).result(PATIENCE) == "now"
+
+
+@contextlib.contextmanager
+def losing_first_responses(node):
+    """A proxy that forwards everything, but drops the first response to each kind of POST."""
+    seen = set()
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def forward(self):
+            with contextlib.closing(http.client.HTTPConnection(node.url.removeprefix("http://"))) as upstream:
+                headers = {name: value for name, value in self.headers.items() if name != "Host"}
+                upstream.request(self.command, self.path, self.rfile.read(int(self.headers.get("Content-Length", 0))), headers)
+                response = upstream.getresponse()
+                body = response.read()
+            if self.command == "POST" and self.path not in seen:
+                seen.add(self.path)
+                return
+            self.send_response_only(response.status)
+            self.end_headers()
+            self.wfile.write(body)
+
+        do_GET = do_POST = forward
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as proxy:
+        threading.Thread(target=proxy.serve_forever, args=(0.01,)).start()
+        try:
+            yield f"127.0.0.1:{proxy.server_port}"
+        finally:
+            proxy.shutdown()
+    assert len(seen) == 3
+
+
+def test_lost_responses_and_a_dead_node_cause_no_duplicates(node):
+    with losing_first_responses(node) as proxy, tutti.Client([free_address(), proxy]) as client:
+        run = client.start(failing)
+        assert run.wait(PATIENCE) == "FAILED"
+        assert run.restart().run_id == 2
+    latest = node.get_run(failing)
+    assert (latest.instance_id, latest.run_id, node.push(failing)) == (1, 2, 1)
+
+
+def test_a_request_id_starts_one_run(node):
+    assert len({node.submit(doubling, {"n": 2}, request_id="orders 2024-01-02").instance_id for _ in range(2)}) == 1
+
+
+def test_the_async_client(node):
+    async def main():
+        async with tutti.AsyncClient([free_address(), node.url]) as client:
+            await client.push(waiting)
+            runs = await asyncio.gather(*(client.start("waiting", key=key) for key in "ab"))
+            watching = asyncio.create_task(runs[0].watch())
+            await asyncio.gather(*(client.signal("client/go", key=key) for key in "ab"))
+            with pytest.raises(errors.RunNotFound):
+                await client.get_run(waiting, 999)
+            return await watching, [await run.result(PATIENCE) for run in runs]
+
+    assert asyncio.run(main()) == ("SUCCEEDED", ["a", "b"])
+
+
+def test_a_notebook_gets_one_table_that_is_updated(node, monkeypatch):
+    updates = []
+
+    def update(bundle, raw):
+        updates.append(bundle["text/html"])
+        node.signal("client/go", key="<i>")
+
+    display = types.SimpleNamespace(display=lambda *_, **__: types.SimpleNamespace(update=update))
+    monkeypatch.setitem(sys.modules, "IPython", types.SimpleNamespace(get_ipython=lambda: types.SimpleNamespace(kernel=1), display=display))
+    assert node.start(waiting, "<i>").watch() == "SUCCEEDED"
+    assert "SUCCEEDED" not in updates[0]
+    assert updates[-1].count("SUCCEEDED") == 3
+
+
+def test_messages_stay_text_in_the_table(node):
+    @tutti.workflow
+    def markup() -> None:
+        failing.function()
+
+    run = node.start(markup)
+    run.wait(PATIENCE)
+    assert "&lt;b&gt;broken" in run._repr_html_()
+
+
+def test_a_saved_token_goes_only_to_its_own_server(tmp_path):
+    (tmp_path / "tutti").mkdir()
+    saved = {"current": "prod", "contexts": {"prod": {"server": "https://a", "token": "t"}}}
+    (tmp_path / "tutti/contexts.json").write_text("\ufeff" + json.dumps(saved))
+    environment = {"XDG_CONFIG_HOME": str(tmp_path)}
+
+    def chosen(*args, variables=(), **kwargs):
+        settings = load_settings(*args, environment=environment | dict(variables), **kwargs)
+        return settings.servers[0], settings.token
+
+    assert chosen() == chosen("https://a/") == ("https://a", "t")
+    assert chosen("https://b") == chosen(variables={"TUTTI_SERVER": "https://b"}) == ("https://b", "")
+    assert chosen(variables={"TUTTI_TOKEN": "own"}) == ("https://a", "own")
+    assert chosen(context="prod", variables={"TUTTI_TOKEN": "own", "TUTTI_SERVER": "https://b"}) == ("https://a", "t")

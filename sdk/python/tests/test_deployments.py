@@ -1,0 +1,51 @@
+"""Python steps with authentication and sandboxes, and on a cluster."""
+
+import sys
+
+import control_flow
+import features
+import handlers
+import pytest
+from harness import PATIENCE, Cluster
+from isolation_harness import need_namespaces
+from login_harness import LoginNode
+from test_workers import serving
+
+import tutti
+from tutti import errors
+
+
+def check_workflows(client):
+    runs = [client.start(control_flow.loops, 3), client.start(control_flow.parent), client.start(features.tolerant)]
+    assert [run.result(PATIENCE) for run in runs] == [control_flow.loops(3), control_flow.parent(), [1, 4]]
+
+
+def test_a_user_with_roles_runs_steps_in_sandboxes(tmp_path):
+    need_namespaces()
+    node = LoginNode(tmp_path, "--shards", 2, "--python", f"{sys.base_prefix}/bin/python3", "--sandbox-read", sys.base_prefix)
+    try:
+        for name in ("loops", "parent", "child", "tolerant", "enriching"):
+            node.tutti("role", "grant", "edit", "user:bo", "--on", f"workflow:{name}")
+        with tutti.Client(node.url, token=node.token("bo")) as client:
+            check_workflows(client)
+            with serving(handlers.enrich, node.url, token=node.admin_token):
+                assert [customer.name for customer in client.start(handlers.enriching, "x" * 20_000).result(PATIENCE)] == ["X" * 20_000] * 2
+            with pytest.raises(errors.PermissionDenied):
+                client.push(control_flow.sweep)
+        with pytest.raises(errors.NotAuthenticated):
+            tutti.Client(node.url).get_run("loops")
+        with pytest.raises(errors.NotAuthenticated):
+            tutti.serve(handlers.enrich, server=node.url)
+    finally:
+        node.stop()
+
+
+def test_a_cluster_serves_code_and_values_after_losing_a_node(tmp_path):
+    cluster = Cluster(tmp_path, "--python", sys.executable)
+    try:
+        with tutti.Client([node.url for node in cluster], retry_timeout=PATIENCE) as client:
+            check_workflows(client)
+            cluster[0].process.kill()
+            assert client.start("tolerant").result(PATIENCE) == [1, 4]
+    finally:
+        cluster.stop()
