@@ -21,6 +21,7 @@ CASES = [
     (control_flow.sweep, {"depths": [4], "goal": 1e-9}),
     (control_flow.loops, {"count": 4}),
     (control_flow.loops, {"count": 0}),
+    (control_flow.shares, {}),
     (control_flow.branch_then_loop, {"n": 1}),
     (control_flow.branch_then_loop, {"n": -1}),
     (control_flow.repeats, {"start": 1}),

@@ -73,6 +73,18 @@ def test_a_plain_loop_with_a_branch_keeps_one_step_for_each_item():
     assert [step["params"]["python"]["value"]["args"]["value"]["n"].get("value") for step in publishing] == [1, 2, 3]
 
 
+def test_opposite_tests_are_one_decision():
+    @tutti.workflow
+    def flow(region: str = "eu"):
+        if region == "eu":
+            n = add(1)
+        if region != "eu":
+            n = add(2)
+        publish(n)
+
+    assert list(steps_of(flow)) == ["if_add", "add", "if_add_2", "add_2", "publish"]
+
+
 def test_a_condition_on_a_field_needs_no_extra_process():
     @tutti.workflow
     def flow(goal: float = 1):

@@ -96,6 +96,13 @@ def loops(count: int) -> dict[str, object]:
 
 
 @tutti.workflow
+def shares() -> tuple[list[float], list[int]]:
+    parts = [add(n) for n in tutti.each(range(3, 0, -1))]
+    whole = total(parts)
+    return [part / whole for part in parts], [add(a, b) for a in tutti.each([1, 2]) for b in tutti.each(parts) if a + 1 < b]
+
+
+@tutti.workflow
 def branch_then_loop(n: int) -> list[int]:
     offset = add(n) if n > 0 else add(n, 50)
     items = numbers(2) if n > 0 else numbers(1)

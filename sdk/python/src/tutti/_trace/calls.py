@@ -31,8 +31,10 @@ def _bind(tracer: Tracer, function: Callable[..., Any], args: tuple[Any, ...], k
 def _call_function(tracer: Tracer, kind: Kind, called: Step[..., Any] | Workflow[..., Any], args: tuple[Any, ...],
                    kwargs: Mapping[str, Any]) -> Placeholder | None:
     schema = result_schema(called.function)
+    # A function that the workflow function defines is a new object in each trace, but has the same code.
+    identity = getattr(inspect.unwrap(called.function), "__code__", called.function)
     node = tracer.add(kind, called._name, _bind(tracer, called.function, args, kwargs), schema=schema, target=called, options=called._options,
-                      after=called._after, identity=called.function.__code__, ordered=schema == NONE)
+                      after=called._after, identity=identity, ordered=schema == NONE)
     return None if schema == NONE else Placeholder(Output(node))
 
 

@@ -88,5 +88,5 @@ def _is_repeated(items: Sequence[Any], passes: int) -> bool:
     exprs = list(map(capture_ungrouped, items))
     if exprs != exprs[:size] * passes:
         return False
-    serials = [max(placeholder._serial for placeholder in placeholders_in(item)) for item in items[::size]]
+    serials = [sum(placeholder._serial for placeholder in placeholders_in(item)) for item in items[::size]]
     return all(earlier < later for earlier, later in itertools.pairwise(serials))

@@ -21,7 +21,7 @@ def _operator(name: str, reflected: bool = False) -> Callable[..., Any]:
         from tutti._trace.capture import capture_ungrouped
 
         operands = (*others, self) if reflected else (self, *others)
-        serial = max(operand._serial for operand in operands if isinstance(operand, Placeholder))
+        serial = sum(operand._serial for operand in operands if isinstance(operand, Placeholder))
         return Placeholder(Operation(tuple(map(capture_ungrouped, operands)), name), serial)
 
     return apply

@@ -123,6 +123,12 @@ class Tracer:
         scope.repetition = scope.tests[site]
         scope.tests[site] += 1
         condition = expr if expr.schema == BOOL else Operation((expr,), "truth")
+        # As one decision, `a == b` and `a != b` give no path on which both are false.
+        if isinstance(condition, Operation) and condition.name == "ne":
+            return not self._answer(Operation(condition.parts, "eq"))
+        return self._answer(condition)
+
+    def _answer(self, condition: Expr) -> bool:
         if not is_computable(condition):
             condition = self._evaluated(condition)
         if condition not in self.decisions:
