@@ -19,6 +19,7 @@ _PR_SET_PDEATHSIG = 1
 _PR_SET_DUMPABLE = 4
 _PR_SET_CHILD_SUBREAPER = 36
 _KEYCTL_JOIN_SESSION_KEYRING = 1
+_TWISTER_BYTES = 624 * 4
 _MARK = b"TUTTI_PARAMS"
 _FILE_TYPE: type = io.FileIO.__mro__[-2]  # The base of all files. The abstract `io.IOBase` is slow to test for.
 
@@ -40,6 +41,7 @@ class Template:
         self._mark_size = len(os.environb.pop(_MARK))
         self._variables = dict(os.environb)
         self._relative_paths: dict[int, str] = {}
+        self._numpy_state = 0
         self._sigterm_handler: Any = signal.SIG_DFL
         _libc.prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 
@@ -49,6 +51,7 @@ class Template:
         entries = os.environ["PYTHONPATH"].split(":") if os.environ.get("PYTHONPATH") else []
         relative = {os.path.abspath(entry): entry for entry in entries if not os.path.isabs(entry)}
         self._relative_paths = {index: relative[path] for index, path in enumerate(sys.path) if path in relative}
+        self._numpy_state = _numpy_state_address()
         # A job has the same user, and must not be able to change the parent of the next job.
         _libc.prctl(_PR_SET_DUMPABLE, 0, 0, 0, 0)
 
@@ -56,7 +59,7 @@ class Template:
         code = 1
         try:
             self._enter(descriptors, unwanted)
-            _reseed()
+            _reseed(self._numpy_state)
             code = job.run(self._entry)
             _finalize()
         except BaseException as error:
@@ -104,9 +107,23 @@ def flush_streams() -> None:
     _libc.fflush(None)
 
 
-def _reseed() -> None:
+def _numpy_state_address() -> int:
+    """Of NumPy's global Mersenne Twister, or 0. Filling that memory touches far fewer pages than `numpy.random.seed`."""
+    with contextlib.suppress(KeyError, AttributeError):
+        numpy_random = sys.modules["numpy.random"]
+        generator = numpy_random.get_bit_generator()
+        if type(generator) is numpy_random.MT19937 and not numpy_random.get_state(legacy=False)["has_gauss"]:
+            address: int = generator.ctypes.state_address
+            if ctypes.string_at(address, _TWISTER_BYTES) == generator.state["state"]["key"].tobytes():
+                return address
+    return 0
+
+
+def _reseed(numpy_state: int) -> None:
     """`random` and `ssl` reseed themselves after a fork."""
-    if numpy_random := sys.modules.get("numpy.random"):
+    if numpy_state:
+        ctypes.memmove(numpy_state, os.urandom(_TWISTER_BYTES), _TWISTER_BYTES)
+    elif numpy_random := sys.modules.get("numpy.random"):
         numpy_random.seed(memoryview(os.urandom(16)).cast("I").tolist())
     if torch := sys.modules.get("torch"):
         torch.default_generator.seed()
