@@ -1,0 +1,296 @@
+"""Python steps that are written in YAML, their failures, and warm starts with and without a sandbox."""
+
+import functools
+import gzip
+import itertools
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import tempfile
+
+import harness
+import pytest
+from harness import BIN, ROOT, Node, eventually
+from isolation_harness import definition, need_cgroup, need_namespaces
+
+NUMBERS = itertools.count()
+UNFINISHED = ("CREATED", "IN_PROGRESS")
+WORD = "horse-battery-staple"
+SECRETS = {"WORD": {"secret": "db"}, "FILE": {"secret": "db", "as": "file"}}
+MODES = pytest.mark.parametrize("mode", ["node", "sandboxed"])
+
+
+@pytest.fixture(scope="module")
+def code():
+    """A directory with warm_jobs.py that every user can read. It is in /tmp, which a warm sandbox replaces for each job."""
+    with tempfile.TemporaryDirectory(dir="/tmp") as name:
+        os.chmod(name, 0o777)
+        os.chmod(shutil.copy(pathlib.Path(__file__).with_name("warm_jobs.py"), name), 0o644)
+        yield pathlib.Path(name)
+
+
+@pytest.fixture(scope="module")
+def sandboxed(tmp_path_factory, code):
+    need_namespaces()
+    started = Node(tmp_path_factory.mktemp("sandboxed"), "--run-as", "ana=41001", "--sandbox-write", code, "--podman", "none")
+    yield started
+    started.stop()
+
+
+@pytest.fixture
+def server(request, mode):
+    return request.getfixturevalue(mode)
+
+
+@pytest.fixture
+def call(code):
+    """`call("echo", {"x": 1}, timeout=5)` is a job that calls that function of warm_jobs.py."""
+    def job(function, args=None, python=None, **keys):
+        settings = {"function": f"warm_jobs:{function}", **({"args": args} if args else {}), **(python or {})}
+        return {"python": settings, "env": {"PYTHONPATH": str(code)}, "retry": {"errors": 0, "platform": 0},
+                "failure_mode": "IGNORE_FAILURE"} | keys
+
+    return job
+
+
+class Run:
+    """Starts a workflow whose jobs s0, s1, ... run one after another."""
+
+    def __init__(self, node, *jobs, name=None):
+        self.node = node
+        self.name = name or f"p{next(NUMBERS)}"
+        node.ok("PUT", "/secrets?name=db", {"value": WORD})
+        steps = [{"id": f"s{index}", "label": f"s{index}", **job} for index, job in enumerate(jobs)]
+        for step, following in itertools.pairwise(steps):
+            step["transition"] = [following["id"]]
+        node.push(definition(self.name, [{"job": step} for step in steps]))
+        started = node.ok("POST", f"/workflows/{self.name}/versions/active/actions/start", {"initiator": {"type": "manual"}})
+        self.instance = started["workflow_instance_id"]
+        self.path = f"/workflows/{self.name}/instances/{self.instance}/runs/1"
+
+    def wait(self):
+        eventually(lambda: self.node.get(self.path + "/status?wait_ms=5000")["status"] not in UNFINISHED, 120)
+        return self
+
+    def attempt(self, index=0):
+        return self.node.get(f"{self.path}/steps/s{index}/attempts/latest")
+
+    def status(self, index=0):
+        return self.attempt(index)["runtime_state"]["status"]
+
+    def timeline(self, index=0):
+        return "\n".join(event.get("message", "") for event in self.attempt(index)["timeline"])
+
+    def log(self, index=0, stream="stdout"):
+        response = self.node.call("GET", f"{self.path}/steps/s{index}/attempts/latest/logs?stream={stream}")
+        return response.json["text"] if response.status == 200 else ""
+
+    def shown(self, index=0):
+        """What the job has printed; waits for it."""
+        eventually(lambda: self.log(index).endswith("\n") or self.node.get(self.path + "/status")["status"] not in UNFINISHED)
+        assert self.log(index), self.timeline(index) + self.log(index, "stderr")
+        return json.loads(self.log(index))
+
+
+def is_running(pid):
+    try:
+        return pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[0] != "Z"
+    except OSError:
+        return False
+
+
+@MODES
+def test_jobs_of_a_workflow_share_a_parent_and_look_like_cold_jobs(server, call):
+    args = {"n": 3, "names": ["a", "b"], "where": "${workflow_id}"}
+    preload = {"preload": ["colorsys", "no_such_module"]}
+    run = Run(server, call("echo", args, preload), call("echo", args, preload), call("echo", args, preload | {"warm": False})).wait()
+    first, second, cold = map(run.shown, range(3))
+    assert first["args"] == args | {"where": run.name}
+    assert second == first | {"label": "s1", "step_id": "s1"}
+    assert (first["is_warm"], first["preloaded"], first["home"]) == (True, True, True)
+    assert cold == first | {"label": "s2", "step_id": "s2", "is_warm": False, "preloaded": False, "parent": cold["parent"]}
+    assert Run(server, call("echo", args, preload)).shown()["parent"] != first["parent"]
+
+
+def test_a_step_with_other_variables_gets_another_parent(node, call):
+    changed = call("echo")
+    changed["env"] |= {"OMP_NUM_THREADS": "1"}
+    run = Run(node, call("echo"), changed, call("echo")).wait()
+    assert run.shown(0)["parent"] == run.shown(2)["parent"] != run.shown(1)["parent"]
+
+
+def check_that_nothing_is_inherited(server, call, is_sandboxed):
+    leave = call("leave_traces", secrets=SECRETS)
+    look = call("look", {"word": WORD[::-1], "file": "/step/secrets/FILE"})
+    run = Run(server, leave, look, leave, look, look | {"secrets": SECRETS}).wait()
+    shown = [run.shown(index) for index in range(5)]
+    assert len({tuple(one["parent"]) for one in shown}) == 1
+    assert len({one["random"][0] for one in shown}) == 5
+    for index in (0, 2):
+        left, found = shown[index], shown[index + 1]
+        assert run.log(index, "stderr") == "secrets: *** ***\n"
+        assert (len(left["files"]), left["has_file"]) == (4 if is_sandboxed else 1, True)
+        assert [found[key] for key in ("files", "module", "has_file", "variables", "memory")] == [[], False, False, [], False]
+        assert (found["params"], found["shared"], found["umask"] != 0o777) == (f"s{index + 1}", True, True)
+        assert not is_sandboxed or (left["processes"], found["processes"]) == (4, 3)
+    assert shown[4]["memory"], "the search finds a secret that the job has"
+    return shown
+
+
+@MODES
+def test_nothing_of_a_job_is_visible_to_the_next(server, call, mode):
+    shown = check_that_nothing_is_inherited(server, call, mode == "sandboxed")
+    assert {one["uid"] for one in shown} == {41001 if mode == "sandboxed" else os.getuid()}
+
+
+def test_a_server_that_is_not_root_also_reuses_a_sandbox(monkeypatch, call, code):
+    user = {"user": 41009, "group": 41009, "extra_groups": []}
+    need_namespaces("-Ur", **user)
+    with tempfile.TemporaryDirectory() as name:
+        os.chown(name, 41009, 41009)
+        with monkeypatch.context() as patch:
+            if not all(path.stat().st_mode & 1 for path in (BIN, *BIN.parents)):
+                for program in ("tuttid", "tutti-step"):
+                    shutil.copy(BIN / program, name)
+                patch.setattr(harness, "BIN", pathlib.Path(name))
+            patch.setattr(subprocess, "Popen", functools.partial(subprocess.Popen, cwd=name, **user))
+            node = Node(pathlib.Path(name), "--sandbox", "on", "--sandbox-read", code, "--podman", "none")
+        try:
+            check_that_nothing_is_inherited(node, call, is_sandboxed=True)
+        finally:
+            node.stop()
+
+
+def test_numpy_is_reseeded(node, call):
+    job = call("look", {"word": "", "file": "x"}, {"preload": ["numpy.random"]}, interpreter=str(ROOT / "build/python/bin/python"))
+    run = Run(node, job, job).wait()
+    assert run.shown(0)["parent"] == run.shown(1)["parent"]
+    assert run.shown(0)["random"][1] != run.shown(1)["random"][1]
+
+
+@pytest.mark.parametrize("kind", ["shm", "queue"])
+def test_a_sandbox_with_leftover_ipc_objects_is_not_reused(sandboxed, call, kind):
+    run = Run(sandboxed, call("leave_ipc", {"kind": kind}), call("echo")).wait()
+    assert run.shown(0)["parent"] != run.shown(1)["parent"]
+
+
+def test_a_warm_job_shuts_down_like_an_interpreter(node, call, tmp_path):
+    run = Run(node, call("finish_late", {"directory": str(tmp_path)})).wait()
+    assert run.shown()["is_warm"]
+    assert run.log(0, "stderr") == "thread\natexit\n"
+    assert (tmp_path / "plain").read_text() == "buffered"
+    assert gzip.decompress((tmp_path / "zipped").read_bytes()) == b"buffered"
+
+
+@pytest.mark.parametrize("warm", [True, False])
+def test_a_failure_has_the_traceback_without_our_frames_and_secrets(node, call, warm):
+    run = Run(node, call("fail", python={"warm": warm}, secrets=SECRETS)).wait()
+    traceback = run.attempt()["traceback"]
+    assert traceback == run.log(0, "stderr")
+    assert "JSONDecodeError" in traceback
+    assert traceback.endswith("RuntimeError: boom ***\n")
+    assert "/tutti/" not in traceback
+    assert "RuntimeError: boom *** (warm_jobs.py:" in run.timeline()
+    assert "raise RuntimeError(" in node.tutti("errors", run.name).stdout
+
+
+def test_a_long_error_is_shortened_and_keeps_its_location(node, call):
+    run = Run(node, call("fail", {"text": "é\n" * 10_000})).wait()
+    assert len(run.attempt()["traceback"].encode()) < 9000
+    assert "... (warm_jobs.py:" in run.timeline()
+
+
+def test_tutti_errors_shows_the_traceback_of_a_loop(node, call):
+    job = {"id": "a", **call("fail"), "failure_mode": "FAIL_AFTER_RUNNING"}
+    node.run(definition("looped", [{"foreach": {"id": "all", "loop_params": {"i": [1, 2]}, "jobs": [{"job": job}]}}]), code=1)
+    assert node.tutti("errors", "looped").stdout.count("raise RuntimeError(") == 1
+
+
+def test_errors_that_cannot_be_retried(node, call):
+    retry = {"retry": {"errors": 3, "platform": 3}}
+    run = Run(node, call("fail_fatally", **retry), call("missing", **retry), call("echo", interpreter="/no/python", **retry)).wait()
+    assert [(run.status(index), run.attempt(index)["step_attempt_id"]) for index in range(3)] == [("COMPLETED_WITH_ERROR", 1)] * 3
+    assert "missing" in run.timeline(1)
+    assert "/no/python" in run.timeline(2)
+
+
+@pytest.mark.parametrize("function", ["load", "etl.py:load", "etl/orders:load", "etl:", "a..b:c"])
+def test_a_malformed_function_is_rejected_by_the_push(node, function):
+    response = node.call("POST", "/workflows/yaml", definition("malformed", [{"job": {"id": "a", "python": {"function": function}}}]),
+                         {"Content-Type": "application/yaml"})
+    assert response.status == 400
+    assert b"MODULE:FUNCTION" in response.body
+
+
+@MODES
+def test_exit_codes_signals_and_the_death_of_a_parent(server, call):
+    run = Run(server, *(call("end", {"how": how}) for how in ("exit", "signal", "parent")), call("echo")).wait()
+    assert "exit code 3" in run.timeline(0)
+    assert "signal 9" in run.timeline(1)
+    assert "warm parent" in run.timeline(2)
+    assert run.shown(0)["parent"] == run.shown(2)["parent"] != run.shown(3)["parent"]
+    assert run.status(3) == "SUCCEEDED"
+
+
+@MODES
+def test_a_stop_gives_the_job_its_grace_period(server, call):
+    run = Run(server, call("echo"), call("wait"))
+    assert run.shown(1)["parent"] == run.shown(0)["parent"]
+    server.tutti("stop", run.name, 1)
+    assert (run.wait().status(1), run.log(1, "stderr")) == ("STOPPED", "cleaned\n")
+
+
+def test_a_timeout_ends_a_job_whose_parent_is_still_importing(node, call, code):
+    (code / "slow_import.py").write_text("import time\ntime.sleep(600)\n")
+    assert Run(node, call("echo", python={"preload": ["slow_import"]}, timeout="1s")).wait().status() == "TIMED_OUT"
+
+
+def test_a_process_that_has_left_the_session_ends_with_its_job(node, call, tmp_path):
+    run = Run(node, call("wait", {"until": "/", "stray": str(tmp_path / "pid")})).wait()
+    assert run.status() == "SUCCEEDED"
+    assert not is_running(int((tmp_path / "pid").read_text()))
+
+
+def test_the_processes_of_a_job_end_when_its_supervisor_is_killed(node, call, tmp_path):
+    run = Run(node, call("echo"), call("wait", {"stray": str(tmp_path / "pid")}))
+    parent = run.shown(1)["parent"][0]
+    os.kill(int(pathlib.Path(f"/proc/{parent}/stat").read_text().rsplit(")", 1)[1].split()[1]), signal.SIGKILL)
+    assert run.wait().status(1) == "COMPLETED_WITH_ERROR"
+    assert not any(map(is_running, (parent, run.shown(1)["pid"], int((tmp_path / "pid").read_text()))))
+
+
+def test_a_memory_limit_applies_to_each_job(sandboxed, call):
+    cgroups = need_cgroup("memory")
+    run = Run(sandboxed, *(call("allocate", {"megabytes": size}, sandbox={"memory_mb": 100}) for size in (50, 50, 200, 50))).wait()
+    assert run.shown(0)["parent"] == run.shown(1)["parent"]
+    assert "killed for memory: limit 100 MB" in run.timeline(2)
+    assert run.status(3) == "SUCCEEDED"
+    assert not list(cgroups.glob(f"tutti-warm-*-{run.attempt(0)['step_uuid']}"))
+
+
+def test_a_job_outlives_the_server_and_idle_parents_do_not(start_node, call, tmp_path):
+    node = start_node()
+    idle = Run(node, call("echo")).wait().shown()["parent"][0]
+    run = Run(node, call("echo"), call("wait", {"until": str(tmp_path / "go")}))
+    busy = run.shown(1)["parent"][0]
+    node.stop(signal.SIGKILL)
+    eventually(lambda: not is_running(idle))
+    shutil.rmtree(next((node.data / "python").iterdir()) / "tutti" / "_runtime")
+    run.node = start_node(folder=node.folder)
+    (tmp_path / "go").touch()
+    assert (run.wait().status(1), run.attempt(1)["step_attempt_id"]) == ("SUCCEEDED", 1)
+    eventually(lambda: not is_running(busy))
+    assert Run(run.node, call("echo")).wait().status() == "SUCCEEDED", "the package is repaired"
+
+
+def test_idle_parents_are_bounded_in_number_and_time(start_node, call):
+    node = start_node("--warm-processes", 1)
+    first, second = (Run(node, call("echo")).wait().shown()["parent"][0] for _ in range(2))
+    eventually(lambda: not is_running(first))
+    assert is_running(second)
+    parent = Run(start_node("--warm-idle-timeout", "1s"), call("echo")).wait().shown()["parent"][0]
+    eventually(lambda: not is_running(parent))
+    assert not Run(start_node("--warm-processes", 0), call("echo")).shown()["is_warm"]
