@@ -15,7 +15,7 @@ import json, os, pathlib, time
 def show():
     print(pathlib.Path(os.environ["TUTTI_CONNECTION"]).read_text())
 
-def password_length():
+def password_length() -> int:
     return len(json.loads(pathlib.Path(os.environ["TUTTI_CONNECTION"]).read_text())["options"]["password"])
 
 def wait(path):
@@ -69,7 +69,7 @@ def test_a_step_gets_the_connection_with_its_secrets_masked(node, code):
     assert list(node.get("/workflows/shown/instances/1/runs/1/steps/b/outputs")["outputs"].values()) == [9]
     listed = json.loads(node.tutti("connection", "list", "dw").stdout)["elements"]
     assert [(one["name"], one["options"]["password"]) for one in listed] == [("dwh", {"secret": "db/password"})]
-    assert not files_with(node.data, "ter-2")
+    assert not files_with(node, "ter-2")
 
 
 @pytest.mark.parametrize("keys", [
@@ -101,7 +101,8 @@ def test_a_restart_cannot_select_another_connection(node, code):
     assert step_of(node, "missing")["step_attempt_id"] == 1
     assert "connection [absent]" in json.dumps(step_of(node, "missing")["timeline"])
     override = {"python": {"type": "MAP", "value": {"connection": {"type": "STRING", "value": "other"}}}}
-    node.ok("POST", "/workflows/missing/instances/1/steps/a/actions/restart", {"step_run_params": override})
+    node.ok("POST", "/workflows/missing/instances/1/steps/a/actions/restart",
+            {"restart_policy": "RESTART_FROM_INCOMPLETE", "step_run_params": override})
     node.tutti("watch", "missing", 1, code=1)
     assert "cannot select the connection [other]" in json.dumps(step_of(node, "missing")["timeline"])
 

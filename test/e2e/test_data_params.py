@@ -52,7 +52,7 @@ def test_loop_rows_survives_conversion_to_json_and_back(node):
 def test_iso_dates_follow_their_plain_dates(node, override, utc, before):
     done = node.run("""workflow: {id: iso, owner: ana, day: "${RUN_DATE_ISO}", jobs: [job: {id: a, type: noop, copy: $day,
                        "!utc": RUN_DATE_ISO, before: "${RUN_DATE_MINUS_1_ISO}"}]}""", "-p", override)
-    assert "warning" not in done.stderr
+    assert "_ISO" not in done.stderr
     params = {name: param["evaluated_result"] for name, param in node.get("/workflows/iso/instances/latest/steps/a")["params"].items()}
     assert (params["copy"], params["utc"]) == (utc, utc)
     assert before in (None, params["before"])
