@@ -1,0 +1,61 @@
+"""DuckDB, in the step's own process."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from tutti._data import database_file
+from tutti._data.connection import Connection
+from tutti._data.drivers import require
+from tutti._data.drivers.base import Database, batched_rows
+from tutti._data.errors import DataError
+from tutti._data.results import Column, Result
+from tutti._data.scanner import DUCKDB
+
+duckdb = require("duckdb", "duckdb")
+
+_DEFAULT_OPTIONS = {"autoinstall_known_extensions": False}
+_INTEGER_TYPES = ("TINYINT", "SMALLINT", "INTEGER", "BIGINT", "HUGEINT")
+_COLUMN_TYPES = {**{sign + name: "integer" for name in _INTEGER_TYPES for sign in ("", "U")}, "FLOAT": "float", "DOUBLE": "float",
+                 "BOOLEAN": "boolean", "DECIMAL": "decimal", "DATE": "date", "TIME": "time", "TIMESTAMP": "timestamp",
+                 "TIMESTAMP WITH TIME ZONE": "timestamptz", "BLOB": "binary"}
+# A file that another process has locked is an IOException.
+_RETRYABLE_ERRORS = (duckdb.IOException, duckdb.TransactionException, duckdb.OutOfMemoryException)
+
+
+class Driver(Database):
+    dialect = DUCKDB
+
+    def __init__(self, connection: Connection, *, read_only: bool) -> None:
+        self.connection = connection
+        self._path = database_file.path_of(connection)
+        self.namespace = f"duckdb://{self._path}"
+        database_file.check_access(connection, self._path, read_only=read_only)
+        try:
+            self.native = duckdb.connect(self._path, read_only=read_only and self._path != database_file.MEMORY,
+                                         config=_DEFAULT_OPTIONS | connection.options)
+        except duckdb.Error as error:
+            raise connection.error(f"cannot open {self._path}: {error}", retryable=isinstance(error, _RETRYABLE_ERRORS)) from None
+
+    def execute(self, text: str, values: Sequence[Any] = ()) -> Result:
+        description = self.native.execute(text, list(values)).description or []
+        names = [entry[0] for entry in description]
+        # A statement without a result has one of these columns.
+        if names in (["Count"], ["Success"]) and self.native.extract_statements(text)[-1].type != duckdb.StatementType.SELECT:
+            rows = self.native.fetchall()
+            return Result(changed=rows[0][0] if rows and names == ["Count"] else 0)
+        return Result([_column(name, str(native_type)) for name, native_type, *_ in description], batched_rows(self.native.fetchmany))
+
+    def cancel(self) -> None:
+        self.native.interrupt()
+
+    def translate(self, error: Exception) -> DataError | None:
+        return DataError(str(error).strip(), retryable=isinstance(error, _RETRYABLE_ERRORS)) if isinstance(error, duckdb.Error) else None
+
+    def describe(self) -> str:
+        return f"opened {self._path} (DuckDB {duckdb.__version__})"
+
+
+def _column(name: str, native_type: str) -> Column:
+    return Column(name, "string" if native_type.endswith("]") else _COLUMN_TYPES.get(native_type.partition("(")[0], "string"), native_type)

@@ -1,0 +1,196 @@
+"""PostgreSQL, through psycopg."""
+
+from __future__ import annotations
+
+import contextlib
+import select
+import sys
+import time
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from tutti._data import stop
+from tutti._data.connection import Connection
+from tutti._data.drivers import require
+from tutti._data.drivers.base import FETCH_ROWS, Database, Outcome
+from tutti._data.errors import ConnectionLost, DataError
+from tutti._data.results import Column, Result, Row, drain
+from tutti._data.scanner import POSTGRESQL
+
+psycopg = require("psycopg", "postgresql")
+_Status = psycopg.pq.ExecStatus
+_ROW_BATCHES = (_Status.SINGLE_TUPLE, _Status.TUPLES_CHUNK)
+
+_DEFAULT_OPTIONS = {"connect_timeout": 30, "application_name": "tutti", "keepalives_idle": 60, "keepalives_interval": 10}
+_COLUMN_TYPES = {16: "boolean", 17: "binary", 20: "integer", 21: "integer", 23: "integer", 26: "integer", 700: "float", 701: "float",
+                 1082: "date", 1083: "time", 1114: "timestamp", 1184: "timestamptz", 1700: "decimal"}
+# Python's types would change these values.
+_TYPES_READ_AS_TEXT = ("json", "jsonb", "interval")
+# Connection, rollback, resources, operator intervention, system; and a lock or an object that is in use.
+_RETRYABLE_STATES = ("08", "40", "53", "57", "58", "55P03", "55006", "25006")
+_SESSION_END_SECONDS = 120
+_APPLICATION_NAME_BYTES_MAX = 63
+_SERVER_START = "extract(epoch from pg_postmaster_start_time())::bigint::text"
+
+
+class Driver(Database):
+    dialect = POSTGRESQL
+
+    def __init__(self, connection: Connection, *, read_only: bool) -> None:
+        self.connection = connection
+        self.native = _log_in(connection)
+        self.namespace = f"postgres://{self.native.info.host}:{self.native.info.port}"
+        for name in _TYPES_READ_AS_TEXT:
+            self.native.adapters.register_loader(name, psycopg.types.string.TextLoader)
+        self.native.add_notice_handler(lambda notice: print(f"{notice.severity}: {notice.message_primary}", flush=True))
+
+    def execute(self, text: str, values: Sequence[Any] = ()) -> Result:
+        # A cursor of psycopg either holds all rows in memory, or does not describe a result that has none.
+        self._abandon_statement()
+        link = self.native.pgconn
+        transformer = psycopg.adapt.Transformer(self.native)
+        data = transformer.dump_sequence(list(map(_with_literal_type, values)), [psycopg.adapt.PyFormat.TEXT] * len(values))
+        link.send_query_params(text.encode(), data, transformer.types, transformer.formats)
+        if psycopg.capabilities.has_stream_chunked():
+            link.set_chunked_rows_mode(FETCH_ROWS)
+        else:
+            link.set_single_row_mode()
+        while link.flush():
+            self._wait(select.POLLIN | select.POLLOUT)
+        first = self._next_batch()
+        if first.status not in (*_ROW_BATCHES, _Status.TUPLES_OK):
+            return Result(changed=first.command_tuples or 0)
+        columns = [self._column(first.fname(index).decode(), first.ftype(index)) for index in range(first.nfields)]
+        result = Result(columns, self._rows(first, transformer))
+        if not columns:
+            result.changed = drain(result)
+        return result
+
+    def _column(self, name: str, oid: int) -> Column:
+        known = self.native.adapters.types.get(oid)
+        native_type = "" if known is None else known.name + ("" if known.oid == oid else "[]")
+        return Column(name, _COLUMN_TYPES.get(oid, "string"), native_type)
+
+    def _rows(self, batch: Any, transformer: Any) -> Iterator[Row]:
+        transformer.set_pgresult(batch)
+        while batch.status in _ROW_BATCHES:
+            yield from transformer.load_rows(0, batch.ntuples, tuple)
+            stop.check()
+            batch = self._next_batch()
+            transformer.set_pgresult(batch, set_loaders=False)
+
+    def _wait(self, events: int) -> None:
+        poller = select.poll()
+        poller.register(self.native.pgconn.socket, events)
+        poller.poll()
+        self.native.pgconn.consume_input()
+
+    def _receive(self) -> Any:
+        while self.native.pgconn.is_busy():
+            self._wait(select.POLLIN)
+        return self.native.pgconn.get_result()
+
+    def _next_batch(self) -> Any:
+        batch = self._receive()
+        if batch.status in (_Status.COPY_IN, _Status.COPY_OUT, _Status.COPY_BOTH):
+            raise DataError("COPY with STDIN or STDOUT is not supported in a query; use a copy step")
+        last = batch
+        # Outside a transaction, the commit can still fail after the statement's own result.
+        while batch.status not in _ROW_BATCHES and last is not None:
+            if last.status == _Status.FATAL_ERROR:
+                with contextlib.suppress(psycopg.OperationalError):
+                    while self._receive() is not None:
+                        pass
+                raise psycopg.errors.error_from_result(last)
+            last = self._receive()
+        return batch
+
+    def _abandon_statement(self) -> None:
+        if self.native.info.transaction_status == psycopg.pq.TransactionStatus.ACTIVE:
+            while self._receive() is not None:
+                pass
+
+    def cancel(self) -> None:
+        self.native.cancel_safe(timeout=5)
+
+    def close(self) -> None:
+        # The server would notice a closed socket only when it next sends or checks.
+        if self.native.info.transaction_status == psycopg.pq.TransactionStatus.ACTIVE:
+            with contextlib.suppress(psycopg.Error):
+                self.cancel()
+        super().close()
+
+    def translate(self, error: Exception) -> DataError | None:
+        if not isinstance(error, psycopg.Error):
+            return None
+        message = str(error).strip()
+        if self.native.broken or (error.sqlstate is None and isinstance(error, psycopg.OperationalError)):
+            return ConnectionLost(f"connection {self.connection.name} was lost: {message}")
+        if error.sqlstate is None:
+            return DataError(message)
+        details = filter(None, (error.diag.message_primary, error.diag.message_detail, error.diag.message_hint))
+        if "\n" in message:
+            print(message, file=sys.stderr)  # with the position in the statement
+        return DataError(f"{'. '.join(part.rstrip('.') for part in details)} (SQLSTATE {error.sqlstate})",
+                         retryable=error.sqlstate.startswith(_RETRYABLE_STATES))
+
+    def describe(self) -> str:
+        user, database, version = self.one_row("select current_user::text, current_database()::text, current_setting('server_version')")
+        return f"logged in to the database {database} as {user} (PostgreSQL {version})"
+
+    def tag_session(self, tag: str, *, atomic: bool) -> bool:
+        # SET takes no snapshot, so SET TRANSACTION can follow. Behind a connection pooler, the backend is ours only in the transaction.
+        scope = "LOCAL" if atomic else "SESSION"
+        name = self.native.info.parameter_status("application_name") or ""
+        self.execute(f"SET {scope} application_name = {self.literal(f'{name[:_APPLICATION_NAME_BYTES_MAX - len(tag) - 1]} {tag}')}")
+        if self.native.info.server_version >= 140000:
+            self.execute(f"SET {scope} client_connection_check_interval = '1s'")
+        return True
+
+    def end_session(self, tag: str) -> None:
+        terminate = "select count(pg_terminate_backend(pid)) from pg_stat_activity where right(application_name, length($1)) = $1"
+        deadline = time.monotonic() + _SESSION_END_SECONDS
+        while self.one_row(terminate, [f" {tag}"])[0]:
+            if time.monotonic() > deadline:
+                raise self.connection.error(f"the session {tag} of an earlier attempt does not end", retryable=True)
+            stop.check()
+            time.sleep(0.05)
+
+    def transaction_id(self, *, read_only: bool) -> str | None:
+        number, server_start = self.one_row(f"select txid_current_if_assigned(), {_SERVER_START}")
+        return None if number is None else f"{number} {server_start}"
+
+    def outcome_of(self, transaction_id: str) -> Outcome:
+        number, _, server_start = transaction_id.partition(" ")
+        try:
+            status, current_start = self.one_row(f"select txid_status($1::bigint), {_SERVER_START}", [number])
+        except psycopg.errors.InvalidParameterValue:
+            return Outcome.ROLLED_BACK  # The number is in the future: the server has crashed before it stored anything of it.
+        if status == "in progress":
+            raise self.connection.error(f"the transaction {number} of an earlier attempt is still in progress", retryable=True)
+        if status == "aborted":
+            return Outcome.ROLLED_BACK
+        # After a crash or a failover, the server may have given the same number to another transaction.
+        return Outcome.COMMITTED if status == "committed" and current_start == server_start else Outcome.UNKNOWN
+
+    def literal(self, value: Any) -> str | None:
+        return str(psycopg.sql.Literal(value).as_string(self.native))
+
+    def list_membership(self, placeholder: str, *, negated: bool) -> str | None:
+        return f"<> ALL({placeholder})" if negated else f"= ANY({placeholder})"
+
+
+def _with_literal_type(value: Any) -> Any:
+    """psycopg would send a small number as a smallint, whose arithmetic overflows at 32,767."""
+    return psycopg.types.numeric.Int4(value) if type(value) is int and abs(value) < 2**31 else value
+
+
+def _log_in(connection: Connection) -> Any:
+    options = {name: int(value) if isinstance(value, bool) else value for name, value in connection.options.items()}
+    try:
+        in_url = psycopg.conninfo.conninfo_to_dict("postgresql://" + connection.url.partition("://")[2])
+        settings = psycopg.conninfo.make_conninfo("", **{**_DEFAULT_OPTIONS, **in_url, **options, "client_encoding": "utf8"})
+        return psycopg.connect(settings, autocommit=True, prepare_threshold=None)
+    except psycopg.Error as error:
+        # libpq gives no code for a failed login, so a wrong password is retried like an unreachable server.
+        raise connection.error(" ".join(str(error).split()), retryable=isinstance(error, psycopg.OperationalError)) from None

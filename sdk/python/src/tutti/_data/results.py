@@ -1,0 +1,161 @@
+"""Turns the result of a query into typed outputs and a preview."""
+
+from __future__ import annotations
+
+import dataclasses
+import datetime as dt
+import decimal
+import itertools
+import json
+import math
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from tutti._data import report, stop
+from tutti._data.errors import DataError
+
+PREVIEW_ROWS = 20
+_PREVIEW_CELL_CHARACTERS_MAX = 1000
+_PREVIEW_CHARACTERS_MAX = 32_000
+_OUTPUT_NAME = re.compile(r"(?!maestro_|.*__)[A-Za-z][A-Za-z0-9_]{0,127}")
+_OUTPUT_TYPES = {"integer": "LONG", "float": "DOUBLE", "boolean": "BOOLEAN"}
+# The engine has these params for every step.
+_ENGINE_PARAMS = frozenset({"workflow_id", "workflow_instance_id", "workflow_run_id", "step_id", "step_attempt_id", "step_instance_id",
+                            "step_instance_uuid", "step_type_info"})
+
+Row = Sequence[Any]
+
+
+class Column(NamedTuple):
+    name: str
+    type: str = ""  # integer, float, boolean, decimal, date, timestamp, timestamptz, time, binary or string; empty if unknown
+    native_type: str = ""
+
+
+@dataclasses.dataclass
+class Result:
+    columns: list[Column] = dataclasses.field(default_factory=list)  # empty if the statement returns no rows
+    rows: Iterator[Row] = dataclasses.field(default_factory=lambda: iter(()))
+    changed: int = 0
+
+
+def to_text(value: Any) -> str:
+    if isinstance(value, str):
+        return value
+    if isinstance(value, (bool, list, tuple, dict)):
+        return json.dumps(value, ensure_ascii=False, default=to_text)
+    if isinstance(value, (dt.date, dt.time)):
+        return value.isoformat()
+    if isinstance(value, dt.timedelta):
+        seconds = decimal.Decimal(abs(value) // dt.timedelta(microseconds=1)).scaleb(-6).normalize()
+        return f"{'-' if value < dt.timedelta() else ''}PT{seconds:f}S"
+    if isinstance(value, decimal.Decimal):
+        return f"{value:f}"
+    if isinstance(value, (bytes, bytearray, memoryview)):
+        return f"\\x{value.hex()}"
+    return str(value)
+
+
+def preview(columns: Sequence[Column], rows: Sequence[Row], *, truncated: bool = False) -> dict[str, Any]:
+    """`truncated` says that there are more rows than `rows`."""
+    shown: list[list[str | None]] = []
+    size = 0
+    for row in rows[:PREVIEW_ROWS]:
+        cells = [None if value is None else _preview_cell(value) for value in row]
+        size += sum(len(cell or "") + 5 for cell in cells)
+        if size > _PREVIEW_CHARACTERS_MAX:
+            break
+        shown.append(cells)
+    described = [{"name": column.name, "type": column.type or _inferred_type([row[index] for row in rows[:PREVIEW_ROWS]])}
+                 for index, column in enumerate(columns)]
+    return {"columns": described, "rows": shown, "truncated": truncated or len(shown) < len(rows)}
+
+
+def _preview_cell(value: Any) -> str:
+    """A long value is left out, because the server could not mask a secret that is cut in two."""
+    text = to_text(value)
+    return text if len(text) <= _PREVIEW_CELL_CHARACTERS_MAX else f"({len(text):,} characters)"
+
+
+def collect(result: Result, *, mode: str, max_rows: int, reserved: Mapping[str, Any]) -> report.Report:
+    """Reads the rows. `reserved` is all params of the job; an output must have the type of the step's param of the same name."""
+    if not result.columns:
+        if mode == "row":
+            raise DataError("result is row, but the last statement returns no rows")
+        return report.Report({"row_count": result.changed}, {"row_count": result.changed})
+    if mode == "none":
+        rows = list(itertools.islice(result.rows, PREVIEW_ROWS))
+        count = len(rows) + drain(result)
+        outputs: dict[str, Any] = {"row_count": count}
+    else:
+        rows = _read_rows(result, mode, max_rows)
+        count = len(rows)
+        outputs = {"row_count": count, **_outputs(result.columns, rows, mode, reserved)}
+    return report.Report(outputs, {"row_count": count, "preview": preview(result.columns, rows, truncated=count > len(rows))})
+
+
+def drain(result: Result) -> int:
+    """Reads the remaining rows, so that the statement runs to its end. Returns their number."""
+    count = 0
+    for _ in result.rows:
+        count += 1
+        stop.check()
+    return count
+
+
+def _read_rows(result: Result, mode: str, max_rows: int) -> list[Row]:
+    rows: list[Row] = []
+    size = 0
+    for row in result.rows:
+        if mode == "row" and rows:
+            raise DataError("result is row, but the query returned several rows")
+        if mode == "rows" and len(rows) >= max_rows:
+            raise DataError(f"the query returned more than {max_rows:,} rows. Raise max_rows, set result: none, or move the rows "
+                            "with a copy step")
+        size += sum(len(value) if isinstance(value, (str, bytes)) else 1 for value in row)
+        if size > report.OUTPUT_CHARACTERS_MAX:
+            raise report.too_large()
+        rows.append(row)
+    if mode == "row" and not rows:
+        raise DataError("result is row, but the query returned no row")
+    return rows
+
+
+def _outputs(columns: Sequence[Column], rows: Sequence[Row], mode: str, params: Mapping[str, Any]) -> dict[str, Any]:
+    outputs: dict[str, Any] = {}
+    for index, column in enumerate(columns):
+        name = column.name if _OUTPUT_NAME.fullmatch(column.name) else f"column_{index + 1}"
+        if name != column.name:
+            print(f"The column {column.name} is the output {name}. Use AS to choose its name.")
+        if name in outputs:
+            raise DataError(f"the query returns two columns named {name}; rename one with AS")
+        param_type, values = _typed_values(column, [row[index] for row in rows])
+        outputs[name] = report.typed(param_type, values[0]) if mode == "row" else report.typed(f"{param_type}_ARRAY", values)
+        conflicts = name in params.get("tutti_step_params", ()) and report.type_of(params.get(name)) != outputs[name]["type"]
+        if conflicts or name in _ENGINE_PARAMS or (name == "row_count" and mode == "rows"):
+            raise DataError(f"the column {name} cannot be an output, because the step has another param of that name; rename it with AS")
+    return outputs
+
+
+def _inferred_type(values: Sequence[Any]) -> str:
+    types = {type(value) for value in values if value is not None}
+    if types == {int, float} and all(abs(value) <= 2**53 for value in values if isinstance(value, int)):
+        return "float"
+    names = {bool: "boolean", int: "integer", float: "float", decimal.Decimal: "decimal", dt.date: "date", dt.datetime: "timestamp",
+             dt.time: "time", bytes: "binary"}
+    return names.get(types.pop(), "string") if len(types) == 1 else "string"
+
+
+def _typed_values(column: Column, values: list[Any]) -> tuple[str, list[Any]]:
+    for number, value in enumerate(values, start=1):
+        if value is None:
+            raise DataError(f"the column {column.name} is NULL in row {number}, which an output cannot hold. Use COALESCE, or set "
+                            "result: none")
+    param_type = _OUTPUT_TYPES.get(column.type or _inferred_type(values), "STRING")
+    if param_type == "STRING":
+        return param_type, [to_text(value) for value in values]
+    for number, value in enumerate(values, start=1):
+        if not (math.isfinite(value) if param_type == "DOUBLE" else -2**63 <= value < 2**63):
+            raise DataError(f"the column {column.name} is {value} in row {number}, which a {param_type} cannot hold; cast it to text")
+    return param_type, [float(value) for value in values] if param_type == "DOUBLE" else values

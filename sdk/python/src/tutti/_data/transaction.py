@@ -1,0 +1,148 @@
+"""Commits the work of a step at most once, also if its process or its node is lost.
+
+The step's external ID is a JSON object that says how far an attempt has come:
+
+    session      the attempt may have a session in the database
+    transaction  it may have sent COMMIT; durable before it does
+    committed    the database has confirmed the commit
+    autocommit   it may have run statements outside a transaction; durable before it does
+    outputs      what the step reports if it has committed; absent if they do not fit
+    url          a checksum, because a connection may be changed between attempts
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import zlib
+from collections.abc import Callable
+from typing import Any
+
+from tutti._data import drivers, external_id, stop
+from tutti._data.connection import Connection
+from tutti._data.drivers.base import Database, Outcome
+from tutti._data.errors import ConnectionLost, DataError
+from tutti._data.report import Report
+
+Progress = dict[str, Any]
+
+_RESTART_ADVICE = "Check the data. Then skip the step, or restart it to run the statements again"
+
+
+def run_once(database: Database, work: Callable[[], Report], *, read_only: bool = False, atomic: bool = True) -> None:
+    """Calls `work` in a transaction and writes its report, unless an earlier attempt has committed. `read_only` is only a hint."""
+    if earlier := _earlier_progress():
+        outcome = _settle(database, earlier)
+        if outcome != Outcome.ROLLED_BACK:
+            return _finish_earlier(database, earlier, outcome)
+    progress: Progress = {"url": _checksum(database.connection)}
+    if atomic:
+        database.begin(read_only=read_only)
+    tag = os.urandom(8).hex()
+    if database.tag_session(tag, atomic=atomic):
+        progress["session"] = tag
+    if not atomic and not read_only:
+        return _run_without_transaction(database, work, progress).write()
+    if "session" in progress:
+        external_id.report(_encode(progress), wait=False)
+    try:
+        with database.translated_errors():
+            report = work()
+            report.to_json()
+            if atomic:
+                _commit(database, progress, report, read_only=read_only)
+    except ConnectionLost:
+        raise
+    except (DataError, stop.Stopped):
+        # Closing the connection ends the session, so no cancel run is needed.
+        if "transaction" not in progress and (earlier or "session" in progress):
+            external_id.close()
+        raise
+    return report.write()
+
+
+def cancel(connection: Connection) -> None:
+    """The cancel run: ends the session of the last attempt. A commit stays on record, so that a restart does not repeat it."""
+    earlier = _earlier_progress()
+    if "session" in earlier and "committed" not in earlier:
+        with drivers.connect(connection, read_only=True) as database:
+            if _settle(database, earlier) == Outcome.ROLLED_BACK:
+                return
+    if earlier:
+        external_id.report(_encode(earlier), wait=False)
+
+
+def _commit(database: Database, progress: Progress, report: Report, *, read_only: bool) -> None:
+    transaction_id = database.transaction_id(read_only=read_only)
+    if transaction_id is None:
+        return database.commit()
+    pending = progress | {"transaction": transaction_id, "outputs": report.outputs}
+    if len(_encode(pending | {"committed": True})) > external_id.MAX_BYTES:
+        del pending["outputs"]
+    try:
+        external_id.report(_encode(pending))
+        stop.check()
+    except stop.Stopped:
+        external_id.close()  # COMMIT was not sent.
+        raise
+    progress |= pending
+    try:
+        with database.translated_errors():
+            database.commit()
+    except DataError as error:
+        # The database has rejected the commit, for example because of a deferred constraint.
+        if not isinstance(error, ConnectionLost) and not stop.requested():
+            external_id.close()
+        raise
+    return external_id.report(_encode(progress | {"committed": True}), wait=False)
+
+
+def _run_without_transaction(database: Database, work: Callable[[], Report], progress: Progress) -> Report:
+    external_id.report(_encode(progress | {"autocommit": True}))
+    try:
+        with database.translated_errors():
+            return work()
+    except (DataError, stop.Stopped) as error:
+        if not isinstance(error, ConnectionLost):
+            external_id.close()
+        if isinstance(error, DataError) and not stop.requested():
+            raise DataError(f"{error}. The step has no transaction, so earlier changes remain and it is not retried") from None
+        raise
+
+
+def _settle(database: Database, earlier: Progress) -> Outcome:
+    if "committed" in earlier:
+        return Outcome.COMMITTED
+    same_database = earlier.get("url") == _checksum(database.connection)
+    if "session" in earlier and same_database:
+        database.end_session(earlier["session"])
+    if "transaction" in earlier and same_database:
+        return database.outcome_of(earlier["transaction"])
+    return Outcome.UNKNOWN if earlier.keys() - {"url", "session"} else Outcome.ROLLED_BACK
+
+
+def _finish_earlier(database: Database, earlier: Progress, outcome: Outcome) -> None:
+    if outcome == Outcome.COMMITTED and "outputs" in earlier:
+        print("An earlier attempt has committed the transaction, so it is not repeated.")
+        return Report(earlier["outputs"], {"connection": database.connection.name}).write()
+    external_id.close()
+    if outcome == Outcome.COMMITTED:
+        raise DataError(f"an earlier attempt has committed its changes, but the rows that it returned are lost. {_RESTART_ADVICE}")
+    raise DataError(f"an earlier attempt was interrupted, and may have committed its changes. {_RESTART_ADVICE}")
+
+
+def _earlier_progress() -> Progress:
+    if not external_id.current():
+        return {}
+    try:
+        return dict(json.loads(external_id.current()))
+    except (ValueError, TypeError):  # The server has masked a part that looks like a secret.
+        return {"unreadable": True}
+
+
+def _encode(progress: Progress) -> str:
+    return json.dumps(progress, separators=(",", ":")).replace("\x7f", "\\u007f")
+
+
+def _checksum(connection: Connection) -> int:
+    return zlib.crc32(connection.url.encode())

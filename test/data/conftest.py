@@ -1,0 +1,44 @@
+"""Fixtures for the tests of data steps. They run in build/data, whose Python is also that of the nodes, so no driver is downloaded."""
+
+import sys
+
+import pytest
+from harness import Node
+from minio_harness import Minio
+from postgres_harness import Postgres
+from skips import pytest_make_collect_report, pytest_runtest_makereport  # noqa: F401
+
+
+@pytest.fixture(scope="session")
+def node(tmp_path_factory):
+    started = Node(tmp_path_factory.mktemp("node"), "--python", sys.executable)
+    yield started
+    started.stop()
+
+
+@pytest.fixture
+def start_node(tmp_path_factory):
+    """`start_node("--option", "value", folder=..., python=...)` starts a node that ends with the test."""
+    nodes = []
+
+    def start(*options, folder=None, python=sys.executable):
+        nodes.append(Node(folder or tmp_path_factory.mktemp("node"), "--python", python, *options))
+        return nodes[-1]
+
+    yield start
+    for started in nodes:
+        started.stop()
+
+
+@pytest.fixture(scope="session")
+def postgres():
+    started = Postgres()
+    yield started
+    started.stop()
+
+
+@pytest.fixture(scope="session")
+def minio(tmp_path_factory):
+    started = Minio(tmp_path_factory.mktemp("minio"))
+    yield started
+    started.stop()

@@ -1,0 +1,14 @@
+"""Runs a `Sql` step without a node."""
+
+from host_harness import Host
+
+DEFAULTS = {"result": "rows", "max_rows": 10_000, "transaction": True}
+
+
+def file_connection(kind, directory):
+    return {"name": "local", "kind": kind, "url": f"{kind}:///{directory}/shop.{kind}", "options": {}}
+
+
+def sql_host(directory, connection, query, params=None, env=None, **settings):
+    all_params = {**(params or {}), "sql": {**DEFAULTS, "query": query, **settings}}
+    return Host(directory, "tutti._data.sql:main", all_params, {"TUTTI_CONNECTION": connection}, env)
