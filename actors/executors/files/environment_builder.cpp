@@ -22,10 +22,37 @@ constexpr std::string_view build_id_prefix = "environment-";
 constexpr std::size_t cache_key_chars = 24;
 constexpr int build_timeout_minutes = 30;
 constexpr int exit_code_of_timeout = 124;
+constexpr int exit_code_without_uv = 78;
+
+/// Makes an environment that only runs the node's Python, if that meets the requirements. They
+/// follow the arguments of `install_script`.
+constexpr std::string_view driver_probe_script = R"script(
+"$2" - "$@" <<'END' 2>/dev/null && exit
+import importlib.metadata, os, re, shlex, sys
+def numbers(version):
+    return [int(part) for part in re.findall(r"\d+", version)]
+for requirement in sys.argv[6:]:
+    name, _, minimum = requirement.partition(">=")
+    if numbers(importlib.metadata.version(name.partition("[")[0])) < numbers(minimum):
+        sys.exit(1)
+os.mkdir(sys.argv[3] + "/bin")
+with open(sys.argv[3] + "/bin/python", "w") as file:
+    file.write(f'#!/bin/sh\nexec {shlex.quote(sys.executable)} "$@"\n')
+os.chmod(file.name, 0o755)
+END
+python=$2
+remedy() {
+  shift 5
+  echo "The step needs the Python packages $*. The node installs them from PyPI with uv." \
+    "Without uv or PyPI, install them for $python; see 'tutti help drivers'" >&2
+}
+[ -n "$1" ] || { echo "uv is not installed on this node." >&2; remedy "$@"; exit 78; }
+trap 'code=$?; [ $code = 0 ] || remedy "$@"; exit $code' EXIT
+)script";
 
 /// The arguments are uv, Python, the environment, the time limit, and the directory of the lock.
 /// A supplied lock comes as the job's params, which only have to be a file.
-std::string build_script(lock_source from) {
+std::string install_script(lock_source from) {
   const std::string start = R"(set -e
 "$1" venv --quiet --no-project --python "$2" "$3"
 )";
@@ -37,6 +64,12 @@ std::string build_script(lock_source from) {
          + R"(exec timeout "$4" "$1" pip sync --allow-empty-requirements --compile-bytecode \
   --python "$3/bin/python" "$5/pylock.toml"
 )";
+}
+
+std::string build_script(lock_source from) {
+  if (from != lock_source::drivers)
+    return install_script(from);
+  return fmt::format("{}({})\n", driver_probe_script, install_script(lock_source::supplied_lock));
 }
 
 /// Whether the lock installs something from the bundle, other than the project itself.
@@ -97,9 +130,11 @@ result<std::optional<environment_recipe>> find_recipe(const std::string& supplie
 
 std::string environment_builder::key_of(const environment_recipe& recipe) const {
   const auto uses_bundle = recipe.bundle && installs_from_bundle(recipe.lock);
+  // Virtual environments of one interpreter have the same identity, but not the same packages.
+  const auto probed_python = recipe.from == lock_source::drivers ? tools_.python : "";
   return sha256_of(fmt::format("{:?} {} {} {:?} {:?} {}", recipe.owner, recipe.sandbox.has_value(),
                                recipe.sandbox ? recipe.sandbox->uid : -1,
-                               interpreter_identity(tools_.python),
+                               interpreter_identity(tools_.python) + probed_python,
                                uses_bundle ? recipe.bundle->key : "", recipe.lock))
     .substr(0, cache_key_chars);
 }
@@ -107,7 +142,7 @@ std::string environment_builder::key_of(const environment_recipe& recipe) const 
 result<worker::job_spec> environment_builder::make_job(const environment_recipe& recipe,
                                                        const std::string& directory) const {
   auto uv = tools_.find_uv();
-  if (!uv)
+  if (!uv && recipe.from != lock_source::drivers)
     return error{ec::precondition_failed,
                  "uv is not installed on this node. Install it in the server's PATH, or set the "
                  "server option uv"};
@@ -120,8 +155,10 @@ result<worker::job_spec> environment_builder::make_job(const environment_recipe&
         && ::chown(directory.c_str(), static_cast<uid_t>(plan->uid), static_cast<gid_t>(plan->gid))
              != 0)
       return worker::io_error("cannot give " + directory + " to the step's user", errno);
-    plan->mounts.push_back({*uv, "/step/uv", false});
-    *uv = plan->mounts.back().target;
+    if (uv) {
+      plan->mounts.push_back({*uv, "/step/uv", false});
+      *uv = plan->mounts.back().target;
+    }
     environment = sandbox_environment_path;
     plan->mounts.push_back({directory, environment, true});
     if (recipe.bundle) {
@@ -131,8 +168,9 @@ result<worker::job_spec> environment_builder::make_job(const environment_recipe&
   }
   job.step_uuid = fmt::format("{}{}", build_id_prefix, last_component(directory));
   job.script = build_script(recipe.from);
-  job.argv = {*uv, tools_.python, environment, fmt::format("{}m", build_timeout_minutes),
-              lock_directory};
+  job.argv = {uv.value_or(""), tools_.python, environment,
+              fmt::format("{}m", build_timeout_minutes), lock_directory};
+  job.argv.insert(job.argv.end(), recipe.requirements.begin(), recipe.requirements.end());
   job.params_json = recipe.bundle ? "" : recipe.lock;
   job.env = tools_.variables;
   job.env.insert(job.env.end(), {{"UV_CACHE_DIR", "uv-cache"},
@@ -201,7 +239,8 @@ status environment_builder::judge(const pending_build& build,
     return error{ec::unprocessable,
                  fmt::format("uv did not finish within {} minutes", build_timeout_minutes)};
   if (outcome.exit_code != 0)
-    return error{ec::unprocessable,
+    return error{outcome.exit_code == exit_code_without_uv ? ec::precondition_failed
+                                                           : ec::unprocessable,
                  last_error_lines(*runner_, build.job.step_uuid, outcome.stderr_bytes)};
   // After a power failure, the cache must not find a marker beside empty files.
   const auto directory = open_directory(build.directory);

@@ -31,12 +31,14 @@ struct environment_recipe {
     supplied_lock,
     bundled_lock,    ///< `pylock.toml`
     bundled_project, ///< `uv.lock` and `pyproject.toml`
+    drivers,         ///< a supplied lock, unless the node's Python meets `requirements`
   };
 
   source from = source::supplied_lock;
   std::string lock{};
   cache_pin bundle{}; ///< null with a supplied lock
   std::string owner{};
+  std::vector<std::string> requirements{}; ///< of drivers: `name[extra]>=version`
   std::optional<worker::sandbox_plan> sandbox{};
 };
 

@@ -1,5 +1,6 @@
 #include "actors/executors/files/staging_runner.hpp"
 
+#include "actors/executors/files/data_drivers.hpp"
 #include "actors/executors/files/file_collection.hpp"
 #include "actors/executors/process/run_folder.hpp"
 #include "actors/executors/process/step_files.hpp"
@@ -34,7 +35,7 @@ status staging_runner::launch(worker::job_spec spec) {
   const auto request = spec.staging;
   const auto& files = request->files;
   const auto is_staged = !files.bundle.empty() || !files.inputs.empty()
-                         || !files.python_lock.empty();
+                         || !files.python_lock.empty() || drivers_of(spec);
   const auto one = std::make_shared<job>();
   one->uuid = spec.step_uuid;
   one->plan = {request->scope, files.outputs, files.required_outputs};

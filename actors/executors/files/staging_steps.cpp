@@ -1,3 +1,4 @@
+#include "actors/executors/files/data_drivers.hpp"
 #include "actors/executors/files/file_system.hpp"
 #include "actors/executors/files/staging_runner.hpp"
 #include "actors/executors/files/work_directory.hpp"
@@ -34,6 +35,21 @@ void activate_environment(worker::job_spec& spec, const std::string& path) {
   spec.env.emplace_back("PATH", fmt::format("{}/bin:{}", path, search_path->second));
 }
 
+/// A data step gets an environment with its drivers, unless it has an interpreter or a lock that
+/// provides them.
+void add_drivers(worker::job_spec& spec, std::optional<environment_recipe>& recipe) {
+  auto drivers = drivers_of(spec);
+  if (!drivers || !spec.python)
+    return;
+  auto& preload = spec.python->preload;
+  preload.insert(preload.end(), drivers->modules.begin(), drivers->modules.end());
+  if (!spec.interpreter.empty() || (recipe && lock_has_drivers(recipe->lock, *drivers)))
+    return;
+  recipe = environment_recipe{.from = environment_recipe::source::drivers,
+                              .lock = lock_of(*drivers),
+                              .requirements = drivers->requirements};
+}
+
 } // namespace
 
 void staging_runner::stage_bundle(const job_ptr& one) {
@@ -67,6 +83,7 @@ void staging_runner::stage_environment(const job_ptr& one) {
   auto found = find_recipe(request->files.python_lock, one->bundle);
   if (!found)
     return on_environment(one, found.error());
+  add_drivers(one->spec, *found);
   if (!*found)
     return start(one);
   auto& recipe = **found;

@@ -6,6 +6,7 @@
 #include "runtime/engine/job/variables.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/step_types/data_host.hpp"
 #include "runtime/model/step_types/settings.hpp"
 #include "runtime/params/coerce.hpp"
 
@@ -232,6 +233,13 @@ struct builder {
     all.emplace("step_id", mem.id.step_id);
     all.emplace("step_attempt_id", mem.state.attempt);
     all.emplace("step_instance_uuid", mem.state.step_uuid);
+    // An output must have the type of the step's param of that name. Data steps check this before
+    // they commit.
+    if (mem.params && launch.entry.starts_with(model::step_types::data_host_package)) {
+      auto& names = all["tutti_step_params"].emplace_array();
+      for (const auto& own : *mem.params)
+        names.emplace_back(own.first);
+    }
     job.python = std::move(launch);
     return text("interpreter", job.interpreter);
   }

@@ -1,4 +1,5 @@
 #include "runtime/base/text.hpp"
+#include "runtime/model/step_types/data_host.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/model/step_types/settings.hpp"
 
@@ -10,6 +11,8 @@ namespace {
 
 constexpr std::size_t preload_max = 256;
 constexpr std::size_t name_bytes_max = 1024;
+/// The step of `tutti connection test`. It gets the drivers that a data step would get.
+constexpr std::string_view connection_test_function = "tutti._data.connection_test:check";
 
 /// Python identifiers joined by dots. Python itself judges characters outside ASCII.
 bool is_dotted_name(std::string_view name) {
@@ -61,6 +64,8 @@ result<process_command> make_command(const command_inputs& inputs) {
       "a Python step cannot run in a Kubernetes pod; use `container` for an image");
   if (auto checked = check_function(text_setting(inputs.settings, "function")); !checked)
     return checked.error();
+  if (text_setting(inputs.settings, "function") == connection_test_function)
+    return data_host_command(inputs, connection_test_function, {drivers_of_connections});
   auto preload = list_setting(inputs.settings, "preload");
   if (preload.size() > preload_max)
     return bad_request("python.preload has more than " + std::to_string(preload_max) + " modules");

@@ -1,43 +1,41 @@
 """The step behind `tutti connection test`."""
 
-import contextlib
-import json
-import os
-import pathlib
-import socket
-import sqlite3
-import urllib.parse
+from __future__ import annotations
 
-DEFAULT_PORTS = {"postgresql": 5432, "spark": 7077, "sc": 15002, "http": 80, "https": 443}
+import importlib
+import socket
+import urllib.parse
+from typing import Any
+
+from tutti._data import connection, drivers, stop
+from tutti._data.connection import Connection
+from tutti._data.report import Report
+
+# By kind: the `module:function` that tests a connection and returns what it has verified. Any other kind is a database.
+CHECKS = dict.fromkeys(drivers.NOT_DATABASES, f"{__name__}:check_port")
+DEFAULT_PORTS = {"spark": 7077, "sc": 15002, "http": 80, "https": 443}
 TIMEOUT_SECONDS = 10
 
 
-class ConnectionTestError(Exception):
-    tutti_plain = True
-    tutti_retryable = False
+def check(_params: dict[str, Any]) -> None:
+    stop.install()
+    target = connection.load()
+    module, _, function = CHECKS.get(target.kind, f"{__name__}:check_database").partition(":")
+    Report({"value": getattr(importlib.import_module(module), function)(target)}).write()
 
 
-def check() -> str:
-    """Returns what was verified."""
-    connection = json.loads(pathlib.Path(os.environ["TUTTI_CONNECTION"]).read_text(encoding="utf-8"))
-    kind = connection["kind"]
-    url = urllib.parse.urlsplit(connection["url"])
-    if kind == "sqlite":
-        return _check_sqlite(pathlib.Path(urllib.parse.unquote(url.path)))
-    port = url.port or DEFAULT_PORTS.get(kind)
+def check_database(target: Connection) -> str:
+    with drivers.connect(target, read_only=True) as database:
+        return database.describe()
+
+
+def check_port(target: Connection) -> str:
+    url = urllib.parse.urlsplit(target.url)
+    port = url.port or DEFAULT_PORTS.get(target.kind)
     if not url.hostname or not port:
-        raise ConnectionTestError(f"cannot test a {kind} connection whose URL has no host and port")
+        raise target.error(f"cannot test a {target.kind} connection whose URL has no host and port")
     try:
         socket.create_connection((url.hostname, port), TIMEOUT_SECONDS).close()
     except OSError as error:
-        raise ConnectionTestError(f"cannot reach {url.hostname}:{port}: {error}") from None
+        raise target.error(f"cannot reach {url.hostname}:{port}: {error}") from None
     return f"{url.hostname}:{port} is reachable; the login was not tested"
-
-
-def _check_sqlite(path: pathlib.Path) -> str:
-    try:
-        with contextlib.closing(sqlite3.connect(f"file:{urllib.parse.quote('/' + str(path).lstrip('/'))}?mode=ro", uri=True)) as database:
-            database.execute("select count(*) from sqlite_master")
-    except sqlite3.Error as error:
-        raise ConnectionTestError(f"cannot open {path}: {error}") from None
-    return f"opened {path}"

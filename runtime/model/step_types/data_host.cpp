@@ -1,0 +1,135 @@
+#include "runtime/model/step_types/data_host.hpp"
+
+#include "runtime/base/list_text.hpp"
+#include "runtime/base/text.hpp"
+
+#include <algorithm>
+
+namespace tutti::model::step_types {
+
+namespace {
+
+error data_step_in_pod() {
+  return bad_request(
+    "this step type cannot run in a Kubernetes pod; remove kubernetes, or use container");
+}
+
+/// Nothing unless the map and its entry are literals.
+std::optional<value> literal_in_map(const value& map, std::string_view name) {
+  if (const auto* entries = map.as<param_map>(); entries && entries->contains(name))
+    return entries->find(name)->literal;
+  if (const auto* strings = map.as<string_map>(); strings && strings->contains(name))
+    return value{*strings->find(name)};
+  return std::nullopt;
+}
+
+std::optional<value> literal_at_path(const step& definition, std::string_view path) {
+  const auto names = split_list(path, '.');
+  const auto* map = definition.params ? definition.params->find(names.front()) : nullptr;
+  auto found = map != nullptr ? map->literal : std::nullopt;
+  for (std::size_t i = 1; found && i < names.size(); ++i)
+    found = literal_in_map(*found, names[i]);
+  return found;
+}
+
+/// The name in the first `${name}` or `${name@step}`; empty if there is none.
+std::string first_reference_in_query(std::string_view query) {
+  constexpr std::string_view name_characters
+    = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_";
+  constexpr std::size_t name_bytes_max = 200;
+  for (auto at = query.find("${"); at != std::string_view::npos; at = query.find("${", at + 1)) {
+    const auto rest = query.substr(at + 2, name_bytes_max);
+    const auto end = rest.find_first_not_of(name_characters);
+    // `$${a}$$` is an array in dollar quotes.
+    const auto follows_dollar = at > 0 && query[at - 1] == '$';
+    if (!follows_dollar && end != 0 && end != std::string_view::npos && !is_digit(rest[0])
+        && (rest[end] == '}' || rest[end] == '@'))
+      return std::string{rest.substr(0, end)};
+  }
+  return {};
+}
+
+status check_statement_text(const std::string& path, const std::string& text, bool references) {
+  if (trimmed(text, " \t\r\n;").empty())
+    return bad_request(path + ".query must not be empty");
+  const auto name = references ? std::string{} : first_reference_in_query(text);
+  if (name.empty())
+    return unit{};
+  return bad_request(path + ".query contains a reference to " + name + "; write :" + name
+                     + " without quotes to bind the param, or IDENTIFIER(:" + name
+                     + ") for the name of a table. Set " + path
+                     + ".references: true to paste values into the query");
+}
+
+} // namespace
+
+result<process_command> data_host_command(const command_inputs& inputs, std::string_view entry,
+                                          const std::vector<std::string_view>& drivers) {
+  if (inputs.in_pod)
+    return data_step_in_pod();
+  std::string names;
+  for (const auto name : drivers)
+    names.append(names.empty() ? "" : ",").append(name);
+  process_command command{.python = python_launch{.entry = std::string{entry}, .warm = true}};
+  command.env.set(std::string{drivers_variable}, std::move(names));
+  return command;
+}
+
+status check_data_step(const step& definition) {
+  if (definition.params && definition.params->contains("kubernetes"))
+    return data_step_in_pod();
+  return unit{};
+}
+
+status check_query(std::string_view path, const step& definition) {
+  const std::string map{path};
+  const auto query = literal_at_path(definition, map + ".query");
+  if (!query)
+    return unit{};
+  if (literal_in_map(*query, "file"))
+    return bad_request(map
+                       + ".query names a file, which only the tutti command reads, and only for a "
+                         "job without a job template; push with it, or write the query itself");
+  const auto flag = literal_at_path(definition, map + ".references");
+  // A job template may set the flag.
+  const auto references = flag ? *flag == value{true} || *flag == value{std::string{"true"}}
+                               : definition.sub_type.has_value();
+  if (const auto* text = query->as<std::string>())
+    return check_statement_text(map, *text, references);
+  const auto* statements = query->as<std::vector<std::string>>();
+  if (statements == nullptr || statements->empty())
+    return bad_request(map + ".query must be a string, a list of strings or {file: NAME}");
+  for (const auto& text : *statements)
+    if (auto checked = check_statement_text(map, text, references); !checked)
+      return checked;
+  return unit{};
+}
+
+param_spec query_setting(bool required) {
+  return {.name = "query",
+          .type = std::nullopt,
+          .help = "SQL: a string, a list of statements, or `{file: NAME}`. `:name` binds a param",
+          .required = required,
+          .verbatim = true};
+}
+
+param_spec references_setting() {
+  return {.name = "references",
+          .type = param_type::boolean,
+          .help = "Whether `${name}` pastes a value into the query. Only for trusted values",
+          .in_form = false};
+}
+
+param_spec bind_params_setting() {
+  return {.name = "params",
+          .type = param_type::map,
+          .help = "Values for `:name`, in addition to the params of the step and the workflow",
+          .is_data = true};
+}
+
+param_spec data_interpreter_param() {
+  return {.name = "interpreter",
+          .help = "A Python program that has the drivers. By default, the node provides them"};
+}
+
+} // namespace tutti::model::step_types
