@@ -5,6 +5,7 @@
 #include "runtime/dsl/short_forms.hpp"
 #include "runtime/dsl/yaml_text.hpp"
 #include "runtime/dsl/yaml_writer.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 
 #include <algorithm>
 
@@ -42,13 +43,49 @@ public:
     for (std::size_t i = 0; i < x.items.size(); ++i)
       visit(x.items[i], path{where, i});
     for (auto& item : x.entries)
-      if (ways.find(" " + lower(item.key.text) + " ") != std::string_view::npos)
+      if (ways.find(" " + lower(item.key.text) + " ") != std::string_view::npos) {
         visit(item.value, path{where, item.key.text});
+        if (lower(item.key.text) == "job")
+          visit_settings(item.value, path{where, item.key.text});
+      }
     if (const auto* type = x.find("type"))
       visit_job(x, model::parse_step_type(type->value.text), where);
   }
 
 private:
+  /// For a worker type or a job template, a map with the name of a built-in type is data.
+  void visit_settings(node& job, const path& where) {
+    const auto* written_type = job.find("type");
+    for (const auto& type : model::step_types::all())
+      for (auto& item : job.entries)
+        if (type.make_command && item.key.text == type.map
+            && (!written_type || written_type->value.text == type.name))
+          visit_queries(item.value, *model::step_types::map_spec(type), path{where, item.key.text});
+  }
+
+  // NOLINTNEXTLINE(misc-no-recursion): as deep as the descriptor
+  void visit_queries(node& map, const model::step_types::param_spec& spec, const path& where) {
+    for (auto& item : map.entries) {
+      const auto* setting = model::step_types::find_spec(spec.entries, item.key.text);
+      if (!setting)
+        continue;
+      const path here{where, item.key.text};
+      if (setting->name != "query") {
+        visit_queries(item.value, *setting, here);
+        continue;
+      }
+      inline_query(item.value, here);
+      for (std::size_t i = 0; i < item.value.items.size(); ++i)
+        inline_query(item.value.items[i], path{here, i});
+    }
+  }
+
+  /// The map's own `references` decides what a dollar means.
+  void inline_query(node& query, const path& where) {
+    if (const auto* file = query.find("file"))
+      query = text_node(load(query, *file, where, true), query.at);
+  }
+
   /// @param type nothing for a job template
   void visit_job(node& job, std::optional<model::step_type> type, const path& where) {
     if (type && type != model::step_type::shell)
@@ -69,16 +106,16 @@ private:
         {.key = text_node("interpreter", {}), .value = text_node("python3", {})});
   }
 
-  std::string load(const node& form, const entry& file, const path& where) {
+  std::string load(const node& form, const entry& file, const path& where, bool is_query = false) {
     constexpr std::string_view keys[] = {"file", "references"};
-    refuse_other_keys(form, keys, where, out_);
+    refuse_other_keys(form, std::span{keys}.first(is_query ? 1 : 2), where, out_);
     const auto fail = [&](const std::string& why) {
       out_.add(file.at(), where, why);
       return std::string{};
     };
     if (file.value.text.empty())
       return fail("found " + describe(file.value) + ", expected the name of a file");
-    const auto name = "the file " + quoted(file.value.text);
+    const auto name = "the file " + dsl::quoted(file.value.text);
     const auto content = bytes_ > size_limit ? result<std::string>{std::string{}}
                                              : read_(file.value.text);
     if (!content)
@@ -93,8 +130,9 @@ private:
     if (text.text().empty())
       return fail(name + " is empty");
     const auto* references = form.find("references");
-    return script_of(text.text(),
-                     references && member_reader{*references, where, out_}.boolean() == true);
+    return script_of(
+      text.text(),
+      is_query || (references && member_reader{*references, where, out_}.boolean() == true));
   }
 
   const file_reader& read_;
