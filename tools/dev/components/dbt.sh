@@ -1,0 +1,3 @@
+# shellcheck shell=bash
+# dbt with its adapters for DuckDB and PostgreSQL, in build/dbt.
+make_environment dbt
