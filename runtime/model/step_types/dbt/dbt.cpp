@@ -1,0 +1,89 @@
+#include "runtime/model/step_types/data_host.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/model/step_types/literal_settings.hpp"
+
+namespace tutti::model::step_types::dbt {
+
+namespace {
+
+/// With `partial`, a job template may supply the repository.
+status check_combination(const value_map& settings, bool partial) {
+  for (const std::string name : {"profiles_dir", "target"})
+    if (settings.contains("connection") && settings.contains(name))
+      return bad_request("set either dbt.connection or dbt." + name);
+  for (const auto& [name, needed] :
+       {std::pair{"git_branch", "git_repo"}, std::pair{"git_commit", "git_repo"},
+        std::pair{"schema", "connection"}})
+    if (!partial && settings.contains(name) && !settings.contains(needed))
+      return bad_request(std::string{"dbt."} + name + " requires dbt." + needed);
+  return unit{};
+}
+
+status validate(const step& definition) {
+  if (auto checked = check_data_step(definition); !checked)
+    return checked;
+  const auto settings = literal_settings(definition, "dbt");
+  return settings ? check_combination(*settings, definition.sub_type.has_value()) : status{unit{}};
+}
+
+result<process_command> make_command(const command_inputs& inputs) {
+  if (const auto checked = check_combination(inputs.settings, false); !checked)
+    return checked.error();
+  return data_host_command(inputs, "tutti._data.dbt.step:main", {});
+}
+
+std::vector<param_spec> entries() {
+  return {
+    {.name = "project",
+     .help = "The directory with `dbt_project.yml`: on the node, in the bundle, or in `git_repo`",
+     .required = true},
+    {.name = "command",
+     .help = "`build`, `run`, `test`, `seed` or `snapshot`",
+     .default_value = value{std::string{"build"}},
+     .choices = {"build", "run", "test", "seed", "snapshot"}},
+    {.name = "select", .help = "The nodes to run, in dbt's selection syntax"},
+    {.name = "exclude", .help = "The nodes to leave out"},
+    {.name = "vars", .type = param_type::map, .help = "Project variables"},
+    {.name = "full_refresh",
+     .type = param_type::boolean,
+     .help = "Whether to rebuild incremental models"},
+    {.name = "threads", .type = param_type::integer, .help = "How many nodes run at once"},
+    {.name = "connection",
+     .help = "A PostgreSQL or DuckDB [connection](../guide/connections.md), from which the step "
+             "generates a profile",
+     .is_connection = true},
+    {.name = "schema",
+     .help = "The target schema of the generated profile. Default: `public` for PostgreSQL, `main` "
+             "for DuckDB"},
+    {.name = "profiles_dir",
+     .help = "In place of `connection`: the directory with `profiles.yml`, relative to the project",
+     .in_form = false},
+    {.name = "target", .help = "The target in `profiles.yml`", .in_form = false},
+    {.name = "git_repo", .help = "A repository to clone first"},
+    {.name = "git_branch", .help = "The branch to clone", .in_form = false},
+    {.name = "git_commit", .help = "The commit to check out", .in_form = false},
+    {.name = "program",
+     .help = "The dbt program",
+     .default_value = value{std::string{"dbt"}},
+     .in_form = false}};
+}
+
+} // namespace
+
+descriptor describe() {
+  return {.id = step_type{17},
+          .name = "Dbt",
+          .summary = "Runs a dbt project",
+          .map = "dbt",
+          .params = {{.name = "dbt",
+                      .type = param_type::map,
+                      .help = "The dbt project and what to run in it",
+                      .required = true,
+                      .entries = entries()}},
+          .example = R"(dbt: {project: /srv/shop, connection: dwh, select: "tag:daily"})",
+          .validate = validate,
+          .make_command = make_command,
+          .graceful_stop_ms = 30'000};
+}
+
+} // namespace tutti::model::step_types::dbt
