@@ -2,6 +2,7 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/engine/job/file_params.hpp"
+#include "runtime/engine/job/notebook_connection.hpp"
 #include "runtime/engine/job/papermill_json.hpp"
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/model/commands.hpp"
@@ -42,8 +43,10 @@ result<model::notebook_command> command_of(const step_memory& mem) {
     return bad("the param notebook is missing");
   model::json_rules rules;
   rules.root = "notebook";
-  auto out = model::from_json<model::notebook_command>(model::to_json(*given->evaluated_result),
-                                                       rules);
+  auto settings = model::to_json(*given->evaluated_result);
+  if (settings.is_object())
+    settings.as_object().erase("connection");
+  auto out = model::from_json<model::notebook_command>(settings, rules);
   if (!out)
     return bad(out.error().message);
   for (auto& [name, path] :
@@ -51,6 +54,13 @@ result<model::notebook_command> command_of(const step_memory& mem) {
     if (!*path || (*path)->empty())
       return bad(std::string{"notebook."} + name + " is missing");
   return out;
+}
+
+/// @pre `command_of` succeeds
+std::string connection_script(const step_memory& mem) {
+  const auto settings = model::to_json(*mem.params->find("notebook")->evaluated_result);
+  const auto has_connection = settings.is_object() && settings.get_object().contains("connection");
+  return has_connection ? std::string{notebook_connection_script} : std::string{};
 }
 
 // -- command line ---------------------------------------------------------------------------------
@@ -231,7 +241,8 @@ result<std::string> notebook_script(const step_memory& mem) {
   auto command = command_of(mem);
   if (!command)
     return command.error();
-  auto out = papermill_line(*command, "papermill", "-y " + quoted(notebook_params(mem)));
+  auto out = connection_script(mem)
+             + papermill_line(*command, "papermill", "-y " + quoted(notebook_params(mem)));
   if (out.size() > argument_bytes_max)
     return error{ec::bad_request, "step " + to_string(mem.id) + ": the command line with the "
                                     + "params of the notebook has " + std::to_string(out.size())
@@ -257,7 +268,7 @@ result<std::string> local_notebook_script(const step_memory& mem, const std::str
         : "command -v " + program
             + " >/dev/null || { echo 'papermill was not found: install it (pip install papermill "
               "ipykernel) and set the tuttid option papermill' >&2; exit 127; }\n";
-  return check + attach_on_exit(*command->output_path)
+  return check + connection_script(mem) + attach_on_exit(*command->output_path)
          + papermill_line(*command, program,
                           "-f \"$TUTTI_PARAMS\" --no-progress-bar --stdout-file -")
          + "\n";

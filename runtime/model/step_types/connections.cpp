@@ -62,11 +62,16 @@ status collect_connections(const param_spec& spec, const param& given, const std
 result<string_map> named_connections(step_type type, const param_map* params) {
   string_map names;
   const auto* map = map_with_connections(type);
-  if (const auto* given = map && params ? params->find(map->name) : nullptr)
-    if (auto ok = collect_connections(*map, *given, std::string{map->name}, "TUTTI_CONNECTION",
-                                      names);
-        !ok)
-      return ok.error();
+  const auto* given = map && params ? params->find(map->name) : nullptr;
+  // The map of a notebook may be an expression, as in Maestro. It then names no connection.
+  if (!given
+      || (type == step_type::notebook
+          && !(given->literal && literal_entry(*given->literal, "connection"))))
+    return names;
+  if (auto ok = collect_connections(*map, *given, std::string{map->name}, "TUTTI_CONNECTION",
+                                    names);
+      !ok)
+    return ok.error();
   return names;
 }
 
@@ -76,7 +81,8 @@ result<string_map> named_connections(const step& definition) {
 
 bool may_inherit_connection(const step& definition) {
   const auto* map = definition.sub_type ? map_with_connections(definition.type) : nullptr;
-  if (!map)
+  // Notebook templates are older than connections, and using one must need no new role.
+  if (!map || definition.type == step_type::notebook)
     return false;
   const auto names = named_connections(definition);
   return !names || names->size() < connection_entry_count(*map);
@@ -87,6 +93,8 @@ status check_attempt_connections(const step& definition, const param_map& evalua
   if (const auto used = named_connections(definition.type, &evaluated); !used || used->empty())
     return used ? status{unit{}} : used.error();
   const auto defined = named_connections(definition);
+  if (definition.type == step_type::notebook && (!defined || defined->empty()))
+    return bad_request("notebook.connection must be written in the step itself");
   for (const auto* params : overrides) {
     const auto given = named_connections(definition.type, params);
     if (!given)

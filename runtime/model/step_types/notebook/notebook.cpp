@@ -23,6 +23,10 @@ descriptor describe() {
            {.name = "output_path",
             .help = "Where to write the executed notebook. Default: a name made from the date and "
                     "the attempt"},
+           {.name = "connection",
+            .help
+            = "An `s3` [connection](../guide/connections.md) for paths that start with `s3://`",
+            .is_connection = true},
            {.name = "papermill_arguments",
             .type = param_type::string_array,
             .help = "Additional options for papermill",
