@@ -1,0 +1,200 @@
+#include "tools/ctl/actions/bulk.hpp"
+#include "tools/ctl/actions/push.hpp"
+#include "tools/ctl/api/template_usages.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+constexpr auto templates_route = "/api/v3/job-templates";
+
+/// The argument at `index`, or `fallback`.
+std::string template_argument(const invocation& call, std::size_t index, const char* fallback) {
+  return index < call.given.words.size() ? call.given.words[index] : fallback;
+}
+
+exit_code push_template(const invocation& call) {
+  const auto file = read_definition(call.given.words[0]);
+  if (!file)
+    return report_load_error(call, file.error());
+  const auto response = call.link().send("POST",
+                                         std::string{templates_route} + (file->json ? "" : "/yaml"),
+                                         file->text, file->content_type());
+  if (!response) {
+    auto failure = response.error();
+    failure.message = file->name + ": " + failure.message;
+    return report(call, failure);
+  }
+  const auto& definition = member(*response, "definition");
+  print(call, *response,
+        "pushed template " + one_line(text_of(definition, "job_type")) + " version "
+          + one_line(text_of(definition, "version")) + "\n");
+  return exit_code::ok;
+}
+
+exit_code list_templates(const invocation& call) {
+  const auto version = template_argument(call, 0, "default");
+  boost::json::array all;
+  table shown{{"NAME", "STEP TYPE", "STATUS", "DESCRIPTION"}, {}};
+  const auto listed = for_each_element(
+    call.link(), std::string{templates_route} + "?version=" + client::percent_encode(version),
+    [&](const json_value& element) -> status {
+      const auto& definition = member(element, "definition");
+      shown.rows.push_back({one_line(text_of(definition, "job_type")),
+                            one_line(text_of(definition, "step_type")),
+                            one_line(text_of(member(element, "metadata"), "status")),
+                            one_line(text_of(definition, "description"))});
+      all.push_back(element);
+      return unit{};
+    });
+  if (!listed)
+    return report(call, listed.error());
+  print(call, boost::json::object{{"elements", all}},
+        all.empty() ? "No job template has the version " + one_line(version)
+                        + ". 'tutti template push FILE' stores one.\n"
+                    : render(shown, call.how));
+  return exit_code::ok;
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): as deep as the response
+void add_template_params(table& shown, const std::string& prefix,
+                         const boost::json::object& params) {
+  for (const auto& entry : params) {
+    const auto name = prefix + std::string{entry.key()};
+    const auto& param = entry.value();
+    if (text_of(param, "type") == "MAP" && !object_of(param, "value").empty()) {
+      add_template_params(shown, name + ".", object_of(param, "value"));
+      continue;
+    }
+    const auto has_value = !member(param, "value").is_null();
+    const auto expression = text_of(param, "expression");
+    const auto is_required = !has_value && expression.empty()
+                             && text_of(param, "internal_mode") != "OPTIONAL";
+    shown.rows.push_back({one_line(name), text_of(param, "type"), is_required ? "yes" : "no",
+                          one_line(text_of(param, "validator")),
+                          one_line(has_value ? text_of(param, "value") : expression)});
+  }
+}
+
+exit_code show_template(const invocation& call) {
+  const auto response
+    = call.link().get(template_route(call.given.words[0], template_argument(call, 1, "default")));
+  if (!response)
+    return report(call, response.error(), "tutti template list");
+  const auto& definition = member(*response, "definition");
+  const auto& metadata = member(*response, "metadata");
+  auto page = one_line(text_of(definition, "job_type")) + ", version "
+              + one_line(text_of(definition, "version")) + ", step type "
+              + one_line(text_of(definition, "step_type")) + "\n";
+  if (const auto description = text_of(definition, "description"); !description.empty())
+    page += one_line(description) + "\n";
+  page += "Status: " + one_line(text_of(metadata, "status"))
+          + ". Support: " + one_line(text_of(metadata, "support")) + "\n";
+  for (const auto& parent : object_of(definition, "inherit_from"))
+    page += "Inherits from " + one_line(std::string{parent.key()}) + ", version "
+            + one_line(text_of(member(definition, "inherit_from"), parent.key())) + "\n";
+  table shown{{"PARAMETER", "TYPE", "REQUIRED", "VALIDATOR", "DEFAULT"}, {}};
+  add_template_params(shown, "", object_of(definition, "params"));
+  print(call, *response, shown.rows.empty() ? page : page + "\n" + render(shown, call.how));
+  return exit_code::ok;
+}
+
+result<boost::json::array> usages_of_named_template(const invocation& call) {
+  return find_template_usages(call.link(), with_filters(call, "/api/v3/workflows"),
+                              call.given.words[0], template_argument(call, 1, ""));
+}
+
+exit_code list_template_usages(const invocation& call) {
+  const auto usages = usages_of_named_template(call);
+  if (!usages)
+    return report(call, usages.error());
+  table shown{{"WORKFLOW", "VERSION", "STEP", "TEMPLATE", "TEMPLATE VERSION"}, {}};
+  for (const auto& usage : *usages)
+    shown.rows.push_back(
+      {one_line(text_of(usage, "workflow_id")), text_of(usage, "workflow_version_id"),
+       one_line(text_of(usage, "step_id")), one_line(text_of(usage, "job_type")),
+       member(usage, "version").is_null() ? "(set at run time)"
+                                          : one_line(text_of(usage, "version"))});
+  print(call, boost::json::object{{"elements", *usages}},
+        usages->empty() ? "No workflow uses " + one_line(call.given.words[0]) + ".\n"
+                        : render(shown, call.how));
+  return exit_code::ok;
+}
+
+/// Deleting a template that does not exist is no error for the server.
+status check_template_deletion(const invocation& call, const std::string& version) {
+  const auto& name = call.given.words[0];
+  if (!version.empty())
+    if (const auto found = call.link().get(template_route(name, version)); !found)
+      return found.error();
+  if (call.given.has("force"))
+    return unit{};
+  const auto usages = usages_of_named_template(call);
+  if (!usages)
+    return usages.error();
+  if (usages->empty())
+    return unit{};
+  return error{ec::conflict,
+               "the job template " + name + " is used by " + counted(std::ssize(*usages), "step")
+                 + ", such as " + text_of(usages->front(), "step_id") + " of the workflow "
+                 + text_of(usages->front(), "workflow_id") + "; use --force to delete it anyway"};
+}
+
+exit_code delete_template(const invocation& call) {
+  const auto& name = call.given.words[0];
+  const auto version = template_argument(call, 1, "");
+  if (call.given.words.size() > 1 && version.empty())
+    return report_usage(call, "VERSION is empty; omit it to delete all versions");
+  if (const auto allowed = check_template_deletion(call, version); !allowed)
+    return report(call, allowed.error(), "tutti template usages " + one_line(name));
+  const auto response = call.link().send("DELETE", template_route(name, version));
+  if (!response)
+    return report(call, response.error(), "tutti template list");
+  const json_value outcome = boost::json::object{{"job_type", name}, {"message", *response}};
+  print(call, outcome, one_line(text_of(outcome, "message")) + "\n");
+  return exit_code::ok;
+}
+
+} // namespace
+
+command template_command() {
+  return {
+    .name = "template",
+    .group = command_group::define,
+    .summary = "manage job templates",
+    .help = "  A job template holds parameters that many steps share. A step uses it by naming it\n"
+            "  as its type.\n",
+    .examples = "  tutti template push examples/templates/delete_old_rows.yaml\n"
+                "  tutti template show delete_old_rows\n"
+                "  tutti template usages delete_old_rows\n",
+    .subcommands
+    = {{.name = "push",
+        .summary = "store a version of a job template",
+        .arguments = {"FILE", 1, 1},
+        .run = push_template},
+       {.name = "list",
+        .summary = "list the job templates that have a version, by default the version default",
+        .arguments = {"[VERSION]", 0, 1},
+        .run = list_templates},
+       {.name = "show",
+        .summary = "show a job template and its parameters",
+        .arguments = {"NAME [VERSION]", 1, 2},
+        .run = show_template},
+       {.name = "usages",
+        .summary = "list the steps that use a job template, directly or by inheritance",
+        .arguments = {"NAME [VERSION]", 1, 2},
+        .flags = with_filter_flags({}),
+        .help = "  Reads the default version of each workflow that you can view.\n",
+        .run = list_template_usages},
+       {.name = "delete",
+        .summary = "delete one version of a job template, or all versions",
+        .arguments = {"NAME [VERSION]", 1, 2},
+        .flags = {{"force", 0, "", "delete it even if workflows use it"}},
+        .run = delete_template}},
+    .default_subcommand = "list",
+  };
+}
+
+} // namespace tutti::ctl
