@@ -1,6 +1,7 @@
 #include "runtime/params/evaluate.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/model/step_types/job_templates.hpp"
 #include "runtime/model/step_types/settings.hpp"
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/defaults.hpp"
@@ -216,10 +217,19 @@ result<param_map> merge_step_layers(const step_inputs& in) {
   return out.finish();
 }
 
+result<param_map> merge_with_template_map_types(step_inputs in) {
+  const auto own = model::step_types::with_template_map_types(*in.definition, *in.template_schema);
+  in.definition = &own;
+  return merge_step_layers(in);
+}
+
 } // namespace
 
 result<param_map> merge_step_params(const step_inputs& in) {
-  auto out = merge_step_layers(in);
+  auto out = in.definition && in.template_schema
+                 && model::step_types::has_checked_settings(in.step.type)
+               ? merge_with_template_map_types(in)
+               : merge_step_layers(in);
   if (const auto* type = model::step_types::find(in.step.type); type && out)
     model::step_types::escape_verbatim_settings(*type, *out);
   return out;

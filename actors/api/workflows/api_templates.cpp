@@ -1,6 +1,7 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/dsl/yaml_json.hpp"
+#include "runtime/model/step_types/job_templates.hpp"
 
 /// Job templates (spec 05 §8).
 namespace tutti::http {
@@ -45,6 +46,8 @@ void put_template(const api_deps& deps, template_source read, const request& ask
       return to(
         to_response({ec::bad_request,
                      "[" + std::string{name} + "] is set by the server and cannot be specified"}));
+  if (const auto checked = model::step_types::check_template_settings(*body->definition); !checked)
+    return to(to_response(bad_request("definition.params: " + checked.error().message)));
   model::job_template made;
   auto& about = made.metadata.emplace();
   about.owner = std::move(body->owner);

@@ -1,12 +1,14 @@
 #include "runtime/engine/run/dry_run.hpp"
 
 #include "runtime/engine/run/spec.hpp"
+#include "runtime/model/step_types/job_templates.hpp"
 #include "runtime/params/evaluate.hpp"
 #include "runtime/params/fields.hpp"
 #include "runtime/params/kinds.hpp"
 #include "runtime/params/run_functions.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace tutti::engine {
 
@@ -55,6 +57,88 @@ status check_literals(const template_schema& schema, const model::param_map& mer
   return check_template_params(schema, known, holds);
 }
 
+/// The names of the params that the enclosing loops pass to a step, and those of `loop`.
+std::set<std::string> with_loop_names(std::set<std::string> names, const model::step& loop) {
+  if (!loop.params)
+    return names;
+  for (const auto& [name, param] : *loop.params) {
+    names.insert(name);
+    if (name != "loop_params" || !param.literal)
+      continue;
+    if (const auto* entries = param.literal->as<model::param_map>())
+      for (const auto& entry : *entries)
+        names.insert(entry.first);
+    if (const auto* strings = param.literal->as<model::string_map>())
+      for (const auto& entry : *strings)
+        names.insert(entry.first);
+  }
+  return names;
+}
+
+/// Only a run has the values that a loop passes. An expression stands for them.
+void assume_loop_values(template_schema& schema, const std::set<std::string>& names) {
+  for (auto& [name, param] : schema.params)
+    if (names.contains(name) && !param.literal && !param.expression)
+      param.expression = name;
+}
+
+/// Merges the params of steps as a run would.
+struct step_trial {
+  const params::step_inputs& shared;
+  const params::expression_evaluator& language;
+  const template_reader& templates;
+  const params::operator_defaults* default_params;
+
+  /// Inside loops, Maestro checks no step. So only templates of the newer types are checked there.
+  // NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
+  status try_steps(const std::vector<model::step>& steps,
+                   const std::optional<std::set<std::string>>& loop_names) const {
+    const auto names = loop_names.value_or(std::set<std::string>{});
+    for (const auto& step : steps) {
+      const auto is_strict = step.sub_type && model::step_types::has_checked_settings(step.type);
+      auto ok = loop_names && !is_strict ? status{unit{}} : try_step(step, names);
+      if (!ok && is_strict)
+        return bad_request("step [" + step.id + "] with job template [" + *step.sub_type
+                           + "]: " + ok.error().message);
+      if (ok && step.steps)
+        ok = try_steps(*step.steps, with_loop_names(names, step));
+      if (!ok)
+        return ok;
+    }
+    return unit{};
+  }
+
+  status try_step(const model::step& step, const std::set<std::string>& loop_names) const {
+    auto inputs = shared;
+    inputs.step.step_id = step.id;
+    inputs.step.type = step.type;
+    inputs.definition = step.params ? &*step.params : nullptr;
+    inputs.overrides = params::overrides_of(default_params, step.type);
+    std::optional<template_schema> schema;
+    if (templates && takes_template(step)) {
+      auto found = template_of(step, shared.workflow_params, templates);
+      if (!found)
+        return found.error();
+      schema = std::move(*found);
+    }
+    if (schema) {
+      assume_loop_values(*schema, loop_names);
+      inputs.template_schema = &schema->params;
+    }
+    auto merged = params::merge_step_params(inputs);
+    if (!merged)
+      return merged.error();
+    if (!schema)
+      return unit{};
+    inputs.evaluator = &language;
+    if (auto ok = check_literals(*schema, *merged, inputs); !ok)
+      return ok;
+    return model::step_types::has_checked_settings(step.type)
+             ? model::step_types::check_merged_settings(step, std::move(*merged))
+             : status{unit{}};
+  }
+};
+
 /// The first thing that goes wrong.
 status try_all(const model::workflow_create_request& request,
                const params::expression_evaluator& language, const template_reader& templates,
@@ -84,32 +168,11 @@ status try_all(const model::workflow_create_request& request,
   if (workflow.timeout)
     if (auto ok = params::timeout_ms(*workflow.timeout, *evaluated, &inputs.instance); !ok)
       return ok.error();
-  for (auto& step : workflow.steps) {
-    params::step_inputs step_inputs;
-    step_inputs.instance = inputs.instance;
-    step_inputs.step.step_id = step.id;
-    step_inputs.step.type = step.type;
-    step_inputs.definition = step.params ? &*step.params : nullptr;
-    step_inputs.workflow_params = &*evaluated;
-    step_inputs.with_defaults = false;
-    step_inputs.overrides = params::overrides_of(default_params, step.type);
-    std::optional<template_schema> schema;
-    if (templates && takes_template(step)) {
-      auto found = template_of(step, &*evaluated, templates);
-      if (!found)
-        return found.error();
-      schema = std::move(*found);
-      step_inputs.template_schema = schema ? &schema->params : nullptr;
-    }
-    auto merged = params::merge_step_params(step_inputs);
-    if (!merged)
-      return merged.error();
-    step_inputs.evaluator = &language;
-    if (schema)
-      if (auto ok = check_literals(*schema, *merged, step_inputs); !ok)
-        return ok;
-  }
-  return unit{};
+  params::step_inputs shared;
+  shared.instance = inputs.instance;
+  shared.workflow_params = &*evaluated;
+  shared.with_defaults = false;
+  return step_trial{shared, language, templates, default_params}.try_steps(workflow.steps, {});
 }
 
 } // namespace
