@@ -13,7 +13,8 @@ from tutti._data.report import Report
 
 # By kind: the `module:function` that tests a connection and returns what it has verified. Any other kind is a database.
 CHECKS = dict.fromkeys(drivers.NOT_DATABASES, f"{__name__}:check_port")
-DEFAULT_PORTS = {"spark": 7077, "sc": 15002, "http": 80, "https": 443}
+CHECKS |= dict.fromkeys(("spark", "sc"), "tutti._data.spark.target:check")
+DEFAULT_PORTS = {"http": 80, "https": 443}
 TIMEOUT_SECONDS = 10
 
 

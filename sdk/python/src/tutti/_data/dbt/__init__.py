@@ -1,0 +1,1 @@
+"""The step type Dbt. See docs/guide/dbt.md."""

@@ -1,0 +1,1 @@
+"""The step type Spark. See docs/guide/spark.md."""
