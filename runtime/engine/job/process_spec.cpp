@@ -4,11 +4,13 @@
 #include "runtime/engine/job/mail.hpp"
 #include "runtime/engine/job/notebook.hpp"
 #include "runtime/engine/job/variables.hpp"
+#include "runtime/engine/run/param_rules.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/step_types/data_host.hpp"
 #include "runtime/model/step_types/settings.hpp"
 #include "runtime/params/coerce.hpp"
+#include "runtime/params/defaults.hpp"
 
 #include <boost/json.hpp>
 
@@ -240,8 +242,26 @@ struct builder {
       for (const auto& own : *mem.params)
         names.emplace_back(own.first);
     }
+    for (const auto* name : {"RUN_TS", "TARGET_RUN_DATE"})
+      if (const auto date = all.contains(name) ? model::value{} : run_default(name);
+          date != model::value{})
+        all.emplace(name, model::to_json(date));
     job.python = std::move(launch);
     return text("interpreter", job.interpreter);
+  }
+
+  /// The value of a built-in param of the run. Null if only its expression can compute it.
+  model::value run_default(std::string_view name) const {
+    if (const auto* declared = result_of(mem.run->params(), name))
+      return *declared;
+    const auto* built_in = params::find_default(params::system_defaults(), name);
+    if (built_in == nullptr)
+      return {};
+    const params::default_lookup others = [this](std::string_view other) -> result<model::value> {
+      return run_default(other);
+    };
+    return built_in->compute(*built_in, facts_of(*mem.run), nullptr, others)
+      .value_or(model::value{});
   }
 
   void hand_on_params() {
