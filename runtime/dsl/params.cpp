@@ -250,6 +250,14 @@ void param_collector::add_all(const node& map, const path& where) {
 void param_collector::replace(const node& map, const path& where) {
   param_collector fresh{out_, texts_};
   fresh.add_all(map, where);
+  std::string dropped;
+  for (const auto& earlier : params_)
+    if (!fresh.has(earlier.first))
+      dropped += (dropped.empty() ? "" : ", ") + dsl::quoted(earlier.first);
+  if (!dropped.empty())
+    out_.hint(map.at, where,
+              "this map replaces the params above it, which drops " + dropped
+                + "; move them into the map or below it");
   params_ = std::move(fresh.params_);
 }
 
