@@ -147,7 +147,11 @@ public:
   model::job_file_report take() { return std::move(report_); }
 
   void store_attachments(int root) {
-    auto names = worker::attachment_names(root);
+    auto listed = worker::attachment_names(root);
+    if (!listed)
+      return warn(
+        fmt::format("No attachment is stored from $TUTTI_ATTACHMENTS: {}", listed.error().message));
+    auto& names = *listed;
     if (names.size() > attachments_max)
       warn(fmt::format("Only the first {} attachments are stored", attachments_max));
     names.resize(std::min(names.size(), attachments_max));
@@ -186,9 +190,12 @@ public:
     std::vector<model::step_file> files;
     for (const auto& path : paths) {
       auto file = store(root->get(), path, file_kind::output);
-      if (!file)
-        return fail(fmt::format("the output file [{}]", path), file.error());
-      files.push_back(std::move(*file));
+      if (file)
+        files.push_back(std::move(*file));
+      else
+        fail(fmt::format("the output file [{}]", path), file.error());
+      if (has_failed())
+        return;
     }
     report_.files.insert(report_.files.begin(), files.begin(), files.end());
   }
@@ -216,7 +223,13 @@ private:
       report_.warnings.push_back(std::move(message));
   }
 
+  bool has_failed() const { return !report_.message.empty(); }
+
+  /// If no step reads the outputs, `output_files` may be a param with another purpose, and what a
+  /// retry cannot fix is only a warning.
   void fail(const std::string& what, const error& cause) {
+    if (is_permanent(cause) && plan_.required_outputs.empty())
+      return warn(fmt::format("Cannot store {}: {}", what, cause.message));
     report_.failure = is_permanent(cause) ? model::file_failure::invalid_files
                                           : model::file_failure::store_unavailable;
     report_.message = fmt::format("Cannot store {}: {}", what, cause.message);
@@ -231,7 +244,11 @@ private:
 
 bool has_attachments(const std::string& run_folder) {
   const auto directory = open_directory(run_folder + "/" + worker::file_name::out);
-  return directory && !worker::attachment_names(directory->get()).empty();
+  if (!directory)
+    return false;
+  // A directory that cannot be listed gets a warning.
+  const auto names = worker::attachment_names(directory->get());
+  return !names || !names->empty();
 }
 
 model::job_file_report collect_files(const std::string& run_folder, const file_plan& plan,

@@ -43,18 +43,20 @@ bool replace_with_masked(int directory, const std::string& name, masker secrets)
 
 } // namespace
 
-std::vector<std::string> attachment_names(int directory) {
+result<std::vector<std::string>> attachment_names(int directory) {
   constexpr std::size_t names_max = 1000;
   auto names = names_in(directory, names_max + 1);
+  if (!names)
+    return names;
   // Of a longer list, the supervisor and the server might see different parts.
-  if (!names || names->size() > names_max)
-    return {};
+  if (names->size() > names_max)
+    return error{ec::too_large, "it has more than " + std::to_string(names_max) + " entries"};
   std::erase_if(*names, [](const std::string& name) {
     return name.starts_with('.') || name.starts_with("output.json")
            || name.starts_with("external_id");
   });
   std::sort(names->begin(), names->end());
-  return std::move(*names);
+  return names;
 }
 
 void mask_attachments(int run_folder, const masker& secrets) {
@@ -64,7 +66,10 @@ void mask_attachments(int run_folder, const masker& secrets) {
     return;
   // The job may have made it read-only.
   ::fchmod(directory.get(), 0700);
-  for (const auto& name : attachment_names(directory.get()))
+  const auto names = attachment_names(directory.get());
+  if (!names)
+    return;
+  for (const auto& name : *names)
     if (struct stat info = {};
         ::fstatat(directory.get(), name.c_str(), &info, AT_SYMLINK_NOFOLLOW) == 0
         && S_ISREG(info.st_mode) && !is_raster_image(name)

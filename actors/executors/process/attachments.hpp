@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/base/error.hpp"
 #include "runtime/base/masker.hpp"
 
 #include <string>
@@ -9,7 +10,8 @@
 namespace tutti::worker {
 
 /// The sorted names in an open `out/`, without hidden files and those that Tutti reads itself.
-std::vector<std::string> attachment_names(int directory);
+/// Fails if the directory is unreadable or has too many entries.
+result<std::vector<std::string>> attachment_names(int directory);
 
 /// Replaces secrets in all attachments except raster images. Removes one that cannot be masked.
 /// @pre no process of the job is left
