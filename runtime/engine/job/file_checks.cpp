@@ -50,15 +50,16 @@ std::string source_problem(const std::vector<model::step>& steps, std::string_vi
     return source_problem(*step->steps, source);
   if (step->type == model::step_type::subworkflow || step->type == model::step_type::template_)
     return {};
-  if (!step->params || !step->params->contains(output_files_param))
+  if (!declares_output_files(*step))
     return fmt::format("step [{}] has no output_files", id);
   if (const auto obstacle = file_obstacle(*step); !obstacle.empty())
     return fmt::format("[{}] is {}, so it stores no files", id, obstacle);
   const auto path = normalize_relative_path(source);
   if (!path)
     return "a source must be STEP/PATH, with a relative path without ..";
-  const auto outputs = output_files_of(*step->params);
-  if (has_reference(*path) || step->params->find(output_files_param)->expression
+  const auto outputs = stored_files_of(*step, *step->params);
+  const auto* listed = step->params->find(output_files_param);
+  if (has_reference(*path) || (listed && listed->expression)
       || std::any_of(outputs.begin(), outputs.end(), has_reference)
       || covers_output(outputs, *path))
     return {};

@@ -2,6 +2,7 @@
 
 #include "runtime/base/relative_path.hpp"
 #include "runtime/model/blob.hpp"
+#include "runtime/model/step_types/copy/copy.hpp"
 
 #include <algorithm>
 #include <set>
@@ -79,6 +80,20 @@ std::vector<std::string> output_files_of(const model::param_map& params) {
   return paths;
 }
 
+std::vector<std::string> stored_files_of(const model::step& step, const model::param_map& params) {
+  auto paths = output_files_of(params);
+  if (auto target = model::step_types::copy::run_file_target(step, params);
+      !target.empty() && std::find(paths.begin(), paths.end(), target) == paths.end())
+    paths.push_back(std::move(target));
+  return paths;
+}
+
+bool declares_output_files(const model::step& step) {
+  return step.params
+         && (step.params->contains(output_files_param)
+             || !stored_files_of(step, *step.params).empty());
+}
+
 bool names_file_producer(const std::vector<model::step>& steps, std::string_view source) {
   const auto id = take_component(source);
   const auto step = std::find_if(steps.begin(), steps.end(),
@@ -89,7 +104,7 @@ bool names_file_producer(const std::vector<model::step>& steps, std::string_view
     return names_file_producer(*step->steps, source);
   if (step->type == model::step_type::subworkflow || step->type == model::step_type::template_)
     return source.find('/') != std::string_view::npos;
-  return step->params && step->params->contains(output_files_param);
+  return declares_output_files(*step);
 }
 
 bool covers_output(const std::vector<std::string>& patterns, std::string_view path) {
@@ -103,7 +118,7 @@ model::job_files job_files_of(const std::vector<model::step>& steps, const model
                               const model::param_map& params) {
   model::job_files files{.bundle = bundle_of(step),
                          .inputs = input_files_of(params),
-                         .outputs = output_files_of(params)};
+                         .outputs = stored_files_of(step, params)};
   std::set<std::string> required;
   if (!files.outputs.empty())
     collect_required_outputs(steps, step.id, required);

@@ -24,6 +24,12 @@ ordered_map<std::string> input_files_of(const model::param_map& params);
 /// The normalized paths of `output_files`. Empty if one of them is not a relative path.
 std::vector<std::string> output_files_of(const model::param_map& params);
 
+/// `output_files_of(params)`, and the file of the run that a Copy step writes.
+std::vector<std::string> stored_files_of(const model::step& step, const model::param_map& params);
+
+/// Whether the definition of the step names files to store.
+bool declares_output_files(const model::step& step);
+
 /// Whether `source` is `STEP/PATH`, and STEP, one of `steps`, can have output files.
 bool names_file_producer(const std::vector<model::step>& steps, std::string_view source);
 

@@ -1,0 +1,209 @@
+#include "runtime/model/step_types/copy/copy.hpp"
+
+#include "runtime/base/relative_path.hpp"
+#include "runtime/model/step_types/data_host.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
+
+namespace tutti::model::step_types::copy {
+
+namespace {
+
+constexpr step_type copy_id{18};
+
+const value* known_value(const param* given) {
+  if (given && given->evaluated_result)
+    return &*given->evaluated_result;
+  return given && given->literal ? &*given->literal : nullptr;
+}
+
+/// The entries of a map in any of its forms. An entry that is an expression has no literal.
+param_map entries_of(const value* map) {
+  param_map entries;
+  if (!map)
+    return entries;
+  if (const auto* params = map->as<param_map>())
+    return *params;
+  if (const auto* strings = map->as<string_map>())
+    for (const auto& [name, text] : *strings)
+      entries.append(name, make_param(value{text}));
+  if (const auto* values = map->as<value_map>())
+    for (const auto& [name, entry] : *values) {
+      param evaluated;
+      evaluated.evaluated_result = entry;
+      entries.append(name, std::move(evaluated));
+    }
+  return entries;
+}
+
+param_map map_entry(const param_map& entries, std::string_view name) {
+  return entries_of(known_value(entries.find(name)));
+}
+
+std::string text_entry(const param_map& entries, std::string_view name) {
+  const auto* entry = known_value(entries.find(name));
+  const auto* text = entry ? entry->as<std::string>() : nullptr;
+  return text ? *text : std::string{};
+}
+
+status check_location(const std::string& path, const param_map& location) {
+  auto count = 0;
+  for (const auto* name : {"table", "query", "path", "spreadsheet"})
+    count += location.contains(name) ? 1 : 0;
+  if (count != 1)
+    return bad_request(path + " needs exactly one of table, "
+                       + (path == "copy.from" ? "query, " : "") + "path and spreadsheet");
+  if (!location.contains("path") && !location.contains("connection"))
+    return bad_request(path + ".connection is required, except for a file on the node");
+  return unit{};
+}
+
+status check_mode(const param_map& settings, const param_map& target) {
+  if (!settings.contains("mode") && !target.contains("path"))
+    return bad_request("copy.mode is required for a table or sheet: replace, append or merge");
+  const auto mode = settings.contains("mode") ? text_entry(settings, "mode") : "replace";
+  if (mode == "merge" && !settings.contains("key"))
+    return bad_request("mode merge requires copy.key, the columns that identify a row");
+  if ((mode == "replace" || mode == "append") && settings.contains("key"))
+    return bad_request("copy.key applies only to mode merge");
+  return unit{};
+}
+
+/// The host repeats these checks, since a job template or an expression may supply entries.
+status validate(const step& definition) {
+  if (auto checked = check_data_step(definition); !checked || !definition.params)
+    return checked;
+  const auto settings = map_entry(*definition.params, "copy");
+  const auto source = map_entry(settings, "from");
+  if (auto checked = check_query("copy.from", definition); !checked || definition.sub_type)
+    return checked;
+  if (auto checked = check_location("copy.from", source); !checked)
+    return checked;
+  if (!settings.contains("to"))
+    return settings.contains("preview") ? status{unit{}} : bad_request("copy.to is required");
+  const auto target = map_entry(settings, "to");
+  if (auto checked = check_location("copy.to", target); !checked)
+    return checked;
+  return check_mode(settings, target);
+}
+
+result<process_command> make_command(const command_inputs& in) {
+  return data_host_command(in, "tutti._data.copy.step:main", {"connections", "copy"});
+}
+
+std::vector<param_spec> location_entries() {
+  return {
+    {.name = "connection",
+     .help = "The [connection](../guide/connections.md) to a database, S3 or Google Sheets",
+     .is_connection = true},
+    {.name = "table", .help = "A table, as `NAME` or `SCHEMA.NAME`"},
+    {.name = "path", .help = "A file on the node, a file of the run, or a key in S3"},
+    {.name = "format",
+     .help = "The file's format. Default: by its extension",
+     .choices = {"csv", "jsonl", "parquet", "xlsx"}},
+    {.name = "spreadsheet", .help = "The id or URL of a Google spreadsheet"},
+    {.name = "sheet", .help = "The sheet of a workbook or spreadsheet"},
+    {.name = "delimiter", .help = "The field separator of a CSV file, such as `;` or `tab`"},
+    {.name = "encoding", .help = "The encoding of a text file, such as `windows-1250`"},
+    {.name = "decimal", .help = "The decimal separator", .choices = {".", ","}},
+  };
+}
+
+std::vector<param_spec> source_entries() {
+  auto entries = location_entries();
+  entries.insert(entries.begin() + 2,
+                 {query_setting(false), bind_params_setting(), references_setting()});
+  entries.insert(
+    entries.end(),
+    {{.name = "date_format", .help = "The format of dates, such as `DD/MM/YYYY`, or `serial`"},
+     {.name = "timezone", .help = "The time zone of timestamps that have no UTC offset"},
+     {.name = "header_row",
+      .type = param_type::integer,
+      .help = "The row with the column names, or 0 if there is none"},
+     {.name = "data_row", .type = param_type::integer, .help = "The first row of data"},
+     {.name = "footer_rows",
+      .type = param_type::integer,
+      .help = "The number of rows to skip at the end, such as totals"},
+     {.name = "null_values",
+      .type = param_type::string_array,
+      .help = "Cell values that mean NULL, besides the empty cell"},
+     {.name = "normalize",
+      .type = param_type::boolean,
+      .help = "With `false`, text cells keep surrounding spaces and their Unicode form"}});
+  return entries;
+}
+
+std::vector<param_spec> target_entries() {
+  auto entries = location_entries();
+  entries.push_back(
+    {.name = "escape_formulas",
+     .type = param_type::boolean,
+     .help = "With `false`, CSV text that looks like a formula gets no `'` prefix"});
+  return entries;
+}
+
+std::vector<param_spec> entries() {
+  return {
+    {.name = "from",
+     .type = param_type::map,
+     .help = "The source",
+     .required = true,
+     .entries = source_entries()},
+    {.name = "to",
+     .type = param_type::map,
+     .help = "The target. Required unless `preview` is set",
+     .entries = target_entries()},
+    {.name = "mode",
+     .help = "How the target changes. Required for a table or Google sheet; a file is replaced by "
+             "default",
+     .choices = {"replace", "append", "merge"}},
+    {.name = "key",
+     .type = param_type::string_array,
+     .help = "For `merge`: the target columns that identify a row"},
+    {.name = "columns",
+     .type = param_type::string_map,
+     .help = "The type of a source column, or `skip`"},
+    {.name = "rename", .type = param_type::string_map, .help = "New names of source columns"},
+    {.name = "allow_empty",
+     .type = param_type::boolean,
+     .help = "Whether a source without rows is accepted",
+     .default_value = value{false}},
+    {.name = "preview",
+     .type = param_type::boolean,
+     .help = "Reads the first rows of the source and changes nothing",
+     .default_value = value{false}},
+  };
+}
+
+} // namespace
+
+std::string run_file_target(const step& definition, const param_map& params) {
+  if (definition.type != copy_id || params.contains("working_dir"))
+    return {};
+  const auto target = map_entry(map_entry(params, "copy"), "to");
+  if (target.contains("connection") || !target.contains("path"))
+    return {};
+  // Before evaluation, an expression can stand for any path.
+  if (!known_value(target.find("path")))
+    return "**";
+  return normalize_relative_path(text_entry(target, "path")).value_or("");
+}
+
+descriptor describe() {
+  return {.id = copy_id,
+          .name = "Copy",
+          .summary = "Copies rows between tables, files and spreadsheets",
+          .map = "copy",
+          .params = {{.name = "copy",
+                      .type = param_type::map,
+                      .help = "The source, the target and the mode",
+                      .required = true,
+                      .entries = entries()},
+                     data_interpreter_param()},
+          .example = "copy: {from: {path: /srv/in/orders.csv}, to: {connection: dwh, table: "
+                     "orders}, mode: append}",
+          .validate = validate,
+          .make_command = make_command,
+          .graceful_stop_ms = 30'000};
+}
+
+} // namespace tutti::model::step_types::copy
