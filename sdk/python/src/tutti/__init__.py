@@ -12,6 +12,7 @@ _EXPORTS = {
     "AsyncRun": "client.async_client",
     "Client": "client.sync_client",
     "Context": "_api.context",
+    "CopyResult": "steps.copy",
     "DefinitionError": "errors",
     "Fatal": "errors",
     "HttpResponse": "steps.http",
@@ -26,6 +27,7 @@ _EXPORTS = {
     "Workflow": "_api.workflow",
     "announce": "_api.signals",
     "chat": "steps.messages",
+    "copy": "steps.copy",
     "current": "_api.context",
     "each": "_api.control",
     "http": "steps.http",
@@ -74,6 +76,8 @@ if TYPE_CHECKING:
     from tutti.errors import Fatal as Fatal
     from tutti.errors import RunFailed as RunFailed
     from tutti.errors import TuttiError as TuttiError
+    from tutti.steps.copy import CopyResult as CopyResult
+    from tutti.steps.copy import copy as copy
     from tutti.steps.generic import job as job
     from tutti.steps.http import HttpResponse as HttpResponse
     from tutti.steps.http import http as http

@@ -61,6 +61,15 @@ def run_once(database: Database, work: Callable[[], Report], *, read_only: bool 
     return report.write()
 
 
+def finish_earlier_attempt(database: Database) -> bool:
+    """Writes the report of an earlier attempt that has committed. For steps that have expensive work to do before `run_once`."""
+    earlier = _earlier_progress()
+    outcome = _settle(database, earlier)
+    if outcome != Outcome.ROLLED_BACK:
+        _finish_earlier(database, earlier, outcome)
+    return outcome != Outcome.ROLLED_BACK
+
+
 def cancel(connection: Connection) -> None:
     """The cancel run: ends the session of the last attempt. A commit stays on record, so that a restart does not repeat it."""
     earlier = _earlier_progress()

@@ -1,0 +1,249 @@
+"""Converts the cells of one column to canonical text: whole arrays if they are regular, and otherwise each distinct value."""
+
+from __future__ import annotations
+
+import contextlib
+import datetime
+import decimal
+import json
+import math
+import re
+import unicodedata
+import zoneinfo
+
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tutti._data.copy import date_text, number_text
+from tutti._data.copy.conventions import Conventions
+from tutti._data.copy.rows import TYPED, Array, Column, Rows, arrow_type_of, data_bytes, quoted, strings
+
+# Text that a spreadsheet program would evaluate when it opens a CSV file. A signed number or a phone number is harmless.
+FORMULA = r"'*(?:[=@]|[+-][\d .,()/-]*[^\d .,()/-])"
+
+_TYPED_BYTES = TYPED.encode()
+_CHARACTERS = {"integer": b"0123456789-", "float": b"0123456789-+.eE", "decimal": b"0123456789-."}
+_BOOLEANS = dict.fromkeys(("true", "t", "yes", "y", "1"), "true") | dict.fromkeys(("false", "f", "no", "n", "0"), "false")
+_HINT = "fix the cell, list it in from.null_values, or set another type in copy.columns"
+
+
+class BadCell(Exception):
+    def __init__(self, problem: str) -> None:
+        super().__init__(problem)
+        self.position = 0
+
+
+def has_only(data: bytes, characters: bytes) -> bool:
+    return not data.translate(None, characters)
+
+
+def can_cast(array: Array, arrow_type: object) -> bool:
+    try:
+        array[:1].cast(arrow_type)  # A failing cast is slow for a whole array.
+        array.cast(arrow_type)
+    except pa.ArrowInvalid:
+        return False
+    return True
+
+
+def null_where(array: Array, mask: Array) -> Array:
+    return pc.if_else(mask, pa.scalar(None, pa.string()), array) if pc.any(mask).as_py() else array
+
+
+class CellReader:
+    def __init__(self, rows: Rows, index: int, conventions: Conventions) -> None:
+        self.rows = rows
+        self.index = index
+        self.conventions = conventions
+        self._options = rows.location
+        self._is_canonical = rows.columns[index].type not in ("", "text")
+        self._zone = zoneinfo.ZoneInfo(self._options.timezone) if self._options.timezone else None
+        self.date_format = self._options.date_format
+        if self.date_format not in ("", "serial"):
+            self.date_format = date_text.strptime_format(self.date_format)
+
+    def without_nulls(self, array: Array) -> Array:
+        if not self._options.null_values:
+            return array
+        values = [prefix + text for text in self._options.null_values for prefix in ("", TYPED)]
+        return null_where(array, pc.is_in(pc.utf8_trim_whitespace(array), strings(values)))
+
+    def trimmed(self, array: Array) -> Array:
+        array = pc.utf8_trim_whitespace(array)
+        return null_where(array, pc.equal(array, ""))
+
+    def untagged(self, array: Array) -> Array:
+        return pc.replace_substring_regex(array, f"^{TYPED}", "") if self.rows.has_typed_cells else array
+
+    def is_canonical(self, array: Array) -> bool:
+        """Whether no cell of the array was typed by a person."""
+        return self._is_canonical or (self.rows.has_typed_cells and data_bytes(array).count(_TYPED_BYTES) == len(array) - array.null_count)
+
+    def convert(self, array: Array, column: Column) -> Array:
+        array = self.without_nulls(array)
+        if column.type == "text":
+            return self._text(array)
+        if column.type == self.rows.columns[self.index].type:
+            return array
+        regular = self.regular(array, column.type)
+        if regular is None:
+            array = self.trimmed(array)
+            regular = self.regular(array, column.type)
+        if regular is not None:
+            return regular
+        encoded = array.dictionary_encode()
+        values = []
+        for text in encoded.dictionary.to_pylist():
+            try:
+                values.append(self._value(text, column.type))
+            except BadCell as error:
+                error.position = pc.index(array, text).as_py()
+                raise
+        return strings(values).take(encoded.indices)
+
+    def _text(self, array: Array) -> Array:
+        array = self.untagged(array)
+        if not self.rows.is_grid or not self._options.normalize:
+            return array
+        array = self.trimmed(array)
+        data = data_bytes(array)
+        if b"'" in data and self._options.format == "csv":
+            array = pc.replace_substring_regex(array, f"^'({FORMULA})", r"\1")
+        if not data.isascii() and not unicodedata.is_normalized("NFC", data.decode(errors="replace")):
+            array = strings([text and unicodedata.normalize("NFC", text) for text in array.to_pylist()])
+        return array
+
+    def regular(self, array: Array, type_name: str) -> Array | None:
+        """The converted array, or None if its cells need a closer look."""
+        is_canonical = self.is_canonical(array)
+        if is_canonical:
+            array = self.untagged(array)
+        if type_name in _CHARACTERS:
+            return self._regular_numbers(array, type_name, is_canonical)
+        if type_name == "boolean":
+            return array.cast(pa.bool_()).cast(pa.string()) if can_cast(array, pa.bool_()) else None
+        if type_name in ("date", "timestamp", "timestamptz") and (is_canonical or not self.date_format.startswith("%Y-%d")):
+            return array if can_cast(array, arrow_type_of(Column("", type_name))) else None
+        return None
+
+    def _regular_numbers(self, array: Array, type_name: str, is_canonical: bool) -> Array | None:
+        data = data_bytes(array)
+        if not has_only(data, _CHARACTERS[type_name] + (b"" if type_name == "integer" or is_canonical else b",")):
+            return None
+        if not is_canonical and (b"." in data or b"," in data):
+            separator = self.conventions.decimal_separator(self.index)
+            if not separator or (b"," if separator == "." else b".") in data:
+                return None
+            if separator == ",":
+                array = pc.replace_substring(array, ",", ".")
+        if not can_cast(array, pa.int64() if type_name == "integer" else pa.float64()):
+            return None
+        has_exponent = b"e" in data or b"E" in data
+        return None if has_exponent and pc.any(pc.is_inf(array.cast(pa.float64()))).as_py() else array
+
+    def _value(self, cell: str, type_name: str) -> str:
+        text = cell.removeprefix(TYPED)
+        value: str | None = None
+        if type_name in _CHARACTERS:
+            value = self._number(cell, type_name)
+        elif type_name == "boolean":
+            value = _BOOLEANS.get(text.lower())
+        elif type_name == "time":
+            value = None if (time := date_text.parse_time(text)) is None else str(time)
+        elif type_name == "binary":
+            value = text if re.fullmatch(r"\\x(?:[0-9a-fA-F]{2})*", text) else None
+        elif type_name == "json":
+            with contextlib.suppress(ValueError, RecursionError):
+                json.loads(text, parse_constant=int)  # NaN is not JSON.
+                value = text
+        elif moment := self.moment(cell):
+            value = self._temporal(cell, *moment, type_name)
+        elif re.fullmatch(r"\d{5}(?:\.\d+)?", text):
+            raise BadCell(f"{quoted(cell)} is a number, not a date; if it counts days as a spreadsheet does, set from.date_format to serial")
+        elif self.date_format or re.search(r"\d", text):
+            expected = f"in the format {self._options.date_format}" if self.date_format else "in a known format"
+            raise BadCell(f"{quoted(cell)} is not a valid {type_name} {expected}; fix the cell, or set from.date_format")
+        if value is None:
+            raise BadCell(f"{quoted(cell)} is not a valid {type_name}; {_HINT}")
+        return value
+
+    def number(self, cell: str) -> str | None:
+        if self._is_canonical or cell.startswith(TYPED):
+            return number_text.readings(cell.removeprefix(TYPED)).get(".")
+        found = number_text.readings(cell)
+        if not found or (len(found) == 2 and found["."] == found[","]):
+            return found.get(".")
+        separator = self.conventions.decimal_separator(self.index)
+        if not separator and len(found) == 2:
+            raise BadCell(f'{quoted(cell)} is ambiguous: it can be {found["."]} or {found[","]}. Set from.decimal to "." or ","')
+        if separator and separator not in found:
+            raise BadCell(f'{quoted(cell)} is not a number with "{separator}" as the decimal separator, which '
+                          + ("from.decimal sets" if self._options.decimal else "other rows use; fix the cell, or set from.decimal"))
+        return found[separator] if separator else next(iter(found.values()))
+
+    def _number(self, cell: str, type_name: str) -> str | None:
+        number = self.number(cell)
+        if number is None:
+            return None if type_name == "integer" else number_text.non_finite(cell.removeprefix(TYPED))
+        if type_name == "float":
+            return None if math.isinf(float(number)) else number
+        exact = decimal.Decimal(number)
+        if type_name == "decimal":
+            return format(exact, "f")
+        if exact != exact.to_integral_value():
+            raise BadCell(f"{quoted(cell)} has a fraction, but the column is an integer")
+        if not -2**63 <= exact < 2**63:
+            raise BadCell(f"{quoted(cell)} is too large for an integer column")
+        return str(int(exact))
+
+    def moment(self, cell: str) -> tuple[datetime.date, datetime.time | None] | None:
+        text = cell.removeprefix(TYPED)
+        day, time = date_text.split(text)
+        if self.date_format == "serial" and re.fullmatch(r"\d{1,6}(?:[.,]\d+)?", text, re.ASCII):
+            value = date_text.from_serial(float(text.replace(",", ".")))
+            return value.date(), value.time() if value.time() != datetime.time() else None
+        found = date_text.readings(day)
+        if self.date_format not in ("", "serial") and not (found and (self._is_canonical or cell.startswith(TYPED))):
+            with contextlib.suppress(ValueError):
+                return datetime.datetime.strptime(day, self.date_format).date(), time
+            with contextlib.suppress(ValueError):
+                value = datetime.datetime.strptime(text, self.date_format)
+                return value.date(), value.timetz()
+            if not re.match(r"\d{4}", day):
+                return None
+        if re.fullmatch(r"\d{8}", day, re.ASCII):
+            found = date_text.readings(f"{day[:4]}-{day[4:6]}-{day[6:]}")
+        if date_text.has_short_year(day):
+            raise BadCell(f"{quoted(cell)} is ambiguous, because its year has two digits. Set from.date_format, for example to DD/MM/YY or "
+                          "MM/DD/YY, or set the type text in copy.columns")
+        return (self._choose_date(cell, found), time) if found else None
+
+    def _choose_date(self, cell: str, found: dict[str, datetime.date]) -> datetime.date:
+        dates = list(found.values())
+        if (len(dates) == 2 and dates[0] == dates[1]) or "." in cell[:3]:
+            return dates[0]
+        order = self.conventions.date_order(self.index)
+        if not order and len(dates) == 2:
+            raise BadCell(f"{quoted(cell)} is ambiguous: it can be {dates[0]} or {dates[1]}. "
+                          f"Set from.date_format to {date_text.DAY_FIRST} or {date_text.MONTH_FIRST}")
+        if order and order not in found:
+            raise BadCell(f"{quoted(cell)} is not a date in the order {order}, which other rows use; fix the cell, or set from.date_format")
+        return found[order] if order else dates[0]
+
+    def _temporal(self, cell: str, day: datetime.date, time: datetime.time | None, type_name: str) -> str:
+        value = datetime.datetime.combine(day, time or datetime.time())
+        if type_name == "date":
+            if value.time() != datetime.time():
+                raise BadCell(f"{quoted(cell)} has a time of day, but the column is a date")
+            return str(day)
+        if (value.tzinfo is None) == (type_name == "timestamp"):
+            return str(value)
+        if self._zone is None:
+            raise BadCell(f"{quoted(cell)} has {'a' if value.tzinfo else 'no'} UTC offset, but the column is a timestamp "
+                          f"{'without' if value.tzinfo else 'with'} time zone. Set from.timezone, for example to UTC")
+        if value.tzinfo:
+            return str(value.astimezone(self._zone).replace(tzinfo=None))
+        value = value.replace(tzinfo=self._zone)
+        if value.utcoffset() != value.replace(fold=1).utcoffset():
+            raise BadCell(f"{quoted(cell)} occurs twice or not at all in {self._zone}, because the clocks change; add its UTC offset")
+        return str(value.astimezone(datetime.timezone.utc))

@@ -1,0 +1,149 @@
+"""A file as a source or a target. `append` and `merge` write the whole file again, so that it still changes in one step."""
+
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+import json
+import os
+from collections.abc import Iterator
+
+from tutti._data import drivers, external_id
+from tutti._data.copy import conversion, storage
+from tutti._data.copy.formats import csv_file, jsonl_file, parquet_file, xlsx_file
+from tutti._data.copy.key_index import Cells, KeyIndex, keyed_records
+from tutti._data.copy.rows import Batch, Column, Rows, batches_of, find_name, padded, spool, with_typed_cells
+from tutti._data.copy.settings import Location, Settings
+from tutti._data.copy.tally import Dataset, Tally
+from tutti._data.errors import DataError
+from tutti._data.report import Report
+
+_READERS = {"csv": csv_file.read, "jsonl": jsonl_file.read, "parquet": parquet_file.read, "xlsx": xlsx_file.read}
+_WRITERS = {"csv": csv_file.write, "jsonl": jsonl_file.write, "parquet": parquet_file.write, "xlsx": xlsx_file.write}
+_PREVIEW_BYTES = 8 << 20
+
+
+def _require_libraries(location: Location) -> None:
+    if location.format == "xlsx":
+        drivers.require("openpyxl" if location.side == "from" else "xlsxwriter", "copy")
+
+
+def read(location: Location, limit: int | None) -> tuple[Rows, Dataset]:
+    _require_libraries(location)
+    file = storage.open_file(location)
+    path = file.fetch(_PREVIEW_BYTES if limit and location.format == "csv" else None)
+    if path is None:
+        is_relative = not location.connection and not os.path.isabs(location.path)
+        hint = ". A relative path must be a file of the step's input_files or bundle" if is_relative else ""
+        raise DataError(f"{file.name} does not exist{hint}", retryable=not is_relative)
+    return _READERS[location.format](path, file.name, location, limit), file.dataset
+
+
+def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> None:
+    _require_libraries(location)
+    file = storage.open_file(location)
+    path = storage.scratch_path()
+    if settings.mode == "replace":
+        if location.sheet and (existing := file.fetch()):
+            xlsx_file.check_replaceable(existing, file.name)
+        _WRITERS[location.format](_rendered(tally.count(conversion.convert(rows)), location), path, location)
+        file.publish(path)
+        return tally.report(file.name, file.dataset).write()
+    with file.locked():
+        existing = file.fetch()
+        if existing and not rows.columns:
+            return tally.report(file.name, file.dataset).write()
+        old = _read_target(existing, file.name, location) if existing and os.path.getsize(existing) else None
+        if old and old.columns:
+            location = _with_dialect_of(old, location)
+            rows = _combined(old, rows, location, settings, tally)
+        else:
+            rows = _rendered(tally.count(conversion.convert(rows, key=settings.key)), location)
+            if settings.key and rows.columns:
+                KeyIndex(rows, conversion.key_indexes(rows, settings.key))
+        _WRITERS[location.format](rows, path, location)
+        if settings.mode == "append":
+            external_id.report(json.dumps({"sha256": _digest(path), "row_count": tally.row_count}))
+        file.publish(path)
+    return tally.report(file.name, file.dataset).write()
+
+
+def finish_earlier_attempt(location: Location) -> bool:
+    """An attempt that appends records the digest of the new file before it publishes it."""
+    earlier = json.loads(external_id.current())
+    file = storage.open_file(location)
+    path = file.fetch()
+    if path is None or _digest(path) != earlier.get("sha256"):
+        return False
+    print("An earlier attempt has appended the rows, so they are not appended again.")
+    Report({"row_count": earlier["row_count"], "location": file.name}).write()
+    return True
+
+
+def cancel(location: Location) -> None:
+    """Nothing runs elsewhere. The digest stays on record, so that a restart does not append the rows again."""
+    external_id.report(external_id.current(), wait=False)
+
+
+def _digest(path: str) -> str:
+    digest = hashlib.sha256()
+    with open(path, "rb") as file:
+        while block := file.read(1 << 20):
+            digest.update(block)
+    return digest.hexdigest()
+
+
+def _rendered(rows: Rows, location: Location) -> Rows:
+    return csv_file.rendered(rows, location) if location.format == "csv" else rows
+
+
+def _read_target(path: str, name: str, location: Location) -> Rows:
+    """The rows of a CSV file or a sheet keep their text."""
+    old = _READERS[location.format](path, name, dataclasses.replace(location, footer_rows=0, normalize=False), None)
+    if old.header_row > 1:
+        raise DataError(f"{name} has rows above its header, which rewriting it would lose; write to another file")
+    return old
+
+
+def _with_dialect_of(old: Rows, location: Location) -> Location:
+    decimal = location.decimal or (csv_file.decimal_separator(old) if location.format == "csv" else "")
+    return dataclasses.replace(location, delimiter=old.location.delimiter, encoding=old.location.encoding, sheet=old.location.sheet,
+                               decimal=decimal)
+
+
+def _combined(old: Rows, new: Rows, location: Location, settings: Settings, tally: Tally) -> Rows:
+    columns = old.columns
+    if location.format == "jsonl":  # Its objects need not have the same keys.
+        names = [column.name for column in columns]
+        columns = columns + [Column(column.name) for column in new.columns if find_name(column.name, names) is None]
+    targets = conversion.match_columns(new, columns, old.name)
+    positions = [columns.index(target) for target in targets]
+    new = _rendered(tally.count(conversion.convert(new, targets, settings.key)), location)
+    if location.format == "csv":
+        old = dataclasses.replace(old, columns=[Column(column.name, "text") for column in columns])
+    elif location.format != "parquet":
+        old, new = with_typed_cells(dataclasses.replace(old, columns=columns)), with_typed_cells(new)
+    old_batches = old.batches
+
+    def spread(cells: Cells, base: Cells) -> Cells:
+        row = list(base)
+        for position, cell in zip(positions, cells, strict=True):
+            row[position] = cell
+        return row
+
+    def appended() -> Iterator[Batch]:
+        yield from old_batches()
+        for batch in new.batches():
+            arrays = padded(Batch([], batch.row_numbers), len(columns)).arrays
+            yield Batch(list(spread(batch.arrays, arrays)), batch.row_numbers)
+
+    def merged() -> Iterator[tuple[int, Cells]]:
+        key = conversion.key_indexes(new, settings.key)
+        index = KeyIndex(new, key)
+        for number, text, cells in keyed_records(old, [positions[position] for position in key]):
+            match = index.match(text)
+            yield number, spread(match[1], cells) if match else cells
+        for _, number, cells in index.unmatched():
+            yield number, spread(cells, [None] * len(columns))
+
+    return dataclasses.replace(old, batches=spool(batches_of(merged())) if settings.key else appended)

@@ -1,0 +1,125 @@
+"""JSON Lines. It also reads one array of objects, and objects that span several lines."""
+
+from __future__ import annotations
+
+import datetime
+import decimal
+import itertools
+import json
+import math
+import re
+from collections.abc import Iterator
+from typing import IO, Any
+
+from tutti._data.copy.formats import text_file
+from tutti._data.copy.rows import BATCH_BYTES, COLUMNS_MAX, TYPED, Column, JsonText, Rows, batches_of, canonical_text, padded, python_records, quoted, spool
+from tutti._data.copy.settings import Location
+from tutti._data.errors import DataError
+
+_RECORD_CHARACTERS_MAX = 16 << 20
+_BETWEEN_RECORDS = re.compile(r"[\s,\ufeff]*")
+_SURROGATE = re.compile("[\ud800-\udfff]")
+
+
+class _Number(str):
+    """Keeps the digits as they are written."""
+
+
+def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    fields = dict(pairs)
+    if len(fields) != len(pairs):
+        names = [name for name, _ in pairs]
+        raise KeyError(next(name for name in names if names.count(name) > 1))
+    return fields
+
+
+def _json_text(value: Any) -> str:
+    if isinstance(value, dict):
+        return "{" + ", ".join(f"{_json_text(name)}: {_json_text(item)}" for name, item in value.items()) + "}"
+    if isinstance(value, list):
+        return "[" + ", ".join(map(_json_text, value)) + "]"
+    return str(value) if isinstance(value, _Number) else json.dumps(value, ensure_ascii=False)
+
+
+def _objects(file: IO[str], name: str) -> Iterator[tuple[int, dict[str, Any]]]:
+    """Each object with the line in which it starts."""
+    decoder = json.JSONDecoder(object_pairs_hook=_object, parse_float=_Number, parse_int=_Number, parse_constant=_Number)
+    text, position, line, in_array = "", 0, 1, False
+
+    def advance(end: int) -> None:
+        nonlocal position, line
+        line += text.count("\n", position, end) or text.count("\r", position, end - (end == len(text)))
+        position = end
+
+    def read_more() -> bool:
+        nonlocal text, position
+        more = file.read(BATCH_BYTES) if len(text) - position < _RECORD_CHARACTERS_MAX else ""
+        if more:
+            text, position = text[position:] + more, 0
+        return bool(more)
+
+    while position < len(text) or read_more():
+        if (gap := _BETWEEN_RECORDS.match(text, position)) and gap.end() > position:
+            advance(gap.end())
+        elif text[position] == ("]" if in_array else "["):
+            in_array = not in_array
+            advance(position + 1)
+        elif text[position] != "{":
+            raise DataError(f"{name}, line {line}: expected a JSON object, but found {quoted(text[position:position + 100].splitlines()[0])}")
+        else:
+            try:
+                record, end = decoder.raw_decode(text, position)
+            except json.JSONDecodeError as error:
+                if read_more():
+                    continue
+                raise DataError(f"{name}, line {line}: the object is not valid JSON: {error.msg.removesuffix(' at')} "
+                                f"near {quoted(text[max(position, error.pos - 20):error.pos + 20])}") from None
+            except KeyError as error:
+                raise DataError(f'{name}, line {line}: the key "{error.args[0]}" occurs twice in one object') from None
+            except RecursionError:
+                raise DataError(f"{name}, line {line}: the object is nested too deeply") from None
+            yield line, record
+            advance(end)
+    if in_array:
+        raise DataError(f"{name}, line {line}: the array is not closed, so the file may be incomplete")
+
+
+def read(path: str, name: str, location: Location, limit: int | None) -> Rows:
+    encoding = text_file.detect_encoding(path, name, location, whole_file=limit is None)
+    names: dict[str, None] = {}
+
+    def records(file: IO[str]) -> Iterator[tuple[int, list[str | None]]]:
+        for line, record in itertools.islice(_objects(file, name), limit):
+            if not record.keys() <= names.keys():
+                names.update(dict.fromkeys(record))
+                if len(names) > COLUMNS_MAX:
+                    raise DataError(f"{name}, line {line}: the objects have more than {COLUMNS_MAX:,} different keys")
+            cells = [value if value is None or type(value) is str else TYPED + _json_text(value) for value in map(record.get, names)]
+            if _SURROGATE.search("".join(filter(None, cells))):
+                raise DataError(f"{name}, line {line}: a string has half of a surrogate pair, such as \\ud83d, which is not a character")
+            yield line, cells
+
+    with text_file.open_text(path, name, encoding) as file:
+        stored = spool(batches_of(records(file)))
+    return Rows(name, location, [Column(key) for key in names], lambda: (padded(batch, len(names)) for batch in stored() if names),
+                has_typed_cells=True, row_word="line")
+
+
+def _value_text(value: Any, column: Column) -> str:
+    if value is None:
+        return "null"
+    if column.type == "json" or isinstance(value, JsonText):
+        return str(value).replace("\n", " ").replace("\r", " ")
+    if isinstance(value, float) and not math.isfinite(value):  # JSON has no NaN or infinity.
+        return f'"{json.dumps(value)}"'
+    if isinstance(value, int | float) or (isinstance(value, decimal.Decimal) and value.is_finite()):
+        return canonical_text(value)
+    return json.dumps(value.isoformat() if isinstance(value, datetime.datetime) else canonical_text(value), ensure_ascii=False)
+
+
+def write(rows: Rows, path: str, location: Location) -> None:
+    keys = [json.dumps(column.name, ensure_ascii=False) for column in rows.columns]
+    with text_file.create(path, location) as file:
+        for _, values in python_records(rows):
+            fields = (f"{key}: {_value_text(value, column)}" for key, value, column in zip(keys, values, rows.columns, strict=True))
+            file.write(f"{{{', '.join(fields)}}}\n".encode())

@@ -1,0 +1,101 @@
+"""Opens text files in the encodings in which people save them."""
+
+from __future__ import annotations
+
+import codecs
+import contextlib
+import gzip
+import io
+import re
+import zlib
+from collections.abc import Iterator
+from typing import IO, cast
+
+from tutti._data.copy.settings import Location
+from tutti._data.errors import DataError
+
+_BYTE_ORDER_MARKS = ((codecs.BOM_UTF32_LE, "utf-32"), (codecs.BOM_UTF32_BE, "utf-32"), (codecs.BOM_UTF8, "utf-8-sig"),
+                     (codecs.BOM_UTF16_LE, "utf-16"), (codecs.BOM_UTF16_BE, "utf-16"))
+_OTHER_FORMATS = {b"PK\x03\x04": "a zip archive or an xlsx workbook", b"PAR1": "a Parquet file", b"\xd0\xcf\x11\xe0": "an .xls workbook"}
+_BLOCK_BYTES = 1 << 20
+# Western European text has single accented letters among ASCII. Other code pages, read as Windows-1252, give runs of them or symbols in words.
+_NOT_WESTERN = re.compile(rb"[\x81\x8d\x8f\x90\x9d]|[\xc0-\xff]{4}|(?:[\x80-\x9f\xa1-\xff]{2}.?){3}|[\xc2-\xdf][\x80-\x90\xa1-\xaa\xac-\xba\xbc-\xbf]"
+                          rb"|\xe2\x80|[A-Za-z\xc0-\xff][\x81-\x84\x86-\x89\xa1-\xa6\xa8\xaf\xb1\xb3\xb6\xb8\xb9\xbc-\xbf][a-z\xe0-\xff]")
+
+
+@contextlib.contextmanager
+def _open_bytes(path: str, name: str) -> Iterator[IO[bytes]]:
+    with open(path, "rb") as file:
+        try:
+            yield cast("IO[bytes]", gzip.GzipFile(fileobj=file)) if file.peek(2).startswith(b"\x1f\x8b") else file
+        except (EOFError, zlib.error, gzip.BadGzipFile) as error:
+            raise DataError(f"{name} is a damaged or incomplete gzip file: {error}") from None
+
+
+def detect_encoding(path: str, name: str, location: Location, *, whole_file: bool) -> str:
+    with _open_bytes(path, name) as file:
+        block = file.read(_BLOCK_BYTES)
+        for magic, description in _OTHER_FORMATS.items():
+            if block.startswith(magic) and b"\0" in block:
+                raise DataError(f"{name} is {description}, not text; set {location.side}.format, or save it in a supported format")
+        for mark, encoding in _BYTE_ORDER_MARKS:
+            if block.startswith(mark):
+                return encoding
+        if location.encoding:
+            return location.encoding
+        if block[:200].count(0) * 4 > len(block[:200]):
+            return "utf-16-le" if block[1:200:2].count(0) > block[:200:2].count(0) else "utf-16-be"
+        decoder = codecs.getincrementaldecoder("utf-8")()
+        has_utf8 = False
+        try:
+            while block:
+                has_utf8 = not decoder.decode(block).isascii() or has_utf8
+                block = file.read(_BLOCK_BYTES) if whole_file else b""
+            decoder.decode(b"", final=whole_file)
+        except UnicodeDecodeError:
+            if has_utf8:
+                return "utf-8"  # Reading it reports the damaged line.
+            file.seek(0)
+            return _windows_encoding(file, name, location, whole_file)
+    return "utf-8"
+
+
+def _windows_encoding(file: IO[bytes], name: str, location: Location, whole_file: bool) -> str:
+    line = 1
+    while block := file.read(_BLOCK_BYTES):
+        if match := None if block.isascii() else _NOT_WESTERN.search(block):
+            line += block.count(b"\n", 0, match.start())
+            raise DataError(f"{name}, line {line}: the file is neither UTF-8 nor Western European text. Set {location.side}.encoding, "
+                            "for example to windows-1250, windows-1251, windows-1252, shift_jis or gbk")
+        line += block.count(b"\n")
+        if not whole_file:
+            break
+    print(f"{name} is not UTF-8, and is read as windows-1252. If accents look wrong, set {location.side}.encoding")
+    return "windows-1252"
+
+
+@contextlib.contextmanager
+def open_text(path: str, name: str, encoding: str) -> Iterator[IO[str]]:
+    """Line endings are not translated."""
+    try:
+        with _open_bytes(path, name) as file, io.TextIOWrapper(file, encoding, newline="") as text:
+            yield text
+    except UnicodeError:
+        raise DataError(f"{name}, line {_first_damaged_line(path, name, encoding)}: the text is not valid {encoding}; "
+                        "fix the line, or set from.encoding") from None
+
+
+def _first_damaged_line(path: str, name: str, encoding: str) -> int:
+    with contextlib.suppress(UnicodeError), _open_bytes(path, name) as file, io.TextIOWrapper(file, encoding, errors="replace") as text:
+        return next((number for number, line in enumerate(text, 1) if "\ufffd" in line), 1)
+    return 1
+
+
+@contextlib.contextmanager
+def create(path: str, location: Location) -> Iterator[IO[bytes]]:
+    with open(path, "wb") as file:
+        if location.is_compressed:
+            with gzip.GzipFile("", "wb", 6, file, mtime=0) as compressed:
+                yield cast("IO[bytes]", compressed)
+        else:
+            yield file

@@ -1,0 +1,144 @@
+"""Chooses the type of a column from all of its values. A value that a type would alter makes the column text."""
+
+from __future__ import annotations
+
+import re
+
+import pyarrow.compute as pc
+
+from tutti._data.copy import date_text, number_text
+from tutti._data.copy.cells import BadCell, CellReader
+from tutti._data.copy.rows import TYPED, Array, Rows, data_bytes, quoted
+
+# Among numbers or dates these are bad cells, which the user has to decide about. They do not turn the column into text.
+_PLACEHOLDER = re.compile(r"n/?a|n\.a\.|null|none|nil|-+|–|—|\?|\\n|#[a-z/0_]+[!?]|#n/a|#{3,}", re.IGNORECASE)
+_IDENTIFIER = re.compile(r"[-(]?0\d.*|\+\d[\d ]{6,}|\d+[eE]\d+")  # 007, +4930123456, 12E3
+_NUMBERS = {"integer", "long_integer", "float", "decimal"}
+# Kinds that fit a column of numbers, but do not show that it is one.
+_WEAK_NUMBERS = {"formatted_integer", "fraction_as_text", "non_finite"}
+
+
+def infer_types(rows: Rows, readers: list[CellReader]) -> list[str]:
+    kinds: list[set[str]] = [set() for _ in readers]
+    for batch in rows.batches() if readers else ():
+        for reader, seen in zip(readers, kinds, strict=True):
+            if "text" in seen:
+                continue
+            array = reader.without_nulls(batch.arrays[reader.index])
+            if text := _add_kinds(reader, array, seen):
+                row_number = batch.row_numbers[pc.index(pc.utf8_trim_whitespace(array), text).as_py()]
+                if seen - {"text", "placeholder", *_WEAK_NUMBERS}:
+                    print(f'column "{rows.columns[reader.index].name}" is text, because {rows.row_word} {row_number} has {quoted(text)}')
+        if all("text" in seen for seen in kinds):
+            break
+    return [_type_of(seen) for seen in kinds]
+
+
+def _type_of(kinds: set[str]) -> str:
+    kinds = kinds - {"placeholder"}
+    if kinds & _NUMBERS and kinds <= _NUMBERS | _WEAK_NUMBERS:
+        if not kinds & {"float", "decimal", "fraction_as_text", "non_finite"}:
+            return "integer"
+        return "decimal" if kinds & {"decimal", "long_integer"} else "float"
+    if kinds and kinds <= {"date", "timestamp", "timestamptz"}:
+        return max(kinds, key=len)
+    return kinds.pop() if kinds in ({"boolean"}, {"time"}, {"json"}, {"binary"}) else "text"
+
+
+def _add_kinds(reader: CellReader, array: Array, seen: set[str]) -> str | None:
+    """Returns the first value that is text."""
+    if kind := _regular_kind(reader, array):
+        seen.add(kind)
+        return None
+    for value in reader.trimmed(array).drop_null().unique():
+        text: str = value.as_py()
+        seen.add(kind := _kind_of(reader, text))
+        if kind == "text":
+            return text
+    return None
+
+
+def _regular_kind(reader: CellReader, array: Array) -> str | None:
+    if array.null_count == len(array):
+        return "placeholder"
+    is_canonical = reader.is_canonical(array)
+    if reader.rows.has_typed_cells and not is_canonical:
+        return None
+    lengths = {name: length - (len(TYPED.encode()) if is_canonical else 0) for name, length in pc.min_max(pc.binary_length(array)).as_py().items()}
+    if lengths["max"] <= 15 and not _has_identifier(array) and "%Y%m%d" not in reader.date_format:
+        for type_name in ("integer", "float"):
+            if reader.regular(array, type_name) is not None:
+                return type_name
+    if lengths["max"] <= 5 and pc.all(pc.match_substring_regex(array, f"^{TYPED}?(?i:true|false)$")).as_py():
+        return "boolean"
+    return next((name for name in ("date", "timestamp", "timestamptz") if reader.regular(array, name) is not None), None)
+
+
+def _has_identifier(array: Array) -> bool:
+    data = data_bytes(array)
+    if not any(character in data for character in (b"+", b"-", b"e", b"E")):
+        array = array.filter(pc.starts_with(array, "0"))
+    return bool(pc.any(pc.match_substring_regex(array, f"^(?:{_IDENTIFIER.pattern})$")).as_py())
+
+
+def _kind_of(reader: CellReader, cell: str) -> str:
+    text = cell.removeprefix(TYPED)
+    if text != cell:
+        return _typed_kind(reader, cell)
+    if reader.rows.location.table or reader.rows.location.query:
+        return "text"
+    if text.lower() in ("true", "false") and not reader.rows.has_typed_cells:
+        return "boolean"
+    if _PLACEHOLDER.fullmatch(text):
+        return "placeholder"
+    if number_text.non_finite(text):
+        return "non_finite"
+    if number_text.readings(text) and not (len(text) == 8 and "%Y%m%d" in reader.date_format):
+        kind = "text" if _IDENTIFIER.fullmatch(text) else _number_kind(reader, text)
+        if not reader.rows.has_typed_cells or kind == "text":
+            return kind
+        return "text" if kind == "decimal" else "fraction_as_text" if kind == "float" else "formatted_integer"
+    return _date_kind(reader, cell)
+
+
+def _typed_kind(reader: CellReader, cell: str) -> str:
+    text = cell[1:]
+    if text in ("true", "false"):
+        return "boolean"
+    if text.startswith(("{", "[", "\\x")):
+        return "binary" if text.startswith("\\") else "json"
+    if number_text.non_finite(text):
+        return "non_finite"
+    if number_text.readings(text):
+        return _number_kind(reader, cell)
+    return "time" if date_text.parse_time(text) else _date_kind(reader, cell)
+
+
+def _number_kind(reader: CellReader, cell: str) -> str:
+    try:
+        number = reader.number(cell)
+    except BadCell:  # The conversion reports the row.
+        return "float" if len(number_text.readings(cell)) == 2 or len(re.findall("[.,]", cell)) == 1 else "formatted_integer"
+    if number is None:
+        return "text"
+    if not number.lstrip("-").isdigit():
+        return "float" if number_text.fits_float(number) else "decimal"
+    if not -2**63 <= int(number) < 2**63:
+        return "decimal" if cell.startswith(TYPED) else "text"
+    if len(re.findall(r"[^\d\ufdd0+−-]", cell)) > 1 or " " in cell or cell.endswith("-"):  # 192.168.100.200 or 555 123 456
+        return "formatted_integer"
+    return "integer" if abs(int(number)) <= 2**53 else "long_integer"
+
+
+def _date_kind(reader: CellReader, cell: str) -> str:
+    day, time = date_text.split(cell.removeprefix(TYPED))
+    if not reader.date_format and time is None and "." in day and date_text.has_short_year(day):
+        return "text"  # 10.11.12 may be a version.
+    try:
+        if reader.moment(cell) is None:
+            if not date_text.has_date_shape(day):
+                return "text"
+            return "date" if reader.date_format else "placeholder"
+    except BadCell:  # The conversion reports the row.
+        pass
+    return "date" if time is None else "timestamp" if time.tzinfo is None else "timestamptz"

@@ -1,0 +1,60 @@
+"""Finds rows by their key, for `merge`. The index is a temporary SQLite file, so memory does not grow with the rows."""
+
+from __future__ import annotations
+
+import decimal
+import json
+import os
+import sqlite3
+import tempfile
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from tutti._data.copy.rows import Rows, canonical_text, python_values, quoted, records_of
+from tutti._data.errors import DataError
+
+Cells = Sequence[str | None]
+
+
+def _comparable(value: object) -> str | None:
+    """1, 1.0 and 1.00 are the same key."""
+    if isinstance(value, float | decimal.Decimal):
+        text = format(decimal.Decimal(str(value)), "f")
+        return text.rstrip("0").rstrip(".") if "." in text else text
+    return None if value is None else canonical_text(value)
+
+
+def keyed_records(rows: Rows, key: list[int]) -> Iterator[tuple[int, str, Cells]]:
+    for batch in rows.batches():
+        keys = zip(*(map(_comparable, python_values(rows, batch, index)) for index in key), strict=True)
+        for (number, cells), values in zip(records_of([batch]), keys, strict=True):
+            yield number, json.dumps(values), cells
+
+
+class KeyIndex:
+    """Of the source's rows. Two rows with the same key are an error, because either could win."""
+
+    def __init__(self, rows: Rows, key: list[int]) -> None:
+        self._database = sqlite3.connect(os.path.join(tempfile.mkdtemp(), "keys"))
+        self._database.executescript("PRAGMA journal_mode = off; PRAGMA synchronous = off;"
+                                     "CREATE TABLE source (position INTEGER PRIMARY KEY, key TEXT UNIQUE, number, cells, matched)")
+        for position, (number, text, cells) in enumerate(keyed_records(rows, key)):
+            try:
+                self._database.execute("INSERT INTO source VALUES (?, ?, ?, ?, 0)", (position, text, number, json.dumps(cells)))
+            except sqlite3.IntegrityError:
+                (first,) = self._database.execute("SELECT number FROM source WHERE key = ?", (text,)).fetchone()
+                shown = ", ".join(f"{rows.columns[index].name} = {quoted(cells[index] or '')}" for index in key)
+                raise DataError(f"{rows.name}: the {rows.row_word}s {first} and {number} have the same key, {shown}") from None
+
+    def match(self, key: str) -> tuple[int, Cells] | None:
+        """The position and cells of the row with the key, which then counts as matched."""
+        found = self._database.execute("SELECT position, cells FROM source WHERE key = ?", (key,)).fetchone()
+        if found is None:
+            return None
+        self._database.execute("UPDATE source SET matched = 1 WHERE position = ?", (found[0],))
+        return found[0], json.loads(found[1])
+
+    def unmatched(self) -> Iterator[tuple[int, int, Any]]:
+        """The position, row number and cells of each row that is new."""
+        query = "SELECT position, number, cells FROM source WHERE NOT matched ORDER BY position"
+        return ((position, number, json.loads(cells)) for position, number, cells in self._database.execute(query))

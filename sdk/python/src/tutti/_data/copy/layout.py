@@ -1,0 +1,205 @@
+"""Finds the table in a grid of cells: CSV, a worksheet or a Google sheet."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import re
+import unicodedata
+from collections.abc import Iterable, Iterator, Sequence
+
+import pyarrow.compute as pc
+
+from tutti._data.copy import date_text, number_text
+from tutti._data.copy.cells import FORMULA
+from tutti._data.copy.rows import COLUMNS_MAX, TYPED, Array, Batch, Column, Rows, first_true, limited, padded, quoted, records_of
+from tutti._data.errors import DataError
+
+_SAMPLE_ROWS = 100
+_TOTAL = re.compile(r"(?:grand |sub)?totals?|sum|summe|gesamt(?:summe|ergebnis)?|totale|totaal|total général|somme|suma|итого|合計|合计", re.IGNORECASE)
+_UNIT = re.compile(r"[(\[].*[)\]]|[^\s\d]{1,6}[23]?|in \S+|units?")
+
+
+@dataclasses.dataclass(frozen=True)
+class _Row:
+    number: int
+    cells: list[str]  # Trimmed; empty for an empty cell.
+
+    @property
+    def filled(self) -> int:
+        return sum(map(bool, self.cells))
+
+    def cell(self, index: int) -> str:
+        return self.cells[index] if index < len(self.cells) else ""
+
+    @property
+    def has_values(self) -> bool:
+        """Years can be column names."""
+        return any(_value_kind(cell) and not re.fullmatch(r"(?:19|20)\d\d", cell) for cell in self.cells)
+
+
+def _value_kind(cell: str) -> str:
+    if number_text.readings(cell):
+        return "number"
+    return "date" if date_text.readings(date_text.split(cell)[0]) else ""
+
+
+def find_table(grid: Rows, *, allows_short_rows: bool = True) -> Rows:
+    """`grid` has no columns yet, and its batches may differ in width."""
+    options = grid.location
+    known_rows = max(options.header_row or 0, options.data_row or 0)
+    sample = [_Row(number, [(cell or "").removeprefix(TYPED).strip() for cell in cells])
+              for number, cells in records_of(limited(_without_blank_rows(grid.batches()), known_rows + _SAMPLE_ROWS))]
+    if not sample:
+        return dataclasses.replace(grid, batches=lambda: iter(()))
+    header = _header(grid, sample)
+    first_row = options.data_row or header.number + 1
+    if first_row <= header.number:
+        raise DataError(f"{grid.name}: from.data_row must be below the header, which is row {header.number}")
+    body = [row for row in sample if row.number >= first_row]
+    if options.data_row is None and header.number:
+        _check_second_header(grid, body)
+    names = _column_names(grid, header, body)
+
+    def batches() -> Iterator[Batch]:
+        below = (batch for batch in (_from_row(batch, first_row) for batch in _without_blank_rows(grid.batches())) if len(batch))
+        for batch in _without_footer(grid, below):
+            _check_width(grid, batch, names, allows_short_rows)
+            arrays = padded(batch, max(names) + 1).arrays
+            yield Batch([arrays[index] for index in names], batch.row_numbers)
+
+    return dataclasses.replace(grid, columns=[Column(name) for name in names.values()], batches=batches, is_grid=True,
+                               header_row=header.number, positions=list(names))
+
+
+def _header(grid: Rows, sample: list[_Row]) -> _Row:
+    number = grid.location.header_row
+    if number == 0:
+        return _Row(0, [])
+    if number is not None:
+        if header := next((row for row in sample if row.number == number), None):
+            return header
+        raise DataError(f"{grid.name}: row {number}, which {grid.location.side}.header_row names, is empty")
+    position = _header_position(grid, sample)
+    header = sample[position]
+    below = sample[position + 1:position + 4]
+    if header.has_values and below and all(_value_kind(cell) == _value_kind(row.cell(index)) or not row.cell(index)
+                                           for row in below for index, cell in enumerate(header.cells) if _value_kind(cell)):
+        raise DataError(f"{grid.name}: row {header.number} looks like data, not like column names. "
+                        "Set from.header_row to the row with the names, or to 0 if there is none")
+    if position:
+        print(f"{grid.name}: the header is row {header.number}; the rows above it are skipped")
+    return header
+
+
+def _header_position(grid: Rows, sample: list[_Row]) -> int:
+    """Titles, export details and group names have fewer cells than the header below them."""
+    widest = max(row.filled for row in sample)
+    start = 0
+    # A narrower block that an empty row separates from the table is a preamble, whatever it contains.
+    for position in range(1, min(len(sample), 30)):
+        row = sample[position]
+        if row.number > sample[position - 1].number + 1 and row.filled > max(above.filled for above in sample[:position]) and not row.has_values:
+            start = position
+    first = sample[start]
+    full = next(position for position in range(start, len(sample)) if sample[position].filled >= widest or position == len(sample) - 1)
+    candidate = next((position for position in range(start, full + 1) if sample[position].filled > max(1, widest // 2)), full)
+    if first.filled >= widest or (sample[candidate].has_values and (first.filled > 1 or candidate == start + 1)):
+        return start
+    if candidate == start:
+        candidate = full
+    if sample[candidate].has_values or any(row.has_values and row.filled > 2 for row in sample[start:candidate]):
+        return start
+    if any(row.has_values for row in sample[candidate + 1:candidate + 2]) or (widest > 2 and all(row.filled == 1 for row in sample[start:candidate])):
+        return candidate
+    if first.filled > widest // 2 and first.filled > 1 and candidate > start + 1:
+        return start
+    raise DataError(f"{grid.name}: it is ambiguous whether row {first.number} or row {sample[candidate].number} has the column names; "
+                    "set from.header_row")
+
+
+def _check_second_header(grid: Rows, body: list[_Row]) -> None:
+    if len(body) < 2 or any(map(_value_kind, body[0].cells)):
+        return
+    typed = [index for index in range(len(body[1].cells)) if _value_kind(body[1].cell(index))
+             and all(_value_kind(row.cell(index)) or not row.cell(index) for row in body[2:10])]
+    labels = [cell for cell in map(body[0].cell, typed) if cell and cell not in grid.location.null_values]
+    if labels and (len(labels) > 1 or body[0].filled == 1) and all(_UNIT.fullmatch(cell) for cell in labels):
+        raise DataError(f"{grid.name}: row {body[0].number} has {quoted(labels[0])} where the other rows have numbers or dates. If it holds "
+                        f"units, set from.data_row to {body[0].number + 1}; if it is data, to {body[0].number}")
+
+
+def _column_names(grid: Rows, header: _Row, body: list[_Row]) -> dict[int, str]:
+    """By position. A column without a name counts only if it has values and is not to the right of all names."""
+    width = max(index + 1 for row in ([header] if header.number else body) for index, cell in enumerate(row.cells) if cell) if header.number or body else 0
+    if width > COLUMNS_MAX:
+        raise DataError(f"{grid.name} has more than {COLUMNS_MAX:,} columns")
+    names = {}
+    used: collections.Counter[str] = collections.Counter()
+    for index in range(width):
+        name = unicodedata.normalize("NFC", " ".join(header.cell(index).lstrip("\ufeff").split()))
+        name = name[1:] if grid.location.format == "csv" and re.match(f"'{FORMULA}", name) else name
+        if name or not header.number or any(row.cell(index) for row in body):
+            used[name] += 1
+            names[index] = f"column_{index + 1}" if not name else name if used[name] == 1 else f"{name}_{used[name]}"
+    return names
+
+
+def _is_filled(array: Array) -> Array:
+    return pc.fill_null(pc.not_equal(pc.utf8_trim_whitespace(array), ""), False)
+
+
+def _without_blank_rows(batches: Iterable[Batch]) -> Iterator[Batch]:
+    for batch in batches:
+        filled = None
+        for array in batch.arrays:
+            filled = _is_filled(array) if filled is None else pc.or_(filled, _is_filled(array))
+            if filled.true_count == len(batch):
+                yield batch
+                break
+        else:
+            if filled is not None and filled.true_count:
+                yield batch.filter(filled)
+
+
+def _from_row(batch: Batch, first_row: int) -> Batch:
+    if batch.row_numbers[0] >= first_row:
+        return batch
+    return batch.slice(next((position for position, number in enumerate(batch.row_numbers) if number >= first_row), len(batch)), len(batch))
+
+
+def _without_footer(grid: Rows, batches: Iterator[Batch]) -> Iterator[Batch]:
+    footer_rows = grid.location.footer_rows
+    held: collections.deque[Batch] = collections.deque()
+    held_rows = 0
+    for batch in batches:
+        held.append(batch)
+        held_rows += len(batch)
+        while held_rows - len(held[0]) > (footer_rows or 0):
+            held_rows -= len(held[0])
+            yield held.popleft()
+    if footer_rows is None and held:
+        _check_totals(grid, held[-1])
+    if held_rows > (footer_rows or 0):
+        yield from limited(held, held_rows - (footer_rows or 0))
+
+
+def _check_totals(grid: Rows, batch: Batch) -> None:
+    number, cells = next(records_of([batch.slice(len(batch) - 1, len(batch))]))
+    texts = [cell.removeprefix(TYPED).strip() for cell in cells if cell and cell.strip()]
+    labels = [text for text in texts if not number_text.readings(text)]
+    if len(labels) == 1 and len(texts) > 1 and _TOTAL.fullmatch(labels[0].rstrip(": ")):
+        raise DataError(f"{grid.name}: the last row, {number}, looks like a row of totals ({quoted(labels[0])}). "
+                        "Set from.footer_rows to 1 to skip it, or to 0 to copy it")
+
+
+def _check_width(grid: Rows, batch: Batch, names: dict[int, str], allows_short_rows: bool) -> None:
+    width = max(names) + 1
+    if len(batch.arrays) < width and not allows_short_rows:
+        raise DataError(f"{grid.name}, row {batch.row_numbers[0]}: the row has {len(batch.arrays)} of {width} fields. Check its separators "
+                        "and quotes, or set from.footer_rows if it is a note below the table")
+    unnamed: Sequence[int] = [index for index in range(len(batch.arrays)) if index not in names]
+    for index in unnamed:
+        if (position := first_true(_is_filled(batch.arrays[index]))) is not None:
+            raise DataError(f"{grid.name}, row {batch.row_numbers[position]}, column {index + 1}: {quoted(batch.arrays[index][position].as_py())} "
+                            "is in a column without a name. Check the row's separators and quotes, name the column, or set from.header_row")

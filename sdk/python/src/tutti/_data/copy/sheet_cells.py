@@ -1,0 +1,47 @@
+"""What the cells of Excel and Google Sheets can hold."""
+
+from __future__ import annotations
+
+import datetime
+import decimal
+import math
+import re
+
+from tutti._data.copy.rows import TYPED, canonical_text
+
+NUMBER_FORMATS = {"date": "yyyy-mm-dd", "timestamp": "yyyy-mm-dd hh:mm:ss", "time": "hh:mm:ss"}
+
+SheetValue = None | bool | int | float | str | datetime.date | datetime.time
+
+
+def sheet_value(value: object) -> SheetValue:
+    """A value that a spreadsheet would round or cannot represent becomes text."""
+    if value is None or isinstance(value, bool | str):
+        return value
+    if isinstance(value, float) and math.isfinite(value):
+        return value
+    if isinstance(value, int) and abs(value) < 10**15:
+        return value
+    if isinstance(value, decimal.Decimal) and value.is_finite() and abs(value) < 10**15 and decimal.Decimal(f"{float(value):.15g}") == value:
+        return float(value)
+    if isinstance(value, datetime.date | datetime.time):
+        # Excel has no time zones, resolves only milliseconds, and takes 1900 for a leap year.
+        is_early = isinstance(value, datetime.date) and (value.year, value.month) < (1900, 3)
+        if not is_early and getattr(value, "tzinfo", None) is None and getattr(value, "microsecond", 0) % 1000 == 0:
+            return value
+    return canonical_text(value)
+
+
+def moment_type(value: datetime.date | datetime.time) -> str:
+    return "timestamp" if isinstance(value, datetime.datetime) else "date" if isinstance(value, datetime.date) else "time"
+
+
+def number_cell(value: float, number_format: str) -> str:
+    """The 15 digits that a spreadsheet keeps. A format such as `00000` marks a code with leading zeros."""
+    if re.fullmatch("00+", number_format) and value >= 0 and value == int(value):
+        return str(int(value)).zfill(len(number_format))
+    return TYPED + (str(int(value)) if abs(value) < 2**63 and value == int(value) else f"{value:.15g}")
+
+
+def moment_cell(value: datetime.datetime, has_time: bool) -> str:
+    return TYPED + str(value if has_time or value.time() != datetime.time() else value.date())

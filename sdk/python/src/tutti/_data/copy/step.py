@@ -1,0 +1,27 @@
+"""The entry point of a `Copy` step."""
+
+from __future__ import annotations
+
+import os
+import tempfile
+from typing import Any
+
+from tutti._data import drivers, stop
+from tutti._data.copy import settings
+from tutti._data.errors import DataError
+
+
+def main(params: dict[str, Any]) -> None:
+    stop.install()
+    parsed = settings.parse(params["copy"])
+    drivers.require("pyarrow", "copy")
+    from tutti._data.copy import run
+
+    # The node removes the working directory even if the process is killed, and /tmp may be held in memory.
+    with tempfile.TemporaryDirectory(prefix=".copy-", dir=os.environ.get("TUTTI_WORK_DIR")) as scratch:
+        tempfile.tempdir = scratch
+        try:
+            run.run(parsed, params)
+        except OSError as error:
+            is_final = isinstance(error, PermissionError | IsADirectoryError | NotADirectoryError)
+            raise DataError(f"{error.filename}: {error.strerror}" if error.filename else str(error), retryable=not is_final) from None

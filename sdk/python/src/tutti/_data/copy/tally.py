@@ -1,0 +1,52 @@
+"""Counts the rows on their way to the target, and builds the step's report."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+from tutti._data import results
+from tutti._data.copy.rows import Batch, Rows, limited, records_of
+from tutti._data.report import Report
+
+
+class Dataset(NamedTuple):
+    """As OpenLineage names it."""
+
+    namespace: str
+    name: str
+
+
+class Tally:
+    def __init__(self, source: Dataset | None) -> None:
+        self.row_count = 0
+        self._source = source
+        self._columns: list[results.Column] = []
+        self._first_rows: list[Any] = []
+
+    def count(self, rows: Rows) -> Rows:
+        """The same rows. The last complete pass over them counts."""
+        self._columns = [results.Column(column.name, column.type) for column in rows.columns]
+
+        def batches() -> Iterator[Batch]:
+            count = 0
+            first_rows: list[Any] = []
+            for batch in rows.batches():
+                if count < results.PREVIEW_ROWS:
+                    first_rows += [cells for _, cells in records_of(limited([batch], results.PREVIEW_ROWS - count))]
+                count += len(batch)
+                yield batch
+            self.row_count, self._first_rows = count, first_rows
+
+        return dataclasses.replace(rows, batches=batches)
+
+    def report(self, location: str, target: Dataset | None) -> Report:
+        # The artifact has the type names of a `Sql` step.
+        columns = [column._replace(type="string") if column.type == "text" else column for column in self._columns]
+        data = {"row_count": self.row_count, "reads": [self._source._asdict()] if self._source else [],
+                "writes": [target._asdict()] if target else [],
+                "preview": results.preview(columns, self._first_rows, truncated=self.row_count > len(self._first_rows))}
+        if target:
+            print(f"copied {self.row_count:,} {'row' if self.row_count == 1 else 'rows'} to {location}")
+        return Report({"row_count": self.row_count, "location": location}, data)

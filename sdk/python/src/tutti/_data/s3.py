@@ -1,0 +1,90 @@
+"""Connections of the kind `s3`: a bucket, an optional prefix, and credentials."""
+
+from __future__ import annotations
+
+import contextlib
+import urllib.parse
+from collections.abc import Iterator
+from typing import Any
+
+from tutti._data.connection import Connection
+from tutti._data.drivers import require
+
+_RETRYABLE_STATUSES = (408, 409, 412, 429)
+
+
+def client(connection: Connection) -> Any:
+    """A boto3 client. It uses the node's own credentials only if the connection says so."""
+    if connection.kind != "s3":
+        raise connection.error(f"the step needs an s3 connection, but the kind of this one is {connection.kind}")
+    connection.check_options("endpoint", "region", "access_key", "secret_key", "session_token", "instance_credentials", "anonymous")
+    options = connection.options
+    has_keys = bool(options.get("access_key") and options.get("secret_key"))
+    if [has_keys, options.get("instance_credentials") is True, options.get("anonymous") is True].count(True) != 1:
+        raise connection.error("set either access_key and secret_key, or instance_credentials: true, or anonymous: true")
+    boto3, botocore = require("boto3", "s3"), require("botocore", "s3")
+    settings = require("botocore.config", "s3").Config(
+        signature_version=botocore.UNSIGNED if options.get("anonymous") is True else None, connect_timeout=30,
+        retries={"mode": "standard", "total_max_attempts": 3}, s3={"addressing_style": "path" if options.get("endpoint") else "auto"},
+        # Many services that are compatible with S3 reject the newer checksums.
+        request_checksum_calculation="when_required", response_checksum_validation="when_required")
+    keys = {"aws_access_key_id": str(options["access_key"]), "aws_secret_access_key": str(options["secret_key"]),
+            "aws_session_token": options.get("session_token")} if has_keys else {}
+    try:
+        return boto3.session.Session().client("s3", endpoint_url=options.get("endpoint"), region_name=options.get("region", "us-east-1"),
+                                              config=settings, **keys)
+    except ValueError as error:
+        raise connection.error(str(error)) from None
+
+
+def root_of(connection: Connection) -> tuple[str, str]:
+    """The bucket, and the prefix, which is empty or ends with a slash."""
+    bucket, _, prefix = connection.url.partition("://")[2].partition("/")
+    prefix = urllib.parse.unquote(prefix).strip("/")
+    return bucket, prefix and f"{prefix}/"
+
+
+def locate(connection: Connection, path: str) -> tuple[str, str]:
+    """The bucket and key of a path below the connection's URL, or of an `s3://` URL that is below it."""
+    bucket, prefix = root_of(connection)
+    if path.startswith("s3://"):
+        named_bucket, _, key = path.removeprefix("s3://").partition("/")
+        if (bucket and named_bucket != bucket) or not key.startswith(prefix):
+            raise connection.error(f"{path} is not below the connection's URL, {connection.url}")
+        bucket = named_bucket
+    else:
+        key = prefix + path.lstrip("/")
+    if not bucket or key.endswith("/") or not key or ".." in key.split("/"):
+        raise connection.error(f"{path} does not name a file in a bucket")
+    return bucket, key
+
+
+def status_of(error: Exception) -> int:
+    """The HTTP status of a boto3 error, or 0."""
+    response = getattr(error, "response", None)
+    return int(response.get("ResponseMetadata", {}).get("HTTPStatusCode", 0)) if isinstance(response, dict) else 0
+
+
+@contextlib.contextmanager
+def translated_errors(connection: Connection, action: str) -> Iterator[None]:
+    errors = require("botocore.exceptions", "s3")
+    try:
+        yield
+    except errors.ClientError as error:
+        status, details = status_of(error), error.response.get("Error", {})
+        raise connection.error(f"cannot {action}: {details.get('Message')} ({details.get('Code')})",
+                               retryable=status >= 500 or status in _RETRYABLE_STATUSES) from None
+    except errors.BotoCoreError as error:
+        is_final = isinstance(error, errors.ParamValidationError | errors.NoCredentialsError)
+        raise connection.error(f"cannot {action}: {error}", retryable=not is_final) from None
+
+
+def check(connection: Connection) -> str:
+    """For `tutti connection test`."""
+    bucket, prefix = root_of(connection)
+    with translated_errors(connection, f"list {connection.url}"):
+        if bucket:
+            client(connection).list_objects_v2(Bucket=bucket, Prefix=prefix, MaxKeys=1)
+        else:
+            client(connection).list_buckets()
+    return f"listed {connection.url}"
