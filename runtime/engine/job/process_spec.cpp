@@ -235,19 +235,28 @@ struct builder {
     all.emplace("step_id", mem.id.step_id);
     all.emplace("step_attempt_id", mem.state.attempt);
     all.emplace("step_instance_uuid", mem.state.step_uuid);
-    // An output must have the type of the step's param of that name. Data steps check this before
-    // they commit.
-    if (mem.params && launch.entry.starts_with(model::step_types::data_host_package)) {
-      auto& names = all["tutti_step_params"].emplace_array();
-      for (const auto& own : *mem.params)
-        names.emplace_back(own.first);
-    }
+    if (launch.entry.starts_with(model::step_types::data_host_package))
+      data_host_params();
     for (const auto* name : {"RUN_TS", "TARGET_RUN_DATE"})
       if (const auto date = all.contains(name) ? model::value{} : run_default(name);
           date != model::value{})
         all.emplace(name, model::to_json(date));
     job.python = std::move(launch);
     return text("interpreter", job.interpreter);
+  }
+
+  void data_host_params() {
+    // A query can bind every built-in param.
+    all.emplace("workflow_instance_id", mem.id.instance_id);
+    for (const auto& built_in : params::system_defaults())
+      if (const auto known = run_default(built_in.name); known != model::value{})
+        all.emplace(built_in.name, model::to_json(known));
+    // An output must have the type of the step's param of that name, which the host checks before
+    // it commits.
+    auto& names = all["tutti_step_params"].emplace_array();
+    if (mem.params)
+      for (const auto& own : *mem.params)
+        names.emplace_back(own.first);
   }
 
   /// The value of a built-in param of the run. Null if only its expression can compute it.
