@@ -223,20 +223,22 @@ error missing_settings(const descriptor& type) {
                      + std::string{type.map});
 }
 
-void double_dollars(std::string& text) {
+void replace_dollars(std::string& text, std::string_view replacement) {
   std::string out;
-  for (const auto c : text)
-    out.append(c == '$' ? 2 : 1, c);
+  for (const auto& c : text)
+    out.append(c == '$' ? replacement : std::string_view{&c, 1});
   text = std::move(out);
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the descriptor
-void escape_setting(const param_spec& spec, value& literal, bool references) {
+void escape_setting(const param_spec& spec, value& literal, bool references,
+                    std::string_view replacement) {
   if (spec.verbatim && !references) {
     if (auto* text = std::get_if<std::string>(&literal.v))
-      double_dollars(*text);
+      replace_dollars(*text, replacement);
     if (auto* texts = std::get_if<std::vector<std::string>>(&literal.v))
-      std::for_each(texts->begin(), texts->end(), double_dollars);
+      for (auto& text : *texts)
+        replace_dollars(text, replacement);
   }
   auto entries = spec.entries.empty() ? std::nullopt : literal_entries(literal);
   if (!entries)
@@ -247,12 +249,17 @@ void escape_setting(const param_spec& spec, value& literal, bool references) {
   auto* texts = std::get_if<string_map>(&literal.v);
   for (auto& [name, entry] : *entries) {
     if (const auto* known = find_spec(spec.entries, name); known && entry.literal)
-      escape_setting(*known, *entry.literal, enabled);
+      escape_setting(*known, *entry.literal, enabled, replacement);
     if (texts)
       texts->set(name, *entry.literal->as<std::string>());
   }
   if (!texts)
     literal = value{std::move(*entries)};
+}
+
+void escape_settings(const descriptor& type, param_map& params, std::string_view replacement) {
+  if (auto* map = type.make_command ? params.find(type.map) : nullptr; map && map->literal)
+    escape_setting(*map_spec(type), *map->literal, false, replacement);
 }
 
 } // namespace
@@ -306,14 +313,14 @@ result<value_map> resolve_settings(const descriptor& type, const param_map& eval
 }
 
 void escape_verbatim_settings(const descriptor& type, param_map& params) {
-  if (auto* map = type.make_command ? params.find(type.map) : nullptr; map && map->literal)
-    escape_setting(*map_spec(type), *map->literal, false);
+  escape_settings(type, params, "$$");
 }
 
 param_map params_with_references(const step& definition) {
   auto out = definition.params.value_or(param_map{});
+  // Doubling is not enough: the search for references finds one in `$$$$name`.
   if (const auto* type = find(definition.type))
-    escape_verbatim_settings(*type, out);
+    escape_settings(*type, out, " ");
   return out;
 }
 
