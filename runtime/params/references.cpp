@@ -1,5 +1,6 @@
 #include "runtime/params/references.hpp"
 
+#include "runtime/model/step_types/data_host.hpp"
 #include "runtime/model/step_types/settings.hpp"
 #include "runtime/params/interpolate.hpp"
 #include "runtime/params/iso_dates.hpp"
@@ -127,6 +128,8 @@ reference_set step_references(const model::step& step) {
   reference_set out;
   if (step.params)
     add_map_references(model::step_types::params_with_references(step), out);
+  for (const auto& name : model::step_types::bound_param_names(step))
+    add_name(name, out);
   if (step.condition)
     add_expression_references(*step.condition, out);
   for (const auto& successor : step.transition.successors)

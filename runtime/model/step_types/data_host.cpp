@@ -9,6 +9,9 @@ namespace tutti::model::step_types {
 
 namespace {
 
+constexpr std::string_view query_name_characters
+  = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_";
+
 error data_step_in_pod() {
   return bad_request(
     "this step type cannot run in a Kubernetes pod; remove kubernetes, or use container");
@@ -34,12 +37,10 @@ std::optional<value> literal_at_path(const step& definition, std::string_view pa
 
 /// The name in the first `${name}` or `${name@step}`; empty if there is none.
 std::string first_reference_in_query(std::string_view query) {
-  constexpr std::string_view name_characters
-    = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_";
   constexpr std::size_t name_bytes_max = 200;
   for (auto at = query.find("${"); at != std::string_view::npos; at = query.find("${", at + 1)) {
     const auto rest = query.substr(at + 2, name_bytes_max);
-    const auto end = rest.find_first_not_of(name_characters);
+    const auto end = rest.find_first_not_of(query_name_characters);
     // `$${a}$$` is an array in dollar quotes.
     const auto follows_dollar = at > 0 && query[at - 1] == '$';
     if (!follows_dollar && end != 0 && end != std::string_view::npos && !is_digit(rest[0])
@@ -59,6 +60,32 @@ status check_statement_text(const std::string& path, const std::string& text, bo
                      + " without quotes to bind the param, or IDENTIFIER(:" + name
                      + ") for the name of a table. Set " + path
                      + ".references: true to paste values into the query");
+}
+
+void add_bound_names(std::string_view query, std::vector<std::string>& names) {
+  for (auto at = query.find(':'); at != std::string_view::npos; at = query.find(':', at + 1)) {
+    const auto rest = query.substr(at + 1);
+    const auto name = rest.substr(0, rest.find_first_not_of(query_name_characters));
+    // A name with `__` would be taken for the output of a step, which a query cannot bind.
+    if (!name.empty() && (at == 0 || query[at - 1] != ':')
+        && name.find("__") == std::string_view::npos)
+      names.emplace_back(name);
+  }
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): as deep as the descriptor
+void add_bound_names(const param_spec& spec, const value& setting,
+                     std::vector<std::string>& names) {
+  for (const auto& entry : spec.entries)
+    if (const auto inner = literal_in_map(setting, entry.name))
+      add_bound_names(entry, *inner, names);
+  if (spec.name != "query")
+    return;
+  if (const auto* text = setting.as<std::string>())
+    add_bound_names(*text, names);
+  if (const auto* statements = setting.as<std::vector<std::string>>())
+    for (const auto& statement : *statements)
+      add_bound_names(statement, names);
 }
 
 } // namespace
@@ -103,6 +130,16 @@ status check_query(std::string_view path, const step& definition) {
     if (auto checked = check_statement_text(map, text, references); !checked)
       return checked;
   return unit{};
+}
+
+std::vector<std::string> bound_param_names(const step& definition) {
+  std::vector<std::string> names;
+  const auto* type = find(definition.type);
+  if (type == nullptr || type->make_command == nullptr)
+    return names;
+  if (const auto settings = literal_at_path(definition, type->map))
+    add_bound_names(*map_spec(*type), *settings, names);
+  return names;
 }
 
 param_spec query_setting(bool required) {

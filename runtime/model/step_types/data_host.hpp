@@ -24,6 +24,9 @@ status check_data_step(const step& definition);
 /// Checks the entry `query` of the map at `path`, such as `sql` or `copy.from`.
 status check_query(std::string_view path, const step& definition);
 
+/// The names after a colon in the step's queries. Some may be in strings or comments.
+std::vector<std::string> bound_param_names(const step& definition);
+
 param_spec query_setting(bool required);
 param_spec references_setting();
 param_spec bind_params_setting();
