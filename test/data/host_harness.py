@@ -44,6 +44,9 @@ class Host:
             self.process = subprocess.Popen(self._command, cwd=self.work_directory, env=self._env, stdout=log, stderr=log)
         return self
 
+    def log(self):
+        return (self._files / "log").read_text()
+
     def confirm(self, unless=lambda _: False):
         """Records a reported ID, and confirms it unless told otherwise. Returns the last ID."""
         if self.id_file.exists():
@@ -57,7 +60,7 @@ class Host:
         deadline = time.monotonic() + timeout
         try:
             while self.process.poll() is None:
-                assert time.monotonic() < deadline, (self._files / "log").read_text()
+                assert time.monotonic() < deadline, self.log()
                 self.confirm()
                 time.sleep(0.01)
         finally:
@@ -68,8 +71,7 @@ class Host:
         params, artifacts = document.get("params", {}), document.get("artifacts", {})
         return Outcome(self.process.returncode, {name: param["value"] for name, param in params.items()},
                        {name: param["type"] for name, param in params.items()}, artifacts.get("tutti_data", {}),
-                       document.get("failure", {}).get("message", ""), "maestro_retry" not in artifacts, self.external_id,
-                       (self._files / "log").read_text())
+                       document.get("failure", {}).get("message", ""), "maestro_retry" not in artifacts, self.external_id, self.log())
 
     def run(self):
         return self.start().wait()

@@ -41,7 +41,7 @@ def run_once(database: Database, work: Callable[[], Report], *, read_only: bool 
     tag = os.urandom(8).hex()
     if database.tag_session(tag, atomic=atomic):
         progress["session"] = tag
-    if not atomic and not read_only:
+    if not atomic:
         return _run_without_transaction(database, work, progress).write()
     if "session" in progress:
         external_id.report(_encode(progress), wait=False)
@@ -49,8 +49,7 @@ def run_once(database: Database, work: Callable[[], Report], *, read_only: bool 
         with database.translated_errors():
             report = work()
             report.to_json()
-            if atomic:
-                _commit(database, progress, report, read_only=read_only)
+            _commit(database, progress, report, read_only=read_only)
     except ConnectionLost:
         raise
     except (DataError, stop.Stopped):

@@ -68,6 +68,9 @@ class Driver(Database):
         self.native.commit()
         self._in_transaction = False
 
+    def transaction_id(self, *, read_only: bool) -> str | None:
+        return ""  # A query may call a function that writes.
+
     def cancel(self) -> None:
         """The DB-API has no cancellation. Without one of these methods, the process is killed after the grace period."""
         for name in ("cancel", "interrupt"):
