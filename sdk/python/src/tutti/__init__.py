@@ -40,6 +40,7 @@ _EXPORTS = {
     "run_time": "_api.control",
     "serve": "workers.serve",
     "shell": "steps.shell",
+    "sql": "steps.sql",
     "step": "_api.step",
     "wait_for": "_api.signals",
     "webhook": "steps.messages",
@@ -86,6 +87,7 @@ if TYPE_CHECKING:
     from tutti.steps.messages import webhook as webhook
     from tutti.steps.notebook import notebook as notebook
     from tutti.steps.shell import shell as shell
+    from tutti.steps.sql import sql as sql
     from tutti.workers.serve import serve as serve
 else:
     __all__ = list(_EXPORTS)

@@ -23,6 +23,7 @@ D = TypeVar("D")
 
 class LoopOptions(TypedDict, total=False):
     concurrency: int
+    rows: bool
     skip_failed: bool
     max_failures: int | str
     name: str
@@ -38,12 +39,16 @@ def each(a: Iterable[A], b: Iterable[B], c: Iterable[C], /, **options: Unpack[Lo
 def each(a: Iterable[A], b: Iterable[B], c: Iterable[C], d: Iterable[D], /, *more: Iterable[Any],
          **options: Unpack[LoopOptions]) -> Iterator[tuple[Any, ...]]: ...
 def each(first: Iterable[Any], /, *more: Iterable[Any], **options: Unpack[LoopOptions]) -> Iterator[Any]:
-    """Runs the body of a `for` in parallel, once for each item, or for each combination of items from several lists."""
+    """Runs the body of a `for` in parallel, once for each item, or for each combination of items from several lists.
+
+    With `rows`, the lists are the columns of a table: they have the same length, and each iteration gets one item of each."""
     check_options(options, LoopOptions)
     if tracer := active_tracer.get():
         from tutti._trace.loops import trace_each
 
         return trace_each(tracer, (first, *more), options)
+    if more and options.get("rows"):
+        return zip(first, *more, strict=True)
     return itertools.product(first, *more) if more else iter(first)
 
 

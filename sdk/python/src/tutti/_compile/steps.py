@@ -174,7 +174,7 @@ class StepWriter:
                 lists[name] = {"type": "LONG_ARRAY", "expression": f"Util.intsBetween({span.start}, {span.stop}, {span.step});"}
             else:
                 lists[name] = self._param(expr, node)
-        step: Json = {"params": {"loop_params": _map(lists)}}
+        step: Json = {"params": {"loop_params": _map(lists) | ({"rows": True} if node.options.get("rows") else {})}}
         if node.options.get("skip_failed"):
             if "max_failures" in node.options:
                 raise ValueError("skip_failed runs all iterations, so it cannot be combined with max_failures")

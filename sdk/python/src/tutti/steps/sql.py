@@ -1,0 +1,63 @@
+"""`tutti.sql`."""
+
+from __future__ import annotations
+
+import copy
+import os
+import pathlib
+import sys
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any, TypeVar, overload
+
+from tutti._api.job import Job, Reference
+from tutti._api.options import StepOptions
+from tutti.errors import DefinitionError
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+R = TypeVar("R")
+R_co = TypeVar("R_co", covariant=True)
+Query = str | Sequence[str] | os.PathLike[str]
+
+
+class _SqlJob(Job[R_co]):
+    def __call__(self, /, **inputs: Any) -> R_co:
+        """The arguments are not parameters of the step, so that they can have the names of columns."""
+        bound = copy.copy(self)
+        if inputs:
+            bound.params = {"sql": self.params["sql"] | {"params": inputs}}
+        return Job.__call__(bound)
+
+
+@overload
+def sql(query: Query, *, connection: str, transaction: bool = True, **options: Unpack[StepOptions]) -> Job[None]: ...
+@overload
+def sql(query: Query, *, connection: str, row: type[R], transaction: bool = True, **options: Unpack[StepOptions]) -> Job[R]: ...
+@overload
+def sql(query: Query, *, connection: str, columns: type[R], max_rows: int | None = None, transaction: bool = True,
+        **options: Unpack[StepOptions]) -> Job[R]: ...
+def sql(query: Query, *, connection: str, row: type[Any] | None = None, columns: type[Any] | None = None,
+        max_rows: int | None = None, transaction: bool = True, **options: Unpack[StepOptions]) -> Job[Any]:
+    """A SQL step. The arguments of the call are bound to `:name`. A `pathlib.Path` names a file, relative to the calling file.
+
+    `row` is a record class for the only row. `columns` is one whose fields are lists."""
+    from tutti._trace.frames import user_location
+
+    if (row and columns) or (max_rows is not None and not columns):
+        raise DefinitionError("tutti.sql takes either row, or columns with an optional max_rows", user_location())
+    name = "sql"
+    if isinstance(query, os.PathLike):
+        path = pathlib.Path(os.path.dirname(sys._getframe(1).f_globals.get("__file__", "")), query)
+        try:
+            name, query = path.stem, path.read_text(encoding="utf-8-sig")
+        except (OSError, UnicodeDecodeError) as error:
+            raise DefinitionError(f"cannot read the query {path}: {error}", user_location()) from None
+    texts = [query] if isinstance(query, str) else query
+    if not isinstance(texts, (list, tuple)) or not all(isinstance(text, str) for text in texts):
+        raise DefinitionError("the query must be known when the workflow is pushed; pass values as arguments for :name", user_location())
+    settings: dict[str, Any] = {"connection": connection, "result": "row" if row else "rows" if columns else "none"}
+    # The server does not search a query for references, so its dollars must not be escaped. It does with `references`.
+    settings |= {"query": Reference(query)} if isinstance(query, str) else {"query": list(query), "references": True}
+    settings |= ({} if max_rows is None else {"max_rows": max_rows}) | ({} if transaction else {"transaction": False})
+    return _SqlJob(type="Sql", name=name, params={"sql": settings}, outputs=row or columns, options=options, ordered=True)

@@ -1,0 +1,37 @@
+"""SQL steps, on the connection `shop`."""
+
+import datetime as dt
+import pathlib
+from typing import NamedTuple
+
+import tutti
+
+
+class Orders(NamedTuple):
+    region: list[str]
+    day: list[dt.date]
+    amount: list[int]
+
+
+class Total(NamedTuple):
+    total: int
+
+
+create = tutti.sql(pathlib.Path("create_orders.sql"), connection="shop")
+find = tutti.sql("select region || '$' as region, day, amount from orders where day = :day and amount in (:amounts) order by amount",
+                 connection="shop", columns=Orders)
+add = tutti.sql(["insert into orders values (:region || '$$', :day, :amount)", "select sum(amount) as total from orders where region like '%$$$'"],
+                connection="shop", row=Total)
+
+
+@tutti.step
+def describe(region: str, day: dt.date, amount: int) -> str:
+    return f"{region} {day.day} {amount}"
+
+
+@tutti.workflow
+def orders(day: dt.date = dt.date(2026, 1, 5)) -> tuple[list[str], int]:
+    create()
+    found = find(day=day, amounts=[20, 15])
+    lines = [describe(*row) for row in tutti.each(found.region, found.day, found.amount, rows=True)]
+    return lines, add(region="east$", day=day, amount=7).total

@@ -1,0 +1,28 @@
+"""`tutti.sql`, and `tutti.each` over rows."""
+
+import datetime as dt
+import subprocess
+
+import pytest
+import queries
+from harness import BIN, PATIENCE
+
+import tutti
+
+
+def test_rows_of_a_query_feed_a_loop(node, tmp_path):
+    (tmp_path / "shop.yaml").write_text(f"connection: {{name: shop, url: 'sqlite:///{tmp_path}/shop.db'}}")
+    subprocess.run([BIN / "tutti", "push", tmp_path / "shop.yaml", "--server", node.url], check=True)
+    assert node.start(queries.orders).result(PATIENCE) == (["south$ 5 15", "north$ 5 20"], 7)
+    assert node.start(queries.orders, dt.date(2020, 1, 1)).result(PATIENCE) == ([], 7)
+
+
+def test_rows_in_a_plain_call():
+    assert list(tutti.each([1, 2], ["a", "b"], rows=True)) == [(1, "a"), (2, "b")]
+    with pytest.raises(ValueError, match="shorter"):
+        list(tutti.each([1, 2], ["a"], rows=True))
+
+
+def test_row_and_columns_exclude_each_other():
+    with pytest.raises(tutti.DefinitionError, match="either"):
+        tutti.sql("select 1", connection="shop", row=queries.Total, columns=queries.Orders)
