@@ -1,0 +1,179 @@
+"""Binding, results and errors in each kind of database. The step's entry point runs in the process of the test."""
+
+import json
+
+import pytest
+from sql_harness import DEFAULTS, file_connection
+
+from tutti._data import external_id, sql, stop
+from tutti._data.errors import DataError
+
+ALL_KINDS = pytest.mark.parametrize("kind", ["postgresql", "duckdb", "sqlite", "postgresql+psycopg"])
+TYPED_KINDS = pytest.mark.parametrize("kind", ["postgresql", "duckdb"])
+POSTGRESQL = pytest.mark.parametrize("kind", ["postgresql"])
+AWKWARD = "it's \"x\"; drop table t; -- :n $1 %s ${n} \\ é🙂"
+
+
+class Step:
+    def __init__(self, directory, connection):
+        self.directory = directory
+        self.connection = connection
+
+    def __call__(self, query, params=None, **settings):
+        """The outputs, as `(type, value)`."""
+        (self.directory / "connection").write_text(json.dumps(self.connection))
+        sql.main({**(params or {}), "sql": {**DEFAULTS, "query": query, **settings}})
+        output = json.loads((self.directory / "output").read_text())
+        self.data = output["artifacts"]["tutti_data"]
+        return {name: (param["type"], param["value"]) for name, param in output["params"].items()}
+
+    def value(self, query, params=None):
+        return self(query, params, result="row")["v"][1]
+
+    def failure(self, query, params=None, **settings):
+        with pytest.raises(DataError) as caught:
+            self(query, params, **settings)
+        return caught.value
+
+
+@pytest.fixture
+def step(kind, request, tmp_path, monkeypatch):
+    monkeypatch.setenv("TUTTI_CONNECTION", str(tmp_path / "connection"))
+    monkeypatch.setenv("TUTTI_OUTPUT", str(tmp_path / "output"))
+    # test_sql_faults.py covers these two, in real processes.
+    monkeypatch.setattr(stop, "install", lambda: None)
+    monkeypatch.setattr(external_id, "report", lambda *_, **__: None)
+    connection = file_connection(kind, tmp_path)
+    if kind.startswith("postgresql"):
+        connection = request.getfixturevalue("postgres").connection()
+        connection |= {"kind": kind, "url": connection["url"].replace("postgresql", kind)}
+    made = Step(tmp_path, connection)
+    made("drop view if exists w; drop table if exists t; create table t (n integer, s text); insert into t values (1, 'a'), (2, 'b'), (3, null)")
+    return made
+
+
+@ALL_KINDS
+def test_values_are_bound_and_stay_text(step):
+    assert step("insert into t values (:n, :s)", {"n": 4, "s": AWKWARD}) == {"row_count": ("LONG", 1)}
+    assert step("select n, s, ':n 100%' as c from t where s = :s", {"s": AWKWARD}) == {
+        "row_count": ("LONG", 1), "n": ("LONG_ARRAY", [4]), "s": ("STRING_ARRAY", [AWKWARD]), "c": ("STRING_ARRAY", [":n 100%"])}
+
+
+@ALL_KINDS
+def test_a_list_is_bound_after_in(step):
+    for condition, items, count in [("n in (:l)", [1, 3], 2), ("n not in (:l)", [1, 3], 1), ("s in :l", ["a", AWKWARD], 1),
+                                    ("s in (:l)", [], 0), ("s not in (:l) and n < 3", [], 2)]:
+        assert step.value(f"select count(*) as v from t where {condition}", {"l": items}) == count, condition
+
+
+@ALL_KINDS
+def test_identifier_quotes_a_name(step):
+    params = {"table": 'x"; `:y 5% --', "column": "select"}
+    assert step.value("drop table if exists IDENTIFIER(:table); create table identifier( :table ) (IDENTIFIER(:column) integer);"
+                      "insert into IDENTIFIER(:table) values (7); select IDENTIFIER(:column) as v from IDENTIFIER(:table)", params) == 7
+    assert "missing" in str(step.failure("select IDENTIFIER(:column) as v from t", {"column": "missing"}))
+    assert ":table" in str(step.failure("select * from IDENTIFIER(:table)", {"table": 5}))
+
+
+@pytest.mark.parametrize("kind", ["postgresql", "duckdb", "sqlite"])
+def test_a_statement_without_binding_gets_quoted_values(step):
+    step("create view w as select :s as v, 1 -:n as m, :flag as f from t where n in (:l)", {"s": AWKWARD, "n": -1, "flag": True, "l": [1]})
+    assert step.value("select v from w where m = 2 and f") == AWKWARD
+
+
+@TYPED_KINDS
+def test_types_of_outputs(step):
+    query = ("select n, 0.5::float8 as f, true as b, 12345678901234567890.10::decimal(30, 2) as d, :day::date as day, "
+             "timestamp '2026-01-05 06:07:08' as ts, array[1, 2] as a, '{\"k\": 1.10}'::json as j from t where n = :n")
+    expected = {"n": ("LONG", 1), "f": ("DOUBLE", 0.5), "b": ("BOOLEAN", True), "d": ("STRING", "12345678901234567890.10"),
+                "day": ("STRING", "2026-01-05"), "ts": ("STRING", "2026-01-05T06:07:08"), "a": ("STRING", "[1, 2]"), "j": ("STRING", '{"k": 1.10}')}
+    assert step(query, {"n": 1, "day": "2026-01-05"}, result="row") == {"row_count": ("LONG", 1), **expected}
+    assert step(query, {"n": 0, "day": "2026-01-05"}) == {
+        "row_count": ("LONG", 0), **{name: (f"{param_type}_ARRAY", []) for name, (param_type, _) in expected.items()}}
+    assert step.value("select timestamptz '2026-01-05 06:00:00+01' as v").startswith("2026-01-05T")
+    assert step.value("select :a * :a as v", {"a": 300}) == 90_000
+
+
+@POSTGRESQL
+def test_postgresql_infers_the_type_of_each_use(step):
+    assert step.value("select count(*) as v from t where date '2026-01-05' = :day and s <> :day", {"day": "20260105"}) == 2
+    assert step.value("select count(left(s, :k) || :x) as v from t where n = 1 group by left(s, :k) || :x", {"k": 1, "x": "y"}) == 1
+    assert step.value("select (:m::jsonb ->> 'k')::int + cardinality(:l::int[]) as v", {"m": {"k": 5}, "l": [1, 2]}) == 7
+    assert step.value("set transaction isolation level serializable; select current_setting('transaction_isolation') as v") == "serializable"
+
+
+@ALL_KINDS
+def test_a_result_that_does_not_fit_fails_before_the_commit(step):
+    for query, settings, named in [("select n, s from t order by n", {}, "column s is NULL in row 2"),
+                                   ("select n from t", {"max_rows": 1}, "max_rows"),
+                                   ("select n from t", {"result": "row"}, "several rows"),
+                                   ("select n from t where n > 9", {"result": "row"}, "no row"),
+                                   ("select n, 5 as n from t", {}, "two columns"),
+                                   ("select n as row_count from t", {}, "row_count"),
+                                   ("select :long || n as v from t", {}, "limit for outputs"),
+                                   ("select n as day from t", {}, "column day"),
+                                   ("select * from missing", {}, "missing"),
+                                   ("select :absent", {}, ":absent"),
+                                   ("commit", {}, "transaction: false")]:
+        params = {"long": "x" * 400_000, "day": "0105", "tutti_step_params": ["day"]}
+        error = step.failure(["delete from t where n = 1", query], params, **settings)
+        assert named in str(error)
+        assert not error.tutti_retryable
+        assert step.value("select count(*) as v from t") == 3
+
+
+@ALL_KINDS
+def test_the_preview_has_twenty_rows_with_nulls(step):
+    assert step("select a.n, a.s from t a, t b, t c, t d order by a.n desc", result="none") == {"row_count": ("LONG", 81)}
+    assert step.data["preview"] == {"columns": [{"name": "n", "type": "integer"}, {"name": "s", "type": "string"}],
+                                    "rows": [["3", None]] * 20, "truncated": True}
+
+
+@ALL_KINDS
+def test_changed_rows_and_unnamed_columns(step):
+    assert step("with x as (select 1 as k) update t set s = 'z' where n > (select k from x)") == {"row_count": ("LONG", 2)}
+    assert step("delete from t where n = 1 returning n, n + 1") == {
+        "row_count": ("LONG", 1), "n": ("LONG_ARRAY", [1]), "column_2": ("LONG_ARRAY", [2])}
+
+
+@ALL_KINDS
+def test_without_a_transaction_earlier_statements_stay(step):
+    step("vacuum", transaction=False)
+    error = step.failure("delete from t; select * from missing", transaction=False)
+    assert "statement 2 of 2" in str(error)
+    assert step.value("select count(*) as v from t") == 0
+
+
+@POSTGRESQL
+def test_postgresql_errors_are_classified(step):
+    for state, retryable in [("40P01", True), ("53300", True), ("23505", False), ("42501", False)]:
+        error = step.failure(f"do $$ begin raise 'boom' using errcode = '{state}'; end $$")
+        assert (state in str(error), error.tutti_retryable) == (True, retryable)
+    assert step.failure("select pg_terminate_backend(pg_backend_pid())").tutti_retryable
+    assert "copy step" in str(step.failure("copy t to stdout"))
+    assert "max_rows" in str(step.failure("select generate_series(1, 10000000000) as n"))
+    step("alter table t add unique (n) deferrable initially deferred")
+    for transaction in (True, False):
+        assert "23505" in str(step.failure("insert into t values (1) returning n", transaction=transaction))
+
+
+@ALL_KINDS
+def test_an_unknown_option_is_rejected(step):
+    step.connection["options"]["sslmod"] = "require"
+    error = step.failure("select 1")
+    assert ("sslmod" in str(error), error.tutti_retryable) == (True, False)
+
+
+@pytest.mark.parametrize("kind", ["duckdb", "sqlite"])
+def test_locations_of_a_database_file(step, kind, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for url in (f"{kind}://{tmp_path}/shop.{kind}", f"{kind}:///./shop.{kind}"):
+        step.connection["url"] = url
+        assert step.value("select count(*) as v from t") == 3
+    for location, named in [("/shop.db", "ambiguous"), ("shop.db", "ambiguous"), (f"/{tmp_path}/no/x.db", "directory"),
+                            (f"/{tmp_path}/x.db", "does not exist")]:
+        step.connection["url"] = f"{kind}://{location}"
+        assert named in str(step.failure("select 1"))
+    step.connection["url"] = f"{kind}:///:memory:"
+    assert step.value("select 5 as v") == 5
+    assert not (tmp_path / ":memory:").exists()
