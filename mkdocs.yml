@@ -56,6 +56,7 @@ nav:
           - guide/signals.md
           - guide/secrets.md
           - guide/connections.md
+          - guide/sql.md
           - guide/limits.md
       - Handle failures:
           - guide/retries.md

@@ -20,7 +20,7 @@ import yaml
 from harness import BIN, PATIENCE, ROOT
 from markdown_pages import all_pages, anchors, code_blocks, links
 
-WALKTHROUGHS = ["README.md", "docs/guide/tutorial.md", "docs/guide/passing-data.md", "docs/migrate/airflow.md",
+WALKTHROUGHS = ["README.md", "docs/guide/sql.md", "docs/guide/tutorial.md", "docs/guide/passing-data.md", "docs/migrate/airflow.md",
                 "docs/migrate/cron.md"]
 # A block with one of these top-level keys is for Prometheus, Kubernetes, --default-params or a job template.
 OTHER_FORMATS = {"scrape_configs", "rules", "apiVersion", "spec", "always_pass_down", "by_type", "definition"}
