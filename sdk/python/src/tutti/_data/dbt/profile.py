@@ -61,4 +61,5 @@ def _postgresql(connection: Connection) -> dict[str, Any]:
 
 
 def _duckdb(connection: Connection) -> dict[str, Any]:
-    return {"type": "duckdb", "path": database_file.path_of(connection), "config_options": {"autoinstall_known_extensions": False, **connection.options}}
+    options = {"autoinstall_known_extensions": False, **connection.options}
+    return {"type": "duckdb", "path": database_file.path_of(connection), "config_options": options}

@@ -18,14 +18,14 @@ def prepare_project(settings: Mapping[str, Any], scratch: str) -> str:
     if "git_repo" in settings:
         _clone(settings, copy)
         project = os.path.normpath(os.path.join(copy, settings["project"].lstrip("/")))
+        if not os.path.isfile(os.path.join(project, "dbt_project.yml")):
+            raise DataError(f"dbt.project: the repository has no dbt_project.yml in {settings['project']}")
     else:
-        project = find_path(settings["project"], "dbt.project")
+        project = os.path.dirname(find_path(os.path.join(settings["project"], "dbt_project.yml"), "dbt.project"))
         bundle = os.environ.get("TUTTI_BUNDLE")
         if bundle and is_inside(project, bundle):
             _copy_writable(bundle, copy)
             project = os.path.normpath(os.path.join(copy, os.path.relpath(project, bundle)))
-    if not os.path.isfile(os.path.join(project, "dbt_project.yml")):
-        raise DataError(f"dbt.project: {settings['project']} is not a directory with a dbt_project.yml")
     return project
 
 
