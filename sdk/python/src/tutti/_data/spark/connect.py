@@ -34,6 +34,7 @@ def run(job: Job, earlier: Json) -> Report:
         if not error.tutti_retryable:
             external_id.close()
         raise
+    external_id.close()
     return query_report(job, response) if "query" in job.settings else Report()
 
 
