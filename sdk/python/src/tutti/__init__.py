@@ -13,12 +13,14 @@ _EXPORTS = {
     "Client": "client.sync_client",
     "Context": "_api.context",
     "CopyResult": "steps.copy",
+    "DbtResult": "steps.dbt",
     "DefinitionError": "errors",
     "Fatal": "errors",
     "HttpResponse": "steps.http",
     "Job": "_api.job",
     "Run": "client.sync_client",
     "RunFailed": "errors",
+    "SparkResult": "steps.spark",
     "Step": "_api.step",
     "StepOptions": "_api.options",
     "Stored": "_values.stored",
@@ -29,9 +31,11 @@ _EXPORTS = {
     "chat": "steps.messages",
     "copy": "steps.copy",
     "current": "_api.context",
+    "dbt": "steps.dbt",
     "each": "_api.control",
     "http": "steps.http",
     "is_none": "_api.control",
+    "jar": "steps.jar",
     "job": "steps.generic",
     "mail": "steps.messages",
     "notebook": "steps.notebook",
@@ -41,6 +45,7 @@ _EXPORTS = {
     "serve": "workers.serve",
     "shell": "steps.shell",
     "sql": "steps.sql",
+    "spark": "steps.spark",
     "step": "_api.step",
     "wait_for": "_api.signals",
     "webhook": "steps.messages",
@@ -79,14 +84,19 @@ if TYPE_CHECKING:
     from tutti.errors import TuttiError as TuttiError
     from tutti.steps.copy import CopyResult as CopyResult
     from tutti.steps.copy import copy as copy
+    from tutti.steps.dbt import DbtResult as DbtResult
+    from tutti.steps.dbt import dbt as dbt
     from tutti.steps.generic import job as job
     from tutti.steps.http import HttpResponse as HttpResponse
     from tutti.steps.http import http as http
+    from tutti.steps.jar import jar as jar
     from tutti.steps.messages import chat as chat
     from tutti.steps.messages import mail as mail
     from tutti.steps.messages import webhook as webhook
     from tutti.steps.notebook import notebook as notebook
     from tutti.steps.shell import shell as shell
+    from tutti.steps.spark import SparkResult as SparkResult
+    from tutti.steps.spark import spark as spark
     from tutti.steps.sql import sql as sql
     from tutti.workers.serve import serve as serve
 else:

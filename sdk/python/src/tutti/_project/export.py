@@ -12,7 +12,7 @@ from tutti._api.workflow import Workflow
 from tutti._compile.definition import Compiled, compile_workflow
 from tutti._project.bundle import LIBRARY_DIRECTORY, Bundle, build_bundle
 from tutti._project.imports import scan_imports
-from tutti._project.layout import find_root, import_directories
+from tutti._project.layout import find_root, import_directories, list_files
 from tutti._project.lock import LOCK_NAME, export_lock
 from tutti._project.pickled import pickled_files, pickled_objects
 from tutti._runtime.runner import IMPORT_PATHS_FILE
@@ -92,7 +92,7 @@ class _Bundler:
         preload = sorted({*preload, *cell_libraries})
         for _, file in code.file_params:
             _check_inside(file, root, workflow)
-            files.add(file)
+            files.update(list_files(file).included if os.path.isdir(file) else [file])
         generated = {f"{LIBRARY_DIRECTORY}/{name}": content for name, content in pickled_files(objects).items()} if objects else {}
         generated[IMPORT_PATHS_FILE] = _import_paths(root, path, files).encode()
         if (root, path) not in self._locks:
