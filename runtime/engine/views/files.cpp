@@ -117,6 +117,8 @@ public:
       return bad_request(fmt::format("step [{}] is {}, so it has no output files", id,
                                      to_string(state.attempt == 0 ? model::step_status::not_created
                                                                   : state.state.status)));
+    if (const auto& loop = state.repeat; loop && loop->last > 0)
+      return add_from_iteration({loop->inline_id, loop->last, loop->inline_run}, source, target);
     if (const auto below = run_below(state))
       return add_from_run(*below, source, target);
     const auto name = target.ends_with('/') ? last_component(source) : "";
@@ -136,6 +138,19 @@ private:
     return view ? add(*view, source, target) : view.error();
   }
 
+  /// A restart keeps iterations, so the run of one is its latest that is not after `limit`.
+  status add_from_iteration(run_name limit, std::string_view source, const std::string& target) {
+    const auto spec = read_last_row<run_spec>(
+      from_.of(instance_entity(limit.workflow_id, limit.instance_id, 1)),
+      rows::run_spec(limit.workflow_id, limit.instance_id, 0),
+      rows::run_spec(limit.workflow_id, limit.instance_id, limit.run_id + 1));
+    if (!spec)
+      return spec.error();
+    if (*spec)
+      limit.run_id = (*spec)->run_id;
+    return add_from_run(limit, source, target);
+  }
+
   /// Leaves out the iterations in which a step has failed, as `getFromForeach` does.
   status add_iterations(const foreach_state& loop, std::string_view source,
                         const std::string& target) {
@@ -146,8 +161,9 @@ private:
         return too_many();
       if (loop.with_errors.contains(number))
         continue;
-      const auto added = add_from_run(run_of_iteration(loop, number), source,
-                                      fmt::format("{}{}/", target, number));
+      const auto added
+        = add_from_iteration({loop.inline_id, number, std::max(loop.inline_run, loop.last_run)},
+                             source, fmt::format("{}{}/", target, number));
       if (!added)
         return error{added.error().code,
                      fmt::format("iteration {}: {}", number, added.error().message)};
