@@ -12,10 +12,13 @@ from tutti._compile.durations import duration_text
 from tutti._compile.reads import SIGNALED_PARAM
 from tutti._compile.sel import quote, zero
 from tutti._compile.step_options import tag_list
+from tutti._runtime.context import CONTEXT_PARAM, RUN_PARAM
 from tutti._values.params import literal_param
 from tutti._values.schema import Schema
 from tutti.errors import EncodingError
 
+_RESERVED_ARGUMENTS = frozenset({"params", "scheduler", "util", "maestro", "owner", "workflow_id", "workflow_instance_id", "workflow_run_id",
+                                 "step_id", "step_attempt_id", "step_instance_uuid", "loop_params", "loop_index", CONTEXT_PARAM, RUN_PARAM})
 _DEFAULT_CONCURRENCY = 20
 _INITIATOR = "params.getFromInstance('INITIATOR_TYPE')"
 
@@ -68,6 +71,8 @@ def _run_strategy(options: WorkflowOptions) -> dict[str, Any]:
 
 
 def _argument_param(name: str, schema: Schema, default: Any, from_signal: bool) -> dict[str, Any]:
+    if name in _RESERVED_ARGUMENTS or not name.isascii():
+        raise ValueError(f"the argument {name} becomes a parameter, whose name must be ASCII and not one that Tutti reserves. Rename it")
     if from_signal and schema.kind not in ("int", "str", "date", "datetime"):
         raise ValueError(f"the argument {name} comes from a signal, so it must be an int, a str or a date")
     if default is not inspect.Parameter.empty:
