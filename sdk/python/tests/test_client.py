@@ -163,3 +163,10 @@ def test_a_saved_token_goes_only_to_its_own_server(tmp_path):
     assert chosen("https://b") == chosen(variables={"TUTTI_SERVER": "https://b"}) == ("https://b", "")
     assert chosen(variables={"TUTTI_TOKEN": "own"}) == ("https://a", "own")
     assert chosen(context="prod", variables={"TUTTI_TOKEN": "own", "TUTTI_SERVER": "https://b"}) == ("https://a", "t")
+
+
+@pytest.mark.parametrize("variable", ["TUTTI_CA_FILE", "TUTTI_CLIENT_CERT"])
+def test_a_missing_certificate_file_is_named(variable, tmp_path, monkeypatch):
+    monkeypatch.setenv(variable, str(tmp_path / "absent.pem"))
+    with pytest.raises(errors.TuttiError, match=r"cannot load .*absent\.pem"):
+        tutti.Client(f"https://{free_address()}", retry_timeout=0).get("/workflows")

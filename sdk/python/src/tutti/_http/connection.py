@@ -81,12 +81,12 @@ class Connection:
         url = urllib.parse.urlsplit(server)
         is_tls = url.scheme == "https"
         host, port = url.hostname or "", url.port or (443 if is_tls else 80)
+        tls = self._tls = (self._tls or self.settings.tls_context()) if is_tls else None
         connection = http.client.HTTPConnection(host, port)
         connection.sock = socket.create_connection((host, port), _CONNECT_TIMEOUT)
         connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        if is_tls:
-            self._tls = self._tls or self.settings.tls_context()
-            connection.sock = self._tls.wrap_socket(connection.sock, server_hostname=self.settings.tls_server_name or host)
+        if tls:
+            connection.sock = tls.wrap_socket(connection.sock, server_hostname=self.settings.tls_server_name or host)
         return connection
 
     def _exchange(self, connection: http.client.HTTPConnection, prefix: str, request: Request) -> tuple[Response, bool]:

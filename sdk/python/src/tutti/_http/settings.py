@@ -37,11 +37,17 @@ class Settings(NamedTuple):
         return headers
 
     def tls_context(self) -> ssl.SSLContext:
-        context = ssl.create_default_context(cafile=self.ca_file or None)
-        if self.ca_pem:
-            context.load_verify_locations(cadata=self.ca_pem)
-        if self.cert_file:
-            context.load_cert_chain(self.cert_file, self.key_file or None)
+        source = f"the CA file {self.ca_file}"
+        try:
+            context = ssl.create_default_context(cafile=self.ca_file or None)
+            if self.ca_pem:
+                source = "the CA certificate in TUTTI_CA_PEM or the context"
+                context.load_verify_locations(cadata=self.ca_pem)
+            if self.cert_file:
+                source = f"the client certificate {self.cert_file} with its key"
+                context.load_cert_chain(self.cert_file, self.key_file or None)
+        except OSError as error:
+            raise TuttiError(f"cannot load {source}: {error}") from None
         return context
 
 
