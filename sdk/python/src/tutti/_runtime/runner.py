@@ -11,7 +11,7 @@ from typing import Any
 
 from tutti._api.context import set_process_context
 from tutti._runtime.context import StepContext
-from tutti._runtime.plan import Evaluator
+from tutti._runtime.plan import Evaluator, identity
 from tutti._runtime.server import StepServer
 from tutti._values.codec import Codec
 from tutti._values.names import resolve
@@ -21,6 +21,7 @@ from tutti.errors import EncodingError, TuttiError
 
 # Written by tutti._project.bundle: the directories of the bundle that hold importable modules.
 IMPORT_PATHS_FILE = ".tutti/import-paths"
+_OUTPUT_CHARS_MAX = 750_000
 
 
 def warm_up() -> None:
@@ -35,7 +36,7 @@ def _extend_import_path() -> None:
     bundle = os.environ.get("TUTTI_BUNDLE")
     if bundle and os.path.exists(listing := os.path.join(bundle, IMPORT_PATHS_FILE)):
         with open(listing, encoding="utf-8") as file:
-            sys.path[:0] = [os.path.join(bundle, directory) for directory in file.read().splitlines()]
+            sys.path[:0] = [os.path.normpath(os.path.join(bundle, directory)) for directory in file.read().splitlines()]
 
 
 def _load(name: str) -> Callable[..., Any]:
@@ -96,6 +97,8 @@ def _run_planned(function: Callable[..., Any], plan: dict[str, Any], inputs: dic
     try:
         return _outputs(result, plan, Codec(server, trust=True))
     except EncodingError as error:
+        if function is identity:
+            raise
         raise EncodingError(f"the result of {function.__name__}: {error}") from None
 
 
@@ -107,6 +110,22 @@ def _run_declared(function: Callable[..., Any], inputs: dict[str, Any], server: 
     return encode_result(function, _call(function, decode_arguments(function, inputs, codec, strict=True), bind=False), codec)
 
 
+def _explain_missing_file(error: FileNotFoundError) -> None:
+    """A relative path that works in the project does not work in a step."""
+    bundle, name = os.environ.get("TUTTI_BUNDLE"), error.filename
+    if bundle and isinstance(name, str) and not os.path.isabs(name) and os.path.isfile(os.path.join(bundle, name)):
+        error.strerror = "The project has this file, but a step starts in an empty directory. Open it relative to Path(__file__).parent"
+
+
+def _write_outputs(outputs: dict[str, Param]) -> None:
+    text = json.dumps({"params": outputs}, ensure_ascii=False, separators=(",", ":"))
+    if len(text) > _OUTPUT_CHARS_MAX:
+        raise EncodingError(f"the result has {len(text)} characters, but the limit is {_OUTPUT_CHARS_MAX} if a loop, a condition or another "
+                            "step type reads it. Return less, such as IDs or batches of items to loop over")
+    with open(os.environ["TUTTI_OUTPUT"], "w", encoding="utf-8") as file:
+        file.write(text)
+
+
 def main(params: dict[str, Any]) -> None:
     if os.environ.get("TUTTI_CANCEL"):
         raise TuttiError(f"a Python step cannot cancel its external work {os.environ.get('TUTTI_EXTERNAL_ID')}; cancel it manually")
@@ -116,7 +135,10 @@ def main(params: dict[str, Any]) -> None:
     set_process_context(StepContext(params))
     function = _load(plan.get("function", settings["function"]))
     inputs, server = settings.get("args") or {}, StepServer()
-    outputs = _run_planned(function, plan, inputs, server) if plan else _run_declared(function, inputs, server)
+    try:
+        outputs = _run_planned(function, plan, inputs, server) if plan else _run_declared(function, inputs, server)
+    except FileNotFoundError as error:
+        _explain_missing_file(error)
+        raise
     if outputs:
-        with open(os.environ["TUTTI_OUTPUT"], "w", encoding="utf-8") as file:
-            file.write(json.dumps({"params": outputs}, ensure_ascii=False))
+        _write_outputs(outputs)
