@@ -9,6 +9,7 @@ import zipfile
 import pytest
 from harness import BIN, PATIENCE
 
+import tutti
 from tutti._project.ignore import IgnoreRules
 from tutti._project.layout import list_files
 
@@ -69,6 +70,42 @@ def test_ignore_rules_agree_with_git(tmp_path):
     listed = subprocess.check_output(["git", "ls-files", "--others", "--exclude-per-directory=.gitignore"], cwd=tmp_path, text=True)
     assert sorted(os.path.relpath(path, tmp_path) for path in list_files(str(tmp_path)).included) == sorted(listed.splitlines())
     assert not IgnoreRules().extended("/", ["[z-a]"]).ignores("/b", False)
+
+
+def test_only_tuttiignore_can_include_a_file_that_looks_private(tmp_path):
+    write(tmp_path, {".gitignore": "!.env\n*.csv", ".tuttiignore": "!ca.pem\n!small.csv",
+                     **dict.fromkeys([".env", "ca.pem", "key.pem", "small.csv", "big.csv"], "")})
+    files = list_files(str(tmp_path))
+    assert list(map(os.path.basename, files.included)) == [".gitignore", ".tuttiignore", "ca.pem", "small.csv"]
+    assert list(map(os.path.basename, files.private)) == [".env", "key.pem"]
+
+
+def test_a_relative_path_and_a_list_that_is_too_long_fail_with_a_remedy(node, tmp_path):
+    write(tmp_path, {"data/a.csv": "", "flow.py": """\
+import tutti
+
+@tutti.step
+def read(path: str) -> str:
+    return open(path).read()
+
+@tutti.step
+def paths() -> list[str]:
+    return ["x" * 100] * 8000
+
+@tutti.workflow
+def remedies() -> None:
+    read("data/a.csv")
+    read("data/b.csv")
+    for path in tutti.each(paths()):
+        read.named("looped")(path)
+"""})
+    cli(node, tmp_path, "push", "flow.py")
+    with pytest.raises(tutti.RunFailed) as raised:
+        node.start("remedies").result(PATIENCE)
+    failures = raised.value.failures
+    assert "Path(__file__)" in failures["read"]
+    assert "No such file" in failures["read_2"]
+    assert "batches" in failures["paths"]
 
 
 def test_a_project_that_is_too_large_names_its_largest_entry(tmp_path):

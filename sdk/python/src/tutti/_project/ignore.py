@@ -44,8 +44,12 @@ class IgnoreRules(NamedTuple):
             added.append(_Rule(pattern, line.startswith("!"), line.endswith("/")))
         return IgnoreRules(self.rules + tuple(added))
 
-    def ignores(self, path: str, is_directory: bool) -> bool:
+    def verdict(self, path: str, is_directory: bool) -> bool | None:
+        """Whether the last rule that matches ignores the path. None if no rule matches."""
         for rule in reversed(self.rules):
             if (is_directory or not rule.directories_only) and rule.pattern.fullmatch(path):
                 return not rule.is_negated
-        return False
+        return None
+
+    def ignores(self, path: str, is_directory: bool) -> bool:
+        return bool(self.verdict(path, is_directory))

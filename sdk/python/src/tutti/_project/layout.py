@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from tutti._project.ignore import IgnoreRules
 from tutti._project.lock import script_metadata
@@ -15,7 +16,6 @@ _NEVER = IgnoreRules().extended("", [".git", ".hg", ".tutti", "__pycache__/", "*
 _PRIVATE = IgnoreRules().extended("", [".env", ".env.*", "*.env", "!.env.example", ".envrc", "*.pem", "*.key", "*.p12", "*.pfx", "*.jks",
                                        "*.keytab", "id_rsa", "id_ecdsa", "id_ed25519", ".netrc", ".pgpass", ".pypirc", ".git-credentials",
                                        ".ssh/", ".aws/", ".kube/", ".gnupg/", ".docker/", ".config/"])
-_IGNORE_FILES = (".gitignore", ".tuttiignore")
 
 
 def _ancestors(directory: str) -> Iterator[str]:
@@ -39,12 +39,19 @@ def import_directories(root: str, path: str) -> list[str]:
     return [directory for directory in dict.fromkeys([module_of_file(path)[0], root, os.path.join(root, "src")]) if os.path.isdir(directory)]
 
 
-def _with_ignore_files(rules: IgnoreRules, directory: str) -> IgnoreRules:
-    for name in _IGNORE_FILES:
-        if os.path.isfile(path := os.path.join(directory, name)):
-            with open(path, encoding="utf-8-sig", errors="replace") as file:
-                rules = rules.extended(directory, file.read().splitlines())
-    return rules
+class _Rules(NamedTuple):
+    git: IgnoreRules = IgnoreRules()
+    own: IgnoreRules = IgnoreRules()
+
+
+def _with_ignore_files(rules: _Rules, directory: str) -> _Rules:
+    def read(name: str) -> list[str]:
+        if not os.path.isfile(path := os.path.join(directory, name)):
+            return []
+        with open(path, encoding="utf-8-sig", errors="replace") as file:
+            return file.read().splitlines()
+
+    return _Rules(rules.git.extended(directory, read(".gitignore")), rules.own.extended(directory, read(".tuttiignore")))
 
 
 def _is_installation(directory: str) -> bool:
@@ -63,14 +70,15 @@ def list_files(root: str) -> ProjectFiles:
     """Links to files are followed. Links to directories are followed unless they lead to a directory that is being listed."""
     files = ProjectFiles()
 
-    def visit(directory: str, rules: IgnoreRules, enclosing: tuple[str, ...]) -> None:
+    def visit(directory: str, rules: _Rules, enclosing: tuple[str, ...]) -> None:
         rules = _with_ignore_files(rules, directory)
         for name in sorted(os.listdir(directory)):
             path = os.path.join(directory, name)
             is_directory = os.path.isdir(path)
-            if _NEVER.ignores(path, is_directory) or rules.ignores(path, is_directory):
+            own_verdict = rules.own.verdict(path, is_directory)
+            if _NEVER.ignores(path, is_directory) or own_verdict or (own_verdict is None and rules.git.ignores(path, is_directory)):
                 continue
-            if _PRIVATE.ignores(path, is_directory):
+            if own_verdict is None and _PRIVATE.ignores(path, is_directory):
                 files.private.append(path)
             elif os.path.isfile(path):
                 files.included.append(path)
@@ -80,7 +88,7 @@ def list_files(root: str) -> ProjectFiles:
                     visit(path, rules, (*enclosing, target))
 
     above = list(_ancestors(root))
-    rules = IgnoreRules()
+    rules = _Rules()
     for directory in reversed(above[1:]) if os.path.exists(os.path.join(above[-1], ".git")) else ():
         rules = _with_ignore_files(rules, directory)
     visit(root, rules, (os.path.realpath(root),))
