@@ -1,5 +1,6 @@
 """Python steps that are written in YAML, their failures, and warm starts with and without a sandbox."""
 
+import datetime as dt
 import functools
 import gzip
 import itertools
@@ -10,6 +11,8 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import time
+import zoneinfo
 
 import harness
 import pytest
@@ -294,3 +297,14 @@ def test_idle_parents_are_bounded_in_number_and_time(start_node, call):
     parent = Run(start_node("--warm-idle-timeout", "1s"), call("echo")).wait().shown()["parent"][0]
     eventually(lambda: not is_running(parent))
     assert not Run(start_node("--warm-processes", 0), call("echo")).shown()["is_warm"]
+
+
+@pytest.mark.parametrize("zone", ["Pacific/Kiritimati", "Pacific/Pago_Pago"])
+def test_a_job_knows_the_date_of_a_manual_run_in_the_zone_of_its_schedule(node, call, zone):
+    name = f"p{next(NUMBERS)}"
+    loop = {"foreach": {"id": "each", "loop_params": {"i": [1]}, "jobs": [{"job": {"id": "a", **call("dates")}}]}}
+    before = time.time()
+    node.run(definition(name, [loop], schedule=[{"cron": "0 0 29 2 *", "timezone": zone}]))
+    shown = json.loads(node.tutti("logs", f"{name}/1/each[1]/a", "-o", "text").stdout)
+    assert before - 1 <= shown["time"] <= time.time()
+    assert (shown["attempt"], shown["day"]) == (1, str(dt.datetime.fromtimestamp(shown["time"], zoneinfo.ZoneInfo(zone)).date()))

@@ -274,3 +274,8 @@ def test_filters_take_the_times_that_yaml_takes(node):
 def test_a_push_by_the_route_names_a_value_that_is_read_as_another(node):
     answer = node.call("POST", "/workflows/yaml", workflow("norway", "country: NO"), YAML)
     assert b"NO is read as false" in answer.body
+
+
+def test_params_that_a_map_of_params_replaces_are_named(node):
+    text = workflow("replaced") + "        rate: 1\n        job_params: {rate: 2}\n"
+    assert 'which drops "script";' in node.tutti("convert", node.file(text)).stderr

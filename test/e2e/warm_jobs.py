@@ -31,6 +31,12 @@ def echo(**args):
          home=os.path.samefile(os.environ["HOME"], "."), descriptors=len(os.listdir("/proc/self/fd")))
 
 
+def dates():
+    import tutti
+
+    show(attempt=tutti.current().attempt, day=str(tutti.run_date()), time=tutti.run_time().timestamp())
+
+
 def places():
     return [pathlib.Path("trace"), *(pathlib.Path(top, "trace") for top in ("/tmp", "/dev/shm", "/step/out") if os.path.isdir("/step/out"))]
 
