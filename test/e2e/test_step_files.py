@@ -77,9 +77,19 @@ def test_a_missing_output_fails_its_step_only_if_another_step_reads_it(node):
 
 @pytest.mark.parametrize("script", ["ln -s {outside} out", "ln -s ../params.json out", "mkfifo out",
                                     "mkdir out; ln -s {outside} out/x", "mkdir out; cd out; touch $(seq 501)"])
-def test_outputs_that_are_no_files_of_the_step_or_too_many_fail_it(node, script):
-    run = Run(node, job(script.format(outside=node.file("private", "outside.txt")), output_files=["out"]))
+def test_outputs_that_cannot_be_stored_fail_their_step_only_if_another_step_reads_them(node, script):
+    write = job(script.format(outside=node.file("private", "outside.txt")), output_files=["out"])
+    run = Run(node, write, job("true", "reader", input_files={"in": "a/out"}))
     assert run.failure()[0] == "invalid_files"
+    assert not run.files()
+    unread = Run(node, write).succeeded()
+    assert "Cannot store the output file" in unread.timeline()
+    assert not unread.files()
+
+
+def test_too_many_entries_among_the_attachments_cause_a_warning(node):
+    run = Run(node, job('cd "$TUTTI_ATTACHMENTS"; touch $(seq 1001)')).succeeded()
+    assert "more than 1000 entries" in run.timeline()
     assert not run.files()
 
 
