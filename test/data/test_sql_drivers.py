@@ -60,6 +60,11 @@ def test_values_are_bound_and_stay_text(step):
 
 
 @ALL_KINDS
+def test_a_carriage_return_ends_a_comment(step):
+    assert step.value("-- first\rselect 'a\rb' as v -- second\r\nfrom t where n = :n", {"n": 1}) == "a\rb"
+
+
+@ALL_KINDS
 def test_a_list_is_bound_after_in(step):
     for condition, items, count in [("n in (:l)", [1, 3], 2), ("n not in (:l)", [1, 3], 1), ("s in :l", ["a", AWKWARD], 1),
                                     ("s in (:l)", [], 0), ("s not in (:l) and n < 3", [], 2)]:

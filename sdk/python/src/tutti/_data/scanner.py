@@ -77,7 +77,7 @@ def split(text: str, dialect: Dialect, *, single: bool = False) -> list[Statemen
     for token in (*_scan(text, dialect), Token("end", "", len(text))):
         if token.kind == "end" or (token.text == ";" and not single and parentheses <= 0 and blocks <= 0):
             if tokens:
-                statements.append(Statement(text[start:token.start], tuple(tokens)))
+                statements.append(Statement(_with_newlines(text[start:token.start], tokens), tuple(tokens)))
             tokens, start, parentheses, blocks = [], token.end, 0, 0
             continue
         parentheses += (token.text == "(") - (token.text == ")")
@@ -85,6 +85,18 @@ def split(text: str, dialect: Dialect, *, single: bool = False) -> list[Statemen
             blocks += _block_change(token.text.lower(), tokens, blocks)
         tokens.append(token._replace(start=token.start - start))
     return statements
+
+
+def _with_newlines(text: str, tokens: list[Token]) -> str:
+    """Replaces CR between tokens, because SQLite and MySQL would continue a comment after it."""
+    if "\r" not in text:
+        return text
+    parts: list[str] = []
+    position = 0
+    for token in (*tokens, Token("end", "", len(text))):
+        parts += [text[position:token.start].replace("\r\n", " \n").replace("\r", "\n"), token.text]
+        position = token.end
+    return "".join(parts)
 
 
 def _block_change(word: str, earlier: list[Token], blocks: int) -> int:
