@@ -60,6 +60,17 @@ def test_a_retry_ends_the_session_of_a_frozen_process(case):
     assert (frozen.wait().code, case.writes()) == (1, 1)
 
 
+def test_a_cancel_run_ends_the_query_of_a_frozen_process(case, postgres):
+    frozen = case.host(f"{INSERT}; select pg_sleep(600)").start()
+    eventually(frozen.confirm)
+    frozen.process.send_signal(signal.SIGSTOP)
+    try:
+        assert case.host(earlier=frozen.external_id, cancel=True).run().code == 0
+        assert postgres.psql("select count(*) from pg_stat_activity where wait_event = 'PgSleep'") == "0"
+    finally:
+        frozen.process.kill()
+
+
 def test_a_committed_transaction_is_not_repeated(case):
     earlier = before_confirmation(case.host().run())
     assert case.host(earlier=earlier, cancel=True).run().external_id

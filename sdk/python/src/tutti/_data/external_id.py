@@ -27,8 +27,8 @@ def report(text: str, *, wait: bool = True) -> None:
         # The confirmation of an earlier ID could be mistaken for that of this one.
         _await_confirmation()
     path = os.environ["TUTTI_EXTERNAL_ID_FILE"]
-    with open(f"{path}.new", "w", encoding="ascii") as file:
-        file.write(f"{text}\n")
+    with open(f"{path}.new", "wb") as file:
+        file.write(f"{text}\n".encode())
     os.replace(file.name, path)
     if wait:
         _await_confirmation()

@@ -12,10 +12,12 @@ The step's external ID is a JSON object that says how far an attempt has come:
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
+import threading
 import zlib
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from tutti._data import drivers, external_id, stop
@@ -26,6 +28,7 @@ from tutti._data.report import Report
 
 Progress = dict[str, Any]
 
+_SESSION_REPORT_SECONDS = 0.25
 _RESTART_ADVICE = "Check the data. Then skip the step, or restart it to run the statements again"
 
 
@@ -43,11 +46,10 @@ def run_once(database: Database, work: Callable[[], Report], *, read_only: bool 
         progress["session"] = tag
     if not atomic:
         return _run_without_transaction(database, work, progress).write()
-    if "session" in progress:
-        external_id.report(_encode(progress), wait=False)
     try:
         with database.translated_errors():
-            report = work()
+            with _session_reported(progress):
+                report = work()
             report.to_json()
             _commit(database, progress, report, read_only=read_only)
     except ConnectionLost:
@@ -78,6 +80,21 @@ def cancel(connection: Connection) -> None:
                 return
     if earlier:
         external_id.report(_encode(earlier), wait=False)
+
+
+@contextlib.contextmanager
+def _session_reported(progress: Progress) -> Iterator[None]:
+    """Reports the session if the block takes some time. A report costs the server a commit, which is much for a short query."""
+    if "session" not in progress:
+        yield
+        return
+    timer = threading.Timer(_SESSION_REPORT_SECONDS, external_id.report, [_encode(progress)], {"wait": False})
+    timer.start()
+    try:
+        yield
+    finally:
+        timer.cancel()
+        timer.join()
 
 
 def _commit(database: Database, progress: Progress, report: Report, *, read_only: bool) -> None:

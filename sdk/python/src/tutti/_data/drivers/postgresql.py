@@ -194,3 +194,15 @@ def _log_in(connection: Connection) -> Any:
     except psycopg.Error as error:
         # libpq gives no code for a failed login, so a wrong password is retried like an unreachable server.
         raise connection.error(" ".join(str(error).split()), retryable=isinstance(error, psycopg.OperationalError)) from None
+
+
+def _initialize_libraries() -> None:
+    """Does in a warm parent what the first login of each job would do otherwise. The invalid option prevents any I/O."""
+    with contextlib.suppress(psycopg.Error):
+        link = psycopg.pq.PGconn.connect_start(b"invalid")
+        link.encrypt_password(b"password", b"user", b"scram-sha-256")
+        link.finish()
+        psycopg.conninfo.timeout_from_conninfo({})
+
+
+_initialize_libraries()
