@@ -65,6 +65,25 @@ def test_a_restart_reads_the_files_of_steps_that_it_does_not_repeat(node):
     assert run.files()["extract/out.csv"]["workflow_run_id"] == 1
 
 
+@pytest.mark.parametrize("reader", ["each", "again", "sub"])
+def test_a_restart_reads_the_files_of_kept_and_repeated_work_below_a_step(node, reader):
+    flag = node.folder / f"fixed-{reader}"
+    keys = {"input_files": {"in.csv": "extract/out.csv"}, "output_files": ["r"]}
+    script = f'test $n = 1 -o -e {flag} && echo $(cat in.csv) $n > r && echo "{{\\"n\\": $((n + 1))}}" > "$TUTTI_OUTPUT"'
+    fit = job(script, "fit", **keys)
+    assert push(node, f"child-{reader}", [WRITE, job(f"test -e {flag}")]).status == 200
+    step, source, expected = {
+        "each": (foreach("each", [1, 2], fit), "each/fit/r", "rows 1\nrows 2\n"),
+        "again": ({"while": {"id": "again", "loop_params": {"n": 1}, "condition": "n < 3", "jobs": [fit]}}, "again/fit/r", "rows 2\n"),
+        "sub": ({"subworkflow": {"id": "sub", "workflow_id": "child-sub", "version": "default"}}, "sub/extract/out.csv", "rows\n")}[reader]
+    run = Run(node, WRITE, step, job("cat $(find in -type f | sort)", input_files={"in": source}))
+    assert run.wait() == "FAILED"
+    flag.touch()
+    for restarted in ([], ["extract"], ["a"], [reader]):
+        node.tutti("restart", run.name, 1, *restarted)
+        assert run.succeeded().log() == expected, restarted
+
+
 def test_a_missing_output_fails_its_step_only_if_another_step_reads_it(node):
     forgetful = job("true", "extract", output_files=["out.csv"])
     assert Run(node, forgetful, READ).failure("extract")[0] == "missing_output_file"
