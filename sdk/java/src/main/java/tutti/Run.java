@@ -1,0 +1,129 @@
+package tutti;
+
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import java.time.Duration;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
+
+/** One run of a workflow instance. */
+public final class Run {
+  private static final Set<String> UNFINISHED = Set.of("CREATED", "IN_PROGRESS", "PAUSED");
+  private static final Duration LONG_POLL = Duration.ofSeconds(30);
+
+  private final Transport transport;
+  private final String workflowId;
+  private final long instanceId;
+  private final long runId;
+
+  Run(Transport transport, String workflowId, JsonObject ids) {
+    this.transport = transport;
+    this.workflowId = workflowId;
+    instanceId = ids.get("workflow_instance_id").getAsLong();
+    runId = ids.get("workflow_run_id").getAsLong();
+  }
+
+  /** The number of the instance. */
+  public long instanceId() {
+    return instanceId;
+  }
+
+  /** The number of the run within its instance. */
+  public long runId() {
+    return runId;
+  }
+
+  /** The current status, such as {@code IN_PROGRESS}. */
+  public String status() {
+    return Json.string(transport.get(path("status")), "status");
+  }
+
+  /** Waits until the run has succeeded, or throws {@link RunFailedException}. */
+  public Run await() {
+    return await(Duration.ofSeconds(Long.MAX_VALUE));
+  }
+
+  /** Like {@link #await()}, but throws {@link WaitTimeoutException} after the timeout. */
+  public Run await(Duration timeout) {
+    long start = System.nanoTime();
+    while (true) {
+      Duration remaining = timeout.minusNanos(System.nanoTime() - start);
+      long waitMillis = Math.max(0, (remaining.compareTo(LONG_POLL) < 0 ? remaining : LONG_POLL).toMillis());
+      String status = Json.string(transport.get(path("status") + "?wait_ms=" + waitMillis), "status");
+      if (status.equals("SUCCEEDED")) {
+        return this;
+      }
+      if (!UNFINISHED.contains(status)) {
+        String reasons = Json.objects(transport.get(path("why")), "reasons").stream().map(Run::describe).collect(Collectors.joining());
+        throw new RunFailedException(this + " is " + status + reasons, status);
+      }
+      if (waitMillis == 0) {
+        throw new WaitTimeoutException(this + " is still " + status + " after " + timeout);
+      }
+    }
+  }
+
+  private static String describe(JsonObject reason) {
+    String stepId = Json.string(reason, "step_id");
+    return "\n" + (stepId.isEmpty() ? "" : "step " + stepId + ": ") + Json.string(reason, "message");
+  }
+
+  /** An output of a finished step outside loops. After a restart, this is the step's latest value in the instance. */
+  public <T> T get(Output<T> output) {
+    if (output.step.scope.loop != null || !output.step.scope.root().id().equals(workflowId)) {
+      throw new IllegalArgumentException("step " + output.step.id + " is inside a loop, or not in the workflow " + workflowId);
+    }
+    return get(output.step.id, output.name, output.type);
+  }
+
+  /** Like {@link #get(Output)}, for a workflow that is defined elsewhere. */
+  public <T> T get(String stepId, String name, Type<T> type) {
+    JsonObject step = transport.get(Transport.path("workflows", workflowId, "instances", instanceId, "steps", stepId));
+    JsonElement value = Json.child(Json.child(step, "params"), name).get("evaluated_result");
+    if (value == null) {
+      throw new TuttiException("step " + stepId + " of " + this + " has no output '" + name + "'");
+    }
+    try {
+      return type.read(value);
+    } catch (IllegalStateException | UnsupportedOperationException | NumberFormatException | ArithmeticException error) {
+      throw new TuttiException("the output '" + name + "' of step " + stepId + " is not a " + type, error);
+    }
+  }
+
+  /** The standard output of a step's latest attempt, or the log of a worker's job. */
+  public String logs(String stepId) {
+    var text = new StringBuilder();
+    for (long offset = 0; ; ) {
+      JsonObject page = transport.get(path("steps", stepId, "attempts", "latest", "logs") + "?stream=stdout&limit=1048576&offset=" + offset);
+      text.append(Json.string(page, "text"));
+      long next = page.get("next_offset").getAsLong();
+      if (next == offset || next >= page.get("size").getAsLong()) {
+        return text.toString();
+      }
+      offset = next;
+    }
+  }
+
+  /** Requests that the run stops. Does not wait. */
+  public void stop() {
+    transport.call("PUT", path("actions", "stop"), null);
+  }
+
+  /** Starts a new run of this instance, which repeats the steps that did not succeed. */
+  public Run restart(Argument... arguments) {
+    String requestId = UUID.randomUUID().toString();
+    transport.call("POST", Transport.path("workflows", workflowId, "instances", instanceId, "actions", "restart") + "?validate=true",
+        Json.object("request_id", requestId, "restart_policy", "RESTART_FROM_INCOMPLETE", "run_params", Deployment.runParams(arguments)));
+    return new Run(transport, workflowId, transport.get(Transport.path("workflows", workflowId, "requests", requestId)));
+  }
+
+  private String path(Object... segments) {
+    return Transport.path("workflows", workflowId, "instances", instanceId, "runs", runId) + Transport.path(segments);
+  }
+
+  @Override
+  public String toString() {
+    return workflowId + "/" + instanceId + " run " + runId;
+  }
+}

@@ -1,0 +1,128 @@
+package tutti;
+
+import com.google.gson.JsonObject;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/** What all kinds of steps have in common. {@code S} is the kind, so that calls can be chained. */
+public abstract sealed class Step<S extends Step<S>> permits Task, Loop, Subworkflow {
+  final String id;
+  final Scope scope;
+  final JsonObject fields;
+  final Set<Step<?>> upstream = new LinkedHashSet<>();
+  private final String kind;
+  private final Map<String, String> passedNames = new HashMap<>();
+
+  Step(Scope scope, String kind, String id) {
+    this.scope = scope;
+    this.kind = kind;
+    this.id = id;
+    fields = Json.object("id", id, "params", new JsonObject());
+  }
+
+  /** The ID of the step. */
+  public String id() {
+    return id;
+  }
+
+  /** Runs this step after others whose outputs it does not read. A step in a branch that was not taken counts as finished. */
+  public S after(Step<?>... others) {
+    for (Step<?> other : others) {
+      waitFor(other);
+    }
+    return self();
+  }
+
+  /** Limits how long an attempt may take. */
+  public S timeout(Duration timeout) {
+    fields.addProperty("timeout", Math.max(1, timeout.plusMillis(999).toSeconds()));
+    return self();
+  }
+
+  /** Sets the tags, to which concurrency limits apply. */
+  public S tags(String... tags) {
+    fields.add("tags", Json.GSON.toJsonTree(Stream.of(tags).map(tag -> Map.of("name", tag)).toList()));
+    return self();
+  }
+
+  /** Lets the run continue if this step fails. */
+  public S ignoreFailure() {
+    fields.addProperty("failure_mode", "IGNORE_FAILURE");
+    return self();
+  }
+
+  /** Sets any other field of the step's JSON, from maps, lists and scalars. */
+  public S field(String name, Object value) {
+    if (Set.of("id", "params", "steps", "transition").contains(name)) {
+      throw new DefinitionException("step " + id + ": the builder writes the field " + name);
+    }
+    fields.add(name, Json.GSON.toJsonTree(value));
+    return self();
+  }
+
+  @SuppressWarnings("unchecked")
+  private S self() {
+    return (S) this;
+  }
+
+  String kind() {
+    return kind;
+  }
+
+  void addParam(String name, JsonObject param) {
+    if (fields.getAsJsonObject("params").has(name)) {
+      throw new DefinitionException("step " + id + " already has the parameter " + name);
+    }
+    fields.getAsJsonObject("params").add(name, param);
+  }
+
+  void addMapParam(String name, JsonObject entries) {
+    addParam(name, Json.object("type", "MAP", "value", entries));
+  }
+
+  /** The loops around this step from the outermost, and then the step. */
+  private List<Step<?>> path() {
+    List<Step<?>> path = scope.loop == null ? new ArrayList<>() : scope.loop.path();
+    path.add(this);
+    return path;
+  }
+
+  /** If the steps are in different loops, the loops are ordered instead. Returns the one that waits. */
+  private Step<?> waitFor(Step<?> other) {
+    if (other.scope.root() != scope.root()) {
+      throw new DefinitionException("step " + id + " refers to the step " + other.id + " of another workflow");
+    }
+    List<Step<?>> ours = path();
+    List<Step<?>> theirs = other.path();
+    for (int level = 0; level < Math.min(ours.size(), theirs.size()); level++) {
+      if (ours.get(level) != theirs.get(level)) {
+        ours.get(level).upstream.add(theirs.get(level));
+        return ours.get(level);
+      }
+    }
+    throw new DefinitionException("step " + id + " cannot wait for " + other.id + ", which is the step itself, its loop or part of its body");
+  }
+
+  /** The expression for a value of another step. {@code code} is valid beside that step, so a loop passes the value to its iterations. */
+  String read(Step<?> producer, Type<?> type, String code) {
+    Step<?> waiting = waitFor(producer);
+    if (!producer.scope.contains(scope)) {
+      throw new DefinitionException("step " + id + " reads an output of " + producer.id + " outside its loop or branch; use collect or choose");
+    }
+    if (waiting == this) {
+      return code;
+    }
+    String name = waiting.passedNames.computeIfAbsent(type + code, key -> {
+      String unused = scope.root().unusedVariable();
+      waiting.addParam(unused, Json.object("type", type.toString(), "expression", code));
+      return unused;
+    });
+    return "params[" + Sel.quote(name) + "]";
+  }
+}

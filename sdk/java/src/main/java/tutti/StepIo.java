@@ -1,0 +1,29 @@
+package tutti;
+
+import com.google.gson.JsonParser;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/** The parameters and outputs of a program that runs as a {@link Scope#jar} step. */
+public final class StepIo {
+  private StepIo() {}
+
+  /** The parameters of the step and its workflow, by the names of the record's components. All components are required. */
+  public static <R extends Record> R params(Class<R> type) throws IOException {
+    return Json.toRecord(JsonParser.parseString(Files.readString(file("TUTTI_PARAMS"))).getAsJsonObject(), type);
+  }
+
+  /** Reports the components of a record as the step's outputs. */
+  public static void outputs(Record outputs) throws IOException {
+    Files.writeString(file("TUTTI_OUTPUT"), Json.GSON.toJson(outputs));
+  }
+
+  private static Path file(String variable) {
+    String path = System.getenv(variable);
+    if (path == null) {
+      throw new TuttiException("this program is not running as a step: " + variable + " is not set");
+    }
+    return Path.of(path);
+  }
+}

@@ -1,0 +1,129 @@
+package tutti;
+
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParseException;
+import com.google.gson.JsonParser;
+import java.io.IOException;
+import java.net.URI;
+import java.net.URLEncoder;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
+import java.security.cert.CertificateException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import javax.net.ssl.SSLContext;
+
+/** Sends requests that are safe to repeat, and repeats them on the next server after a transient failure. */
+final class Transport {
+  static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(90);
+
+  final String user;
+  final Duration retryTimeout;
+  private final List<String> servers;
+  private final String token;
+  private final HttpClient http;
+  private final AtomicInteger current = new AtomicInteger();
+
+  Transport(Settings settings, String explicitUser, SSLContext explicitTls, Duration retryTimeout) {
+    this.retryTimeout = retryTimeout;
+    servers = settings.servers;
+    token = settings.token();
+    user = explicitUser == null ? settings.user() : explicitUser;
+    SSLContext tls = explicitTls == null ? settings.sslContext() : explicitTls;
+    var builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(Duration.ofSeconds(10));
+    http = (tls == null ? builder : builder.sslContext(tls)).build();
+  }
+
+  static String path(Object... segments) {
+    return Stream.of(segments).map(segment -> "/" + URLEncoder.encode(segment.toString(), StandardCharsets.UTF_8).replace("+", "%20"))
+        .collect(Collectors.joining());
+  }
+
+  JsonObject get(String path) {
+    return call("GET", path, null);
+  }
+
+  /** {@code body} is JSON, bytes or null. */
+  JsonObject call(String method, String path, Object body) {
+    return call(method, path, body, REQUEST_TIMEOUT, retryTimeout);
+  }
+
+  JsonObject call(String method, String path, Object body, Duration timeout, Duration retryFor) {
+    Long firstFailure = null;
+    for (long delay = 100; ; delay = Math.min(delay * 2, 5000)) {
+      int index = current.get();
+      URI server = URI.create(servers.get(index));
+      TuttiException failure;
+      long requestedDelay = 0;
+      try {
+        HttpResponse<String> response = http.send(request(server, method, path, body, timeout), HttpResponse.BodyHandlers.ofString());
+        if (response.statusCode() / 100 == 2) {
+          return parse(server, response.body());
+        }
+        failure = ApiException.of(response.statusCode(), response.body());
+        if (!(failure instanceof ApiException.Unavailable)) {
+          throw failure;
+        }
+        requestedDelay = response.headers().firstValue("Retry-After").filter(text -> text.matches("\\d{1,6}")).map(Long::parseLong).orElse(0L) * 1000;
+      } catch (IOException error) {
+        failure = new ConnectionException(server, error);
+        if (isUntrusted(error)) {
+          throw failure;
+        }
+      } catch (InterruptedException error) {
+        throw TuttiException.interrupted(error);
+      }
+      current.compareAndSet(index, (index + 1) % servers.size());
+      firstFailure = firstFailure == null ? System.nanoTime() : firstFailure;
+      long remaining = retryFor.minusNanos(System.nanoTime() - firstFailure).toMillis();
+      if (remaining <= 0) {
+        throw failure;
+      }
+      sleep(Math.min(remaining, Math.max(requestedDelay, ThreadLocalRandom.current().nextLong(delay / 2, delay))));
+    }
+  }
+
+  static void sleep(long millis) {
+    try {
+      Thread.sleep(millis);
+    } catch (InterruptedException error) {
+      throw TuttiException.interrupted(error);
+    }
+  }
+
+  private static boolean isUntrusted(Throwable error) {
+    return error instanceof CertificateException || error != null && isUntrusted(error.getCause());
+  }
+
+  private static JsonObject parse(URI server, String body) {
+    try {
+      return body.isBlank() ? new JsonObject() : JsonParser.parseString(body).getAsJsonObject();
+    } catch (JsonParseException | IllegalStateException error) {
+      throw new TuttiException("the response of " + server + " is not a JSON object; is this a Tutti server?", error);
+    }
+  }
+
+  private HttpRequest request(URI server, String method, String path, Object body, Duration timeout) {
+    var request = HttpRequest.newBuilder(URI.create(server + "/api/v3" + path)).timeout(timeout)
+        .header("Accept", "application/json, application/problem+json");
+    if (!user.isEmpty()) {
+      request.header("user", user);
+    }
+    if (!token.isEmpty()) {
+      request.header("Authorization", "Bearer " + token);
+    }
+    if (body instanceof byte[] bytes) {
+      return request.header("Content-Type", "application/octet-stream").method(method, HttpRequest.BodyPublishers.ofByteArray(bytes)).build();
+    }
+    if (body == null) {
+      return request.method(method, HttpRequest.BodyPublishers.noBody()).build();
+    }
+    return request.header("Content-Type", "application/json").method(method, HttpRequest.BodyPublishers.ofString(body.toString())).build();
+  }
+}

@@ -1,0 +1,150 @@
+package tutti;
+
+import com.google.gson.JsonObject;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import javax.net.ssl.SSLContext;
+
+/**
+ * The client. It is thread-safe; create one and share it.
+ *
+ * <p>After a broken connection or an overload, a request is retried on the next server. Every request is idempotent, so a retry never
+ * starts a second run or creates a second version.
+ */
+public final class Tutti {
+  private static final int PIECE_BYTES = 1 << 20;
+  private static final int UPLOAD_RESTARTS_MAX = 5;
+
+  private final Transport transport;
+
+  private Tutti(Transport transport) {
+    this.transport = transport;
+  }
+
+  /** A client for the server that the CLI would use: {@code TUTTI_SERVER}, the current context, or {@code 127.0.0.1:8080}. */
+  public static Tutti fromEnvironment() {
+    return builder().build();
+  }
+
+  /** Configures a client. What you do not set comes from the environment. */
+  public static Builder builder() {
+    return new Builder();
+  }
+
+  /** Uploads the workflow's bundles and stores its definition. An unchanged definition keeps its version. */
+  public Deployment push(Workflow workflow) {
+    JsonObject definition = workflow.definition();
+    workflow.bundles.values().forEach(bundle -> upload(workflow.id(), bundle));
+    JsonObject response;
+    try {
+      response = transport.call("POST", "/workflows?if_changed=true", definition);
+    } catch (ApiException.InvalidDefinition error) {
+      // Only a new workflow on a server without authentication needs an owner. Any other push must not change it.
+      if (!error.reason().equals("owner_required")) {
+        throw error;
+      }
+      Json.child(definition, "properties").addProperty("owner", transport.user.isEmpty() ? "anonymous" : transport.user);
+      response = transport.call("POST", "/workflows?if_changed=true", definition);
+    }
+    JsonObject metadata = Json.child(Json.child(response, "workflow_definition"), "metadata");
+    return new Deployment(transport, workflow.id(), Json.string(metadata, "workflow_version_id"));
+  }
+
+  private void upload(String workflowId, Bundle bundle) {
+    byte[] bytes = bundle.bytes();
+    String path = Transport.path("workflows", workflowId, "blobs", bundle.sha256()) + "?size=" + bytes.length + "&upload=" + UUID.randomUUID();
+    int offset = 0;
+    for (int restarts = 0; restarts <= UPLOAD_RESTARTS_MAX; ) {
+      byte[] piece = Arrays.copyOfRange(bytes, offset, Math.min(bytes.length, offset + PIECE_BYTES));
+      JsonObject progress = transport.call("PUT", path + "&offset=" + offset, piece);
+      if (progress.get("complete").getAsBoolean()) {
+        return;
+      }
+      int next = progress.get("offset").getAsInt();
+      restarts += next <= offset ? 1 : 0;
+      offset = next;
+    }
+    throw new TuttiException("the server lost an upload repeatedly. All pieces of an upload must reach the same node");
+  }
+
+  /** The default version of a workflow that is already on the server. Sends no request. */
+  public Deployment workflow(String workflowId) {
+    return new Deployment(transport, workflowId, "default");
+  }
+
+  /** The latest run of an instance. */
+  public Run run(String workflowId, long instanceId) {
+    JsonObject status = transport.get(Transport.path("workflows", workflowId, "instances", instanceId, "runs", "latest", "status"));
+    return new Run(transport, workflowId, status);
+  }
+
+  /** Sends a signal event, whose parameters are strings and integers. An event with the same name and parameters counts once. */
+  public void signal(String name, Map<String, ?> params) {
+    try {
+      transport.call("POST", "/signals?strict=true", Json.object("name", name, "params", params));
+    } catch (ApiException.Conflict duplicate) {
+      // The event is stored, perhaps by an attempt whose response was lost.
+    }
+  }
+
+  /** Configures a worker. The components of {@code input} are the step's parameters, and those of the handler's result are its outputs. */
+  public <I extends Record> Worker.Builder worker(String stepType, Class<I> input, Worker.Handler<I> handler) {
+    return new Worker.Builder(transport, stepType, job -> handler.handle(Json.toRecord(job.params(), input), job));
+  }
+
+  /** The settings of a client. */
+  public static final class Builder {
+    private List<String> servers = List.of();
+    private String context;
+    private String token;
+    private String user;
+    private SSLContext tls;
+    private Duration retryTimeout = Duration.ofSeconds(60);
+
+    private Builder() {}
+
+    /** Sets the URL of a server, or of several nodes of a cluster. */
+    public Builder servers(String... urls) {
+      servers = List.of(urls);
+      return this;
+    }
+
+    /** Uses a context that the CLI has saved. */
+    public Builder context(String name) {
+      context = name;
+      return this;
+    }
+
+    /** Sets the bearer token. */
+    public Builder token(String bearerToken) {
+      token = bearerToken;
+      return this;
+    }
+
+    /** Sets the user name for a server without authentication. */
+    public Builder user(String name) {
+      user = name;
+      return this;
+    }
+
+    /** Sets the trusted certificate authorities and the client certificate. */
+    public Builder sslContext(SSLContext sslContext) {
+      tls = sslContext;
+      return this;
+    }
+
+    /** Sets for how long a request is retried after its first failure. The default is one minute. */
+    public Builder retryTimeout(Duration timeout) {
+      retryTimeout = timeout;
+      return this;
+    }
+
+    /** Creates the client. Sends no request. */
+    public Tutti build() {
+      return new Tutti(new Transport(new Settings(servers, context, token, System.getenv()), user, tls, retryTimeout));
+    }
+  }
+}

@@ -1,0 +1,10 @@
+package tutti;
+
+/** A run did not finish within the caller's timeout. It keeps running. */
+public final class WaitTimeoutException extends TuttiException {
+  private static final long serialVersionUID = 1;
+
+  WaitTimeoutException(String message) {
+    super(message);
+  }
+}

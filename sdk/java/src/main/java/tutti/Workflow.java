@@ -1,0 +1,129 @@
+package tutti;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonObject;
+import java.time.ZoneId;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+
+/** A workflow definition under construction. Not thread-safe. */
+public final class Workflow extends Scope {
+  static final String GENERATED_PREFIX = "tutti_value";
+  private static final int DEFAULT_CONCURRENCY = 20;
+
+  final Map<String, Bundle> bundles = new LinkedHashMap<>();
+  private final String id;
+  private final JsonObject fields;
+  private final JsonObject properties = new JsonObject();
+  private final Set<String> stepIds = new HashSet<>();
+  private int generatedVariables;
+
+  private Workflow(String id) {
+    super(null, null, null);
+    this.id = id;
+    fields = Json.object("id", id);
+  }
+
+  /** An empty workflow with this ID. */
+  public static Workflow named(String id) {
+    return new Workflow(Objects.requireNonNull(id));
+  }
+
+  /** The ID of the workflow. */
+  public String id() {
+    return id;
+  }
+
+  /** Declares a parameter of any type, with its default. */
+  public <T> Param<T> param(String name, Type<T> type, T value) {
+    Param<T> param = variable(name, type);
+    Json.child(fields, "params").add(name, param.set(value).param);
+    return param;
+  }
+
+  /** Declares an integer parameter. */
+  public Param<Long> param(String name, long value) {
+    return param(name, Type.LONG, value);
+  }
+
+  /** Declares a decimal parameter. */
+  public Param<Double> param(String name, double value) {
+    return param(name, Type.DOUBLE, value);
+  }
+
+  /** Declares a boolean parameter. */
+  public Param<Boolean> param(String name, boolean value) {
+    return param(name, Type.BOOLEAN, value);
+  }
+
+  /** Declares a string parameter. */
+  public Param<String> param(String name, String value) {
+    return param(name, Type.STRING, value);
+  }
+
+  /** Adds a cron schedule. Runs of a scheduled workflow do not overlap, unless you set {@link #concurrency}. */
+  public Workflow schedule(String cron, ZoneId zone) {
+    if (!fields.has("time_triggers")) {
+      fields.add("time_triggers", new JsonArray());
+    }
+    boolean predefined = cron.startsWith("@");
+    fields.getAsJsonArray("time_triggers").add(Json.object("type", predefined ? "PREDEFINED" : "CRON", predefined ? "expression" : "cron", cron,
+        "timezone", zone.getId().equals("Z") ? "UTC" : zone.getId(), "run_in_gap", true));
+    return this;
+  }
+
+  /** Sets how many runs may be in progress at the same time. The default is 20, or 1 with a schedule. */
+  public Workflow concurrency(int runs) {
+    return property("run_strategy", parallel(runs));
+  }
+
+  /** Sets an entry of the definition's {@code properties}, such as {@code owner}, from maps, lists and scalars. */
+  public Workflow property(String name, Object value) {
+    properties.add(name, Json.GSON.toJsonTree(value));
+    return this;
+  }
+
+  /** Sets any other field of the workflow's JSON, such as {@code description} or {@code signal_triggers}. */
+  public Workflow field(String name, Object value) {
+    if (Set.of("id", "params", "steps").contains(name)) {
+      throw new DefinitionException("workflow " + id + ": the builder writes the field " + name);
+    }
+    fields.add(name, Json.GSON.toJsonTree(value));
+    return this;
+  }
+
+  /** The JSON definition. It names bundles but does not contain them: {@link Tutti#push} uploads those. */
+  public String toJson() {
+    return Json.GSON.newBuilder().setPrettyPrinting().create().toJson(definition());
+  }
+
+  JsonObject definition() {
+    JsonObject workflow = fields.deepCopy();
+    workflow.add("steps", GraphWriter.write(steps));
+    JsonObject settings = properties.deepCopy();
+    if (!settings.has("run_strategy")) {
+      settings.add("run_strategy", fields.has("time_triggers") ? Json.object("rule", "SEQUENTIAL") : parallel(DEFAULT_CONCURRENCY));
+    }
+    if (!settings.has("step_concurrency")) {
+      settings.addProperty("step_concurrency", DEFAULT_CONCURRENCY);
+    }
+    return Json.object("properties", settings, "workflow", workflow);
+  }
+
+  private static JsonObject parallel(int runs) {
+    return Json.object("rule", "PARALLEL", "workflow_concurrency", runs);
+  }
+
+  void claimStepId(String stepId) {
+    if (!stepIds.add(stepId)) {
+      throw new DefinitionException("the workflow " + id + " already has a step with the ID " + stepId);
+    }
+  }
+
+  String unusedVariable() {
+    return GENERATED_PREFIX + ++generatedVariables;
+  }
+}

@@ -1,0 +1,104 @@
+package tutti;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ClientTest {
+  private static Workflow trivial(String id) {
+    var workflow = Workflow.named(id);
+    workflow.noop("only");
+    return workflow;
+  }
+
+  @Test
+  void lostResponsesCauseNoDuplicates() throws IOException {
+    try (var proxy = new LossyProxy()) {
+      Tutti client = Tutti.builder().servers(proxy.url()).build();
+      Deployment deployment = client.push(trivial("lossy"));
+      assertEquals("1", deployment.version());
+      assertEquals(1, deployment.start().await(TestNode.TIMEOUT).instanceId());
+      assertEquals(2, client.run("lossy", 1).restart().runId());
+      client.signal("lossy", Map.of("day", 20260105));
+      assertTrue(proxy.losses.get() >= 4);
+    }
+    assertEquals(2, TestNode.CLIENT.workflow("lossy").start().instanceId());
+  }
+
+  @Test
+  void idempotencyKeyStartsOneRun() {
+    Deployment deployment = TestNode.CLIENT.push(trivial("once"));
+    assertEquals(List.of(1L, 1L, 2L), Stream.of("a", "a", "b").map(key -> deployment.startOnce(key).instanceId()).toList());
+  }
+
+  @Test
+  void clientMovesToTheNextServer() throws IOException {
+    try (var closed = new java.net.Socket()) {
+      closed.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+      String dead = "127.0.0.1:" + closed.getLocalPort();
+      assertEquals("1", Tutti.builder().servers(dead, TestNode.URL).build().push(trivial("failover")).version());
+      assertThrows(ConnectionException.class, () -> Tutti.builder().servers(dead).retryTimeout(Duration.ofMillis(200)).build().run("any", 1));
+    }
+  }
+
+  @Test
+  void errorsAreTyped() {
+    var missing = assertThrows(ApiException.NotFound.class, () -> TestNode.CLIENT.workflow("nowhere").start());
+    assertEquals("workflow_not_found", missing.reason());
+    assertEquals("nowhere", missing.fields().get("workflow_id"));
+    assertThrows(ApiException.InvalidDefinition.class, () -> TestNode.CLIENT.push(trivial("not an id")));
+    var workflow = trivial("typed");
+    workflow.param("count", 1);
+    Deployment deployment = TestNode.CLIENT.push(workflow);
+    assertThrows(ApiException.InvalidParameter.class, () -> deployment.start(Argument.of("count", Type.STRINGS, List.of("many"))));
+    assertInstanceOf(ApiException.Unavailable.class, ApiException.of(502, "<html>Bad gateway</html>"));
+  }
+
+  @Test
+  void failedRunIsRestartedWithNewArguments() {
+    var workflow = Workflow.named("restart");
+    Param<Long> code = workflow.param("code", 3);
+    workflow.shell("quit", "echo disk is full >&2; exit $code");
+    Run run = TestNode.CLIENT.push(workflow).start();
+    var failure = assertThrows(RunFailedException.class, () -> run.await(TestNode.TIMEOUT));
+    assertEquals("FAILED", failure.status());
+    assertTrue(failure.getMessage().contains("disk is full"), failure.getMessage());
+    assertEquals("SUCCEEDED", run.restart(code.set(0L)).await(TestNode.TIMEOUT).status());
+  }
+
+  @Test
+  void waitTimesOutAndSignalContinuesTheRun() {
+    var workflow = Workflow.named("waiting");
+    workflow.noop("wait").field("signal_dependencies", List.of(Map.of("name", "go", "match_params", Map.of())));
+    Run run = TestNode.CLIENT.push(workflow).start();
+    assertThrows(WaitTimeoutException.class, () -> run.await(Duration.ofMillis(100)));
+    TestNode.CLIENT.signal("go", Map.of("day", 1));
+    assertEquals("SUCCEEDED", run.await(TestNode.TIMEOUT).status());
+  }
+
+  @Test
+  void storedTokenGoesOnlyToItsServer(@TempDir Path config) throws IOException {
+    Files.writeString(Files.createDirectory(config.resolve("tutti")).resolve("contexts.json"),
+        "\uFEFF{\"current\": \"prod\", \"contexts\": {\"prod\": {\"server\": \"https://prod.example\", \"token\": \"stored\"}}}");
+    Map<String, String> environment = Map.of("XDG_CONFIG_HOME", config.toString(), "USER", "ana");
+    var current = new Settings(List.of(), null, null, environment);
+    assertEquals(List.of(List.of("https://prod.example"), "stored", ""), List.of(current.servers, current.token(), current.user()));
+    var other = new Settings(List.of("other.example/"), null, null, environment);
+    assertEquals(List.of(List.of("http://other.example"), "", "ana"), List.of(other.servers, other.token(), other.user()));
+    assertEquals("", new Settings(List.of(), null, null, Map.of("TUTTI_TOKEN", "join.token")).token());
+    assertThrows(TuttiException.class, () -> new Settings(List.of(), "missing", null, environment));
+  }
+}
