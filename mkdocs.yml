@@ -47,6 +47,7 @@ nav:
   - Guides:
       - Build pipelines:
           - guide/python.md
+          - guide/java.md
           - guide/workflows.md
           - guide/schedules.md
           - guide/passing-data.md
