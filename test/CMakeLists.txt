@@ -107,6 +107,11 @@ if(Python3_FOUND)
            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(data_steps PROPERTIES LABELS e2e TIMEOUT 1800 COST 400
     ENVIRONMENT TUTTI_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  add_test(NAME java_sdk
+           COMMAND build/lint/bin/pytest -q -rsf -p no:cacheprovider sdk/java/tests
+           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(java_sdk PROPERTIES LABELS e2e TIMEOUT 1800 COST 150
+    ENVIRONMENT TUTTI_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   add_executable(tutti-test-service e2e/service/main.cpp)
   target_link_libraries(tutti-test-service PRIVATE tutti_client)
   tutti_label(e2e tutti-test-service tuttid tutti tutti-step)

@@ -105,7 +105,7 @@ def lint_cpp(files: list[str]) -> list[str]:
 
 
 def lint_python(files: list[str]) -> list[str]:
-    folders = grouped([x for x in files if not x.startswith(("test/", *SDK_USERS, "sdk/python/tests/"))], os.path.dirname)
+    folders = grouped([x for x in files if not x.startswith(("test/", *SDK_USERS, "sdk/python/tests/", "sdk/java/tests/"))], os.path.dirname)
     calls = [["ruff", "check", "--quiet", "--no-cache", *files]] if files else []
     calls += [["mypy", "--strict", "--no-error-summary", "--ignore-missing-imports", "--follow-imports=silent",
                "--scripts-are-modules", "--untyped-calls-exclude=nodes", "--cache-dir=/dev/null", *x]
