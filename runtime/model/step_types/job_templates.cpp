@@ -2,6 +2,8 @@
 
 #include "runtime/model/step_types/settings.hpp"
 
+#include <algorithm>
+
 namespace tutti::model::step_types {
 
 namespace {
@@ -15,10 +17,25 @@ void erase_unset_params(param_map& params) {
       erase_unset_params(*entries);
 }
 
-status check_step_settings(const step& definition) {
-  const auto& type = *find(definition.type);
-  const auto checked = check_settings(type, definition);
-  return checked && type.validate ? type.validate(definition) : checked;
+void halve_dollars(std::string& text) {
+  for (auto at = text.find("$$"); at != std::string::npos; at = text.find("$$", at + 1))
+    text.erase(at, 1);
+}
+
+/// Undoes `escape_verbatim_settings`, so that a type's checks see what the author wrote.
+// NOLINTNEXTLINE(misc-no-recursion): as deep as the descriptor
+void unescape_setting(const param_spec& spec, param& setting) {
+  if (!setting.literal)
+    return;
+  auto& content = setting.literal->v;
+  if (auto* text = std::get_if<std::string>(&content); text && spec.verbatim)
+    halve_dollars(*text);
+  if (auto* texts = std::get_if<std::vector<std::string>>(&content); texts && spec.verbatim)
+    std::for_each(texts->begin(), texts->end(), halve_dollars);
+  if (auto* entries = std::get_if<param_map>(&content))
+    for (auto& [name, entry] : *entries)
+      if (const auto* known = find_spec(spec.entries, name))
+        unescape_setting(*known, entry);
 }
 
 } // namespace
@@ -43,10 +60,14 @@ status check_template_settings(const job_template_definition& definition) {
 }
 
 status check_merged_settings(const step& definition, param_map merged) {
+  const auto& type = *find(definition.type);
+  if (auto* map = merged.find(type.map))
+    unescape_setting(*map_spec(type), *map);
   auto whole = definition;
   whole.sub_type.reset();
   whole.params = std::move(merged);
-  return check_step_settings(whole);
+  const auto checked = check_settings(type, whole);
+  return checked && type.validate ? type.validate(whole) : checked;
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the params
