@@ -58,6 +58,9 @@ nav:
           - guide/secrets.md
           - guide/connections.md
           - guide/sql.md
+          - guide/spark.md
+          - guide/dbt.md
+          - guide/templates.md
           - guide/limits.md
       - Handle failures:
           - guide/retries.md

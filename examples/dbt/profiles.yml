@@ -1,0 +1,4 @@
+shop:
+  target: example
+  outputs:
+    example: {type: duckdb, path: shop.duckdb}
