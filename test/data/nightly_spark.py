@@ -1,0 +1,187 @@
+"""Faults of Spark steps in cluster mode and through Spark Connect: no work runs on unobserved, and none is submitted twice."""
+
+import json
+import os
+import pathlib
+import signal
+
+import pytest
+from harness import PATIENCE, ROOT, eventually
+from host_harness import Host
+from spark_harness import CONF, ENV, SPARK_SUBMIT, ConnectServer, Standalone
+
+ENTRY = "tutti._data.spark.step:main"
+SLOW_QUERY = "select reflect('java.lang.Thread', 'sleep', cast(100 as long)) as n from range(0, 9000, 1, 1)"
+
+
+@pytest.fixture(scope="module")
+def spark(tmp_path_factory):
+    started = Standalone(tmp_path_factory.mktemp("spark"))
+    yield started
+    started.stop()
+
+
+@pytest.fixture(scope="module")
+def connect(tmp_path_factory):
+    started = ConnectServer(tmp_path_factory.mktemp("connect"))
+    yield started
+    started.stop()
+
+
+class ClusterRun:
+    """A run whose driver has started and waits for the test."""
+
+    def __init__(self, spark, node, directory, retries):
+        self.spark, self.node, self.directory = spark, node, directory
+        self._earlier = set(spark.drivers())
+        spark.register(node)
+        node.push(spark.workflow("job", directory, retries))
+        node.ok("POST", "/workflows/job/versions/active/actions/start", {"initiator": {"type": "MANUAL"}})
+        eventually((directory / "starts").exists, PATIENCE)
+
+    def driver_states(self):
+        return [state for driver, state in self.spark.drivers().items() if driver not in self._earlier]
+
+    def await_status(self, status):
+        eventually(lambda: self.node.get("/workflows/job/instances/1/runs/1")["status"] == status, PATIENCE)
+
+    def log(self):
+        return self.node.tutti("logs", "job", "1", "work", code=None).stdout
+
+    def kill_process(self):
+        """The step's process is the only launcher whose working directory is a run directory of this node."""
+        def step_process():
+            for entry in pathlib.Path("/proc").glob("[0-9]*"):
+                try:
+                    if (entry / "cwd").readlink().is_relative_to(self.node.data / "runs") and b"_launcher" in (entry / "cmdline").read_bytes():
+                        return int(entry.name)
+                except OSError:
+                    continue
+            return None
+
+        os.kill(eventually(step_process), signal.SIGKILL)
+
+    def assert_succeeds_once(self):
+        (self.directory / "exit").write_text("0")
+        self.await_status("SUCCEEDED")
+        assert self.driver_states() == ["FINISHED"]
+        assert len((self.directory / "starts").read_text().split()) == 1
+
+    def assert_killed(self, status):
+        self.await_status(status)
+        assert self.driver_states() == ["KILLED"]
+        assert not pathlib.Path("/proc", (self.directory / "starts").read_text().strip()).exists()
+
+
+def test_a_stop_kills_the_driver(spark, start_node, tmp_path):
+    run = ClusterRun(spark, start_node(), tmp_path, retries=0)
+    run.node.tutti("stop", "job", "1")
+    run.assert_killed("STOPPED")
+
+
+def test_the_retry_of_a_killed_process_re_attaches(spark, start_node, tmp_path):
+    run = ClusterRun(spark, start_node(), tmp_path, retries=1)
+    run.kill_process()
+    eventually(lambda: "Re-attached to the driver" in run.log(), PATIENCE)
+    run.assert_succeeds_once()
+
+
+def test_a_killed_process_without_retries_leaves_no_driver(spark, start_node, tmp_path):
+    run = ClusterRun(spark, start_node(), tmp_path, retries=0)
+    run.kill_process()
+    run.assert_killed("FAILED")
+
+
+@pytest.mark.parametrize("with_process", [False, True])
+def test_a_killed_server_does_not_submit_again(spark, start_node, tmp_path, with_process):
+    run = ClusterRun(spark, start_node(), tmp_path, retries=1)
+    run.node.stop(signal.SIGKILL)
+    if with_process:
+        run.kill_process()
+    run.node = start_node(folder=run.node.folder)
+    run.assert_succeeds_once()
+
+
+def test_a_driver_whose_id_was_never_recorded_is_found_among_others_of_its_class(spark, tmp_path):
+    def host(name, env=None):
+        (tmp_path / name).mkdir(exist_ok=True)
+        settings = {"connection": "spark", "app": str(spark.jar), "class": "Main", "args": [str(tmp_path / name)], "deploy_mode": "cluster"}
+        return Host(tmp_path, ENTRY, {"spark": settings}, {"TUTTI_CONNECTION": spark.connection()}, env)
+
+    earlier = set(spark.drivers())
+    submissions = {}
+    for name in ("first", "second"):
+        lost = host(name).start()
+        submissions[name] = eventually(lambda lost=lost: lost.confirm())
+        eventually((tmp_path / name / "starts").exists, PATIENCE)
+        lost.process.kill()
+        lost.process.wait()
+    assert "submission" in json.loads(submissions["first"])
+    (tmp_path / "first/exit").write_text("0")
+    assert host("first", {"TUTTI_EXTERNAL_ID": submissions["first"]}).run().code == 0
+    assert host("second", {"TUTTI_EXTERNAL_ID": submissions["second"], "TUTTI_CANCEL": "1"}).run().code == 0
+    assert [state for driver, state in sorted(spark.drivers().items()) if driver not in earlier] == ["FINISHED", "KILLED"]
+
+
+def test_a_driver_that_the_master_has_forgotten_is_not_submitted_again(spark, tmp_path):
+    earlier = spark.drivers()
+    settings = {"connection": "spark", "app": str(spark.jar), "class": "Main", "deploy_mode": "cluster"}
+    outcome = Host(tmp_path, ENTRY, {"spark": settings}, {"TUTTI_CONNECTION": spark.connection()},
+                   {"TUTTI_EXTERNAL_ID": '{"driver": "driver-20200101000000-0000"}'}).run()
+    assert "no longer knows the driver" in outcome.message
+    assert (outcome.retryable, outcome.external_id, spark.drivers()) == (False, "", earlier)
+
+
+def connect_host(connect, directory, settings, env=None):
+    return Host(directory, ENTRY, {"n": 3, "spark": {"connection": "connect", **settings}}, {"TUTTI_CONNECTION": connect.connection()}, env)
+
+
+def start_slow_query(connect, directory):
+    host = connect_host(connect, directory, {"query": SLOW_QUERY}).start()
+    eventually(lambda: host.confirm() and connect.running_jobs(), PATIENCE)
+    return host
+
+
+def test_connect_runs_queries_and_applications(connect, tmp_path):
+    outcome = connect_host(connect, tmp_path, {"query": "select :n + 1 as m, current_timezone() as zone", "result": "row",
+                                               "conf": {"spark.sql.session.timeZone": "Asia/Tokyo"}}).run()
+    assert outcome.outputs.pop("application_id").startswith("local-"), outcome.log
+    assert outcome.outputs == {"row_count": 1, "m": 4, "zone": "Asia/Tokyo"}
+    assert connect_host(connect, tmp_path, {"query": "select * from range(50)", "result": "none"}).run().outputs["row_count"] == 50
+    outcome = connect_host(connect, tmp_path, {"query": ["select 1", "select * from missing"]}).run()
+    assert outcome.message.startswith("statement 2: AnalysisException: [TABLE_OR_VIEW_NOT_FOUND]")
+    assert (outcome.retryable, outcome.external_id) == (False, "")
+    (tmp_path / "app.py").write_text("import sys\nfrom pyspark.sql import SparkSession\nspark = SparkSession.builder.getOrCreate()\n"
+                                     "print('rows:', spark.range(int(sys.argv[1])).count())\nspark.stop()\n")
+    outcome = connect_host(connect, tmp_path, {"app": "app.py", "args": ["7"]}).run()
+    assert (outcome.code, "rows: 7" in outcome.log) == (0, True), outcome.log
+
+
+def test_a_stop_interrupts_a_connect_query(connect, tmp_path):
+    host = start_slow_query(connect, tmp_path)
+    host.process.terminate()
+    outcome = host.wait()
+    assert (outcome.code, outcome.external_id) == (143, ""), outcome.log
+    eventually(lambda: not connect.running_jobs())
+
+
+def test_a_retry_interrupts_the_connect_query_of_a_killed_process(connect, tmp_path):
+    host = start_slow_query(connect, tmp_path)
+    children = pathlib.Path(f"/proc/{host.process.pid}/task/{host.process.pid}/children").read_text().split()
+    for pid in (host.process.pid, *map(int, children)):
+        os.kill(pid, signal.SIGKILL)
+    host.process.wait()
+    assert connect.running_jobs()
+    outcome = connect_host(connect, tmp_path, {"query": "select 1 as one"}, {"TUTTI_EXTERNAL_ID": host.external_id}).run()
+    assert outcome.outputs["one"] == [1], outcome.log
+    eventually(lambda: not connect.running_jobs())
+    again = connect_host(connect, tmp_path, {"query": SLOW_QUERY}, {"TUTTI_EXTERNAL_ID": host.external_id, "TUTTI_CANCEL": "1"}).run()
+    assert again.code == 0, again.log
+
+
+def test_the_example_runs_without_a_connection(node, tmp_path):
+    (tmp_path / "spark-defaults.conf").write_text("".join(f"{name} {value}\n" for name, value in CONF.items()))
+    variables = ENV | {"SPARK_CONF_DIR": str(tmp_path), "PATH": f"{SPARK_SUBMIT.parent}:{os.environ['PATH']}"}
+    example = (ROOT / "examples/spark.yaml").read_text()
+    node.run(example.replace("id: count\n", f"id: count\n        env: {json.dumps(variables)}\n"), "-p", "rows=10")
+    assert "rows by bucket: [4,3,3]" in node.tutti("logs", "spark-example", "1", "show").stdout

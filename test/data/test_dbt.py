@@ -1,0 +1,115 @@
+"""Dbt steps, with the real dbt on DuckDB and PostgreSQL."""
+
+import json
+import shutil
+import subprocess
+
+import pytest
+from harness import PATIENCE, ROOT, eventually
+from host_harness import Host
+
+DBT = ROOT / "build/dbt/bin/dbt"
+# Records how it was called.
+FAKE_DBT = """#!/usr/bin/env python3
+import json, os, sys
+with open(os.environ["TUTTI_WORK_DIR"] + "/calls", "a") as calls:
+    print(json.dumps([sys.argv[1], open("version").read(), os.access(".", os.W_OK)]), file=calls)
+print("10:00:00  Running\\n10:00:01  Encountered an error:\\nCompilation Error in model a")
+sys.exit(0 if sys.argv[1] == "deps" else 2)
+"""
+
+
+@pytest.fixture
+def project(tmp_path):
+    if not DBT.exists():
+        pytest.skip("dbt is not installed; run tools/dev/setup --tests")
+    return shutil.copytree(ROOT / "examples/dbt", tmp_path / "dbt")
+
+
+def dbt_host(directory, connection=None, **settings):
+    settings = {"project": "dbt", "command": "build", "program": str(DBT), **({"connection": "db"} if connection else {}), **settings}
+    return Host(directory, "tutti._data.dbt.step:main", {"dbt": settings}, {"TUTTI_CONNECTION": connection} if connection else {})
+
+
+def test_the_example_runs_from_a_bundle(node, project):
+    example = (ROOT / "examples/dbt.yaml").read_text().replace("dbt: {project", f"dbt: {{program: {DBT}, project")
+    (project.parent / "dbt.yaml").write_text(example)
+    node.tutti("run", project.parent / "dbt.yaml")
+    step = "/workflows/dbt-example/instances/latest/runs/1/steps/marts"
+    outputs = node.get(f"{step}/outputs")["outputs"]
+    assert [outputs[name] for name in ("passed", "failed", "skipped", "failed_nodes")] == [3, 0, 0, []]
+    models = node.get(f"{step}/attempts/1")["artifacts"]["tutti_data"]["models"]
+    assert [(model["type"], model["name"], model["status"]) for model in models] == [
+        ("seed", "orders", "success"), ("model", "revenue", "success"), ("test", "unique_revenue_region", "pass")]
+    assert {file["name"] for file in node.get(f"{step}/files")["files"]} == {"dbt results.md", "run_results.json"}
+
+
+def test_a_failure_names_the_model_and_its_error(project, tmp_path):
+    (project / "models/broken.sql").write_text("select missing_column from {{ ref('orders') }}")
+    (project / "models/after.sql").write_text("select * from {{ ref('broken') }}")
+    connection = {"name": "db", "kind": "duckdb", "url": f"duckdb:///{tmp_path}/shop.duckdb", "options": {}}
+    outcome = dbt_host(tmp_path, connection, vars={"minimum": 1}, exclude="revenue").run()
+    assert outcome.message.startswith("dbt model broken failed: "), outcome.log
+    assert "missing_column" in outcome.message
+    assert outcome.outputs == {"passed": 1, "failed": 1, "skipped": 1, "failed_nodes": ["broken"]}
+    assert "\x1b" not in outcome.log
+    assert (tmp_path / "shop.duckdb").exists()
+    assert not (project / "target").exists()
+
+
+def test_a_stop_cancels_the_query_in_postgresql(project, postgres, tmp_path):
+    def sleeping():
+        return postgres.psql("select count(*) from pg_stat_activity where wait_event = 'PgSleep'").strip() != "0"
+
+    (project / "models/slow.sql").write_text("{{ config(materialized='table') }} select 1 as n from pg_sleep(1000)")
+    host = dbt_host(tmp_path, postgres.connection(), select="slow", schema="marts", vars={"minimum": 1}).start()
+    eventually(lambda: sleeping() or host.process.poll() is not None, PATIENCE)
+    host.process.terminate()
+    outcome = host.wait()
+    assert outcome.code == 143, outcome.log
+    eventually(lambda: not sleeping())
+
+
+def test_a_repository_is_cloned_and_gets_its_packages(project, tmp_path):
+    def git(*arguments):
+        return subprocess.run(["git", "-c", "user.name=a", "-c", "user.email=a@example.com", *arguments], cwd=project, check=True,
+                              capture_output=True, text=True).stdout.strip()
+
+    (project / "packages.yml").touch()
+    git("init")
+    for version in ("old", "new"):
+        (project / "version").write_text(version)
+        git("add", ".")
+        git("commit", "--no-gpg-sign", "-m", version)
+    program = tmp_path / "fake"
+    program.write_text(FAKE_DBT)
+    program.chmod(0o755)
+    outcome = dbt_host(tmp_path, project=".", git_repo=str(project), git_commit=git("rev-parse", "HEAD~"), program=str(program)).run()
+    assert outcome.message == "dbt exited with code 2: Encountered an error: Compilation Error in model a"
+    assert list(map(json.loads, (tmp_path / "calls").read_text().splitlines())) == [["deps", "old", True], ["build", "old", True]]
+
+
+@pytest.mark.parametrize(("settings", "message"), [
+    ({"project": "dbt/models"}, "dbt.project: dbt/models/dbt_project.yml does not exist"),
+    ({"program": "no-such-dbt"}, "no-such-dbt was not found"),
+    ({"select": "a --profiles-dir /x"}, "dbt.select must be one or more selectors"),
+    ({"select": " "}, "dbt.select must be one or more selectors"),
+    ({"command": "test", "full_refresh": True}, "does not apply to the command test"),
+    ({"connection": {"name": "db", "kind": "sqlite", "url": "sqlite://", "options": {}}}, "only for PostgreSQL and DuckDB"),
+])
+def test_invalid_settings_fail_without_a_retry(project, settings, message):
+    outcome = dbt_host(project.parent, **settings).run()
+    assert message in outcome.message
+    assert not outcome.retryable
+
+
+@pytest.mark.parametrize(("settings", "message"), [
+    ("connection: db, target: prod", "either dbt.connection or dbt.target"),
+    ("git_branch: main", "dbt.git_branch requires dbt.git_repo"),
+    ("command: compile", "dbt.command must be one of"),
+])
+def test_a_push_rejects_settings_that_cannot_work(node, settings, message):
+    file = node.file(f"workflow:\n  id: invalid\n  owner: ana\n  jobs:\n    - job: {{id: a, dbt: {{project: ., {settings}}}}}\n")
+    result = node.tutti("push", file, code=None)
+    assert result.returncode != 0
+    assert message in result.stderr

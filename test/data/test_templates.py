@@ -1,0 +1,141 @@
+"""Job templates of the data step types, the examples among them, and `tutti template`."""
+
+import json
+import sqlite3
+
+import pytest
+from harness import ROOT
+
+EXAMPLES = ROOT / "examples/templates"
+TRIM = "id: trim, type: delete_old_rows, sql: {connection: events}"
+
+
+@pytest.fixture(scope="module")
+def database(node, tmp_path_factory):
+    path = tmp_path_factory.mktemp("templates") / "events.db"
+    node.ok("POST", "/connections", {"connection": {"name": "events", "url": f"sqlite:///{path}"}})
+    for file in EXAMPLES.glob("*.yaml"):
+        node.tutti("template", "push", file)
+    opened = sqlite3.connect(path, isolation_level=None)
+    opened.execute("create table events (day text)")
+    yield opened
+    opened.close()
+
+
+def workflow(name, job, keys=""):
+    return f"workflow:\n  id: {name}\n  owner: ana\n{keys}  jobs:\n    - job: {{{job}}}\n"
+
+
+def loop(name, loop_params, job):
+    return (f"workflow:\n  id: {name}\n  owner: ana\n  jobs:\n"
+            f"    - foreach: {{id: each, loop_params: {{{loop_params}}}, jobs: [job: {{{job}}}]}}\n")
+
+
+def template_file(node, name, step_type="Jar", **definition):
+    document = {"owner": "ana", "status": "stable", "support": "ana", "definition": {"job_type": name, "step_type": step_type, **definition}}
+    return node.file(json.dumps(document), "template.json")
+
+
+def timeline(node, name, step):
+    return json.dumps(node.get(f"/workflows/{name}/instances/latest/runs/1/steps/{step}/attempts/latest")["timeline"])
+
+
+def test_delete_old_rows_keeps_the_recent_days(node, database):
+    database.executescript("delete from events; insert into events values ('2026-01-02'), ('2026-01-03'), ('2026-01-05')")
+    node.run(workflow("trimmed", f"{TRIM}, table: events, keep_days: 2"), "-p", "RUN_TS=1767614400000")  # 2026-01-05
+    assert database.execute("select day from events").fetchall() == [("2026-01-03",), ("2026-01-05",)]
+
+
+def test_export_table_stores_a_file_of_the_run(node, database):
+    database.execute("insert into events values ('2026-01-06')")
+    node.run(workflow("exported", "id: a, type: export_table, copy: {from: {connection: events}}, table: events, format: csv"),
+             "-p", "RUN_DATE=20260106")
+    (file,) = node.get("/workflows/exported/instances/latest/runs/1/files")["files"]
+    assert file["name"] == "events-20260106.csv"
+    assert b"2026-01-06" in node.call("GET", file["url"], base="").body
+
+
+@pytest.mark.usefixtures("database")
+def test_dbt_daily_selects_the_tag_and_merges_the_variables(node, tmp_path):
+    node.ok("POST", "/connections", {"connection": {"name": "memory", "url": "duckdb://"}})
+    program = tmp_path / "dbt"
+    program.write_text('#!/bin/sh\necho "$@"\n')
+    program.chmod(0o755)
+    settings = f"project: {ROOT}/examples/dbt, connection: memory, program: {program}, vars: {{team: north}}"
+    node.run(workflow("built", f"id: a, type: dbt_daily, tag: finance, dbt: {{{settings}}}"), "-p", "RUN_DATE=20260106", code=1)
+    log = node.tutti("logs", "built", "1", "a").stdout
+    assert "build --select +tag:finance --threads=4" in log
+    assert json.loads(log.partition("--vars=")[2].splitlines()[0]) == {"run_date": "2026-01-06", "team": "north"}
+    assert "match no node" in timeline(node, "built", "a")
+
+
+@pytest.mark.usefixtures("database")
+@pytest.mark.parametrize("in_loop", [False, True])
+@pytest.mark.parametrize(("job", "message"), [
+    (TRIM, "[table] is a required parameter"),
+    ("id: trim, type: delete_old_rows, table: events", "[connection] is a required parameter"),
+    (f"{TRIM}, table: events, keep_days: many", "keep_days"),
+    (f"{TRIM}, table: events, keep_days: 0", "violates the validator"),
+    ("id: trim, type: dbt_daily, dbt: {project: /a, connection: events, target: prod}", "either dbt.connection or dbt.target"),
+])
+def test_a_push_checks_the_params_of_a_template(node, job, message, in_loop):
+    result = node.tutti("push", node.file(loop("invalid", "i: [1]", job) if in_loop else workflow("invalid", job)), code=None)
+    assert result.returncode != 0
+    assert message in result.stderr
+    assert "step [trim]" in result.stderr
+
+
+@pytest.mark.usefixtures("database")
+def test_a_loop_or_the_workflow_can_supply_a_required_param(node):
+    node.run(loop("looped", "table: [events]", TRIM))
+    node.run(workflow("supplied", TRIM, "  table: events\n  keep_days: 5\n"))
+    node.tutti("run", "supplied", "-p", "keep_days=0", code=1)
+    assert "violates the validator" in timeline(node, "supplied", "trim")
+
+
+@pytest.mark.parametrize(("step_type", "name", "entries", "message"), [
+    ("Spark", "spark", {"memroy": {"type": "STRING", "value": "1g"}}, "spark.memroy is unknown"),
+    ("Dbt", "dbt", {"threads": {"type": "STRING", "value": "many"}}, "dbt.threads must be an integer"),
+])
+def test_a_template_with_an_invalid_setting_is_rejected(node, step_type, name, entries, message):
+    file = template_file(node, "invalid", step_type, params={name: {"type": "MAP", "value": entries}})
+    assert message in node.tutti("template", "push", file, code=None).stderr
+    assert node.call("GET", "/job-templates/invalid").status == 404
+
+
+def test_a_setting_that_neither_the_template_nor_the_step_has_is_missed_at_push(node):
+    node.tutti("template", "push", template_file(node, "empty_spark", "Spark"))
+    assert "either spark.query or spark.app" in node.tutti(
+        "push", node.file(workflow("invalid", "id: a, type: empty_spark, spark: {memory: 1g}")), code=None).stderr
+
+
+@pytest.mark.usefixtures("database")
+def test_templates_are_listed_and_shown(node):
+    names = {element["definition"]["job_type"] for element in json.loads(node.tutti("template", "list").stdout)["elements"]}
+    assert names >= {file.stem for file in EXAMPLES.glob("*.yaml")}
+    rows = [line.split() for line in node.tutti("template", "show", "delete_old_rows", "-o", "text").stdout.splitlines()]
+    assert ["sql.connection", "STRING", "yes"] in [row[:3] for row in rows]
+    assert ["keep_days", "LONG", "no", "param", ">=", "1", "90"] in rows
+    assert node.tutti("template", "show", "delete_old_rows", "v9", code=None).returncode != 0
+
+
+def test_usages_follow_loops_inheritance_and_versions_and_guard_a_deletion(node):
+    def usages(*arguments):
+        elements = json.loads(node.tutti("template", "usages", *arguments).stdout)["elements"]
+        return sorted((usage["workflow_id"], usage["step_id"], usage["job_type"], usage["version"]) for usage in elements)
+
+    for version in ("default", "v2", "unused"):
+        node.tutti("template", "push", template_file(node, "base", version=version))
+    node.tutti("template", "push", template_file(node, "derived", inherit_from={"base": "v2"}))
+    node.push(workflow("uses-base", "id: a, type: base, jar: {path: a.jar}"))
+    node.push(loop("uses-derived", "i: [1]", "id: b, type: derived, jar: {path: a.jar}"))
+    direct, inherited = ("uses-base", "a", "base", "default"), ("uses-derived", "each/b", "derived", "default")
+    assert usages("base") == [direct, inherited]
+    assert usages("base", "v2") == [inherited]
+    assert usages("base", "--match", "uses-base") == [direct]
+    node.tutti("template", "delete", "base", "unused")
+    assert node.tutti("template", "delete", "base", "unused", code=None).returncode != 0
+    assert "is used by 2 steps" in node.tutti("template", "delete", "base", code=None).stderr
+    node.tutti("template", "show", "base")
+    node.tutti("template", "delete", "base", "--force")
+    assert node.call("GET", "/job-templates/base?version=v2").status == 404
