@@ -8,11 +8,11 @@ import json
 import os
 from collections.abc import Iterator
 
-from tutti._data import drivers, external_id
+from tutti._data import external_id
 from tutti._data.copy import conversion, storage
 from tutti._data.copy.formats import csv_file, jsonl_file, parquet_file, xlsx_file
 from tutti._data.copy.key_index import Cells, KeyIndex, keyed_records
-from tutti._data.copy.rows import Batch, Column, Rows, batches_of, find_name, padded, spool, with_typed_cells
+from tutti._data.copy.rows import Batch, Column, Rows, batches_of, find_name, padded, records_of, spool, with_typed_cells
 from tutti._data.copy.settings import Location, Settings
 from tutti._data.copy.tally import Dataset, Tally
 from tutti._data.errors import DataError
@@ -23,13 +23,7 @@ _WRITERS = {"csv": csv_file.write, "jsonl": jsonl_file.write, "parquet": parquet
 _PREVIEW_BYTES = 8 << 20
 
 
-def _require_libraries(location: Location) -> None:
-    if location.format == "xlsx":
-        drivers.require("openpyxl" if location.side == "from" else "xlsxwriter", "copy")
-
-
 def read(location: Location, limit: int | None) -> tuple[Rows, Dataset]:
-    _require_libraries(location)
     file = storage.open_file(location)
     path = file.fetch(_PREVIEW_BYTES if limit and location.format == "csv" else None)
     if path is None:
@@ -40,7 +34,6 @@ def read(location: Location, limit: int | None) -> tuple[Rows, Dataset]:
 
 
 def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> None:
-    _require_libraries(location)
     file = storage.open_file(location)
     path = storage.scratch_path()
     if settings.mode == "replace":
@@ -118,8 +111,13 @@ def _combined(old: Rows, new: Rows, location: Location, settings: Settings, tall
         columns = columns + [Column(column.name) for column in new.columns if find_name(column.name, names) is None]
     targets = conversion.match_columns(new, columns, old.name)
     positions = [columns.index(target) for target in targets]
-    new = _rendered(tally.count(conversion.convert(new, targets, settings.key)), location)
+    new = tally.count(conversion.convert(new, targets, settings.key))
+    key = conversion.key_indexes(new, settings.key)
+    old_key = [positions[index] for index in key]
+    old_keys = None
     if location.format == "csv":
+        old_keys = _csv_keys(old, old_key, [new.columns[index] for index in key], location) if key else None
+        new = csv_file.rendered(new, location)
         old = dataclasses.replace(old, columns=[Column(column.name, "text") for column in columns])
     elif location.format != "parquet":
         old, new = with_typed_cells(dataclasses.replace(old, columns=columns)), with_typed_cells(new)
@@ -138,12 +136,22 @@ def _combined(old: Rows, new: Rows, location: Location, settings: Settings, tall
             yield Batch(list(spread(batch.arrays, arrays)), batch.row_numbers)
 
     def merged() -> Iterator[tuple[int, Cells]]:
-        key = conversion.key_indexes(new, settings.key)
         index = KeyIndex(new, key)
-        for number, text, cells in keyed_records(old, [positions[position] for position in key]):
-            match = index.match(text)
-            yield number, spread(match[1], cells) if match else cells
+        keyed = keyed_records(old_keys, list(range(len(key)))) if old_keys else keyed_records(old, old_key)
+        for (number, cells), (_, text, _) in zip(records_of(old_batches()), keyed, strict=True):
+            if match := index.match(text):
+                cells = tuple(cells[position] if position in old_key else cell for position, cell in enumerate(spread(match[1], cells)))
+            yield number, cells
         for _, number, cells in index.unmatched():
             yield number, spread(cells, [None] * len(columns))
 
     return dataclasses.replace(old, batches=spool(batches_of(merged())) if settings.key else appended)
+
+
+def _csv_keys(old: Rows, indexes: list[int], new_columns: list[Column], location: Location) -> Rows:
+    """The keys of a CSV file as the new rows would spell them, so that 15.01.2026 matches 2026-01-15. 007 does not match 7."""
+    keys = dataclasses.replace(
+        old, location=dataclasses.replace(old.location, normalize=True), columns=[old.columns[index] for index in indexes],
+        batches=lambda: (Batch([batch.arrays[index] for index in indexes], batch.row_numbers) for batch in old.batches()))
+    columns = [Column(column.name, "text" if column.type == "integer" else column.type) for column in new_columns]
+    return csv_file.rendered(conversion.convert(keys, columns), location)

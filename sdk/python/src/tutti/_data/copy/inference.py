@@ -27,7 +27,8 @@ def infer_types(rows: Rows, readers: list[CellReader]) -> list[str]:
             array = reader.without_nulls(batch.arrays[reader.index])
             if text := _add_kinds(reader, array, seen):
                 row_number = batch.row_numbers[pc.index(pc.utf8_trim_whitespace(array), text).as_py()]
-                if seen - {"text", "placeholder", *_WEAK_NUMBERS}:
+                others = {_kind_of(reader, cell) for cell in reader.trimmed(array[:10]).drop_null().to_pylist() if cell != text}
+                if (seen | others) - {"text", "placeholder", *_WEAK_NUMBERS}:
                     print(f'column "{rows.columns[reader.index].name}" is text, because {rows.row_word} {row_number} has {quoted(text)}')
         if all("text" in seen for seen in kinds):
             break

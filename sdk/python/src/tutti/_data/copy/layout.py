@@ -16,7 +16,7 @@ from tutti._data.copy.rows import COLUMNS_MAX, TYPED, Array, Batch, Column, Rows
 from tutti._data.errors import DataError
 
 _SAMPLE_ROWS = 100
-_TOTAL = re.compile(r"(?:grand |sub)?totals?|sum|summe|gesamt(?:summe|ergebnis)?|totale|totaal|total général|somme|suma|итого|合計|合计", re.IGNORECASE)
+_TOTAL = re.compile(r"(?:grand |sub)?totals?|sum|summe|gesamt(?:summe|ergebnis)?|totale|totaal|somme|suma|итого|合計|合计", re.IGNORECASE)
 _UNIT = re.compile(r"[(\[].*[)\]]|[^\s\d]{1,6}[23]?|in \S+|units?")
 
 
@@ -102,17 +102,18 @@ def _header_position(grid: Rows, sample: list[_Row]) -> int:
         if row.number > sample[position - 1].number + 1 and row.filled > max(above.filled for above in sample[:position]) and not row.has_values:
             start = position
     first = sample[start]
-    full = next(position for position in range(start, len(sample)) if sample[position].filled >= widest or position == len(sample) - 1)
-    candidate = next((position for position in range(start, full + 1) if sample[position].filled > max(1, widest // 2)), full)
-    if first.filled >= widest or (sample[candidate].has_values and (first.filled > 1 or candidate == start + 1)):
+    if widest == 1 and len(sample) > 2 and sample[1].number > first.number + 1 and not sample[1].has_values and sample[2].has_values:
+        return 1
+    full = next((position for position in range(start, len(sample)) if sample[position].filled == widest), start)
+    candidate = full
+    if sample[full].has_values:  # The header, if there is one, has a column without a name.
+        candidate = next((position for position in range(start, full) if sample[position].filled > max(1, widest // 2)), start)
+    above = sample[start:candidate]
+    if not above or sample[candidate].has_values or any(row.has_values and row.filled > 2 for row in above):
         return start
-    if candidate == start:
-        candidate = full
-    if sample[candidate].has_values or any(row.has_values and row.filled > 2 for row in sample[start:candidate]):
-        return start
-    if any(row.has_values for row in sample[candidate + 1:candidate + 2]) or (widest > 2 and all(row.filled == 1 for row in sample[start:candidate])):
+    if any(row.has_values for row in sample[candidate + 1:candidate + 2]) or (widest > 2 and all(row.filled == 1 for row in above)):
         return candidate
-    if first.filled > widest // 2 and first.filled > 1 and candidate > start + 1:
+    if first.filled > max(1, widest // 2) and len(above) > 1:
         return start
     raise DataError(f"{grid.name}: it is ambiguous whether row {first.number} or row {sample[candidate].number} has the column names; "
                     "set from.header_row")
@@ -126,12 +127,13 @@ def _check_second_header(grid: Rows, body: list[_Row]) -> None:
     labels = [cell for cell in map(body[0].cell, typed) if cell and cell not in grid.location.null_values]
     if labels and (len(labels) > 1 or body[0].filled == 1) and all(_UNIT.fullmatch(cell) for cell in labels):
         raise DataError(f"{grid.name}: row {body[0].number} has {quoted(labels[0])} where the other rows have numbers or dates. If it holds "
-                        f"units, set from.data_row to {body[0].number + 1}; if it is data, to {body[0].number}")
+                        f"units, set from.data_row to {body[0].number + 1}; if it is data, to {body[0].number}; if it is the header, "
+                        "set from.header_row")
 
 
 def _column_names(grid: Rows, header: _Row, body: list[_Row]) -> dict[int, str]:
     """By position. A column without a name counts only if it has values and is not to the right of all names."""
-    width = max(index + 1 for row in ([header] if header.number else body) for index, cell in enumerate(row.cells) if cell) if header.number or body else 0
+    width = max((index + 1 for row in ([header] if header.number else body) for index, cell in enumerate(row.cells) if cell), default=0)
     if width > COLUMNS_MAX:
         raise DataError(f"{grid.name} has more than {COLUMNS_MAX:,} columns")
     names = {}
@@ -202,4 +204,5 @@ def _check_width(grid: Rows, batch: Batch, names: dict[int, str], allows_short_r
     for index in unnamed:
         if (position := first_true(_is_filled(batch.arrays[index]))) is not None:
             raise DataError(f"{grid.name}, row {batch.row_numbers[position]}, column {index + 1}: {quoted(batch.arrays[index][position].as_py())} "
-                            "is in a column without a name. Check the row's separators and quotes, name the column, or set from.header_row")
+                            "is in a column without a name. Name the column, or set from.header_row"
+                            + (" or from.delimiter, or check the row's quotes" if grid.location.format == "csv" else ""))

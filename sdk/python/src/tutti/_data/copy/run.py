@@ -20,17 +20,17 @@ _PREVIEW_SAMPLE_ROWS = 1000
 def run(settings: Settings, params: dict[str, Any]) -> None:
     target = settings.target
     if target is None:
-        return _preview(settings, params)
+        _preview(settings, params)
+        return
     module = database_target if target.table else sheets if target.spreadsheet else files
     if external_id.is_cancel_run():
-        return module.cancel(target)
+        module.cancel(target)
     # The source may be gone by now, so an earlier commit is looked up before the source is opened.
-    if external_id.current() and module.finish_earlier_attempt(target):
-        return None
-    rows, source = _read(settings.source, params, None)
-    if not settings.allow_empty and not any(map(len, rows.batches())):
-        raise DataError(f"{rows.name} has no rows, so the target is unchanged. Set copy.allow_empty if that is expected")
-    return module.write(conversion.select(rows, settings), target, settings, Tally(source))
+    elif not (external_id.current() and module.finish_earlier_attempt(target)):
+        rows, source = _read(settings.source, params, None)
+        if not settings.allow_empty and not any(map(len, rows.batches())):
+            raise DataError(f"{rows.name} has no rows, so the target is unchanged. Set copy.allow_empty if that is expected")
+        module.write(conversion.select(rows, settings), target, settings, Tally(source))
 
 
 def _read(location: Location, params: dict[str, Any], limit: int | None) -> tuple[Rows, Dataset | None]:

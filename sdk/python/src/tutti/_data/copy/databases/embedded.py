@@ -32,12 +32,15 @@ class DuckTable(Table):
                        "timestamptz": "TIMESTAMPTZ", "time": "TIME", "json": "JSON", "binary": "BLOB"}
 
     def columns(self) -> list[Column] | None:
-        import duckdb
-
-        try:
-            described = list(self.database.execute(f"DESCRIBE {self.quoted_name}").rows)
-        except duckdb.CatalogException:
+        # A failed DESCRIBE would abort the transaction.
+        query = """SELECT count(*) FROM information_schema.tables WHERE lower($1) IN (
+                       lower(concat_ws('.', table_catalog, table_schema, table_name)),
+                       CASE WHEN table_schema = 'main' THEN lower(concat_ws('.', table_catalog, table_name)) END,
+                       CASE WHEN table_catalog = current_database() THEN lower(concat_ws('.', table_schema, table_name)) END,
+                       CASE WHEN table_catalog = current_database() AND table_schema = current_schema() THEN lower(table_name) END)"""
+        if not self.database.one_row(query, [self.name])[0]:
             return None
+        described = list(self.database.execute(f"DESCRIBE {self.quoted_name}").rows)
         columns = []
         for name, native, nullable, _, default, _ in described:
             limits: dict[str, Any] = {"type": _DUCKDB_TYPES.get(native, "text")}
@@ -81,7 +84,8 @@ class SqliteTable(Table):
 
     def columns(self) -> list[Column] | None:
         schema, _, name = self.name.rpartition(".")
-        described = self.database.execute("SELECT name, upper(type), `notnull`, dflt_value, pk FROM pragma_table_info(?1, ?2)", [name, schema or "main"])
+        query = "SELECT name, upper(type), `notnull`, dflt_value, pk FROM pragma_table_info(?1, ?2)"
+        described = self.database.execute(query, [name, schema or "main"])
         columns = []
         for name, declared, not_null, default, is_key in described.rows:
             type_name = next((found for part, found in _SQLITE_TYPES.items() if part in declared), "")

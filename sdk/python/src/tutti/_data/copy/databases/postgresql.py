@@ -69,13 +69,15 @@ class PostgresTable(Table):
     def create(self, columns: list[Column], key: list[int]) -> None:
         for name in (*self.name.split("."), *(column.name for column in columns)):
             if len(name.encode()) > _NAME_BYTES_MAX:
-                raise DataError(f'PostgreSQL would cut the name "{name}" to {_NAME_BYTES_MAX} bytes; choose a shorter one, for example in copy.rename')
+                raise DataError(f'PostgreSQL would cut the name "{name}" to {_NAME_BYTES_MAX} bytes; shorten it, for example in copy.rename')
         super().create(columns, key)
 
     def clear(self) -> None:
-        query = "SELECT conrelid::regclass::text FROM pg_constraint WHERE confrelid = $1::regclass AND conrelid <> confrelid AND confdeltype IN ('c', 'n', 'd')"
+        query = """SELECT conrelid::regclass::text FROM pg_constraint
+                   WHERE confrelid = $1::regclass AND conrelid <> confrelid AND confdeltype IN ('c', 'n', 'd')"""
         for (dependent,) in list(self.database.execute(query, [self.quoted_name]).rows):
-            raise DataError(f"replacing the rows of {self.name} would also change {dependent}, whose foreign key has an ON DELETE action; use mode merge")
+            raise DataError(f"replacing the rows of {self.name} would also change {dependent}, whose foreign key has an ON DELETE action; "
+                            "use mode merge")
         super().clear()
 
     def prepare_staging(self, keys: str) -> None:

@@ -12,7 +12,20 @@ from collections.abc import Iterator
 from typing import IO, Any
 
 from tutti._data.copy.formats import text_file
-from tutti._data.copy.rows import BATCH_BYTES, COLUMNS_MAX, TYPED, Column, JsonText, Rows, batches_of, canonical_text, padded, python_records, quoted, spool
+from tutti._data.copy.rows import (
+    BATCH_BYTES,
+    COLUMNS_MAX,
+    TYPED,
+    Column,
+    JsonText,
+    Rows,
+    batches_of,
+    canonical_text,
+    padded,
+    python_records,
+    quoted,
+    spool,
+)
 from tutti._data.copy.settings import Location
 from tutti._data.errors import DataError
 

@@ -19,8 +19,12 @@ _BYTE_ORDER_MARKS = ((codecs.BOM_UTF32_LE, "utf-32"), (codecs.BOM_UTF32_BE, "utf
 _OTHER_FORMATS = {b"PK\x03\x04": "a zip archive or an xlsx workbook", b"PAR1": "a Parquet file", b"\xd0\xcf\x11\xe0": "an .xls workbook"}
 _BLOCK_BYTES = 1 << 20
 # Western European text has single accented letters among ASCII. Other code pages, read as Windows-1252, give runs of them or symbols in words.
-_NOT_WESTERN = re.compile(rb"[\x81\x8d\x8f\x90\x9d]|[\xc0-\xff]{4}|(?:[\x80-\x9f\xa1-\xff]{2}.?){3}|[\xc2-\xdf][\x80-\x90\xa1-\xaa\xac-\xba\xbc-\xbf]"
-                          rb"|\xe2\x80|[A-Za-z\xc0-\xff][\x81-\x84\x86-\x89\xa1-\xa6\xa8\xaf\xb1\xb3\xb6\xb8\xb9\xbc-\xbf][a-z\xe0-\xff]")
+_NOT_WESTERN = re.compile(b"|".join((
+    rb"[\x81\x8d\x8f\x90\x9d]",  # unassigned
+    rb"[\x80-\x9f\xa1-\xff]{4}|[\x82\x83\x86-\x89\x98][\x80-\xff]|(?:\x83[\x40-\x7e]){2}",  # Cyrillic, Greek, East Asian
+    rb"[\xc2\xc3][\x80-\x90\xa1-\xaa\xac-\xba\xbc-\xbf]|\xe2\x80",  # UTF-8 in a later line
+    rb"[A-Za-z\xc0-\xff][\x83\x86-\x89\xa1-\xa6\xa8\xaf\xb1\xb3\xb6\xb8\xb9\xbc-\xbf][a-z\xe0-\xff]",  # Central European
+)))
 
 
 @contextlib.contextmanager
@@ -52,8 +56,8 @@ def detect_encoding(path: str, name: str, location: Location, *, whole_file: boo
                 has_utf8 = not decoder.decode(block).isascii() or has_utf8
                 block = file.read(_BLOCK_BYTES) if whole_file else b""
             decoder.decode(b"", final=whole_file)
-        except UnicodeDecodeError:
-            if has_utf8:
+        except UnicodeDecodeError as error:
+            if has_utf8 or not error.object[:error.start].isascii():
                 return "utf-8"  # Reading it reports the damaged line.
             file.seek(0)
             return _windows_encoding(file, name, location, whole_file)

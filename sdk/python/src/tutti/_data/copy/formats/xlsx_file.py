@@ -13,6 +13,7 @@ import zlib
 from collections.abc import Iterator
 from typing import Any
 
+from tutti._data import drivers
 from tutti._data.copy import layout
 from tutti._data.copy.rows import Rows, batches_of, cell_of, find_name, python_records, spool
 from tutti._data.copy.settings import Location
@@ -28,8 +29,7 @@ _ESCAPED_CHARACTER = re.compile("_x(00[01][0-9A-Fa-f])_")
 
 @contextlib.contextmanager
 def _open(path: str, name: str, *, values: bool) -> Iterator[Any]:
-    import openpyxl
-
+    openpyxl = drivers.require("openpyxl", "copy")
     with open(path, "rb") as file, warnings.catch_warnings():
         if file.peek(4).startswith(b"\xd0\xcf\x11\xe0"):
             raise DataError(f"{name} is protected by a password, or is an .xls workbook; save it as .xlsx without a password")
@@ -54,7 +54,7 @@ def _has_formulas(path: str) -> bool:
 
 def _cells(sheet: Any) -> Iterator[Any]:
     sheet.reset_dimensions()  # Some programs store wrong ones.
-    return iter(sheet.iter_rows())
+    yield from sheet.iter_rows()
 
 
 def _has_table(sheet: Any) -> bool:
@@ -129,15 +129,13 @@ def check_replaceable(path: str, name: str) -> None:
 
 
 def write(rows: Rows, path: str, location: Location) -> None:
-    import xlsxwriter
-    from xlsxwriter.exceptions import InvalidWorksheetName
-
+    xlsxwriter = drivers.require("xlsxwriter", "copy")
     if len(rows.columns) > COLUMNS_MAX:
         raise DataError(f"{rows.name} has {len(rows.columns):,} columns, but an Excel sheet holds {COLUMNS_MAX:,}")
     workbook = xlsxwriter.Workbook(path, {"constant_memory": True, "use_zip64": True})
     try:
         sheet = workbook.add_worksheet(location.sheet or None)
-    except InvalidWorksheetName as error:
+    except xlsxwriter.exceptions.InvalidWorksheetName as error:
         raise DataError(f"copy.to.sheet is not a valid name: {error}") from None
     bold = workbook.add_format({"bold": True})
     formats = {name: workbook.add_format({"num_format": pattern}) for name, pattern in NUMBER_FORMATS.items()}
