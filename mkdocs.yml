@@ -61,6 +61,7 @@ nav:
           - guide/spark.md
           - guide/dbt.md
           - guide/templates.md
+          - guide/copy.md
           - guide/limits.md
       - Handle failures:
           - guide/retries.md
