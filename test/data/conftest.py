@@ -3,6 +3,7 @@
 import sys
 
 import pytest
+from copy_harness import Copier
 from harness import Node
 from minio_harness import Minio
 from postgres_harness import Postgres
@@ -42,3 +43,8 @@ def minio(tmp_path_factory):
     started = Minio(tmp_path_factory.mktemp("minio"))
     yield started
     started.stop()
+
+
+@pytest.fixture
+def copy(tmp_path, monkeypatch):
+    return Copier(tmp_path, monkeypatch)

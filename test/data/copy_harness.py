@@ -1,0 +1,51 @@
+"""Runs the host of Copy steps in the test's own process, which saves importing Arrow for each case."""
+
+import json
+
+import pytest
+
+from tutti._data import external_id
+from tutti._data.copy import run, settings
+from tutti._data.errors import DataError
+
+
+class Copier:
+    def __init__(self, directory, monkeypatch):
+        self.directory = directory
+        self.external_ids = []
+        self._monkeypatch = monkeypatch
+        monkeypatch.chdir(directory)
+        monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
+        monkeypatch.setenv("TUTTI_OUTPUT", str(directory / ".output"))
+        monkeypatch.setattr(external_id, "report", lambda text, wait=True: self.external_ids.append(text))
+
+    def file(self, content, name="in.csv", **options):
+        (self.directory / name).write_bytes(content.encode() if isinstance(content, str) else content)
+        return {"path": name, **options}
+
+    def __call__(self, source, target=None, *, params=None, earlier="", **entries):
+        """Returns the artifact, with the outputs. The `connection` of a location is the content of its file."""
+        for side, location in (("from", source), ("to", target)):
+            if location and "connection" in location:
+                (self.directory / f".{side}").write_text(json.dumps(location["connection"]))
+                self._monkeypatch.setenv(f"TUTTI_CONNECTION_{side.upper()}", str(self.directory / f".{side}"))
+                location = location | {"connection": location["connection"]["name"]}
+            if location:
+                entries[side] = location
+        self._monkeypatch.setenv("TUTTI_EXTERNAL_ID", earlier)
+        (self.directory / ".output").write_text('{"params": {}, "artifacts": {}}')
+        with self._monkeypatch.context() as patch:
+            patch.setattr("tempfile.tempdir", str(self.directory))
+            run.run(settings.parse(entries), params or {})
+        document = json.loads((self.directory / ".output").read_text())
+        return document["artifacts"].get("tutti_data", {}) | {name: param["value"] for name, param in document["params"].items()}
+
+    def error(self, *arguments, **entries):
+        with pytest.raises(DataError) as raised:
+            self(*arguments, **entries)
+        return str(raised.value)
+
+    def records(self, source, **entries):
+        """The rows of a source, as JSON objects."""
+        self(source, {"path": "records.jsonl"}, **entries)
+        return [json.loads(line) for line in (self.directory / "records.jsonl").read_bytes().splitlines()]

@@ -1,0 +1,87 @@
+"""`Copy` steps on a real node: definitions, files of the run, the guide and the example."""
+
+import collections
+import csv
+import io
+import pathlib
+import re
+import sys
+
+import airportsdata
+import openpyxl
+import pytest
+from harness import ROOT
+
+GUIDE = (ROOT / "docs/guide/copy.md").read_text()
+
+
+def workflow(name, *jobs):
+    return f"workflow:\n  id: {name}\n  owner: ana\n  dag: sequential\n  jobs:\n" + "".join(f"    - job: {{{job}}}\n" for job in jobs)
+
+
+def download(node, name, file_name):
+    files = node.get(f"/workflows/{name}/instances/1/runs/1/files")["files"]
+    return node.call("GET", next(file["url"] for file in files if file["name"] == file_name), base="").body
+
+
+def sheet_values(content):
+    return list(openpyxl.load_workbook(io.BytesIO(content)).active.values)
+
+
+@pytest.mark.parametrize(("settings", "named"), [
+    ("from: {path: a.csv}", "copy.to"),
+    ("from: {path: a.csv, table: t}, to: {path: b.csv}", "exactly one"),
+    ("from: {table: t}, to: {path: b.csv}", "copy.from.connection"),
+    ("from: {path: a.csv}, to: {connection: c, table: t}", "copy.mode"),
+    ("from: {path: a.csv}, to: {path: b.csv}, mode: merge", "copy.key"),
+    ("from: {path: a.csv}, to: {path: b.csv}, key: [id]", "copy.key"),
+    ("from: {path: a.csv, delimeter: x}, to: {path: b.csv}", "delimeter"),
+    ("from: {connection: c, query: 'select ${RUN_DATE}'}, to: {path: b.csv}", ":RUN_DATE"),
+])
+def test_a_push_rejects_incomplete_settings(node, settings, named):
+    done = node.tutti("push", node.file(workflow("copy-invalid", f"id: a, copy: {{{settings}}}")), code=None)
+    assert done.returncode != 0 and named in done.stdout + done.stderr
+
+
+def test_the_guide(node, tmp_path, monkeypatch):
+    def block(start):
+        return re.search(rf"```\w+\n({start}.*?)```", GUIDE, re.DOTALL)[1].replace("/tmp/shop.db", f"{tmp_path}/shop.db")
+
+    def renamed(text):
+        return re.sub(r'(name: |connection: |"connection": ")shop', r"\1copy-shop", text)
+
+    node.push(renamed(block("# shop.yaml")))
+    node.run(renamed(block("# sales.yaml")))
+    assert node.tutti("logs", "sales", "latest", "load").stdout in GUIDE
+    assert sheet_values(download(node, "sales", "totals.xlsx")) == [("Zip", "total"), ("01067", 1234.5), ("80331", 20.25)]
+
+    monkeypatch.setenv("TUTTI_PYTHON", sys.executable)
+    monkeypatch.setenv("PYTHONPATH", str(ROOT / "sdk/python/src"))
+    (tmp_path / "project").mkdir()
+    (tmp_path / "project/flow.py").write_text(renamed(block("import tutti")).replace("select *", "select *, '$a $$' as dollars"))
+    node.tutti("run", tmp_path / "project/flow.py")
+    assert download(node, "large_sales", "large.csv") == b"ID,Zip,Total,Day,dollars\n1,01067,1234.5,2026-01-15,$a $$\n"
+
+
+def test_a_target_is_a_file_of_the_run_and_a_bad_cell_is_final(node, tmp_path):
+    (tmp_path / "in.csv").write_text("Order no.,type,value\n1,a,2\nx,b,3\n")
+    names = "rename: {Order no.: id, type: kind, value: amount}"
+    node.run(workflow("copy-chain", f"id: a, copy: {{from: {{path: {tmp_path}/in.csv}}, to: {{path: 'out/${{workflow_id}}.parquet'}}, {names}}}",
+                      "id: b, input_files: {in.parquet: a/out/copy-chain.parquet}, copy: {from: {path: in.parquet}, preview: true}",
+                      "id: c, retry: {errors: 2}, input_files: {in.parquet: a/out/copy-chain.parquet}, "
+                      "copy: {from: {path: in.parquet}, to: {path: out.csv}, columns: {id: integer}}"), code=1)
+    previewed, failed = (node.get(f"/workflows/copy-chain/instances/1/runs/1/steps/{step}/attempts/latest") for step in "bc")
+    preview = previewed["artifacts"]["tutti_data"]["preview"]
+    assert [column["name"] for column in preview["columns"]] == ["id", "kind", "amount"] and preview["rows"] == [["1", "a", "2"], ["x", "b", "3"]]
+    assert (failed["step_attempt_id"], failed["runtime_state"]["status"]) == (1, "FATALLY_FAILED")
+    assert any('row 2, column "id"' in event.get("message", "") for event in failed["timeline"])
+
+
+def test_the_airports_example(node):
+    node.tutti("push", ROOT / "examples/airports/connection.yaml")
+    node.tutti("run", ROOT / "examples/airports/airports.yaml", "-p", f"python_program={sys.executable}")
+    with pathlib.Path(airportsdata.__path__[0], "airports.csv").open(encoding="utf-8") as file:
+        counts = collections.Counter(row["country"] for row in csv.DictReader(file))
+    header, *rows = sheet_values(download(node, "airports", "airports.xlsx"))
+    assert header == ("country", "airports", "with_iata_code", "highest_ft")
+    assert {row[0]: row[1] for row in rows} == {country: count for country, count in counts.items() if count >= 100}
