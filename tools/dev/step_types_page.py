@@ -30,11 +30,16 @@ def row(name: str, spec: Spec) -> str:
     return f"| `{name}` | {kind} | " + meaning.replace("|", "\\|") + " |\n"
 
 
+def entry_rows(path: str, spec: Spec) -> str:
+    entries = {f"{path}.{entry['name']}": entry for entry in spec.get("entries") or []}
+    return "".join(row(name, entry) + entry_rows(name, entry) for name, entry in entries.items())
+
+
 def table(specs: list[Spec], settings_map: str = "") -> str:
     text = "| Parameter | Type | Meaning |\n| --- | --- | --- |\n"
     for spec in specs:
         if spec["name"] == settings_map:
-            text += "".join(row(f"{settings_map}.{entry['name']}", entry) for entry in spec["entries"])
+            text += entry_rows(settings_map, spec)
         else:
             text += row(spec["name"], spec)
     return text
