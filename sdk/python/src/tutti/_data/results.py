@@ -21,8 +21,7 @@ _PREVIEW_CHARACTERS_MAX = 32_000
 _OUTPUT_NAME = re.compile(r"(?!maestro_|.*__)[A-Za-z][A-Za-z0-9_]{0,127}")
 _OUTPUT_TYPES = {"integer": "LONG", "float": "DOUBLE", "boolean": "BOOLEAN"}
 # The engine has these params for every step.
-_ENGINE_PARAMS = frozenset({"workflow_id", "workflow_instance_id", "workflow_run_id", "step_id", "step_attempt_id", "step_instance_id",
-                            "step_instance_uuid", "step_type_info"})
+_ENGINE_PARAMS = frozenset({"workflow_instance_id", "step_id", "step_attempt_id", "step_instance_uuid"})
 
 Row = Sequence[Any]
 
