@@ -7,6 +7,7 @@ import sys
 from collections.abc import Sequence
 from typing import Any
 
+from tutti._data import database_file
 from tutti._data.connection import Connection
 from tutti._data.drivers import dialect_of, require
 from tutti._data.drivers.base import Database, batched_rows
@@ -26,6 +27,8 @@ class Driver(Database):
         options = dict(connection.options)
         try:
             url = sqlalchemy.make_url(connection.url).set(**{name: str(options.pop(name)) for name in ("username", "password") if name in options})
+            if url.get_backend_name() in ("sqlite", "duckdb") and url.database:
+                database_file.check_persistent(url.database, f"connection {connection.name}")
             engine = sqlalchemy.create_engine(url, connect_args=options, poolclass=sqlalchemy.NullPool)
             self.native = engine.connect()
         except (ImportError, sqlalchemy.exc.NoSuchModuleError) as error:
