@@ -27,8 +27,14 @@ export function VirtualRows<T>({
     useFlushSync: false,
   }).getVirtualItems();
   useEffect(() => {
-    if (reveal >= 0)
-      ref.current?.scrollTo({ top: reveal * rowHeight - ref.current.clientHeight / 2 });
+    const box = ref.current;
+    if (reveal < 0 || !box) return;
+    const scroll = () => box.scrollTo({ top: reveal * rowHeight - box.clientHeight / 2 });
+    scroll();
+    // The list shrinks when a panel beside it finishes loading.
+    const observer = new ResizeObserver(scroll);
+    observer.observe(box, { box: 'border-box' });
+    return () => observer.disconnect();
   }, [reveal, rowHeight]);
   return (
     <div ref={ref} className={`scroll ${className}`} {...rest}>
