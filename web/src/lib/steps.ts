@@ -17,5 +17,8 @@ export const idColumnPx = (steps: { step_id: string }[], least: number) =>
 
 export const isLoop = (type: string) => /^(foreach|while)$/i.test(type);
 
+export const runsProcess = (type: string) =>
+  /^(shell|notebook|kubernetes|jar|python|sql|spark|dbt|copy)$/i.test(type);
+
 export const typeWord = (type: string) =>
   isLoop(type) ? 'Loop' : type.charAt(0).toUpperCase() + type.slice(1);

@@ -1,8 +1,14 @@
 import { AxeBuilder } from '@axe-core/playwright';
 import { test as base, expect, type Page } from '@playwright/test';
-import { Node } from './node';
+import { installed, Node } from './node';
 
 export { expect, Node };
+
+/** With these, a node runs notebooks and data steps without downloading anything. */
+const STEP_PROGRAMS = [
+  ...['--python', installed('data', 'python')],
+  ...['--papermill', installed('notebooks', 'papermill')],
+];
 
 /** All tests share `node`. A test fails if its page throws or breaks the security policy. */
 export const test = base.extend<{ user: string }, { node: Node }>({
@@ -10,7 +16,7 @@ export const test = base.extend<{ user: string }, { node: Node }>({
   node: [
     // eslint-disable-next-line no-empty-pattern -- Playwright reads dependencies from the pattern.
     async ({}, use) => {
-      const node = await Node.launch();
+      const node = await Node.launch(...STEP_PROGRAMS);
       await use(node);
       await node.stop();
     },
@@ -49,6 +55,18 @@ export async function expectAccessible(page: Page) {
     );
     expect(findings, `${page.url()} in the ${theme} theme`).toEqual([]);
   }
+}
+
+/** At a width of 390 px, neither the window nor the page may scroll sideways. */
+export async function expectFitsPhone(page: Page) {
+  const size = page.viewportSize();
+  await page.setViewportSize({ width: 390, height: 800 });
+  const overflow = () =>
+    page
+      .locator('html, #content, dialog[open]')
+      .evaluateAll((all) => Math.max(...all.map((each) => each.scrollWidth - each.clientWidth)));
+  await expect.poll(overflow).toBe(0);
+  if (size) await page.setViewportSize(size);
 }
 
 /** Presses keys with no render between them, as happens on a machine that cannot keep up. */

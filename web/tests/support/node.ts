@@ -11,6 +11,10 @@ import { createInterface } from 'node:readline';
 
 export const BIN = resolve(process.env.TUTTI_BIN ?? '../build/dev/bin');
 
+/** A program in one of the virtual environments that `tools/dev/setup --tests` creates. */
+export const installed = (environment: string, program: string) =>
+  resolve('../build', environment, 'bin', program);
+
 /** A real `tuttid` with a data folder of its own. */
 export class Node {
   /** Of ana, for a node that requires a login. */

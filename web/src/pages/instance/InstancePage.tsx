@@ -14,6 +14,7 @@ import { navigate, useUrlQuery } from '../../lib/url';
 import { Panel } from '../../ui/Panel';
 import { Loaded } from '../../ui/states';
 import { Status } from '../../ui/status';
+import { RunResults } from '../results/RunResults';
 import { ParamList, paramsOf } from '../run/ParamList';
 import { useDetails } from '../run/queries';
 import type { RunView } from '../run/resolve';
@@ -85,6 +86,7 @@ export default function InstancePage(view: RunView) {
         </Loaded>
       </div>
       <Timeline {...view} reasons={reasons} now={now} spans={forecast.spans} />
+      <RunResults {...view} />
       {details.data?.params && (
         <Panel title="Params" aside="value and source">
           <ParamList params={paramsOf(details.data)} />

@@ -1,20 +1,28 @@
 import { useQuery } from '@tanstack/react-query';
-import { get, path, runPath } from '../../api/client';
+import { get, instancePath, path, runPath, stepPath } from '../../api/client';
 import { useApi } from '../../api/queries';
+import type { RunRef, StepProgress } from '../../api/types';
+import type { Query } from '../../lib/links';
 import { hasEnded } from '../../lib/status';
 import type { Overview } from '../workflow/types';
 import type { RunView } from './resolve';
 import type { RunDetails } from './types';
 
 /** Reads a large answer again only when `state` changes, not with each event. */
-export function useAtState<T>(route: string | false, state: string) {
+export function useAtState<T>(route: string | false, state: string, query?: Query) {
   return useQuery({
-    queryKey: [route, state],
-    queryFn: ({ signal }) => get<T>(route || '', {}, signal),
+    queryKey: [route, state, query],
+    queryFn: ({ signal }) => get<T>(route || '', query, signal),
     enabled: !!route,
-    placeholderData: (data, query) => (query?.queryKey[0] === route ? data : undefined),
+    placeholderData: (data, previous) => (previous?.queryKey[0] === route ? data : undefined),
   });
 }
+
+/** A step that a restart did not repeat has its last attempt in an earlier run. */
+export const lastAttemptPath = (run: RunRef, step: StepProgress) =>
+  step.attempt
+    ? `${stepPath(run, step.step_id)}/attempts/${step.attempt}`
+    : instancePath(run) + path`/steps/${step.step_id}`;
 
 export const useDetails = ({ run }: RunView) => useAtState<RunDetails>(runPath(run), run.status);
 

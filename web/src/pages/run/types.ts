@@ -31,7 +31,7 @@ export interface Attempt extends RunRef {
     status?: string;
     errors?: string[];
   }[];
-  artifacts?: { maestro_kubernetes?: { execution_output?: string } };
+  artifacts?: { maestro_kubernetes?: { execution_output?: string }; tutti_data?: unknown };
   worker?: { name?: string; progress?: number; message?: string; external_id?: string };
   traceback?: string;
   process?: { node: number; cpu_ms?: number; peak_memory_bytes?: number };

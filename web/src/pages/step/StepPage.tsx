@@ -1,5 +1,5 @@
 import './step.css';
-import { instancePath, path, stepPath } from '../../api/client';
+import { path, stepPath } from '../../api/client';
 import { useApi, useLastRead } from '../../api/queries';
 import type { Reason } from '../../api/types';
 import { Page } from '../../frame/Page';
@@ -7,12 +7,13 @@ import { cli } from '../../lib/cli';
 import { plural } from '../../lib/format';
 import { placeCrumbs, placeHref, placeWords } from '../../lib/links';
 import { hasEnded, statusOf } from '../../lib/status';
-import { typeWord } from '../../lib/steps';
+import { runsProcess, typeWord } from '../../lib/steps';
 import { useUrlQuery } from '../../lib/url';
 import { Empty, Loaded } from '../../ui/states';
 import { Status } from '../../ui/status';
+import { StepResults } from '../results/StepResults';
 import { paramsOf } from '../run/ParamList';
-import { useAtState, useDetails } from '../run/queries';
+import { lastAttemptPath, useAtState, useDetails } from '../run/queries';
 import type { StepView } from '../run/resolve';
 import type { Attempt } from '../run/types';
 import { Why } from '../run/Why';
@@ -23,9 +24,7 @@ import { StepActions } from './StepActions';
 
 /** The last attempt and the one that the URL chooses. A restart may have kept them from before. */
 function useAttempts({ run, step }: StepView, number?: string) {
-  const route = step.attempt
-    ? `${stepPath(run, step.step_id)}/attempts/${step.attempt}`
-    : instancePath(run) + path`/steps/${step.step_id}`;
+  const route = lastAttemptPath(run, step);
   const last = useAtState<Attempt>(step.status !== 'NOT_CREATED' && route, step.status);
   const chosen = useAtState<Attempt>(
     !!number && !!last.data && stepPath(last.data, step.step_id) + path`/attempts/${number}`,
@@ -40,7 +39,7 @@ export default function StepPage(view: StepView) {
   const { last, shown } = useAttempts(view, number);
   const params = { ...paramsOf(useDetails(view).data), ...shown.data?.params };
   const { kind } = statusOf(step.status, 'step');
-  const hasLog = /^(shell|notebook|kubernetes|worker)$/i.test(step.type);
+  const hasLog = runsProcess(step.type) || /^worker$/i.test(step.type) || !!last?.process;
   const explained = kind !== 'ok' && kind !== 'fail' && !(hasLog && step.status === 'RUNNING');
   const why = useApi<{ reasons: Reason[] }>(explained && `${stepPath(run, step.step_id)}/why`, {
     live: place.workflow,
@@ -55,6 +54,11 @@ export default function StepPage(view: StepView) {
     q && `--find=${q}`,
   ];
   const child = step.subworkflow;
+  const results = hasLog && shown.data && (
+    <StepResults key={shown.data.runtime_state.create_time} attempt={shown.data} />
+  );
+  // After a failure, the log matters more than the results.
+  const resultsFirst = shown.data?.runtime_state.status === 'SUCCEEDED';
   return (
     <Page
       className="p-step tight"
@@ -92,6 +96,7 @@ export default function StepPage(view: StepView) {
       {why.data?.reasons.map((reason, i) => (
         <Why key={i} reason={reason} place={{ ...place, path: place.path.slice(0, -1) }} />
       ))}
+      {resultsFirst && results}
       {step.status === 'NOT_CREATED' ? (
         <Empty title="This step has not started">
           Its log, params and outputs appear here when it starts.
@@ -113,6 +118,7 @@ export default function StepPage(view: StepView) {
           )}
         </Loaded>
       )}
+      {!resultsFirst && results}
     </Page>
   );
 }

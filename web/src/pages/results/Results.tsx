@@ -1,0 +1,135 @@
+import './results.css';
+import type { UseQueryResult } from '@tanstack/react-query';
+import { useState, type ReactNode } from 'react';
+import { bytes } from '../../lib/format';
+import { Panel } from '../../ui/Panel';
+import { ShowMore, useLimit } from '../../ui/ShowMore';
+import { ErrorNote } from '../../ui/states';
+import { Attachment, isViewable } from './Attachment';
+import type { FileList, StepFile } from './types';
+
+/** A result that is shown in place. Its content is rendered, and loads, only while it is open. */
+export interface View {
+  step: string;
+  title: string;
+  content: ReactNode;
+}
+
+const OPEN_AT_FIRST = 4;
+
+function Section({ view, step, open }: { view: View; step?: string; open: boolean }) {
+  const [isOpen, setOpen] = useState(open);
+  return (
+    <details
+      className="result"
+      open={isOpen}
+      onToggle={(event) => setOpen(event.currentTarget.open)}
+    >
+      <summary>
+        {step && `${step} / `}
+        <b>{view.title}</b>
+      </summary>
+      {isOpen && view.content}
+    </details>
+  );
+}
+
+type StepHref = (step: string) => string;
+
+function Links({ links, showsSteps }: { links: StepFile[]; showsSteps: boolean }) {
+  const limit = useLimit(20);
+  return (
+    <div className="row wrap result links">
+      {links.slice(0, limit.value).map(({ step_id, name, link }, i) => (
+        <a key={i} className="btn" href={link} title={link} target="_blank" rel="noreferrer">
+          <span className="cut">{showsSteps ? `${step_id} / ${name}` : name}</span>
+          <span aria-hidden="true">↗</span>
+        </a>
+      ))}
+      <ShowMore limit={limit} total={links.length} />
+    </div>
+  );
+}
+
+function Files({ files, stepHref }: { files: StepFile[]; stepHref?: StepHref }) {
+  const limit = useLimit(20);
+  return (
+    <div className="result">
+      <table className="files" aria-label="Files">
+        <thead>
+          <tr>
+            <th>File</th>
+            {stepHref && <th>Step</th>}
+            <th className="num">Size</th>
+          </tr>
+        </thead>
+        <tbody>
+          {files.slice(0, limit.value).map(({ step_id, name, size = 0, url }, i) => (
+            <tr key={i}>
+              <td>
+                <a className="link" href={url} download aria-label={`Download ${name}`}>
+                  {name}
+                </a>
+              </td>
+              {stepHref && (
+                <td>
+                  <a href={stepHref(step_id)}>{step_id}</a>
+                </td>
+              )}
+              <td className="num">{bytes(size)}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      <ShowMore limit={limit} total={files.length} />
+    </div>
+  );
+}
+
+interface Props {
+  query: UseQueryResult<FileList>;
+  tables: View[];
+  /** Given if the results are of several steps. */
+  stepHref?: StepHref;
+}
+
+/** Renders nothing if there are no results. */
+export function Results({ query, tables, stepHref }: Props) {
+  const limit = useLimit(20);
+  const files = query.data?.files ?? [];
+  const links = files.filter(({ link = '' }) => /^https?:\/\//i.test(link));
+  const downloads = files.filter(({ url }) => url);
+  // A dbt step also attaches its table as Markdown, under the same title.
+  const repeatsTable = ({ step_id, name }: StepFile) =>
+    tables.some(({ step, title }) => step === step_id && `${title}.md` === name);
+  const documents = files
+    .filter((file) => isViewable(file) && !repeatsTable(file))
+    .map((file) => ({
+      step: file.step_id,
+      title: file.name,
+      content: <Attachment file={file} files={files} />,
+    }));
+  const views = [...documents, ...tables];
+  // The order depends on the files, and a section decides when it first appears whether it is open.
+  if (query.isLoading || (!views.length && !files.length && !query.error)) return null;
+  return (
+    <Panel title="Results" className="results">
+      {query.error && (
+        <div className="pad">
+          <ErrorNote error={query.error} retry={() => void query.refetch()} />
+        </div>
+      )}
+      {links.length > 0 && <Links links={links} showsSteps={!!stepHref} />}
+      {views.slice(0, limit.value).map((view, i) => (
+        <Section
+          key={`${view.step}/${view.title}`}
+          view={view}
+          step={stepHref && view.step}
+          open={i < OPEN_AT_FIRST}
+        />
+      ))}
+      <ShowMore limit={limit} total={views.length} />
+      {downloads.length > 0 && <Files files={downloads} stepHref={stepHref} />}
+    </Panel>
+  );
+}

@@ -1,0 +1,45 @@
+import { runPath } from '../../api/client';
+import type { Progress, StepProgress } from '../../api/types';
+import { below, placeHref } from '../../lib/links';
+import { hasEnded } from '../../lib/status';
+import { runsProcess } from '../../lib/steps';
+import { Loaded } from '../../ui/states';
+import { lastAttemptPath, useAtState } from '../run/queries';
+import type { RunView } from '../run/resolve';
+import type { Attempt } from '../run/types';
+import { readDataReport } from './dataReport';
+import { DataTables } from './DataTables';
+import { Results } from './Results';
+import type { FileList } from './types';
+
+const isDbt = (step: StepProgress) => /^dbt$/i.test(step.type);
+
+const hasTable = (step: StepProgress) =>
+  isDbt(step)
+    ? ['SUCCEEDED', 'FATALLY_FAILED', 'COMPLETED_WITH_ERROR'].includes(step.status)
+    : /^(sql|spark|copy)$/i.test(step.type) && step.status === 'SUCCEEDED';
+
+function StepTables({ run, step }: { run: Progress; step: StepProgress }) {
+  const attempt = useAtState<Attempt>(lastAttemptPath(run, step), step.status);
+  return (
+    <Loaded query={attempt}>
+      {({ artifacts }) => <DataTables report={readDataReport(artifacts?.tutti_data)} />}
+    </Loaded>
+  );
+}
+
+export function RunResults({ place, run }: RunView) {
+  const finished = run.steps.filter((step) => runsProcess(step.type) && hasEnded(step.status));
+  const files = useAtState<FileList>(
+    finished.length > 0 && `${runPath(run)}/files`,
+    `${run.status} ${finished.length}`,
+  );
+  const tables = finished.filter(hasTable).map((step) => ({
+    step: step.step_id,
+    title: isDbt(step) ? 'dbt results' : 'Preview',
+    content: <StepTables run={run} step={step} />,
+  }));
+  return (
+    <Results query={files} tables={tables} stepHref={(step) => placeHref(below(place, step))} />
+  );
+}
