@@ -6,6 +6,8 @@ const REWRITES: [RegExp, string][] = [
   [/^400 BAD_REQUEST "Validation failure"$/, 'The request is invalid.'],
   [/^Validation failed for argument .*/s, 'The request is invalid.'],
   [/Exception during dry run validation for workflow \S+ Error=\[(.*)\]$/s, '$1'],
+  // The form for connections has no lines.
+  [/^line 1, column \d+: connection\./, ''],
   [/\b(BAD_REQUEST|INTERNAL_ERROR) - /g, ''],
   [/Expression evaluation throws an exception, /g, ''],
   [/^(([a-z]+\.)*(\w+Exception|Maestro\w+Error)(: |$))+/, ''],

@@ -2,11 +2,14 @@
 import type { Caller, Progress, Reason, Iteration, Workflow } from '../../src/api/types';
 import type { Cluster, NodeStatus } from '../../src/pages/cluster/model';
 import type { StepType } from '../../src/pages/cluster/Workers';
+import type { Connection } from '../../src/pages/connections/types';
 import type { Validation } from '../../src/pages/editor/validation';
 import type { Attention, DelayHistory, ListedRun, Starts } from '../../src/pages/home/types';
 import type { ListedWorkflow } from '../../src/pages/list/WorkflowTable';
 import type { Failures } from '../../src/pages/loop/types';
+import type { FileList } from '../../src/pages/results/types';
 import type { Attempt, RunDetails } from '../../src/pages/run/types';
+import type { Secret } from '../../src/pages/secrets/types';
 import type { Lineage } from '../../src/pages/signals/lineage';
 import type { Grid, Overview, Version } from '../../src/pages/workflow/types';
 import type { components } from './openapi';
@@ -51,4 +54,7 @@ export type Checks = [
   None<Extra<Grid, Api['Grid']>>,
   None<Extra<Overview, Api['WorkflowOverviewResponse']>>,
   None<Extra<Version, Api['WorkflowDefinition']>>,
+  None<Extra<FileList, Api['StepFiles']>>,
+  None<Extra<Connection, Api['Connection']>>,
+  None<Extra<Secret, Api['Secret']>>,
 ];

@@ -1,0 +1,113 @@
+import './connections.css';
+import { useState } from 'react';
+import { Page } from '../../frame/Page';
+import { cli, operand } from '../../lib/cli';
+import { plural } from '../../lib/format';
+import { queryString } from '../../lib/links';
+import { useUrlQuery } from '../../lib/url';
+import { Pager, useSearchPage } from '../../ui/Pager';
+import { RecordActions } from '../../ui/RecordActions';
+import { SearchField } from '../../ui/SearchField';
+import { Empty, Loaded } from '../../ui/states';
+import { Time } from '../../ui/Time';
+import { ConnectionForm } from './ConnectionForm';
+import { toRows } from './options';
+import type { Connection } from './types';
+
+function Row({ connection, onEdit }: { connection: Connection; onEdit: () => void }) {
+  const { name, url, description, max_steps, options, modify_time, modified_by } = connection;
+  return (
+    <tr>
+      <td>
+        <b className="strong">{name}</b>
+        {description && <p className="note">{description}</p>}
+      </td>
+      <td>
+        <code>{url}</code>
+        {max_steps && <p className="note">At most {plural(max_steps, 'step')} at a time</p>}
+      </td>
+      <td>
+        {toRows(options).map(({ name, type, value }) => (
+          <p key={name} className="soft">
+            {name}:{' '}
+            {type === 'secret' ? (
+              <a href={`/secrets${queryString({ prefix: value })}`}>secret {value}</a>
+            ) : (
+              <code>{value}</code>
+            )}
+          </p>
+        ))}
+      </td>
+      <td className="soft">
+        <Time at={modify_time} /> by {modified_by}
+      </td>
+      <RecordActions kind="connection" name={name} editLabel="Edit" onEdit={onEdit} />
+    </tr>
+  );
+}
+
+export default function ConnectionsPage() {
+  const { prefix = '', after } = useUrlQuery();
+  const query = useSearchPage<Connection>('/connections', { prefix: prefix.trim(), cursor: after });
+  const [form, setForm] = useState<{ existing?: Connection }>();
+  return (
+    <Page
+      className="p-connections"
+      crumbs={[{ label: 'Connections' }]}
+      cli={cli('connection', 'list', ...operand(prefix.trim()))}
+    >
+      <div className="title">
+        <h1>Connections</h1>
+        <div className="acts">
+          <a className="btn" href="/move">
+            Move data
+          </a>
+          <button className="btn primary" onClick={() => setForm({})}>
+            New connection
+          </button>
+        </div>
+      </div>
+      <SearchField name="prefix" label="Name starts with" />
+      <section className="panel" aria-label="Connections">
+        <Loaded query={query}>
+          {(page) => (
+            <>
+              {page.elements.length ? (
+                <table className="records">
+                  <thead>
+                    <tr>
+                      <th>Name</th>
+                      <th>URL</th>
+                      <th>Options</th>
+                      <th>Last change</th>
+                      <th className="num">Actions</th>
+                    </tr>
+                  </thead>
+                  <tbody>
+                    {page.elements.map((existing) => (
+                      <Row
+                        key={existing.name}
+                        connection={existing}
+                        onEdit={() => setForm({ existing })}
+                      />
+                    ))}
+                  </tbody>
+                </table>
+              ) : (
+                <Empty
+                  title={
+                    prefix || after ? 'No connection matches' : 'No connections that you can view'
+                  }
+                >
+                  A connection stores how steps reach a database, a bucket or Google Sheets.
+                </Empty>
+              )}
+              <Pager page={page} />
+            </>
+          )}
+        </Loaded>
+      </section>
+      {form && <ConnectionForm {...form} onClose={() => setForm(undefined)} />}
+    </Page>
+  );
+}

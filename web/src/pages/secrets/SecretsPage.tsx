@@ -1,0 +1,84 @@
+import { useState } from 'react';
+import { Page } from '../../frame/Page';
+import { cli, operand } from '../../lib/cli';
+import { useUrlQuery } from '../../lib/url';
+import { Pager, useSearchPage } from '../../ui/Pager';
+import { RecordActions } from '../../ui/RecordActions';
+import { SearchField } from '../../ui/SearchField';
+import { Empty, Loaded } from '../../ui/states';
+import { Time } from '../../ui/Time';
+import { SecretForm } from './SecretForm';
+import type { Secret } from './types';
+
+function SecretTable({ secrets, onEdit }: { secrets: Secret[]; onEdit: (name: string) => void }) {
+  return (
+    <table className="records">
+      <thead>
+        <tr>
+          <th>Name</th>
+          <th>Last change</th>
+          <th className="num">Actions</th>
+        </tr>
+      </thead>
+      <tbody>
+        {secrets.map(({ name, version, modify_time, modified_by, readable }) => (
+          <tr key={name}>
+            <td>
+              <b className="strong">{name}</b>
+              {!readable && <p className="mistake">This node does not have the encryption key.</p>}
+            </td>
+            <td className="soft">
+              Version {version}, <Time at={modify_time} /> by {modified_by}
+            </td>
+            <RecordActions
+              kind="secret"
+              name={name}
+              editLabel="Replace"
+              onEdit={() => onEdit(name)}
+            />
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+export default function SecretsPage() {
+  const { prefix = '', after } = useUrlQuery();
+  const query = useSearchPage<Secret>('/secrets', { prefix: prefix.trim(), cursor: after });
+  const [form, setForm] = useState<{ existing?: string }>();
+  return (
+    <Page crumbs={[{ label: 'Secrets' }]} cli={cli('secret', 'list', ...operand(prefix.trim()))}>
+      <div className="title">
+        <h1>Secrets</h1>
+        <span className="soft">Values are encrypted and cannot be shown again.</span>
+        <div className="acts">
+          <button className="btn primary" onClick={() => setForm({})}>
+            New secret
+          </button>
+        </div>
+      </div>
+      <SearchField name="prefix" label="Name starts with" />
+      <section className="panel" aria-label="Secrets">
+        <Loaded query={query}>
+          {(page) => (
+            <>
+              {page.elements.length ? (
+                <SecretTable secrets={page.elements} onEdit={(existing) => setForm({ existing })} />
+              ) : (
+                <Empty
+                  title={prefix || after ? 'No secret matches' : 'No secrets that you can view'}
+                >
+                  A secret holds a password or key for steps and{' '}
+                  <a href="/connections">connections</a>.
+                </Empty>
+              )}
+              <Pager page={page} />
+            </>
+          )}
+        </Loaded>
+      </section>
+      {form && <SecretForm {...form} onClose={() => setForm(undefined)} />}
+    </Page>
+  );
+}

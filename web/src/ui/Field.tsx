@@ -1,0 +1,84 @@
+import { useId, type ReactNode } from 'react';
+
+interface Control {
+  id: string;
+  className: string;
+  'aria-describedby'?: string;
+}
+
+interface Props {
+  label: string;
+  help?: ReactNode;
+  /** Renders the control with the given attributes. */
+  children: (control: Control) => ReactNode;
+}
+
+export function Field({ label, help, children }: Props) {
+  const id = useId();
+  return (
+    <div>
+      <label className="l" htmlFor={id}>
+        {label}
+      </label>
+      {children({ id, className: 'field', 'aria-describedby': help ? `${id}help` : undefined })}
+      {help && (
+        <div className="below-field">
+          <p id={`${id}help`} className="note">
+            {help}
+          </p>
+        </div>
+      )}
+    </div>
+  );
+}
+
+interface ValueProps {
+  label: string;
+  help?: ReactNode;
+  value: string;
+  required?: boolean;
+  onChange: (value: string) => void;
+}
+
+export function TextField({
+  label,
+  help,
+  onChange,
+  ...input
+}: ValueProps & { placeholder?: string; readOnly?: boolean; type?: string; min?: number }) {
+  return (
+    <Field label={label} help={help}>
+      {(control) => (
+        <input
+          {...control}
+          {...input}
+          autoComplete="off"
+          spellCheck={false}
+          onChange={(event) => onChange(event.target.value)}
+        />
+      )}
+    </Field>
+  );
+}
+
+export function SelectField({
+  label,
+  help,
+  options,
+  onChange,
+  ...select
+}: ValueProps & { options: [value: string, label: string][] }) {
+  return (
+    <Field label={label} help={help}>
+      {(control) => (
+        <select {...control} {...select} onChange={(event) => onChange(event.target.value)}>
+          {options.map(([value, text]) => (
+            <option key={value} value={value}>
+              {text}
+            </option>
+          ))}
+        </select>
+      )}
+    </Field>
+  );
+}
