@@ -43,6 +43,9 @@ export default function ListPage() {
               <BulkPause verb="Resume" filter={filter} flags={flags} />
             </>
           )}
+          <a className="btn" href="/move">
+            Move data
+          </a>
           <a className="btn primary" href="/new">
             New workflow
           </a>

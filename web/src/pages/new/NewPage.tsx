@@ -5,7 +5,6 @@ import { Loaded } from '../../ui/states';
 import { TemplatePicker } from '../editor/TemplatePicker';
 import { useTemplateParams } from '../editor/templates';
 import { NewForm } from './NewForm';
-import './new.css';
 
 export default function NewPage() {
   const [name = 'notebook'] = useSegments();
@@ -24,6 +23,11 @@ export default function NewPage() {
             ? 'Run a notebook every morning'
             : `Start or schedule ${template}`}
         </h1>
+        <div className="acts">
+          <a className="btn" href="/move">
+            Move data
+          </a>
+        </div>
       </div>
       <Panel title="What to run">
         <div className="form">
