@@ -4,6 +4,9 @@ export interface ListedRun extends RunRef, Remedy {
   status: string;
   owner?: string;
   start_time?: number;
+  end_time?: number;
+  /** A later run of the instance exists. */
+  restarted?: boolean;
   due_time?: number;
   usual_ms?: number;
   step_id?: string;
