@@ -13,6 +13,7 @@ import ClusterPage from './pages/cluster/ClusterPage';
 import HomePage from './pages/home/HomePage';
 import ListPage from './pages/list/ListPage';
 import RunRoute, { readRunAhead } from './pages/run/RunRoute';
+import RunsPage from './pages/runs/RunsPage';
 import SignalsPage from './pages/signals/SignalsPage';
 import WorkflowPage from './pages/workflow/WorkflowPage';
 import { Empty, ErrorNote } from './ui/states';
@@ -43,7 +44,7 @@ export const router = createRouter({
     page('/w/$workflow', WorkflowPage),
     page('/w/$workflow/$instance/$', RunRoute, readRunAhead),
     page('/s/$', SignalsPage),
-    // These two bring the editor and a YAML library.
+    // These three bring the editor and a YAML library.
     page(
       '/edit/$',
       lazyRouteComponent(() => import('./pages/editor/EditorPage')),
@@ -52,6 +53,19 @@ export const router = createRouter({
       '/new/$',
       lazyRouteComponent(() => import('./pages/new/NewPage')),
     ),
+    page(
+      '/move',
+      lazyRouteComponent(() => import('./pages/move/MovePage')),
+    ),
+    page(
+      '/connections',
+      lazyRouteComponent(() => import('./pages/connections/ConnectionsPage')),
+    ),
+    page(
+      '/secrets',
+      lazyRouteComponent(() => import('./pages/secrets/SecretsPage')),
+    ),
+    page('/runs', RunsPage),
     page('/cluster', ClusterPage),
   ]),
   parseSearch: (text) => Object.fromEntries(new URLSearchParams(text)),

@@ -1,21 +1,5 @@
-import { execFileSync } from 'node:child_process';
 import { button, expect, expectAccessible, link, Node, region, test } from './support';
-import { BIN } from './support/node';
-
-function makeToken(node: Node, user: string, ...more: string[]) {
-  const words = [
-    'token',
-    'create',
-    '--data',
-    `${node.folder}/data`,
-    '--purpose',
-    'test',
-    '-o',
-    'json',
-  ];
-  const answer = execFileSync(`${BIN}/tutti`, [...words, '--for', user, ...more]);
-  return (JSON.parse(String(answer)) as { token: string }).token;
-}
+import { makeToken } from './support/tokens';
 
 test('behind a login a user works in one namespace, and an admin sees the workers', async ({
   page,

@@ -10,6 +10,7 @@ const PAGES = {
   instance: '/w/demand_forecast/20',
   loop: '/w/demand_forecast/20/fit',
   step: '/w/demand_forecast/20/fit/store=318,sku=1030/model?q=rows',
+  runs: '/runs',
   signals: '/s/forecast/ready?hops=4',
   editor: '/edit/mart_revenue',
   new: '/new',

@@ -29,7 +29,10 @@ export function Sidebar() {
   const item = (root: string) => ({
     className: 'i',
     href: `/${root}`,
-    'aria-current': root === (section === 'new' ? 'edit' : section) ? ('page' as const) : undefined,
+    'aria-current':
+      root === (section === 'new' || section === 'move' ? 'edit' : section)
+        ? ('page' as const)
+        : undefined,
   });
   return (
     <nav className="nav" aria-label="Main">
@@ -51,6 +54,10 @@ export function Sidebar() {
         <Icon name="flow" />
         Workflows{!!workflows && <span className="n">{count(workflows)}</span>}
       </a>
+      <a {...item('runs')}>
+        <Icon name="list" />
+        Runs
+      </a>
       <a {...item('s')}>
         <Icon name="signal" />
         Signals
@@ -58,6 +65,14 @@ export function Sidebar() {
       <a {...item('edit')}>
         <Icon name="edit" />
         Editor
+      </a>
+      <a {...item('connections')}>
+        <Icon name="database" />
+        Connections
+      </a>
+      <a {...item('secrets')}>
+        <Icon name="lock" />
+        Secrets
       </a>
       {seesCluster && (
         <a {...item('cluster')}>

@@ -35,10 +35,14 @@ const link = (label: string, href: string, hint: string, status?: string): Item 
 const everywhere = (): Item[] => [
   link('Home', '/', 'page'),
   link('Workflows', '/w', 'page'),
+  link('Runs', '/runs', 'page'),
   link('Signals', '/s', 'page'),
   link('Editor', '/edit', 'page'),
   link('Cluster and nodes', '/cluster', 'page'),
   link('New workflow from a template', '/new', 'page'),
+  link('Move data', '/move', 'page'),
+  link('Connections', '/connections', 'page'),
+  link('Secrets', '/secrets', 'page'),
   timeZone.get()
     ? { label: 'Show local times, not UTC', run: () => timeZone.set('') }
     : { label: 'Show times in UTC', run: () => timeZone.set('UTC') },

@@ -1,0 +1,50 @@
+import { writeFile } from 'node:fs/promises';
+import { button, expect, expectAccessible, expectFitsPhone, link, region, test } from './support';
+
+test('the runs that an outage failed are restarted together', async ({ page, node }) => {
+  const workflows = ['outage.orders', 'outage.stock'];
+  for (const id of workflows) {
+    await node.push(`workflow: {id: ${id}, owner: outage, jobs: [job: {id: load, type: shell, retry: {errors: 0},
+      script: 'test -e ${node.folder}/database || { echo "<b>connection refused</b>" >&2; exit 1; }'}]}`);
+    for (let i = 0; i < 2; i++) await node.run(id);
+  }
+  await page.goto('/runs?owner=outage');
+  await page.getByLabel('Status').selectOption('Failed');
+  await page.getByLabel('Finished').selectOption('Last hour');
+  await expect(page).toHaveURL('/runs?owner=outage&status=failed,timed_out&since=1h');
+  const rows = region(page, 'Runs').locator('tbody tr');
+  await expect(rows).toHaveText(Array(4).fill(/Failed.*<b>connection refused<\/b>/));
+
+  await writeFile(`${node.folder}/database`, '');
+  await page.getByLabel('Select all').press('Space');
+  await page.getByLabel('Select outage.stock/1.1').press('Space');
+  await expect(button(page, 'Stop…')).toBeDisabled();
+  await expectAccessible(page);
+  await expectFitsPhone(page);
+  await button(page, 'Restart 3 runs…').press('Enter');
+  await expect(page.getByRole('dialog')).toContainText(
+    'outage.stock/2, outage.orders/2, outage.orders/1.',
+  );
+  await button(page, 'Restart').press('Enter');
+  await expect(button(page, 'Restart…')).toBeDisabled();
+  const statuses = [];
+  for (const id of workflows) statuses.push(await node.ended(id, 1), await node.ended(id, 2));
+  expect(statuses).toEqual(['SUCCEEDED', 'SUCCEEDED', 'FAILED', 'SUCCEEDED']);
+  await expect(region(page, 'Runs').locator('tbody input:enabled')).toHaveCount(1);
+});
+
+test('a bulk stop continues after a run that the server rejects', async ({ page, node }) => {
+  await node.push(
+    'workflow: {id: slow_load, owner: bulk_stop, jobs: [job: {id: a, type: sleep, sleep_seconds: 900}]}',
+  );
+  for (let i = 0; i < 3; i++) await node.start('slow_load');
+  await page.goto('/runs?owner=bulk_stop');
+  await expect(link(page, 'slow_load/3')).toBeVisible();
+  await page.getByLabel('Select all').check();
+  await button(page, 'Stop 3 runs…').click();
+  await page.route('**/instances/2/runs/1/actions/stop', (route) => route.abort());
+  await button(page, 'Stop').click();
+  await expect(page.getByRole('alert')).toHaveText('slow_load/2: The server is not responding.');
+  for (const instance of [1, 3]) expect(await node.ended('slow_load', instance)).toBe('STOPPED');
+  await node.call('PUT', '/workflows/slow_load/actions/stop');
+});
