@@ -74,6 +74,7 @@ def test_dbt_daily_selects_the_tag_and_merges_the_variables(node, tmp_path):
 @pytest.mark.parametrize(("job", "message"), [
     (TRIM, "[table] is a required parameter"),
     ("id: trim, type: delete_old_rows, table: events", "[connection] is a required parameter"),
+    ("id: trim, type: delete_old_rows, table: a, sql: {connection: events, query: 'select ${table}'}", "write :table"),
     (f"{TRIM}, table: events, keep_days: many", "keep_days"),
     (f"{TRIM}, table: events, keep_days: 0", "violates the validator"),
     ("id: trim, type: dbt_daily, dbt: {project: /a, connection: events, target: prod}", "either dbt.connection or dbt.target"),
