@@ -22,8 +22,8 @@ bool reads_repeated_step(const params::reference_set& references, const step_mem
   if (run_id == mem.id.run_id)
     return false;
   const auto& workflow = *mem.run->workflow;
-  const auto has_call = params::refers_to_any(
-    references, {"getFromStep", "getFromForeach", "getFromSubworkflow", "getFromWhile"});
+  const auto has_call = params::refers_to_any(references, {"getFromStep", "getFromForeach",
+                                                           "getFromSubworkflow", "getFromWhile"});
   const auto upstream = upstream_steps(workflow.dag, workflow.position(mem.id.step_id));
   const auto in_dag = dag_of_run(*mem.run);
   for (std::size_t at = 0; at < in_dag.size(); ++at) {
