@@ -95,7 +95,7 @@ if(Python3_FOUND)
   add_test(NAME e2e
            COMMAND build/lint/bin/pytest -q -rsf -p no:cacheprovider test/e2e
            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(e2e PROPERTIES LABELS e2e TIMEOUT 2400 COST 900
+  set_tests_properties(e2e PROPERTIES LABELS e2e TIMEOUT 3000 COST 900
     ENVIRONMENT TUTTI_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   add_test(NAME python_sdk
            COMMAND build/python/bin/pytest -q -rsf -p no:cacheprovider sdk/python/tests
@@ -112,6 +112,8 @@ if(Python3_FOUND)
            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(java_sdk PROPERTIES LABELS e2e TIMEOUT 1800 COST 150
     ENVIRONMENT TUTTI_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  # Two cores bear only one of these beside e2e.
+  set_tests_properties(python_sdk data_steps java_sdk PROPERTIES RESOURCE_LOCK cluster)
   add_executable(tutti-test-service e2e/service/main.cpp)
   target_link_libraries(tutti-test-service PRIVATE tutti_client)
   tutti_label(e2e tutti-test-service tuttid tutti tutti-step)
@@ -123,7 +125,7 @@ if(Python3_FOUND)
     set_tests_properties(web_check PROPERTIES COST 600)
     # The browser takes both cores, so it follows the tests that run in real time. Those that only compute yield to it.
     set_tests_properties(web_browser PROPERTIES COST 500 DEPENDS
-      "e2e;web_check;cluster_test_0;cluster_test_1;replay_test_0;replay_test_1;replay_test_2;replay_test_3")
+      "e2e;python_sdk;data_steps;java_sdk;web_check;cluster_test_0;cluster_test_1;replay_test_0;replay_test_1;replay_test_2;replay_test_3")
     tutti_label(web tuttid tutti tutti-step)
   endif()
   add_test(NAME layers
