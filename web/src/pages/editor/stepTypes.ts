@@ -32,7 +32,8 @@ const POD: Params = {
   },
 };
 
-const plain = (markdown: string) => markdown.replaceAll('`', '');
+const plain = (markdown: string) =>
+  markdown.replaceAll('`', '').replace(/\[([^\]]+)\]\([^)]+\)/g, '$1');
 
 function paramOf(spec: ParamSpec): Param {
   if (spec.type === 'MAP' && spec.entries.length)
