@@ -72,7 +72,9 @@ test('a cancelled preview leaves no workflow behind', async ({ page, node }) => 
   const previews = async () =>
     (await node.get<{ elements: object[] }>('/workflows?q=-preview-')).elements.length;
   await node.call('POST', '/tag-permits', { tag: 'connection:move-slow', max_allowed: 0 });
-  await page.goto('/move');
+  await page.goto('/new');
+  await expect(region(page, 'Settings')).toContainText('An s3 connection for');
+  await region(page, 'What to run').getByText(/^Copy/).click();
   await region(page, 'Source').getByLabel('Connection').selectOption('move-slow');
   await page.getByLabel('Table', { exact: true }).fill('orders');
   await button(page, 'Preview the first rows').click();

@@ -33,7 +33,9 @@ export default function NewPage() {
         <div className="form">
           <TemplatePicker
             chosen={template}
-            onChoose={(chosen) => navigate(`/new/${encodeURIComponent(chosen)}`)}
+            onChoose={(chosen) =>
+              navigate(chosen === 'Copy' ? '/move' : `/new/${encodeURIComponent(chosen)}`)
+            }
           />
         </div>
       </Panel>
