@@ -63,6 +63,36 @@ bool names_shell(std::string_view command_line) {
   return words.empty() || is_posix_shell(words[at]);
 }
 
+/// Adds each `name` of `IDENTIFIER(:name)`.
+void add_identifier_params(std::string_view query, std::vector<std::string>& names) {
+  constexpr std::string_view opening = "identifier(:";
+  std::string text{query};
+  std::erase_if(text, [](unsigned char byte) { return byte <= ' '; });
+  const auto folded = lower(text);
+  for (auto at = folded.find(opening); at != std::string::npos; at = folded.find(opening, at)) {
+    const auto begin = at + opening.size();
+    at = text.find(')', begin);
+    names.push_back(text.substr(begin, at - begin));
+  }
+}
+
+std::vector<std::string> identifier_params(const model::value& query) {
+  std::vector<std::string> names;
+  if (const auto* text = query.as<std::string>())
+    add_identifier_params(*text, names);
+  if (const auto* statements = query.as<std::vector<std::string>>())
+    for (const auto& statement : *statements)
+      add_identifier_params(statement, names);
+  return names;
+}
+
+bool has_word_marker(const model::value& outline) {
+  const auto* text = outline.as<std::string>();
+  return text != nullptr
+         && (text->find(model::origin::marker::word) != std::string::npos
+             || text->find(model::origin::marker::any_text) != std::string::npos);
+}
+
 class use_finder {
 public:
   explicit use_finder(const step_values& in) : in_(in) {
@@ -93,7 +123,7 @@ public:
       collect_variables();
     if (const auto* known = model::step_types::find(type); known && known->make_command)
       if (const auto* settings = values_.find(known->map))
-        if (auto use = find_in_setting(*model::step_types::map_spec(*known), *settings))
+        if (auto use = find_in_settings(*model::step_types::map_spec(*known), *settings))
           return use;
     return find_in_map({}, values_);
   }
@@ -162,6 +192,35 @@ private:
         for (const auto& word : *words)
           argv.push_back(with_variables(word));
     return command_uses_words_as_data(argv);
+  }
+
+  use_of_value find_in_settings(const model::step_types::param_spec& spec,
+                                const model::value& settings) const {
+    const auto use = find_in_setting(spec, settings);
+    return use ? use : find_in_queries(spec, settings);
+  }
+
+  /// A bound value is data, unless it names a table or a column.
+  // NOLINTNEXTLINE(misc-no-recursion): as deep as the descriptor
+  use_of_value find_in_queries(const model::step_types::param_spec& spec,
+                               const model::value& setting) const {
+    if (spec.entries.empty())
+      return std::nullopt;
+    const auto entries = outline_entries(setting);
+    for (const auto& inner : spec.entries)
+      if (const auto* entry = entries.find(inner.name))
+        if (auto use = find_in_queries(inner, *entry))
+          return use;
+    const auto* query = entries.find("query");
+    if (query == nullptr)
+      return std::nullopt;
+    const auto* params = entries.find("params");
+    const auto bound = params != nullptr ? outline_entries(*params) : model::value_map{};
+    for (const auto& name : identifier_params(*query))
+      if (const auto* own = bound.find(name);
+          own != nullptr ? has_word_marker(*own) : variables_.contains(name))
+        return chooses("IDENTIFIER(:" + name + ")");
+    return std::nullopt;
   }
 
   /// Only the settings that their descriptor marks as data may have restricted values.
