@@ -1,5 +1,6 @@
 #include "runtime/dsl/connections/reader.hpp"
 
+#include "runtime/dsl/scalar.hpp"
 #include "runtime/dsl/yaml_json.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/secret.hpp"
@@ -80,9 +81,11 @@ private:
   }
 
   void read_max_steps(const entry& item, const path& here) {
-    const auto value = json_of(item.value, here, out_);
-    if (value.is_int64() && value.get_int64() >= 1 && value.get_int64() <= connection_steps_max)
-      connection_.max_steps = value.get_int64();
+    const auto value = member_reader{item, here, out_}.integer();
+    if (!value)
+      return;
+    if (*value >= 1 && *value <= connection_steps_max)
+      connection_.max_steps = value;
     else
       out_.add(item.at(), here,
                "expected an integer from 1 to " + std::to_string(connection_steps_max));
