@@ -4,6 +4,9 @@
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 
+#include <chrono>
+#include <thread>
+
 namespace tutti::ctl {
 
 namespace {
@@ -103,6 +106,22 @@ result<json_value> run_connection_test(const invocation& call, const server_link
     boost::json::object{{"name", call.given.words[0]}, {"ok", succeeded}, {"message", message}});
 }
 
+/// A workflow cannot be deleted while it runs, and a stop takes a moment.
+void delete_test_workflow(std::ostream& err, const server_link& link, const std::string& id) {
+  constexpr int tries_max = 50;
+  constexpr std::chrono::milliseconds pause{200};
+  const auto route = "/api/v3/workflows/" + client::percent_encode(id);
+  for (int tries = 0; tries < tries_max; ++tries) {
+    const auto deleted = link.send("DELETE", route);
+    if (deleted || deleted.error().code == ec::not_found)
+      return;
+    if (!link.send("PUT", route + "/actions/kill"))
+      break;
+    std::this_thread::sleep_for(pause);
+  }
+  err << "tutti: could not delete the temporary workflow " << one_line(id) << "\n" << std::flush;
+}
+
 exit_code test_connection(const invocation& call) {
   const auto& name = call.given.words[0];
   const auto id = call.given.text("namespace") + "connection-test-" + new_uuid().substr(0, 8);
@@ -113,9 +132,11 @@ exit_code test_connection(const invocation& call) {
                   pushed.failure->code == ec::forbidden
                     ? "tutti connection test --namespace PREFIX " + one_line(name)
                     : "");
+  auto previous = call.around.interrupts.add(
+    [&err = call.err(), own = link.separate(), id] { delete_test_workflow(err, own, id); });
   const auto outcome = run_connection_test(call, link, id);
-  if (!link.send("DELETE", "/api/v3/workflows/" + client::percent_encode(id)))
-    call.err() << "tutti: could not delete the temporary workflow " << one_line(id) << "\n";
+  call.around.interrupts.set(std::move(previous));
+  delete_test_workflow(call.err(), link, id);
   if (!outcome)
     return report(call, outcome.error());
   const auto succeeded = member(*outcome, "ok") == true;
