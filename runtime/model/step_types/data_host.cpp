@@ -114,9 +114,10 @@ status check_query(std::string_view path, const step& definition) {
   if (!query)
     return unit{};
   if (literal_in_map(*query, "file"))
-    return bad_request(map
-                       + ".query names a file, which only the tutti command reads, and only for a "
-                         "job without a job template; push with it, or write the query itself");
+    return bad_request(
+      map
+      + ".query names a file, which only the tutti command reads. In a job with a job template, "
+        "write the step type as 'type' and the template as 'sub_type'");
   const auto flag = literal_at_path(definition, map + ".references");
   // A job template may set the flag.
   const auto references = flag ? *flag == value{true} || *flag == value{std::string{"true"}}
