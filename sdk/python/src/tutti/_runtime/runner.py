@@ -50,7 +50,24 @@ def _load(name: str) -> Callable[..., Any]:
     return function
 
 
-def _call(function: Callable[..., Any], arguments: dict[str, Any], bind: bool) -> Any:
+def _call(function: Callable[..., Any], arguments: dict[str, Any], bind: bool, encode: Callable[[Any], dict[str, Param]]) -> dict[str, Param]:
+    """Returns the outputs. `sys.exit(0)` counts as `return None`, so that a missing result fails this step and not a later one."""
+    pid, has_exited = os.getpid(), False
+    try:
+        result = _invoke(function, arguments, bind)
+    except SystemExit as request:
+        if request.code not in (None, 0) or os.getpid() != pid:
+            raise
+        result, has_exited = None, True
+    try:
+        return encode(result)
+    except EncodingError as error:
+        if not has_exited:
+            raise
+        raise EncodingError(f"{error}. The function called sys.exit instead of returning a value") from None
+
+
+def _invoke(function: Callable[..., Any], arguments: dict[str, Any], bind: bool) -> Any:
     if bind:
         import inspect
 
@@ -93,13 +110,15 @@ def _outputs(result: Any, plan: dict[str, Any], codec: Codec) -> dict[str, Param
 
 
 def _run_planned(function: Callable[..., Any], plan: dict[str, Any], inputs: dict[str, Any], server: StepServer) -> dict[str, Param]:
-    result = _call(function, _planned_arguments(plan, inputs, server), plan.get("bind", False))
-    try:
-        return _outputs(result, plan, Codec(server, trust=True))
-    except EncodingError as error:
-        if function is identity:
-            raise
-        raise EncodingError(f"the result of {function.__name__}: {error}") from None
+    def encode(result: Any) -> dict[str, Param]:
+        try:
+            return _outputs(result, plan, Codec(server, trust=True))
+        except EncodingError as error:
+            if function is identity:
+                raise
+            raise EncodingError(f"the result of {function.__name__}: {error}") from None
+
+    return _call(function, _planned_arguments(plan, inputs, server), plan.get("bind", False), encode)
 
 
 def _run_declared(function: Callable[..., Any], inputs: dict[str, Any], server: StepServer) -> dict[str, Param]:
@@ -107,7 +126,7 @@ def _run_declared(function: Callable[..., Any], inputs: dict[str, Any], server: 
     from tutti._values.handler import decode_arguments, encode_result
 
     codec = Codec(server)
-    return encode_result(function, _call(function, decode_arguments(function, inputs, codec, strict=True), bind=False), codec)
+    return _call(function, decode_arguments(function, inputs, codec, strict=True), False, lambda result: encode_result(function, result, codec))
 
 
 def _explain_missing_file(error: FileNotFoundError) -> None:
