@@ -5,7 +5,10 @@
 #include "runtime/engine/job/reported_failure.hpp"
 #include "runtime/engine/job/variables.hpp"
 #include "runtime/engine/step/processor.hpp"
+#include "runtime/model/json.hpp"
 #include "runtime/params/masked.hpp"
+
+#include <boost/json/value.hpp>
 
 #include <algorithm>
 
@@ -39,6 +42,18 @@ std::string_view legacy_start_failure(std::string_view why) {
              && std::any_of(causes.begin(), causes.end(), has)
            ? failure_reason::invalid_command
            : failure_reason::start_failed;
+}
+
+/// Whether a failed job blames a service that it depends on. `maestro_retry` takes precedence.
+bool reports_platform_failure(std::string_view outputs_json) {
+  const auto outputs = model::parse_text(outputs_json);
+  const auto has = [&](const char* pointer, bool expected) {
+    boost::system::error_code missing;
+    const auto* found = outputs->find_pointer(pointer, missing);
+    return found != nullptr && found->is_bool() && found->get_bool() == expected;
+  };
+  return outputs && has("/failure/platform", true)
+         && !has("/artifacts/maestro_retry/retryable", false);
 }
 
 /// Whether a process could not start because of its definition, so that another attempt is futile.
@@ -210,6 +225,8 @@ void step_processor::on_job_ended(const job_update& x) {
                      + ". Is papermill installed? Run 'pip install papermill ipykernel', or set "
                        "its path with the server option 'papermill'",
                    info);
+    else if (reports_platform_failure(x.outputs_json))
+      fail(step_status::platform_failed, how, {failure_reason::platform_error, 0, cause});
     else
       fail_by_job(how, info);
     return;

@@ -17,8 +17,8 @@ class Connection:
     url: str
     options: dict[str, Any] = dataclasses.field(default_factory=dict, repr=False)
 
-    def error(self, message: str, *, retryable: bool = False) -> DataError:
-        return DataError(f"connection {self.name}: {message}", retryable=retryable)
+    def error(self, message: str, *, retryable: bool = False, platform: bool = False) -> DataError:
+        return DataError(f"connection {self.name}: {message}", retryable=retryable, platform=platform)
 
     def check_options(self, *known: str) -> None:
         if unknown := self.options.keys() - set(known):

@@ -73,10 +73,11 @@ def translated_errors(connection: Connection, action: str) -> Iterator[None]:
     except errors.ClientError as error:
         status, details = status_of(error), error.response.get("Error", {})
         raise connection.error(f"cannot {action}: {details.get('Message')} ({details.get('Code')})",
-                               retryable=status >= 500 or status in _RETRYABLE_STATUSES) from None
+                               retryable=status in _RETRYABLE_STATUSES, platform=status >= 500 or status == 429) from None
     except errors.BotoCoreError as error:
         is_final = isinstance(error, errors.ParamValidationError | errors.NoCredentialsError)
-        raise connection.error(f"cannot {action}: {error}", retryable=not is_final) from None
+        raise connection.error(f"cannot {action}: {error}", retryable=not is_final,
+                               platform=isinstance(error, errors.ConnectionError | errors.HTTPClientError)) from None
 
 
 def check(connection: Connection) -> str:

@@ -28,7 +28,7 @@ def report(error: BaseException) -> None:
     with contextlib.suppress(OSError, ValueError):  # The job may have closed the stream.
         sys.stderr.write(text)
     with contextlib.suppress(OSError, KeyError):  # The exit code and the log still report the failure.
-        _add_to_output(failure, retryable=getattr(error, "tutti_retryable", True))
+        _add_to_output(failure, retryable=getattr(error, "tutti_retryable", True), platform=getattr(error, "tutti_platform", False))
 
 
 def _without_own_frames(error: BaseException) -> traceback.TracebackException:
@@ -61,12 +61,12 @@ def _location(summary: traceback.TracebackException) -> str:
     return ""
 
 
-def _add_to_output(failure: dict[str, str], *, retryable: bool) -> None:
+def _add_to_output(failure: dict[str, str], *, retryable: bool, platform: bool) -> None:
     path = os.environ["TUTTI_OUTPUT"]
     output: dict[str, Any] = {}
     with contextlib.suppress(OSError, ValueError, TypeError), open(path, "rb") as existing:
         output = dict(json.load(existing))
-    output["failure"] = failure
+    output["failure"] = {**failure, "platform": True} if platform else failure
     if not retryable:
         output.setdefault("artifacts", {})["maestro_retry"] = {"type": "RETRY", "retryable": False}
     with open(path, "w", encoding="utf-8", errors="replace") as file:

@@ -83,7 +83,7 @@ class Client:
             try:
                 response = _send(url, method, data, {"Authorization": f"Bearer {self.token()}", "Content-Type": "application/json"})
             except (OSError, http.client.HTTPException) as error:
-                raise self.connection.error(f"cannot reach {self._endpoint}: {error}", retryable=True) from None
+                raise self.connection.error(f"cannot reach {self._endpoint}: {error}", platform=True) from None
             if response.status == 200:
                 return json.loads(response.data)
             if seconds is None or not (response.status == 429 or (response.status >= 500 and repeatable and attempt < 3)):
@@ -99,7 +99,7 @@ class Client:
             message = "no details"
         hint = f". Check the spreadsheet's id, and share it with {self.account}" if response.status in (403, 404) else ""
         return self.connection.error(f"Google Sheets responded with {response.status}: {message}{hint}",
-                                     retryable=response.status == 429 or response.status >= 500)
+                                     platform=response.status == 429 or response.status >= 500)
 
 
 def parse_spreadsheet(text: str) -> tuple[str, int | None]:

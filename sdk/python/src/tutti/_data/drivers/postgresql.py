@@ -26,6 +26,8 @@ _COLUMN_TYPES = {16: "boolean", 17: "binary", 20: "integer", 21: "integer", 23: 
                  1082: "date", 1083: "time", 1114: "timestamp", 1184: "timestamptz", 1700: "decimal"}
 # Python's types would change these values.
 _TYPES_READ_AS_TEXT = ("json", "jsonb", "interval")
+# Connection, serialization failure, deadlock, too many connections, shutdown.
+_PLATFORM_STATES = ("08", "40001", "40P01", "53300", "57P01", "57P02", "57P03")
 # Connection, rollback, resources, operator intervention, system; and a lock or an object that is in use.
 _RETRYABLE_STATES = ("08", "40", "53", "57", "58", "55P03", "55006", "25006")
 _SESSION_END_SECONDS = 120
@@ -132,7 +134,7 @@ class Driver(Database):
         if "\n" in message:
             print(message, file=sys.stderr)  # with the position in the statement
         return DataError(f"{'. '.join(part.rstrip('.') for part in details)} (SQLSTATE {error.sqlstate})",
-                         retryable=error.sqlstate.startswith(_RETRYABLE_STATES))
+                         retryable=error.sqlstate.startswith(_RETRYABLE_STATES), platform=error.sqlstate.startswith(_PLATFORM_STATES))
 
     def describe(self) -> str:
         user, database, version = self.one_row("select current_user::text, current_database()::text, current_setting('server_version')")
@@ -152,7 +154,7 @@ class Driver(Database):
         deadline = time.monotonic() + _SESSION_END_SECONDS
         while self.one_row(terminate, [f" {tag}"])[0]:
             if time.monotonic() > deadline:
-                raise self.connection.error(f"the session {tag} of an earlier attempt does not end", retryable=True)
+                raise self.connection.error(f"the session {tag} of an earlier attempt does not end", platform=True)
             stop.check()
             time.sleep(0.05)
 
@@ -167,7 +169,7 @@ class Driver(Database):
         except psycopg.errors.InvalidParameterValue:
             return Outcome.ROLLED_BACK  # The number is in the future: the server has crashed before it stored anything of it.
         if status == "in progress":
-            raise self.connection.error(f"the transaction {number} of an earlier attempt is still in progress", retryable=True)
+            raise self.connection.error(f"the transaction {number} of an earlier attempt is still in progress", platform=True)
         if status == "aborted":
             return Outcome.ROLLED_BACK
         # After a crash or a failover, the server may have given the same number to another transaction.
@@ -187,13 +189,21 @@ def _with_literal_type(value: Any) -> Any:
 
 def _log_in(connection: Connection) -> Any:
     options = {name: int(value) if isinstance(value, bool) else value for name, value in connection.options.items()}
+    settings = ""
     try:
         in_url = psycopg.conninfo.conninfo_to_dict("postgresql://" + connection.url.partition("://")[2])
         settings = psycopg.conninfo.make_conninfo("", **{**_DEFAULT_OPTIONS, **in_url, **options, "client_encoding": "utf8"})
         return psycopg.connect(settings, autocommit=True, prepare_threshold=None)
+    except psycopg.OperationalError as error:
+        raise connection.error(" ".join(str(error).split()), retryable=True, platform=_is_unavailable(error, settings)) from None
     except psycopg.Error as error:
-        # libpq gives no code for a failed login, so a wrong password is retried like an unreachable server.
-        raise connection.error(" ".join(str(error).split()), retryable=isinstance(error, psycopg.OperationalError)) from None
+        raise connection.error(" ".join(str(error).split())) from None
+
+
+def _is_unavailable(login_error: Exception, settings: str) -> bool:
+    """libpq gives no code for a failed login, so only a ping distinguishes a wrong password from a server that is down."""
+    return (isinstance(login_error, psycopg.errors.ConnectionTimeout)
+            or psycopg.pq.PGconn.ping(settings.encode()) in (psycopg.pq.Ping.NO_RESPONSE, psycopg.pq.Ping.REJECT))
 
 
 def _initialize_libraries() -> None:

@@ -24,7 +24,7 @@ _TIMEOUT_SECONDS = 20
 
 class Unreachable(DataError):
     def __init__(self, message: str, *, was_sent: bool) -> None:
-        super().__init__(message, retryable=True)
+        super().__init__(message, platform=True)
         self.was_sent = was_sent  # The server may have acted on the request.
 
 

@@ -61,7 +61,7 @@ class Target:
                 failures.append(f"{host}:{port}: {error}")
             else:
                 return f"{host}:{port}"
-        raise DataError(f"cannot reach Spark at {'; '.join(failures)}", retryable=True)
+        raise DataError(f"cannot reach Spark at {'; '.join(failures)}", platform=True)
 
 
 def target_of(connection: Connection) -> Target:
