@@ -8,7 +8,7 @@ import json
 import os
 from collections.abc import Iterator
 
-from tutti._data import external_id
+from tutti._data import external_id, stop
 from tutti._data.copy import conversion, storage
 from tutti._data.copy.formats import csv_file, jsonl_file, parquet_file, xlsx_file
 from tutti._data.copy.key_index import Cells, KeyIndex, keyed_records
@@ -56,18 +56,39 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> N
                 KeyIndex(rows, conversion.key_indexes(rows, settings.key))
         _WRITERS[location.format](rows, path, location)
         if settings.mode == "append":
-            external_id.report(json.dumps({"sha256": _digest(path), "row_count": tally.row_count}))
-        file.publish(path)
+            _publish_once(file, path, existing, tally)
+        else:
+            file.publish(path)
     return tally.report(file.name, file.dataset).write()
 
 
+def _publish_once(file: storage.LocalFile | storage.S3File, path: str, existing: str | None, tally: Tally) -> None:
+    """Records the digests of the old and the new file, by which a retry knows whether the rows were appended."""
+    progress = {"sha256": _digest(path), "row_count": tally.row_count}
+    try:
+        external_id.report(json.dumps(progress | {"before": _digest(existing)}))
+    except stop.Stopped:
+        external_id.close()
+        raise
+    try:
+        file.publish(path)
+    except DataError as error:
+        # S3 has rejected the upload, so other content is no reason for doubt. A repeated request may have met its own result.
+        if not error.tutti_platform:
+            external_id.report(json.dumps(progress), wait=False)
+        raise
+
+
 def finish_earlier_attempt(location: Location) -> bool:
-    """An attempt that appends records the digest of the new file before it publishes it."""
     earlier = json.loads(external_id.current())
     file = storage.open_file(location)
-    path = file.fetch()
-    if path is None or _digest(path) != earlier.get("sha256"):
-        return False
+    digest = _digest(file.fetch())
+    if digest != earlier.get("sha256"):
+        if digest in ("", earlier.get("before", digest)):
+            return False
+        external_id.close()
+        raise DataError(f"an earlier attempt was interrupted and may have appended the rows, and {file.name} has changed since. Check the "
+                        "file. Then skip the step, or restart it to append the rows again")
     print("An earlier attempt has appended the rows, so they are not appended again.")
     Report({"row_count": earlier["row_count"], "location": file.name}).write()
     return True
@@ -78,7 +99,9 @@ def cancel(location: Location) -> None:
     external_id.report(external_id.current(), wait=False)
 
 
-def _digest(path: str) -> str:
+def _digest(path: str | None) -> str:
+    if path is None:
+        return ""
     digest = hashlib.sha256()
     with open(path, "rb") as file:
         while block := file.read(1 << 20):
