@@ -220,7 +220,14 @@ def test_s3(copy, minio, monkeypatch):
 
     # Another writer replaces the object between the read and the write of an append.
     other = s3.client(Connection(**lake))
-    monkeypatch.setattr("tutti._data.external_id.report", lambda _: other.put_object(Bucket="copy", Key="team/race.csv", Body=b"id\n9\n"))
+
+    def report(text, wait=True):
+        copy.external_ids.append(text)
+        other.put_object(Bucket="copy", Key="team/race.csv", Body=b"id\n9\n")
+
+    monkeypatch.setattr("tutti._data.external_id.report", report)
     other.put_object(Bucket="copy", Key="team/race.csv", Body=b"id\n8\n")
     assert "PreconditionFailed" in copy.error(copy.file("id\n1\n"), target | {"path": "race.csv"}, mode="append")
     assert minio.request("GET", "copy/team/race.csv") == b"id\n9\n"
+    copy({"path": "in.csv"}, target | {"path": "race.csv"}, mode="append", earlier=copy.external_ids[-1])
+    assert minio.request("GET", "copy/team/race.csv") == b"id\n9\n1\n"
