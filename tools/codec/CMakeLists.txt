@@ -5,3 +5,6 @@ tutti_library(tutti_codec SOURCES ${codec_sources} USES tutti_runtime)
 
 add_executable(tutti-codec main.cpp)
 target_link_libraries(tutti-codec PRIVATE tutti_codec cxxopts::cxxopts)
+
+# It sees the JSON templates without the model's own overloads, so in a batch it would instantiate them wrongly for other types.
+set_source_files_properties(job_events.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
