@@ -208,31 +208,35 @@ void step_processor::on_job_ended(const job_update& x) {
       failure_reason::invalid_outputs);
     return;
   }
-  if (x.exit_code != 0 || x.signal != 0) {
-    auto how = x.signal != 0 ? "The process was killed by signal " + std::to_string(x.signal)
-                             : "The process ended with exit code " + std::to_string(x.exit_code);
-    auto reported = read_reported_failure(x.outputs_json);
-    mem_.state.traceback = std::move(reported.traceback);
-    const auto& cause = reported.cause.empty() || x.signal != 0 ? x.message : reported.cause;
-    if (!cause.empty())
-      how += ": " + cause;
-    const auto info = x.signal != 0
-                        ? failure_info{failure_reason::killed_by_signal, x.signal, cause}
-                        : failure_info{failure_reason::exit_code, x.exit_code, cause};
-    // The same node would not find it a minute later either.
-    if (x.exit_code == command_not_found && mem_.definition().type == model::step_type::notebook)
-      fail_at_once(how
-                     + ". Is papermill installed? Run 'pip install papermill ipykernel', or set "
-                       "its path with the server option 'papermill'",
-                   info);
-    else if (reports_platform_failure(x.outputs_json))
-      fail(step_status::platform_failed, how, {failure_reason::platform_error, 0, cause});
-    else
-      fail_by_job(how, info);
-    return;
-  }
+  if (x.exit_code != 0 || x.signal != 0)
+    return fail_for_exit(x);
   if (take_outputs(x.outputs_json, x.masked_outputs))
     succeed();
+}
+
+void step_processor::fail_for_exit(const job_update& update) {
+  auto how = update.signal != 0
+               ? "The process was killed by signal " + std::to_string(update.signal)
+               : "The process ended with exit code " + std::to_string(update.exit_code);
+  auto reported = read_reported_failure(update.outputs_json);
+  mem_.state.traceback = std::move(reported.traceback);
+  const auto& cause = reported.cause.empty() || update.signal != 0 ? update.message
+                                                                   : reported.cause;
+  if (!cause.empty())
+    how += ": " + cause;
+  const auto info = update.signal != 0
+                      ? failure_info{failure_reason::killed_by_signal, update.signal, cause}
+                      : failure_info{failure_reason::exit_code, update.exit_code, cause};
+  // The same node would not find it a minute later either.
+  if (update.exit_code == command_not_found && mem_.definition().type == model::step_type::notebook)
+    fail_at_once(how
+                   + ". Is papermill installed? Run 'pip install papermill ipykernel', or set "
+                     "its path with the server option 'papermill'",
+                 info);
+  else if (reports_platform_failure(update.outputs_json))
+    fail(step_status::platform_failed, how, {failure_reason::platform_error, 0, cause});
+  else
+    fail_by_job(how, info);
 }
 
 void step_processor::resume_process() {

@@ -138,6 +138,7 @@ private:
   void on_job_started(const job_update& x);
   void record_process(const job_update& x);
   void on_job_refused();
+  void fail_for_exit(const job_update& update);
   void on_job_ended(const job_update& x);
 
   // -- files and environments (files.cpp) ---------------------------------------------------------
