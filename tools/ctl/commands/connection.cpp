@@ -82,7 +82,7 @@ definition_set connection_test_workflow(const std::string& id, const std::string
 /// Returns `name`, `ok` and `message`.
 result<json_value> run_connection_test(const invocation& call, const server_link& link,
                                        const std::string& id) {
-  const auto started = start_run(link, {id, "active"}, {}, new_uuid());
+  auto started = start_run(link, {id, "active"}, {}, new_uuid());
   if (!started)
     return started;
   const auto ended
@@ -90,13 +90,13 @@ result<json_value> run_connection_test(const invocation& call, const server_link
              {.see = [](const run_progress&, const json_value&) {},
               .explain = [&](const std::string& why) { call.err() << one_line(why) << "\n"; }});
   const auto run = "/api/v3/workflows/" + client::percent_encode(id) + "/instances/latest/runs/1";
-  const auto step = ended ? link.get(run + "/steps/test/outputs") : ended.error();
+  auto step = ended ? link.get(run + "/steps/test/outputs") : ended.error();
   if (!step)
     return step;
   const auto succeeded = text_of(*step, "status") == "SUCCEEDED";
   auto message = text_of(member(*step, "outputs"), "value");
   if (!succeeded) {
-    const auto why = link.get(run + "/steps/test/why");
+    auto why = link.get(run + "/steps/test/why");
     if (!why)
       return why;
     const auto& reasons = elements_of(*why, "reasons");
