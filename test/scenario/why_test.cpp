@@ -41,10 +41,9 @@ TEST_CASE("why of a loop names the tag that its iterations wait for") {
           loop_params: {j: 0}
           jobs: [job: {id: b, type: shell, command: work, tags: [closed]}])");
   w.start();
-  CHECK(
-    why_step(w, "f")
-    == doctest::Contains(
-      "20 iterations wait for a tag; iteration 1, step [a]: at most 0 steps with tag [closed]"));
+  CHECK(why_step(w, "f")
+        == doctest::Contains("20 iterations are waiting for a permit; iteration 1, step [a]: at "
+                             "most 0 steps with tag [closed]"));
   CHECK(why_step(w, "w") == doctest::Contains("step [b]: at most 0 steps with tag [closed]"));
 }
 

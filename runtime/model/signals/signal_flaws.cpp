@@ -13,7 +13,7 @@ constexpr std::size_t params_max = 128;
 
 std::optional<std::string> text_flaw(const std::string& what, std::string_view text) {
   if (text.find('\0') != std::string::npos)
-    return what + " has a zero byte";
+    return what + " contains a NUL byte";
   if (text.size() > text_max)
     return what + " has " + std::to_string(text.size()) + " bytes, more than "
            + std::to_string(text_max);

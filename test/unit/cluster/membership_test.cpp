@@ -113,12 +113,12 @@ TEST_CASE("a newcomer that asks again gets the same place, also when its token i
 
   auto other = newcomer;
   other.labels = {std::string{newcomer_label} + "7b"};
-  CHECK(h.refusal(join_node{"d", other}).find("node 2 has the address b:1 already") == 0);
+  CHECK(h.refusal(join_node{"d", other}).find("node 2 already has the address b:1") == 0);
 
   auto announced = node_at("b:1");
   announced.node = 2;
   h.must(announce_node{announced});
-  CHECK(h.refusal(join_node{"d", newcomer}).find("node 2 has the address b:1 already") == 0);
+  CHECK(h.refusal(join_node{"d", newcomer}).find("node 2 already has the address b:1") == 0);
 }
 
 TEST_CASE("tokens that have ended make room for new ones, and their number is bounded") {

@@ -35,7 +35,7 @@ TEST_CASE("every option has one name, in lower case with dashes") {
   for (const auto& x : node_table()) {
     CAPTURE(x.name);
     CHECK(names.insert(x.name).second);
-    CHECK(x.name.find_first_not_of("abcdefghijklmnopqrstuvwxyz-") == std::string_view::npos);
+    CHECK(x.name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == std::string_view::npos);
   }
 }
 

@@ -1,6 +1,8 @@
 #pragma once
 
 #include "actors/http/server.hpp"
+#include "runtime/base/reason.hpp"
+#include "tools/ctl/output/json_view.hpp"
 
 #include <doctest/doctest.h>
 
@@ -37,6 +39,11 @@ public:
     http::response made;
     made.status = status;
     made.body = body;
+    // The HTTP server writes these two into the problem response itself.
+    if (const auto problem = read_json(body); status >= 400 && problem) {
+      made.reason = intern_reason(text_of(*problem, "reason"));
+      made.reason_fields = compact(member(*problem, "fields"));
+    }
     answers_[request].push_back(made);
   }
 

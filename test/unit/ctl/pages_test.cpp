@@ -71,7 +71,7 @@ TEST_CASE("an instance shows the status over all runs, params, steps and the tim
     "timeline":[{"timestamp":1760000000000,"type":"LOG","level":"WARN","message":"hm"}]})"),
                                   5000, look{});
   CHECK(contains(page, "FAILED  wf/3 run 2\n"));
-  CHECK(contains(page, "started by  MANUAL of ann\n"));
+  CHECK(contains(page, "started by  MANUAL (ann)\n"));
   CHECK(contains(page, "duration    2.0s\n"));
   CHECK(contains(page, "n = 2\n"));
   CHECK(contains(page, "e = `1 + 1`\n"));

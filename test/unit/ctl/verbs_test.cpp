@@ -103,7 +103,7 @@ TEST_CASE("a silent server ends with 3 and how to start one") {
   // Port 9 is "discard"; nothing listens there in a test.
   CHECK(sh.run({"ps", "--server", "http://127.0.0.1:9"}) == exit_code::unreachable);
   CHECK(contains(sh.complained(), "127.0.0.1:9"));
-  CHECK(contains(sh.complained(), "Next: tuttid --data DIR"));
+  CHECK(contains(sh.complained(), "Next: start a server with 'tuttid --data DIR'"));
 }
 
 // -- looking --------------------------------------------------------------------------------------
@@ -427,10 +427,13 @@ TEST_CASE("run pushes, starts that version with typed params, and follows to the
 TEST_CASE("a failed run ends with 1, its last output and the command to try") {
   fake_server server;
   answer_run(server, "FAILED", "FATALLY_FAILED");
-  server.answer("GET " + instance + "/runs/1/steps/a/attempts/latest/logs", 200,
-                R"({"next_offset":9,"text":"oh\nno\n","complete":true})");
-  server.answer("GET " + instance + "/runs/1/steps/a/attempts/latest/logs", 200,
-                R"({"next_offset":9,"text":"","complete":true})");
+  // The log is read twice: to look for a traceback, and to show its last lines.
+  for (int read = 0; read < 2; ++read) {
+    server.answer("GET " + instance + "/runs/1/steps/a/attempts/latest/logs", 200,
+                  R"({"next_offset":9,"text":"oh\nno\n","complete":true})");
+    server.answer("GET " + instance + "/runs/1/steps/a/attempts/latest/logs", 200,
+                  R"({"next_offset":9,"text":"","complete":true})");
+  }
   shell sh;
   scratch_file file{".json", definition};
   CHECK(sh.run({"run", file.name(), "-s", server.url()}) == exit_code::run_failed);

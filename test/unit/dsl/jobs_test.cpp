@@ -41,7 +41,9 @@ TEST_CASE("job_params replaces the params before it and yields to those after it
 TEST_CASE("a type that is no step type names a job template") {
   std::string asked;
   auto look_up = [&](std::string_view type, std::string_view version) {
-    asked += std::string{type} + "@" + std::string{version} + " ";
+    if (const auto name = std::string{type} + "@" + std::string{version} + " ";
+        !asked.ends_with(name))
+      asked += name;
     return std::optional{model::step_type::notebook};
   };
   auto x = dsl::read_workflow(

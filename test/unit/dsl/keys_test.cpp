@@ -112,7 +112,12 @@ TEST_CASE("each key of the tables is a key of its kind of job, and takes its for
         if (name != "subworkflow_id" && name != "subworkflow_version"
             && !(loop && name == "loop_params"))
           CHECK(!has_param(read->workflow.steps.front().params, name));
-        CHECK(!read_workflow(job_with(kind, name, wrong_sample(x))));
+        const auto wrong = read_workflow(job_with(kind, name, wrong_sample(x)));
+        // Older files may use this name for a param, so a value of another form remains one.
+        if (name == "loop_rows")
+          CHECK((wrong && has_param(wrong->workflow.steps.front().params, name)));
+        else
+          CHECK(!wrong);
       }
 }
 

@@ -263,7 +263,7 @@ TEST_CASE("an item of jobs is a map with one key, its kind") {
                     "line 4, column 12: workflow.jobs[0].job: found string \"a\""));
   CHECK(of_jobs("- job:\n  id: a")
         == texts{
-          "line 5, column 7: workflow.jobs[0]: found the key \"id\" beside \"job\", expected one "
+          "line 5, column 7: workflow.jobs[0]: found the key \"id\" next to \"job\", expected one "
           "key; indent the keys of the job deeper than its kind"});
 }
 

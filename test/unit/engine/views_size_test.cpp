@@ -219,7 +219,7 @@ TEST_CASE("the place of a run is found without counting all of a long queue") {
     shard.items[rows::workflow("w")] = model::encode(*state);
     return model::to_text(good(why(shard.reader(), {"w", 2, 1}, "")));
   };
-  CHECK(why_with_more_of(1).find("place 15001 of 15001") != std::string::npos);
+  CHECK(why_with_more_of(1).find("position 15001 of 15001") != std::string::npos);
   CHECK(shard.visited < 11'000);
   CHECK(why_with_more_of(3).find("a position after the first 10000 of 30001") != std::string::npos);
 }

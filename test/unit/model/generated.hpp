@@ -340,6 +340,8 @@ TUTTI_MADE(alerting, {
 TUTTI_MADE(time_trigger, {
   if (x.type == time_trigger_type::interval)
     x.run_in_gap.reset();
+  if (x.type == time_trigger_type::predefined)
+    x.every_minute.reset();
   if (x.type != time_trigger_type::cron)
     x.cron.reset();
   if (x.type != time_trigger_type::predefined)
