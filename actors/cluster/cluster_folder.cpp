@@ -189,9 +189,9 @@ std::optional<link::node_identity> identity_of(const cluster_seat& what) {
 
 error removed_seat(const std::string& data, const cluster_seat& seat) {
   return {ec::precondition_failed,
-          "data folder " + data + " was that of node " + std::to_string(seat.node)
-            + ", which was taken out of the cluster '" + seat.cluster
-            + "' for ever; to join as a new node, name an empty folder with --data, a "
+          "data directory " + data + " was that of node " + std::to_string(seat.node)
+            + ", which was permanently removed from the cluster '" + seat.cluster
+            + "'; to join as a new node, name an empty directory with --data, a "
               "member with --join and a new token"};
 }
 
