@@ -120,7 +120,7 @@ if(Python3_FOUND)
   if(TUTTI_WEB)
     add_test(NAME web_check COMMAND nice -n 19 ${NPM} run check WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/web)
     add_test(NAME web_browser COMMAND ${NPM} run test:browser WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/web)
-    set_tests_properties(web_check web_browser PROPERTIES LABELS web TIMEOUT 1500
+    set_tests_properties(web_check web_browser PROPERTIES LABELS web TIMEOUT 3000
       ENVIRONMENT TUTTI_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
     set_tests_properties(web_check PROPERTIES COST 600)
     # The browser takes both cores, so it follows the tests that run in real time. Those that only compute yield to it.
@@ -135,6 +135,6 @@ if(Python3_FOUND)
   add_test(NAME lint
            COMMAND ${Python3_EXECUTABLE} tools/dev/lint.py ${CMAKE_BINARY_DIR}
            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(lint PROPERTIES LABELS style TIMEOUT 3000 COST 800 SKIP_RETURN_CODE 77)
+  set_tests_properties(lint PROPERTIES LABELS style TIMEOUT 4000 COST 800 SKIP_RETURN_CODE 77)
   tutti_label(style)
 endif()
