@@ -22,7 +22,7 @@ staging_runner::staging_runner(staging_deps deps)
     environments_(deps_.data_dir + "/environments", deps_.environment_cache_bytes,
                   cached_environments_max),
     builder_(deps_.runner, deps_.tools) {
-  // What stays is tried again at the next start.
+  // A failed removal is retried at the next start.
   (void)worker::remove_tree(staging_dir());
   for (const auto& uuid : staging_runner::live_jobs())
     if (auto survivor = recover_job(uuid))
