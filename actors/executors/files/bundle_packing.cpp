@@ -1,5 +1,6 @@
 #include "actors/executors/files/bundle_packing.hpp"
 
+#include "actors/executors/blobs/sha256.hpp"
 #include "actors/executors/files/bundle_archive.hpp"
 #include "actors/executors/files/file_system.hpp"
 #include "actors/executors/files/ignore_rules.hpp"
@@ -77,7 +78,7 @@ public:
       return bytes.error();
     if (std::ssize(*bytes) > model::bundle_max_bytes)
       return too_large(fmt::format("{} MiB compressed", model::bundle_max_bytes >> 20U), {});
-    auto digest = sha256_of(*bytes);
+    auto digest = blobs::sha256_hex(*bytes);
     return packed_bundle{std::move(*bytes), std::move(digest), entries_.size(),
                          std::move(private_files_)};
   }

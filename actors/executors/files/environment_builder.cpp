@@ -1,5 +1,6 @@
 #include "actors/executors/files/environment_builder.hpp"
 
+#include "actors/executors/blobs/sha256.hpp"
 #include "actors/executors/files/file_system.hpp"
 #include "actors/executors/process/run_folder.hpp"
 #include "runtime/base/list_text.hpp"
@@ -132,10 +133,11 @@ std::string environment_builder::key_of(const environment_recipe& recipe) const 
   const auto uses_bundle = recipe.bundle && installs_from_bundle(recipe.lock);
   // Virtual environments of one interpreter have the same identity, but not the same packages.
   const auto probed_python = recipe.from == lock_source::drivers ? tools_.python : "";
-  return sha256_of(fmt::format("{:?} {} {} {:?} {:?} {}", recipe.owner, recipe.sandbox.has_value(),
-                               recipe.sandbox ? recipe.sandbox->uid : -1,
-                               interpreter_identity(tools_.python) + probed_python,
-                               uses_bundle ? recipe.bundle->key : "", recipe.lock))
+  return blobs::sha256_hex(fmt::format("{:?} {} {} {:?} {:?} {}", recipe.owner,
+                                       recipe.sandbox.has_value(),
+                                       recipe.sandbox ? recipe.sandbox->uid : -1,
+                                       interpreter_identity(tools_.python) + probed_python,
+                                       uses_bundle ? recipe.bundle->key : "", recipe.lock))
     .substr(0, cache_key_chars);
 }
 

@@ -3,9 +3,8 @@
 #include "actors/executors/process/run_folder.hpp"
 
 #include <fcntl.h>
-#include <fmt/format.h>
+#include <fmt/core.h>
 #include <linux/openat2.h>
-#include <openssl/sha.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
@@ -93,12 +92,6 @@ std::int64_t tree_bytes(const std::string& directory) {
     if (struct stat info = {}; ::lstat(entry->path().c_str(), &info) == 0)
       bytes += info.st_blocks * block_bytes;
   return bytes;
-}
-
-std::string sha256_of(std::string_view bytes) {
-  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
-  ::SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), digest.data());
-  return fmt::format("{:02x}", fmt::join(digest, ""));
 }
 
 } // namespace tutti::files

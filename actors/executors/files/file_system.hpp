@@ -34,7 +34,4 @@ result<std::string> read_small_file(const std::string& path, std::size_t max_byt
 /// The disk space of a tree. Follows no links.
 std::int64_t tree_bytes(const std::string& directory);
 
-/// In lower-case hexadecimal digits.
-std::string sha256_of(std::string_view bytes);
-
 } // namespace tutti::files

@@ -1,5 +1,6 @@
 #include "actors/executors/files/file_transfer.hpp"
 
+#include "actors/executors/blobs/sha256.hpp"
 #include "actors/executors/files/bundle_archive.hpp"
 #include "actors/executors/files/file_system.hpp"
 #include "actors/executors/process/run_folder.hpp"
@@ -62,7 +63,7 @@ status file_transfer::unpack(const std::string& workflow_id, const std::string& 
     bytes = std::move(*read);
     return unit{};
   });
-  if (done && sha256_of(bytes) != sha256)
+  if (done && blobs::sha256_hex(bytes) != sha256)
     done = error{ec::corrupt, "its stored bytes do not match its digest"};
   if (done)
     done = unpack_archive(bytes, directory);

@@ -1,3 +1,4 @@
+#include "actors/executors/blobs/sha256.hpp"
 #include "actors/executors/files/data_drivers.hpp"
 #include "actors/executors/files/file_system.hpp"
 #include "actors/executors/files/staging_runner.hpp"
@@ -61,7 +62,7 @@ void staging_runner::stage_bundle(const job_ptr& one) {
   const auto& workflow_id = request->scope.workflow_id;
   // With the workflow, a digest does not open another workflow's code. With the boot, nothing needs
   // to be synced.
-  const auto key = sha256_of(fmt::format("{} {} {}", boot_id_, digest, workflow_id));
+  const auto key = blobs::sha256_hex(fmt::format("{} {} {}", boot_id_, digest, workflow_id));
   bundles_.acquire(
     key.substr(0, key_chars),
     [&](const std::string& directory, const directory_cache::completion& done) {
