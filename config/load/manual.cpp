@@ -30,8 +30,7 @@ std::string placeholder(kind what) {
 std::string allowed_summary(const printed_option& option) {
   if (option.what == kind::path)
     return "a path";
-  const bool is_choice = option.allowed.starts_with("one of");
-  return option.what == kind::text && !is_choice ? "a string" : option.allowed;
+  return option.what == kind::text && !option.is_choice ? "a string" : option.allowed;
 }
 
 bool bare_in_toml(kind what) {
@@ -72,7 +71,7 @@ std::string config_file(const std::vector<printed_option>& options) {
     section = x.section;
     file += "# " + x.help + "\n# Allowed: " + allowed_summary(x) + ". Flag --" + x.name
             + ", variable " + variable_name(x.name) + ".\n";
-    file += x.name + " = " + (bare_in_toml(x.what) ? x.value : quoted(x.value)) + "\n";
+    file += x.name + " = " + (bare_in_toml(x.what) ? x.value : config::quoted(x.value)) + "\n";
   }
   return file;
 }

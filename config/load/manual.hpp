@@ -18,6 +18,7 @@ struct printed_option {
   std::string allowed;
   std::string value;
   bool in_file = true;
+  bool is_choice = false;
 };
 
 template <class Options>
@@ -27,7 +28,7 @@ std::vector<printed_option> printed(const std::vector<option<Options>>& table,
   lines.reserve(table.size());
   for (const auto& x : table)
     lines.push_back({x.what, std::string{x.name}, std::string{x.section}, std::string{x.help},
-                     x.allowed, x.print(values), x.in_file});
+                     x.allowed, x.print(values), x.in_file, x.is_choice});
   return lines;
 }
 

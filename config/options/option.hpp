@@ -42,6 +42,8 @@ struct option {
   std::string_view section{};
   /// False for what only makes sense on the command line or in the environment.
   bool in_file = true;
+  /// `allowed` lists all valid values.
+  bool is_choice = false;
 };
 
 /// Makes a table line from a reader `text -> result<Value>` and a printer.
@@ -112,7 +114,10 @@ option<Options> choice(std::string_view name, std::string Options::*field,
       return error{ec::bad_request, "must be " + allowed};
     return std::string{text};
   };
-  return line(kind::text, name, field, allowed, help, read, [](const std::string& x) { return x; });
+  auto entry
+    = line(kind::text, name, field, allowed, help, read, [](const std::string& x) { return x; });
+  entry.is_choice = true;
+  return entry;
 }
 
 /// Any text of one line without control characters.
