@@ -30,8 +30,9 @@ constexpr std::size_t answer_max = 1024 * 1024;
 class caller {
 public:
   /// Without `tls` in the clear.
-  caller(std::string address, tls_context tls, clock::time_point until)
+  caller(std::string address, std::string listen_option, tls_context tls, clock::time_point until)
     : address_(std::move(address)),
+      listen_option_(std::move(listen_option)),
       clear_(!tls),
       tls_(tls ? std::move(tls) : curious_tls()),
       stream_(context_, *tls_),
@@ -114,11 +115,9 @@ private:
     auto text = "cannot " + what + " " + address_ + ": " + why.message();
     // Somebody is there who speaks otherwise.
     if (connected_)
-      text += clear_
-                ? "; is that the address it gives as 'listen', and are the links of its "
-                  "cluster in the clear, too?"
-                : "; is that the address it gives as 'listen', and not that of its API or of a "
-                  "cluster with --insecure?";
+      text += "; is that the address it gives as '" + listen_option_
+              + (clear_ ? "', and are the links of its cluster in the clear, too?"
+                        : "', and not that of its API or of a cluster with --insecure?");
     return {ec::unavailable, std::move(text)};
   }
 
@@ -144,6 +143,7 @@ private:
   }
 
   std::string address_;
+  std::string listen_option_;
   bool clear_;
   bool connected_ = false;
   asio::io_context context_{1};
@@ -165,8 +165,8 @@ result<std::string> pem_of(X509* x) {
 
 /// The authority that the other end shows, if it is the one that is wanted.
 result<std::string> look_for_authority(const std::string& address, const std::string& fingerprint,
-                                       clock::time_point until) {
-  caller there{address, curious_tls(), until};
+                                       const newcomer& self, clock::time_point until) {
+  caller there{address, self.listen_option, curious_tls(), until};
   if (auto ok = there.connect(); !ok)
     return ok.error();
   auto* chain = SSL_get_peer_cert_chain(there.handle());
@@ -229,7 +229,7 @@ status check_listen(const std::string& host, std::uint16_t port, bool in_clear) 
 
 result<joined> join_in_clear(const std::string& address, const newcomer& self,
                              std::chrono::milliseconds patience) {
-  caller there{address, nullptr, clock::now() + patience};
+  caller there{address, self.listen_option, nullptr, clock::now() + patience};
   if (auto ok = there.connect(); !ok)
     return ok.error();
   auto answer = ask(there, address, request_of(self, {}));
@@ -241,13 +241,13 @@ result<joined> join_in_clear(const std::string& address, const newcomer& self,
 result<joined> join_cluster(const std::string& address, const join_token& token,
                             const newcomer& self, std::chrono::milliseconds patience) {
   const auto until = clock::now() + patience;
-  auto authority = look_for_authority(address, token.fingerprint, until);
+  auto authority = look_for_authority(address, token.fingerprint, self, until);
   if (!authority)
     return authority.error();
   auto tls = newcomer_tls(*authority);
   if (!tls)
     return tls.error();
-  caller there{address, *tls, until};
+  caller there{address, self.listen_option, *tls, until};
   if (auto ok = there.connect(); !ok)
     return ok.error();
   auto answer = ask(there, address, request_of(self, token.secret));

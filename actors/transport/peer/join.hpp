@@ -18,6 +18,8 @@ struct newcomer {
   /// From `make_key_request`, also where links are in the clear. Who asks again must show the same:
   /// it may have a place already, of which the answer was lost.
   key_request key{};
+  /// The option that sets the address to join through. Error messages name it.
+  std::string listen_option = "listen";
 };
 
 struct joined {

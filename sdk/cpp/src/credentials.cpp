@@ -70,29 +70,23 @@ status write_credentials(const std::string& file, const service_credentials& x) 
             + x.request + x.identity.own.certificate + x.identity.authority);
 }
 
-/// The hints of a failed join name the option for members.
-std::string for_services(std::string why) {
-  if (const auto at = why.find("'listen'"); at != std::string::npos)
-    why.insert(at + 1, "service-");
-  return why;
-}
-
 caf::expected<link::node_identity> redeem(const options& with, const link::join_token& token,
                                           const link::key_request& key) {
   using std::chrono::milliseconds;
   const auto until = std::chrono::steady_clock::now() + with.patience;
   milliseconds pause{20};
   for (std::size_t turn = 0;; ++turn) {
-    auto got = link::join_cluster(with.nodes[turn % with.nodes.size()], token,
-                                  {.address = {}, .version = {}, .key = key},
-                                  std::min(with.patience, milliseconds{5000}));
+    auto got = link::join_cluster(
+      with.nodes[turn % with.nodes.size()], token,
+      {.address = {}, .version = {}, .key = key, .listen_option = "service-listen"},
+      std::min(with.patience, milliseconds{5000}));
     if (got)
       return std::move(got->identity);
     if (got.error().code != ec::unavailable)
       return make_error(errc::unauthorized, got.error().message);
     const auto now = std::chrono::steady_clock::now();
     if (now >= until)
-      return make_error(errc::unavailable, for_services(got.error().message));
+      return make_error(errc::unavailable, got.error().message);
     std::this_thread::sleep_until(std::min(until, now + pause));
     pause = std::min(2 * pause, milliseconds{1000});
   }
