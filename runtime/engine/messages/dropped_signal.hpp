@@ -35,6 +35,8 @@ struct signals_dropped {
   std::int64_t instance_id = 0;
   std::int64_t run_id = 0;
   std::string step_id{};
+  /// The trigger that keeps the same report in `why_dropped`, if any.
+  std::string trigger_uuid{};
 
   bool operator==(const signals_dropped&) const = default;
 
@@ -43,7 +45,8 @@ struct signals_dropped {
     using model::field;
     return field_list(field(1, "message", &Self::message), field(2, "count", &Self::count),
                       field(3, "instance_id", &Self::instance_id),
-                      field(4, "run_id", &Self::run_id), field(5, "step_id", &Self::step_id));
+                      field(4, "run_id", &Self::run_id), field(5, "step_id", &Self::step_id),
+                      field(450, "trigger_uuid", &Self::trigger_uuid));
   }
 };
 

@@ -268,19 +268,21 @@ private:
 
   // -- events that start nothing ------------------------------------------------------------------
 
-  void tell_workflow(const trigger_state& trigger, std::int64_t count, const std::string& what) {
+  void tell_workflow(const trigger_state& trigger, std::int64_t count, const std::string& what,
+                     bool is_drop = false) {
     if (all_speak(protocol_4, ctx_))
       send(workflow_entity(workflow_id()),
            signals_dropped{.message
                            = bounded_signal_report("Signal trigger [" + trigger.uuid + "] " + what),
-                           .count = count});
+                           .count = count,
+                           .trigger_uuid = is_drop ? trigger.uuid : std::string{}});
   }
 
   /// The caller counts the events and writes the trigger.
   void report_drop(trigger_state& trigger, std::int64_t count, const std::string& what) {
     trigger.why_dropped = bounded_signal_report(what);
     trigger.last_drop_time = ctx_.now;
-    tell_workflow(trigger, count, what);
+    tell_workflow(trigger, count, what, true);
   }
 
   void report_unused(trigger_state& trigger, const unused_events& events,

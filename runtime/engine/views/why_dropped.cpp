@@ -65,8 +65,8 @@ status add_signal_drops(json::array& out, const shard_reader& from, const workfl
     if (auto ok = add_waiting_events(out, from.of(id), state.workflow_id, trigger); !ok)
       return ok;
     is_explained = is_explained
-                   || (state.drops->latest.step_id.empty() && trigger.last_drop_time != 0
-                       && state.drops->latest.message.ends_with(trigger.why_dropped));
+                   || (trigger.last_drop_time != 0
+                       && state.drops->latest.trigger_uuid == trigger.uuid);
   }
   if (is_explained)
     return unit{};
