@@ -2,6 +2,7 @@
 
 #include "actors/api/security/door.hpp"
 #include "runtime/base/embedded_file.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 
 #include <boost/json.hpp>
 
@@ -55,11 +56,22 @@ void complete_operation(boost::json::object& operation, const route& what) {
     openapi_object(operation["responses"])[range] = openapi_ref("responses/Error");
 }
 
+boost::json::array openapi_step_types() {
+  boost::json::array names;
+  for (const auto& type : model::step_types::all())
+    names.emplace_back(type.name);
+  // Maestro's definitions can name these two, which have no descriptor.
+  for (const auto type : {model::step_type::titus, model::step_type::join})
+    names.emplace_back(to_string(type));
+  return names;
+}
+
 std::string openapi_text(const route_table& table) {
   boost::json::value merged;
   for (const auto& file : openapi_files())
     if (file.name.ends_with(".json"))
       merge_openapi(merged, boost::json::parse(file.bytes, {}, {.max_depth = 100}));
+  merged.at("components").at("schemas").at("StepType").as_object()["enum"] = openapi_step_types();
   auto& described = openapi_object(openapi_object(merged)["paths"]);
   boost::json::object paths;
   for (const auto* what : table.all()) {
