@@ -74,6 +74,19 @@ TEST_CASE("a deadline follows the clock of its zone and comes once a day") {
     CHECK_MESSAGE(!cron::parse_due(bad), bad);
 }
 
+TEST_CASE("a finished run is listed whatever the last byte of its end time is") {
+  world w;
+  w.push(one_noop());
+  auto query = last_day(w);
+  query.first = 1;
+  for (auto instance = 1; instance <= 256; ++instance) {
+    ++w.now;
+    w.start();
+    REQUIRE(column(survey::find_runs(w.reader(), query), "workflow_instance_id")
+            == "[" + std::to_string(instance) + "]");
+  }
+}
+
 TEST_CASE("a run that misses its deadline is late, and so is its restart") {
   world w;
   w.now = instant("2026-01-10T23:00");

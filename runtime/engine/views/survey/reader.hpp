@@ -90,6 +90,9 @@ public:
 
     /// The first text of the suffix.
     std::string id() const { return key.c_str() + prefix_size; }
+
+    /// The same for a suffix that starts with a time.
+    std::string id_after_time() const { return key.c_str() + prefix_size + sizeof(time_ms); }
   };
 
   explicit merged_scan(reader& read, bool descending = false)

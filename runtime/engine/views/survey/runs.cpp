@@ -98,9 +98,7 @@ public:
       if (!at)
         break;
       cursor = cursor_text(*at);
-      // The end time is in front of the workflow id.
-      const auto id = table == 'Y' ? std::string{rows::first_text(at->suffix().substr(7))}
-                                   : at->id();
+      const auto id = table == 'Y' ? at->id_after_time() : at->id();
       if (read_.matches(id, asked_.filter))
         consider(table, read_.run_at(at->key));
       else if (table == 'A' || table == 'Q')

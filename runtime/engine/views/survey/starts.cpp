@@ -86,7 +86,7 @@ json_result starts(const shard_reader& from, const query& asked) {
     scan.add_all("3", rows::next_start(std::max<time_ms>(0, asked.now - lag_ms), {}).substr(1),
                  rows::next_start(asked.until + 1, {}).substr(1));
   while (const auto at = scan.next())
-    visit(std::string{rows::first_text(at->suffix().substr(7))});
+    visit(at->id_after_time());
   json::array elements;
   for (auto& x : list.earliest)
     elements.push_back(std::move(x.second));
