@@ -154,8 +154,6 @@ result<listed_run> read_cursor(std::string_view cursor) {
 /// Fills `out` up to `count` with the queued or the running runs behind `last`.
 status list_runs(const shard_reader& from, bool queued, listed_run last, std::size_t count,
                  std::vector<listed_run>& out) {
-  if (out.size() == count)
-    return unit{};
   const auto key_of = queued ? rows::queued : rows::active;
   auto keys
     = lowest_keys(from,
@@ -171,6 +169,11 @@ status list_runs(const shard_reader& from, bool queued, listed_run last, std::si
       out.push_back(last);
     }
   return unit{};
+}
+
+bool is_same_run(const listed_run& left, const listed_run& right) {
+  return left.name.instance_id == right.name.instance_id && left.name.run_id == right.name.run_id
+         && left.name.workflow_id == right.name.workflow_id;
 }
 
 /// Says what holds up a run that has begun; one that just works keeps its message.
@@ -234,12 +237,20 @@ json_result active_runs(const shard_reader& from, std::int64_t first, std::strin
     return last.error();
   const auto most = static_cast<std::size_t>(first);
   const auto in_queue = last->place != 0;
+  // The queue is read first, so that a run that starts between the two reads is not missed.
+  std::vector<listed_run> queued;
+  if (auto ok = list_runs(from, true, in_queue ? *last : listed_run{}, most + 1, queued); !ok)
+    return ok.error();
   std::vector<listed_run> found;
   if (!in_queue)
     if (auto ok = list_runs(from, false, *last, most + 1, found); !ok)
       return ok.error();
-  if (auto ok = list_runs(from, true, in_queue ? *last : listed_run{}, most + 1, found); !ok)
-    return ok.error();
+  const auto running_count = std::ssize(found);
+  for (auto& run : queued)
+    if (found.size() <= most
+        && std::none_of(found.begin(), found.begin() + running_count,
+                        [&](const listed_run& running) { return is_same_run(running, run); }))
+      found.push_back(std::move(run));
   json::object info{{"end_cursor", nullptr}, {"has_next_page", found.size() > most}};
   found.resize(std::min(found.size(), most));
   if (!found.empty())

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <set>
 
 /// Runs by status, time and lateness.
 namespace tutti::engine::views::survey {
@@ -91,13 +92,28 @@ public:
 
   /// False if the page ends in this table.
   bool walk(char table, const std::string& behind) {
-    merged_scan scan{read_, table == 'Y' || table == 'S'};
-    open(scan, table, behind);
+    // Reads share no snapshot. If the head of the queue were read after the running runs, a run
+    // that starts in between would be in neither table.
+    if (table == 'A' || (table == 'Q' && !queue_))
+      open(queue_.emplace(read_), 'Q', table == 'Q' ? behind : std::string{});
+    merged_scan other{read_, table == 'Y' || table == 'S'};
+    if (table != 'Q')
+      open(other, table, behind);
+    return read_page(table, table == 'Q' && queue_ ? *queue_ : other);
+  }
+
+  json::array elements;
+  std::string cursor;
+
+private:
+  bool read_page(char table, merged_scan& scan) {
     while (elements.size() < asked_.first && explained_ < explained_max && !budget_.full()) {
       const auto at = scan.next();
       if (!at)
         break;
       cursor = cursor_text(*at);
+      if ((table == 'A' || table == 'Q') && !unfinished_.emplace(at->suffix()).second)
+        continue;
       const auto id = table == 'Y' ? at->id_after_time() : at->id();
       if (read_.matches(id, asked_.filter))
         consider(table, read_.run_at(at->key));
@@ -107,10 +123,6 @@ public:
     return !scan.more();
   }
 
-  json::array elements;
-  std::string cursor;
-
-private:
   void open(merged_scan& scan, char table, const std::string& behind) {
     const auto& id = asked_.filter.workflow;
     const auto home = shard_of(workflow_entity(id), read_.from.shards);
@@ -157,6 +169,9 @@ private:
   const query& asked_;
   std::size_t explained_ = 0;
   page_budget budget_;
+  std::optional<merged_scan> queue_;
+  /// The runs seen in A or Q. One that starts during the request can be in both.
+  std::set<std::string> unfinished_;
 };
 
 } // namespace
