@@ -20,13 +20,24 @@ CALM_LINKS = ("--link-silence", "10s")
 CALM = (*CALM_LINKS, "--raft-election-timeout", "5s")
 
 
+class NotFoundError(AssertionError):
+    """A request that should succeed got status 404."""
+
+
 def eventually(probe, seconds=60):
-    """Returns the first true result of `probe()`."""
+    """Returns the first true result of `probe()`.
+
+    A start is acknowledged before its steps exist, so a probe that raises `NotFoundError` is repeated too."""
     deadline = time.monotonic() + seconds
-    while not (found := probe()):
-        assert time.monotonic() < deadline, f"still {found!r} after {seconds} s"
+    while True:
+        try:
+            if found := probe():
+                return found
+            assert time.monotonic() < deadline, f"still {found!r} after {seconds} s"
+        except NotFoundError:
+            if time.monotonic() >= deadline:
+                raise
         time.sleep(0.05)
-    return found
 
 
 def soon(prepare):
@@ -48,6 +59,11 @@ class Answer:
     @property
     def json(self):
         return json.loads(self.body)
+
+    def require_success(self):
+        if self.status == 404:
+            raise NotFoundError(self.body)
+        assert self.status < 300, self.body
 
 
 class Node:
@@ -106,7 +122,7 @@ class Node:
 
     def ok(self, method, path, body=None):
         answer = self.call(method, path, body)
-        assert answer.status < 300, answer.body
+        answer.require_success()
         return answer.json
 
     def get(self, path):

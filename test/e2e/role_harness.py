@@ -37,7 +37,7 @@ class User:
 
     def ok(self, method, path, body=None):
         answer = self.call(method, path, body)
-        assert answer.status < 300, answer.body
+        answer.require_success()
         return answer.json if answer.body else None
 
     def get(self, path):
