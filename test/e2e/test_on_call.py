@@ -24,7 +24,13 @@ def start(node, name):
 
 
 def settle(node, name):
-    eventually(lambda: not node.get(f"/runs?workflow={name}&status=running,queued")["elements"])
+    """Waits until the workflow has recorded the end of all its runs."""
+    def has_finished():
+        end_times = column(node, f"/runs?workflow={name}", "end_time")
+        return end_times and all(end_times)
+
+    eventually(has_finished)
+    assert column(node, f"/runs?workflow={name}&status=running,queued") == []
 
 
 def run(node, name):
