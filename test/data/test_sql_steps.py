@@ -122,14 +122,15 @@ class Write:
         survives = "set local client_connection_check_interval = 0; " if in_commit else ""
         node.push(workflow(name, f"{RETRY}, sql: {{connection: sql-dwh, query: '{survives}insert into {name} values (7) returning n'}}"))
         node.tutti("run", name, "--detach")
-        eventually(self.sessions, PATIENCE)
+        # Between two sleeps the session has no wait event, so it is looked up only once.
+        self.port = eventually(self.sessions, PATIENCE)[0]
 
     def sessions(self, condition="wait_event = 'PgSleep'"):
         return self.postgres.psql(f"select client_port from pg_stat_activity where application_name like 'tutti %' and {condition}").split()
 
     def process(self):
         """The process of this node's step that has the session."""
-        listing = subprocess.run(["ss", "-Htnp", f"sport = :{self.sessions('true')[0]} and dport = :{self.postgres.port}"], capture_output=True,
+        listing = subprocess.run(["ss", "-Htnp", f"sport = :{self.port} and dport = :{self.postgres.port}"], capture_output=True,
                                  text=True, check=True).stdout
         return int(listing.partition("pid=")[2].partition(",")[0])
 
@@ -153,9 +154,8 @@ def test_a_stop_cancels_the_query(node, postgres, dwh):
 
 def test_the_query_of_a_killed_process_ends_and_is_retried(node, postgres, dwh):
     write = Write(node, postgres, "killed")
-    (first,) = write.sessions()
     os.kill(write.process(), signal.SIGKILL)
-    eventually(lambda: first not in write.sessions("true"))
+    eventually(lambda: write.port not in write.sessions("true"))
     write.release()
     node.tutti("watch", "killed", 1)
     assert (attempt(node, "killed")["step_attempt_id"], write.rows()) == (2, 1)

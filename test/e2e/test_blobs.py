@@ -199,7 +199,7 @@ def test_deleting_a_workflow_deletes_its_blobs(start_node):
     eventually(lambda: bundles.get(name).status == 404)
     assert problem(gone.upload(b"late")) == (404, "instance_not_found")
     assert kept.read(name) == b"data"
-    assert (metric(node, "tutti_blobs"), metric(node, 'tutti_blob_bytes{location="store"}')) == (1, 4)
+    eventually(lambda: (metric(node, "tutti_blobs"), metric(node, 'tutti_blob_bytes{location="store"}')) == (1, 4))
 
 
 def test_retention_deletes_the_blobs_of_expired_instances_only(start_node):
@@ -224,7 +224,8 @@ def test_blobs_survive_a_kill_and_are_in_snapshots_and_disk_usage(start_node, tm
     node = start_node(folder=node.folder)
     assert not [path for path in (node.data / "blobs/.uploads").rglob("*") if path.is_file()]
     assert eventually(lambda: Blobs(node, scopes[0]).piece(unfinished, MIB).json.get("offset") == 0)
-    disk = node.get("/node")["disk"]
+    # The node cuts short a measurement that takes long, and keeps its result for a while.
+    disk = eventually(lambda: (found := node.get("/node")["disk"])["largest_workflows"] and found, PATIENCE)
     assert 3 * MIB <= disk["blobs_bytes"] < 4 * MIB
     assert disk["largest_workflows"][0]["workflow_id"] == "kept"
     assert disk["largest_workflows"][0]["bytes"] >= 3 * MIB

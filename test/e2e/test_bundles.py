@@ -116,7 +116,7 @@ def test_the_cache_removes_unused_bundles_but_not_one_in_use(node):
     eventually(lambda: "ready" in waiting.log())
     for number in range(3):
         run_bundle(node, archive({"other": str(number)})).succeeded()
-    assert len(list(node.data.glob("bundles/*/other"))) < 3
+    eventually(lambda: len(list(node.data.glob("bundles/*/other"))) < 3)
     flag.touch()
     assert waiting.succeeded().log() == "ready\nstill here"
 

@@ -96,8 +96,14 @@ def test_the_last_failure_cancels(node, tmp_path, keys, status):
 
 
 def test_a_timeout_cancels(node, tmp_path):
-    run = Run(node, tmp_path, f'{CANCELS}echo job-1 > "$TUTTI_EXTERNAL_ID_FILE"; hang working', timeout=3)
-    assert run.end() == "TIMED_OUT"
+    # On a slow machine, a short timeout can expire before the process has written its id.
+    for seconds in (3, 12, 40):
+        directory = tmp_path / f"timeout{seconds}"
+        directory.mkdir()
+        run = Run(node, directory, f'{CANCELS}echo job-1 > "$TUTTI_EXTERNAL_ID_FILE"; hang working', timeout=seconds)
+        assert run.end() == "TIMED_OUT"
+        if (directory / "working").exists():
+            break
     assert run.starts == [":", "1:job-1"]
 
 

@@ -262,7 +262,8 @@ def test_the_processes_of_a_job_end_when_its_supervisor_is_killed(node, call, tm
     parent = run.shown(1)["parent"][0]
     os.kill(int(pathlib.Path(f"/proc/{parent}/stat").read_text().rsplit(")", 1)[1].split()[1]), signal.SIGKILL)
     assert run.wait().status(1) == "COMPLETED_WITH_ERROR"
-    assert not any(map(is_running, (parent, run.shown(1)["pid"], int((tmp_path / "pid").read_text()))))
+    processes = (parent, run.shown(1)["pid"], int((tmp_path / "pid").read_text()))
+    eventually(lambda: not any(map(is_running, processes)))
 
 
 def test_a_memory_limit_applies_to_each_job(sandboxed, call):

@@ -43,6 +43,7 @@ def test_start_by_id_uses_the_declared_types(node):
 
 def test_errors_are_typed(node):
     run = node.start(doubling)
+    run.wait(PATIENCE)
     with pytest.raises(errors.WorkflowNotFound) as raised:
         node.start("unknown")
     assert (raised.value.status, raised.value.reason, raised.value.fields["workflow_id"]) == (404, "workflow_not_found", "unknown")
