@@ -3,6 +3,7 @@
 #include "runtime/engine/messages/address.hpp"
 #include "runtime/engine/rows/table_id.hpp"
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -13,7 +14,11 @@ namespace tutti::engine::rows {
 struct key_builder {
   std::string key;
 
-  explicit key_builder(table_id id) : key(id.bytes()) {}
+  explicit key_builder(table_id id) {
+    // Most keys fit, so that appending allocates once.
+    key.reserve(96);
+    key += id.bytes();
+  }
 
   key_builder& text(std::string_view x) {
     key += x;
@@ -22,8 +27,10 @@ struct key_builder {
   }
 
   key_builder& number(std::uint64_t x) {
-    for (auto shift = 56; shift >= 0; shift -= 8)
-      key += static_cast<char>((x >> shift) & 0xFF);
+    std::array<char, 8> bytes{};
+    for (std::size_t i = 0; i < bytes.size(); ++i)
+      bytes[i] = static_cast<char>((x >> (56 - 8 * i)) & 0xFF);
+    key.append(bytes.data(), bytes.size());
     return *this;
   }
 
