@@ -1,14 +1,21 @@
 #include "actors/shard/entity/own_rows.hpp"
 
+#include <algorithm>
+
 namespace tutti::actors {
 
 void own_rows::wrote(const std::vector<engine::row_change>& rows, std::uint64_t number) {
+  oldest_ = std::min(oldest_, number);
   for (const auto& x : rows)
     rows_.insert_or_assign(x.key, entry{x.value, number});
 }
 
 void own_rows::forget(std::uint64_t number) {
+  // Called for every message, but `number` advances only once for each batch.
+  if (number < oldest_)
+    return;
   std::erase_if(rows_, [&](const auto& x) { return x.second.number <= number; });
+  oldest_ = number + 1;
 }
 
 result<std::optional<std::string>> own_rows::get(std::string_view key) const {

@@ -27,7 +27,8 @@ class own_rows final : public engine::row_reader {
 public:
   explicit own_rows(const engine::row_reader& applied) : applied_(applied) {}
 
-  own_rows(own_rows&& x) noexcept : applied_(x.applied_), rows_(std::move(x.rows_)) {}
+  own_rows(own_rows&& x) noexcept
+    : applied_(x.applied_), rows_(std::move(x.rows_)), oldest_(x.oldest_) {}
 
   /// Remembers rows of the entity's commit number `number`.
   void wrote(const std::vector<engine::row_change>& rows, std::uint64_t number);
@@ -55,6 +56,8 @@ private:
 
   const engine::row_reader& applied_;
   std::map<std::string, entry, std::less<>> rows_;
+  /// No entry of `rows_` has a lower number.
+  std::uint64_t oldest_ = 0;
   mutable std::optional<error> failure_;
 };
 
