@@ -1,5 +1,6 @@
 #include "runtime/engine/job/http.hpp"
 
+#include "runtime/engine/job/http_polling.hpp"
 #include "runtime/model/enum_text.hpp"
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/kinds.hpp"
@@ -29,6 +30,8 @@ error unfit(std::string_view member, std::string_view expected, const model::val
 }
 
 status take_member(model::http_step_request& out, const std::string& name, const model::value& x) {
+  if (is_http_polling_field(name))
+    return unit{};
   if (name == "headers") {
     auto* map = x.as<model::string_map>();
     if (!map)
@@ -44,7 +47,7 @@ status take_member(model::http_step_request& out, const std::string& name, const
   if (!member)
     return params::kind::refuse(params::kind::illegal_argument,
                                 "param [http] has the unknown field [" + name
-                                  + "]; expected url, method, headers or body");
+                                  + "]; expected url, method, headers, body, external_id or status_path");
   auto* text = x.as<std::string>();
   if (!text)
     return unfit(name, "a string", x);

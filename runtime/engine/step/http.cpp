@@ -2,7 +2,9 @@
 
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/job/credentials.hpp"
+#include "runtime/engine/job/http_polling.hpp"
 #include "runtime/engine/job/mail.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
 
@@ -45,7 +47,27 @@ result<call_http> make_http_call(const step_memory& mem) {
   out.url = std::move(request->url).value_or("");
   out.headers = std::move(request->headers).value_or(model::string_map{});
   out.body = std::move(request->body).value_or("");
+  const auto polling = http_polling_of(mem.params ? *mem.params : none);
+  if (!polling)
+    return polling.error();
+  if (const auto& work = mem.state.external_id; *polling && work && !work->id.empty()) {
+    out.method = "GET";
+    out.url = (*polling)->status_url(work->id);
+    out.body.clear();
+  }
   return out;
+}
+
+/// Invalid settings count as none here, because `make_http_call` reports them.
+std::optional<http_polling> polling_of(const step_memory& mem) {
+  if (!mem.params)
+    return std::nullopt;
+  const auto polling = http_polling_of(*mem.params);
+  return polling ? *polling : std::nullopt;
+}
+
+bool is_2xx(std::int64_t status_code) {
+  return status_code >= 200 && status_code < 300;
 }
 
 /// By default every 4xx is final. A hook retries those that ask the client to try again later,
@@ -58,6 +80,13 @@ bool is_retried_by_hook(const model::step& definition, std::int64_t status_code)
 } // namespace
 
 void step_processor::begin_calls() {
+  if (polling_of(mem_)) {
+    if (!all_speak(protocol_4, ctx_))
+      return fail_at_once("http.external_id requires that all nodes are upgraded");
+    inherit_external_id();
+    if (broken_ || !check_external_id())
+      return;
+  }
   move(step_status::running);
   mem_.state.http.emplace();
   arm_long_timeout();
@@ -131,7 +160,8 @@ void step_processor::on(const http_answered& x) {
     return on_mail_result(x);
   switch (x.outcome) {
     case http_answered::outcome_type::answered:
-      judge_answer(x);
+      if (!take_submitted_id(x))
+        judge_answer(x);
       break;
     case http_answered::outcome_type::busy:
       clear_timer(timer_kind::step_timeout, mem_.state.timeout_due);
@@ -169,6 +199,25 @@ void step_processor::end_call_wait() {
   set_timer(timer_kind::step_timeout, mem_.state.timeout_due);
 }
 
+/// Returns false unless the response accepts work that the step must now poll.
+bool step_processor::take_submitted_id(const http_answered& response) {
+  const auto polling = polling_of(mem_);
+  const auto& work = mem_.state.external_id;
+  if (!polling || (work && !work->id.empty()) || !is_2xx(response.status_code))
+    return false;
+  const auto id = polling->read_id(response.body);
+  if (!id) {
+    fail_call(id.error());
+    return true;
+  }
+  record_external_id(*id);
+  if (check_external_id()) {
+    note(model::log_level::info, "The request started the external work [" + *id + "]");
+    call_after(call_pause_ms);
+  }
+  return true;
+}
+
 void step_processor::judge_answer(const http_answered& x) {
   auto& http = *mem_.state.http;
   auto judged = judge_call(x, *mem_.params, scope());
@@ -188,6 +237,10 @@ void step_processor::judge_answer(const http_answered& x) {
     note(model::log_level::info, "HTTP step finished with state ["
                                    + std::string{to_string(judged->verdict)}
                                    + "] based on the SEL evaluation of state_expr");
+  // A status request that fails says nothing about the work, so a retry polls the same ID.
+  if (mem_.state.external_id && judged->verdict != call_verdict::call_again
+      && (is_2xx(x.status_code) || x.status_code == 404 || judged->verdict == call_verdict::done))
+    record_external_id({});
   switch (judged->verdict) {
     case call_verdict::call_again:
       call_after(call_pause_ms);

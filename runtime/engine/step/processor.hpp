@@ -179,6 +179,7 @@ private:
   void call_after(std::int64_t pause_ms);
   void on_call_queued(const http_answered& x);
   void end_call_wait();
+  bool take_submitted_id(const http_answered& response);
   void judge_answer(const http_answered& x);
   void drop_call();
 
