@@ -55,6 +55,11 @@ test('skipping a step that waits for a retry says what happens to the run', asyn
   );
   await node.start('skipped');
   await page.goto('/w/skipped/1');
+  await expect(button(page, 'Retry now')).toBeVisible();
+  await page
+    .getByRole('region', { name: 'Steps and timeline' })
+    .getByText('a', { exact: true })
+    .click();
   await button(page, 'Skip…').click();
   await expect(page.getByRole('dialog')).toContainText('the run can end as Succeeded');
   await button(page, 'Skip').click();

@@ -12,7 +12,7 @@
 namespace tutti::engine {
 
 /// A client's STOP, KILL or SKIP of a step: to the latest run of the instance, which passes it on
-/// to the step.
+/// to the step. RESTART starts the retry for which the step is waiting.
 struct act_on_step {
   static constexpr message_traits traits{.name = "act_on_step", .protocol = 2};
 

@@ -44,6 +44,7 @@ struct push_definition {
   model::workflow_create_request request;
   model::user author;
   std::string request_id{}; ///< a push that repeats one changes nothing; may be empty
+  std::optional<version_source> source{};
 
   bool is_idempotent() const { return !request_id.empty(); }
 
@@ -51,7 +52,8 @@ struct push_definition {
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "request", &self::request), field(2, "author", &self::author),
-                      field(30, "request_id", &self::request_id));
+                      field(30, "request_id", &self::request_id),
+                      field(430, "source", &self::source));
   }
 };
 
@@ -230,11 +232,13 @@ struct pause_workflow {
 
   bool paused = false;
   std::string caller;
+  bool discard_queued = false; ///< a resume stops the queued runs instead of starting them
 
   template <class self = pause_workflow>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "paused", &self::paused), field(2, "caller", &self::caller));
+    return field_list(field(1, "paused", &self::paused), field(2, "caller", &self::caller),
+                      field(430, "discard_queued", &self::discard_queued));
   }
 };
 
@@ -847,8 +851,8 @@ using message = std::variant<
   put_output_data, ask_output_data, output_data_told, pause_workflow, set_schedule, start_scheduled,
   scheduled_started, purge_runs, runs_purged, ask_parent, release_child, count_workflow,
   save_samples, open_change_log, append_audit, worker_report, change_records, signal_duplicated,
-  signals_dropped, start_backfill, change_backfill, put_blob_rows, record_blob_object, release_blobs,
-  blob_objects_deleted>;
+  signals_dropped, start_backfill, change_backfill, put_blob_rows, record_blob_object,
+  release_blobs, blob_objects_deleted, annotate_run>;
 
 using message_ptr = std::shared_ptr<const message>;
 

@@ -133,12 +133,20 @@ bool has_loop_rows(const std::vector<model::step>& steps) {
   });
 }
 
+/// An older leader would stop the step instead of retrying it, or run the queue.
+bool is_newer_action(const message& request) {
+  const auto* action = std::get_if<act_on_step>(&request);
+  const auto* resume = std::get_if<pause_workflow>(&request);
+  return (action && action->action == model::step_instance_action::restart)
+         || (resume && resume->discard_queued);
+}
+
 /// The protocol that newer fields of an older message require.
 std::uint64_t protocol_of_content(const message& x) {
   if (const auto* push = std::get_if<push_definition>(&x);
       push && has_loop_rows(push->request.workflow.steps))
     return protocol_4;
-  if (sets_allowed_params(x) || calls_get_from_while(x))
+  if (sets_allowed_params(x) || calls_get_from_while(x) || is_newer_action(x))
     return protocol_4;
   if (const auto* push = std::get_if<push_definition>(&x);
       push

@@ -62,6 +62,46 @@ struct unblock_runs {
   }
 };
 
+/// Stored: append only.
+enum class annotation_kind : std::uint8_t {
+  note = 0,
+  acknowledge = 1,
+  unacknowledge = 2,
+};
+
+/// A client changes the note of a run, or whether its failure is acknowledged.
+struct annotate_run {
+  static constexpr message_traits traits{.name = "annotate_run", .protocol = 4, .idempotent = true};
+
+  std::int64_t instance_id = 0;
+  std::int64_t run_id = 0;
+  annotation_kind kind = annotation_kind::note;
+  std::string text{}; ///< of a note; empty removes it
+  std::string caller{};
+
+  template <class Self = annotate_run>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "instance_id", &Self::instance_id),
+                      field(2, "run_id", &Self::run_id), field(3, "kind", &Self::kind),
+                      field(4, "text", &Self::text), field(5, "caller", &Self::caller));
+  }
+};
+
+/// The text from which a version was made, as its author wrote it. Stored.
+struct version_source {
+  std::string language{}; ///< `yaml` or `python`
+  std::string name{};     ///< of the file; may be empty
+  std::string text{};
+
+  template <class Self = version_source>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "language", &Self::language), field(2, "name", &Self::name),
+                      field(3, "text", &Self::text));
+  }
+};
+
 /// To a run: an entry for its timeline.
 struct note_run {
   static constexpr message_traits traits{.name = "note_run", .protocol = 1};

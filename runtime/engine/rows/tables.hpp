@@ -339,6 +339,17 @@ inline constexpr std::array all_tables{
              .owner = "blob_ledger",
              .key = "kind (1), workflow, instance",
              .purge = purge_scope::none},
+  table_info{.id = table_id{"#rd"},
+             .name = "run_days",
+             .owner = "workflow",
+             .key = "workflow, day",
+             .purge = purge_scope::workflow},
+  table_info{.id = table_id{"#vs"},
+             .name = "version_sources",
+             .owner = "workflow",
+             .key = "workflow, version",
+             .purge = purge_scope::workflow,
+             .history = true},
 };
 
 /// The ID of a table. An unknown name does not compile.

@@ -47,6 +47,8 @@ void step_processor::on(const act_on_step& x) {
     out_.not_yet = true;
     return;
   }
+  if (x.action == step_instance_action::restart)
+    return retry_now(x);
   auto status = mem_.state.state.status;
   auto action = std::string{model::to_string(x.action)};
   if (over() && !model::is_retryable(status))
@@ -70,6 +72,22 @@ void step_processor::on(const act_on_step& x) {
              .caller = x.caller,
              .reason = std::string{step_action_reason},
              .of_step = true});
+}
+
+/// Does what the timer of the backoff would do, so the attempt counts as a retry.
+void step_processor::retry_now(const act_on_step& request) {
+  const auto failure = mem_.state.state.status;
+  if (!model::is_retryable(failure))
+    return refuse_client(request.client,
+                         with_reason(bad_request("Cannot retry the step " + to_string(mem_.id)
+                                                 + " now: it is not waiting for a retry, but is "
+                                                 + std::string{model::to_string(failure)}),
+                                     error_reason::invalid_state));
+  clear_timer(timer_kind::retry, mem_.state.wake_due);
+  begin_next_attempt(failure);
+  note(model::log_level::info, "User [" + request.caller + "] skipped the backoff of this retry");
+  out_.late_answers.emplace_back(request.client, acted(false));
+  begin_attempt();
 }
 
 step_acted step_processor::acted(bool with_state) const {

@@ -268,6 +268,7 @@ private:
 
   step_acted acted(bool with_state) const;
   void tell_client();
+  void retry_now(const act_on_step& request);
 
   step_memory& mem_;
   std::int64_t attempt_before_;

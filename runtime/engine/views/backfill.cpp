@@ -251,6 +251,36 @@ result<backfill_plan> plan_backfill(const shard_reader& from, backfill_request a
   return plan;
 }
 
+result<std::vector<std::int64_t>> count_scheduled_times(const shard_reader& from,
+                                                        const std::string& workflow_id,
+                                                        const model::workflow& definition,
+                                                        const std::vector<time_ms>& bounds,
+                                                        std::int64_t count_max) {
+  std::vector<std::int64_t> counts(bounds.size() - 1);
+  if (!definition.time_triggers)
+    return counts;
+  const auto in_force = read_schedule(from, workflow_id);
+  if (!in_force)
+    return in_force.error();
+  std::set<std::string> seen;
+  for (const auto& trigger : cron::triggers_of(*definition.time_triggers)) {
+    const auto past = schedule_of_the_past(trigger, workflow_id,
+                                           *in_force ? (*in_force)->subscribed : 0);
+    if (!past)
+      return past.error();
+    if (!seen.insert(cron::trigger_text(trigger)).second)
+      continue;
+    auto time = past->times.next(bounds.front() - 1);
+    for (std::size_t i = 0; time && i < counts.size(); ++i) {
+      if (*time < bounds[i])
+        time = past->times.next(bounds[i] - 1);
+      for (; time && *time < bounds[i + 1] && counts[i] < count_max; time = past->times.next(*time))
+        ++counts[i];
+    }
+  }
+  return counts;
+}
+
 start_backfill backfill_start(const backfill_plan& plan, const std::string& caller,
                               std::string request_id) {
   const auto& asked = plan.asked;

@@ -60,6 +60,13 @@ result<backfill_plan> plan_backfill(const shard_reader& from, backfill_request a
 /// Fills in what has served the slots of a plan, and warns about the missing ones.
 status find_served_times(const shard_reader& from, backfill_plan& plan);
 
+/// How often the time triggers fire between each bound and the next, at most `count_max` each.
+result<std::vector<std::int64_t>> count_scheduled_times(const shard_reader& from,
+                                                        const std::string& workflow_id,
+                                                        const model::workflow& definition,
+                                                        const std::vector<time_ms>& bounds,
+                                                        std::int64_t count_max);
+
 /// The request that starts the missing times.
 start_backfill backfill_start(const backfill_plan& plan, const std::string& caller,
                               std::string request_id);

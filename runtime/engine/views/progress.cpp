@@ -1,6 +1,7 @@
 #include "runtime/engine/views/page.hpp"
 #include "runtime/engine/views/reason_codes.hpp"
 #include "runtime/engine/views/rows.hpp"
+#include "runtime/engine/views/survey/run_fields.hpp"
 #include "runtime/engine/views/why.hpp"
 
 #include <algorithm>
@@ -187,6 +188,8 @@ status add_hold_up(json::object& out, const shard_reader& from, const run_name& 
     return unit{};
   out["step_id"] = text(cause->step_id);
   out["waits_for"] = text(cause->waits_for);
+  if (reasons::is_blocked(*cause))
+    out["waiting"] = true;
   if (cause->held_up || cause->waits_for == "nothing")
     out["message"] = text(cause->step_id + ": " + cause->message);
   return unit{};
@@ -209,6 +212,8 @@ result<json::object> active_json(const shard_reader& from, const listed_run& run
                    {"workflow_run_id", name.run_id},
                    {"status", text(to_string(now.status))}};
   put_time(out, "create_time", *summary ? (*summary)->create_time : 0);
+  if (*summary)
+    survey::add_run_date(out, {.run_ts = (*summary)->run_ts, .day = (*summary)->day});
   put_time(out, "start_time", now.start_time);
   if (run.place != 0)
     out["message"] = text("queued at position " + std::to_string(run.place));

@@ -50,6 +50,9 @@ std::vector<reason> of_steps(const shard_reader& from, const run_view& view,
 result<reason> main_reason(const shard_reader& from, const run_view& view,
                            const std::vector<step_state>& attempts);
 
+/// Whether the step cannot continue until something else happens, so that its run is waiting.
+bool is_blocked(const reason& why);
+
 /// Adds `command`, `action`, `position` and `ahead` where the reason has them.
 status add_remedy(json::object& out, const shard_reader& from, const run_view& view,
                   const reason& why);

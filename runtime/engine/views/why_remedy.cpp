@@ -1,7 +1,10 @@
 #include "runtime/base/shell_word.hpp"
+#include "runtime/base/wait_reasons.hpp"
 #include "runtime/engine/permit/rows.hpp"
 #include "runtime/engine/permit/state.hpp"
 #include "runtime/engine/views/why.hpp"
+
+#include <algorithm>
 
 /// What a person can do about a reason, and who is ahead in the line.
 namespace tutti::engine::views::reasons {
@@ -141,13 +144,19 @@ status add_step_remedy(json::object& out, const shard_reader& from, const run_na
   else if (!attempt->hook_params.empty())
     return unit{}; // A hook cannot be skipped or restarted.
   else if (why.waits_for == "retry")
-    offer(out, "skip " + words, "Skip", "PUT", actions + "skip");
+    offer(out, "retry " + words, "Retry now", "PUT", actions + "retry");
   else if (model::is_terminal(now) && !model::is_complete(now))
     offer(out, "restart " + words, "Restart", "POST", actions + "restart");
   return unit{};
 }
 
 } // namespace
+
+bool is_blocked(const reason& why) {
+  const auto active = {wait_reason::running, wait_reason::environment, wait_reason::stopping,
+                       wait_reason::signal_outputs};
+  return why.held_up && !why.step_id.empty() && std::ranges::count(active, why.code.reason) == 0;
+}
 
 json::object run_json(const run_name& run) {
   return {{"workflow_id", text(run.workflow_id)},

@@ -7,6 +7,11 @@ status workflow_processor::on(const pause_workflow& x) {
   auto& state = mem_.state;
   if (state.latest_version == 0)
     return refuse(no_such_workflow());
+  // A repeated request finds the workflow resumed, and spares the runs that were queued since.
+  const auto discards = x.discard_queued && state.paused && !x.paused;
+  if (discards && state.stops && state.stops->orders.size() >= queue_stops_max)
+    return refuse({ec::overloaded, "workflow [" + state.workflow_id
+                                     + "] is still stopping queued runs; try again later"});
   model::timeline_event event;
   event.timestamp = ctx_.now;
   event.type = model::timeline_type::action;
@@ -19,8 +24,10 @@ status workflow_processor::on(const pause_workflow& x) {
   else if (x.paused)
     event.message = "Paused " + name + ": queued runs wait, active runs continue";
   else
-    event.message = "Resumed " + name + ", which has " + std::to_string(state.queued_count)
-                    + " queued runs";
+    event.message = "Resumed " + name + (discards ? " and discarded " : ", which has ")
+                    + std::to_string(state.queued_count) + " queued runs";
+  if (auto ok = discards ? discard_queue(x.caller) : unit{}; !ok)
+    return ok;
   if (x.paused != state.paused) {
     state.paused = x.paused;
     state.pause_time = x.paused ? ctx_.now : 0;

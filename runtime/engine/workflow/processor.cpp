@@ -54,6 +54,8 @@ status workflow_processor::finish() {
   }
   if (auto ok = save_backfills(); !ok)
     return ok;
+  if (auto ok = count_run_days(); !ok)
+    return ok;
   if (queue_failure_)
     return *queue_failure_;
   // Schedules and retention wake many workflows at once, and each only for a moment.

@@ -49,6 +49,7 @@ public:
   status on(const change_properties& x);
   status on(const change_tag& x);
   status on(const unblock_runs& x);
+  status on(const annotate_run& request);
   status on(const delete_workflow& x);
   status on(const change_breakpoint& x);
   status on(const timer_fired& x);
@@ -78,12 +79,15 @@ private:
   result<std::optional<run_summary>> summary_of(run_ref run) const;
   result<std::optional<run_ref>> latest_run(std::int64_t instance) const;
   result<std::optional<rows::run_reference>> request_of(const std::string& uuid) const;
-  run_summary summary_for(const run_spec& spec) const;
+  run_summary summary_for(const run_spec& spec, const model::workflow& definition) const;
   void record_admission(run_ref run, run_summary summary);
   void record_launch(run_ref run, run_summary summary);
   void record_end(run_ref run, run_summary summary);
   void clear_failure(run_ref run, run_summary summary);
   void forget_run(run_ref run, const run_summary& summary);
+
+  // day_counts.cpp
+  status count_run_days();
 
   // queue.cpp
   void enter_queue(run_ref run);
@@ -119,6 +123,7 @@ private:
   result<std::optional<run_ref>> action_target(std::int64_t instance, std::int64_t run);
   void end_queued(run_ref run, run_summary next, terminate_run how, std::int64_t clearings);
   void terminate(run_ref run, terminate_run how);
+  status discard_queue(const std::string& caller);
   status stop_queue(queue_stop order);
   status continue_stops();
   status stop_slice(queue_stops stops);

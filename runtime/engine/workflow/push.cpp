@@ -1,6 +1,8 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/not_found.hpp"
 #include "runtime/base/reason.hpp"
+#include "runtime/engine/index/version_source.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/step/tags.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 
@@ -110,6 +112,8 @@ status workflow_processor::push(const push_definition& x) {
     state.workflow_id = id;
   auto number = *version.metadata.workflow_version_id;
   store_version(version);
+  if (x.source && all_speak(protocol_4, ctx_))
+    write_row(version_source_key(id, number), *x.source);
   if (auto ok = retain_bundles(version.workflow, number, 0); !ok)
     return ok;
   note(x.author.name, "Created a new workflow version [" + std::to_string(number)

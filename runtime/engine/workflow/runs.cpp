@@ -1,4 +1,6 @@
 #include "runtime/engine/index/update.hpp"
+#include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/run/run_date.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 
 #include <algorithm>
@@ -28,12 +30,18 @@ status workflow_processor::on(const run_ended& x) {
   return dequeue();
 }
 
-run_summary workflow_processor::summary_for(const run_spec& spec) const {
+run_summary workflow_processor::summary_for(const run_spec& spec,
+                                            const model::workflow& definition) const {
   run_summary out;
   out.uuid = spec.uuid;
   out.version_id = spec.version_id;
   out.create_time = ctx_.now;
   out.clearings = mem_.state.clearings;
+  if (all_speak(protocol_4, ctx_)) {
+    const auto date = run_date_of(spec, definition);
+    out.run_ts = date.run_ts;
+    out.day = date.day;
+  }
   if (!spec.is_child)
     return out;
   for (const auto& above : spec.initiator.ancestors)

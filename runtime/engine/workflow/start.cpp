@@ -186,7 +186,7 @@ status workflow_processor::admit(run_spec spec, const model::initiator& by, arri
     return definition.error();
   if (auto ok = retain_bundles((*definition)->workflow, spec.version_id, spec.instance_id); !ok)
     return ok;
-  auto summary = summary_for(spec);
+  auto summary = summary_for(spec, (*definition)->workflow);
   if (auto ok = mark_backfill_run(spec, summary); !ok)
     return ok;
   plan_run(summary, spec, mem_.state, (*definition)->workflow);
@@ -235,7 +235,7 @@ status workflow_processor::admit_failed(run_spec spec, const model::initiator& b
   const auto definition = definition_of(spec.version_id);
   if (!definition)
     return definition.error();
-  auto summary = summary_for(spec);
+  auto summary = summary_for(spec, (*definition)->workflow);
   if (auto ok = mark_backfill_run(spec, summary); !ok)
     return ok;
   plan_run(summary, spec, mem_.state, (*definition)->workflow);

@@ -15,6 +15,22 @@
 /// runs may go on (spec 04a §3, §5). Owned by the entity `workflow`; lives in one shard.
 namespace tutti::engine {
 
+/// What a user has added to a run. Stored.
+struct run_annotation {
+  std::string author{};
+  time_ms time = 0;
+  std::string text{};
+
+  bool operator==(const run_annotation&) const = default;
+
+  template <class Self = run_annotation>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "author", &Self::author), field(2, "time", &Self::time),
+                      field(3, "text", &Self::text));
+  }
+};
+
 /// A run as the workflow knows it: enough for lists, queues and aggregated status.
 struct run_summary {
   std::string uuid;
@@ -43,6 +59,12 @@ struct run_summary {
   /// The time that it serves there. 0 for a regular run, and for one that no backfill follows.
   std::int64_t backfill_key = 0;
   bool hooks_failed = false;
+  /// Its `run_date`. Both are 0 for a run from before protocol 4.
+  std::int64_t run_ts = 0;
+  std::int64_t day = 0;
+  time_state counted_as = time_state::pending; ///< in its `run_day`; pending = not yet
+  std::optional<run_annotation> note{};
+  std::optional<run_annotation> acknowledgement{};
 
   bool operator==(const run_summary&) const = default;
 
@@ -60,7 +82,10 @@ struct run_summary {
       field(40, "parent_workflow_id", &self::parent_workflow_id),
       field(41, "parent_instance_id", &self::parent_instance_id),
       field(42, "pinned", &self::pinned), field(50, "planned_time", &self::planned_time),
-      field(51, "due_time", &self::due_time), field(120, "hooks_failed", &self::hooks_failed));
+      field(51, "due_time", &self::due_time), field(120, "hooks_failed", &self::hooks_failed),
+      field(430, "run_ts", &self::run_ts), field(431, "day", &self::day),
+      field(432, "counted_as", &self::counted_as), field(433, "note", &self::note),
+      field(434, "acknowledgement", &self::acknowledgement));
   }
 };
 

@@ -51,6 +51,16 @@ status workflow_processor::on(const stop_workflow& x) {
   return unit{};
 }
 
+/// Stops the queued runs, and the times for which backfills would queue more.
+status workflow_processor::discard_queue(const std::string& caller) {
+  const auto name = clipped_caller(caller);
+  queue_stop request;
+  request.how = {stop_kind::stop, name, false,
+                 "User [" + name + "] discarded the queue when resuming the workflow"};
+  const auto cancelled = cancel_backfills(name);
+  return cancelled ? stop_queue(std::move(request)) : cancelled;
+}
+
 /// The run that a client's action is about: the latest of the instance. None: refused already.
 result<std::optional<run_ref>> workflow_processor::action_target(std::int64_t instance,
                                                                  std::int64_t run) {

@@ -1,6 +1,7 @@
 #include "runtime/base/wait_reasons.hpp"
 #include "runtime/cron/due.hpp"
 #include "runtime/engine/breakpoint/state.hpp"
+#include "runtime/engine/views/survey/failures.hpp"
 #include "runtime/engine/views/survey/reader.hpp"
 #include "runtime/engine/workflow/retention_policy.hpp"
 
@@ -79,36 +80,14 @@ private:
         (*out)[x.key()] = x.value();
   }
 
-  /// Nobody has restarted or unblocked it.
-  bool is_open_failure(const known_run& run) {
-    const auto state = read_.workflow(run.name.workflow_id);
-    return state && has_failed(run.summary.status) && !run.summary.unblocked
-           && run.summary.clearings == state->clearings && !read_.was_restarted(run.name);
-  }
-
   void add_failures() {
+    auto failures = find_open_failures(read_, asked_);
+    incomplete_ = failures.incomplete;
     std::vector<known_run> newest;
     std::map<std::string, std::int64_t> counts;
-    const auto note = [&](const std::optional<known_run>& run) {
-      if (run && read_.matches(run->name.workflow_id, asked_.filter) && is_open_failure(*run)
-          && ++counts[run->name.workflow_id] == 1)
-        newest.push_back(*run);
-    };
-    const auto failures = {model::run_status::failed, model::run_status::timed_out};
-    merged_scan scan{read_, true};
-    for (const auto ended_as : failures)
-      for (shard_no shard = 0; shard < read_.from.shards; ++shard)
-        scan.add_ended(shard, ended_as, asked_);
-    while (const auto at = scan.next())
-      note(read_.run_at(at->key));
-    incomplete_ = scan.more();
-    for (const auto ended_as : failures)
-      each_workflow(rows::facet_prefix(facet::last_status, to_string(ended_as)),
-                    [&](const workflow_state& x, const auto&) {
-                      if (x.active_version != 0 && !counts.contains(x.workflow_id))
-                        note(read_.run({x.workflow_id, x.last_ended_instance, x.last_ended_run}));
-                    });
-    std::ranges::sort(newest, std::greater{}, [](const auto& x) { return x.summary.end_time; });
+    for (auto& run : failures.runs)
+      if (++counts[run.name.workflow_id] == 1)
+        newest.push_back(std::move(run));
     for (const auto& run : newest)
       if (auto* out = add("failed", run.name.workflow_id, run.summary.end_time)) {
         fill(out, explained_json(read_, run));
@@ -121,7 +100,7 @@ private:
     const auto& id = state.workflow_id;
     const auto last = read_.take(model::decode<rows::run_reference>(at.value));
     const auto run = last ? read_.run({id, last->instance_id, last->run_id}) : std::nullopt;
-    if (!run || !run->summary.hooks_failed || run->summary.unblocked
+    if (!run || !run->summary.hooks_failed || run->summary.unblocked || run->summary.acknowledgement
         || (run->summary.end_time < asked_.since
             && (state.active_version == 0 || state.last_ended_instance != last->instance_id))
         || read_.was_restarted(run->name))
@@ -196,6 +175,11 @@ private:
         (*out)["count"] = failed;
       }
     }
+    for (const auto& run : told)
+      if (const auto since = number_in(run, "waits_since");
+          text_in(run, "reason") == wait_reason::worker_unassigned && since != 0
+          && asked_.now - since > patience_ms)
+        fill(add("no_worker", text_in(run, "workflow_id"), since), run);
     for (std::size_t i = 0; i < all.size(); ++i)
       if (const auto since = late_since(all[i].summary, told[i]); since != 0)
         fill(add("late", all[i].name.workflow_id, since), told[i]);

@@ -1,5 +1,6 @@
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/views/survey/reader.hpp"
+#include "runtime/engine/views/survey/run_fields.hpp"
 
 /// One run as an element of a list.
 namespace tutti::engine::views::survey {
@@ -49,6 +50,8 @@ void add_wait(json::object& out, reader& read, const run_view& view,
   put_time(out, "usual_ms", read.usual_ms(view.name.workflow_id));
   put_time(out, "waits_since", why.held_up ? why.since : 0);
   out["waits_for"] = text(why.waits_for);
+  if (reasons::is_blocked(why))
+    out["waiting"] = true;
   const auto at = view.run->workflow->position(why.step_id);
   const auto x = at != compiled_workflow::npos && attempts[at].loop
                    ? tally_iterations(*attempts[at].loop)
@@ -95,6 +98,14 @@ json::object brief_json(const known_run& run) {
   put_time(out, "due_time", x.due_time);
   if (x.backfill_id != 0)
     out["backfill_id"] = x.backfill_id;
+  add_run_date(out, {.run_ts = x.run_ts, .day = x.day});
+  if (x.note)
+    out["note"] = json::object{{"text", text(x.note->text)},
+                               {"author", text(x.note->author)},
+                               {"time", x.note->time}};
+  if (x.acknowledgement)
+    out["acknowledged"] = json::object{{"by", text(x.acknowledgement->author)},
+                                       {"time", x.acknowledgement->time}};
   return out;
 }
 
@@ -134,6 +145,36 @@ json::object explained_json(reader& read, const known_run& run) {
   else
     reasons::offer_restart(out, run.name);
   return out;
+}
+
+void add_run_date(json::object& out, const run_date& date) {
+  put_time(out, "run_ts", date.run_ts);
+  if (date.day != 0)
+    out["run_date"] = text(day_text(date.day));
+}
+
+void add_waiting(json::object& out, reader& read, const known_run& run) {
+  if (shown_status(run.summary) != model::run_status::in_progress)
+    return;
+  const auto view = read.take(read_run(read.from, run.name));
+  const auto attempts = view ? read.take(latest_attempts(read.from, *view)) : std::nullopt;
+  const auto why = attempts ? read.take(reasons::main_reason(read.from, *view, *attempts))
+                            : std::nullopt;
+  if (!why || !reasons::is_blocked(*why))
+    return;
+  out["waiting"] = true;
+  out["waits_for"] = text(why->waits_for);
+}
+
+json_result run_summary_json(const shard_reader& from, const run_name& name) {
+  reader read{from};
+  const auto run = read.run(name);
+  if (!run)
+    return read.failed() ? read.finish(json::value{}) : unknown_run(name);
+  auto out = explained_json(read, *run);
+  if (const auto view = run->summary.run_ts == 0 ? read.take(read_run(from, name)) : std::nullopt)
+    add_run_date(out, run_date_of(view->run->spec, view->run->workflow->workflow));
+  return read.finish(std::move(out));
 }
 
 } // namespace tutti::engine::views::survey

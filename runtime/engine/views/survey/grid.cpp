@@ -1,4 +1,5 @@
 #include "runtime/engine/views/survey/reader.hpp"
+#include "runtime/engine/views/survey/run_fields.hpp"
 
 #include <algorithm>
 
@@ -42,6 +43,20 @@ std::vector<step_brief> briefs_of(reader& read, const run_view& view) {
   return out;
 }
 
+/// Whether a loop or subworkflow may have continued earlier work, so that its duration is too
+/// short.
+bool is_partial_step(const run_view& view, std::size_t at, const step_brief& brief) {
+  using enum model::step_type;
+  const auto& step = view.steps()[at];
+  if (!step.steps && step.type != subworkflow && step.type != template_)
+    return false;
+  const auto& spec = view.run->spec;
+  const auto before = std::find_if(spec.carried.begin(), spec.carried.end(),
+                                   [&](const auto& kept) { return kept.step_id == step.id; });
+  const auto last_run = before == spec.carried.end() ? 0 : before->run_id;
+  return brief.attempt > 1 || last_run > (view.in_dag[at] ? 0 : 1);
+}
+
 json::object grid_run(reader& read, const known_run& run, grid_steps& steps) {
   auto out = brief_json(run);
   json::array cells;
@@ -50,6 +65,11 @@ json::object grid_run(reader& read, const known_run& run, grid_steps& steps) {
     put_time(out, "start_time", view->state.start_time);
     put_time(out, "end_time", view->state.end_time);
     out["initiator"] = text(to_string(view->run->initiator().type));
+    if (run.summary.run_ts == 0)
+      add_run_date(out, run_date_of(view->run->spec, view->run->workflow->workflow));
+    if (view->run->spec.partial)
+      out["partial"] = true;
+    add_waiting(out, read, run);
     const auto briefs = briefs_of(read, *view);
     for (std::size_t i = 0; i < briefs.size(); ++i) {
       const auto& x = briefs[i];
@@ -58,7 +78,9 @@ json::object grid_run(reader& read, const known_run& run, grid_steps& steps) {
       json::object cell{{"status", text(to_string(x.status))}, {"attempts", x.attempt}};
       if (timed)
         cell["duration_ms"] = x.end_time - x.start_time;
-      if (timed && x.status == model::step_status::succeeded)
+      if (timed && is_partial_step(*view, i, x))
+        cell["partial"] = true;
+      else if (timed && x.status == model::step_status::succeeded)
         steps.durations[at].push_back(x.end_time - x.start_time);
       cells.resize(steps.heads.size());
       cells[at] = std::move(cell);

@@ -23,7 +23,7 @@ struct start_list {
 
   void add(const cron::schedule& trigger, const json::object& element, const query& asked) {
     for (auto time = trigger.next(asked.now); time && *time <= asked.until;
-         time = trigger.next(*time)) {
+         time = asked.next_only ? std::nullopt : trigger.next(*time)) {
       ++count;
       if (earliest.size() < asked.first || *time < earliest.rbegin()->first)
         earliest.emplace(*time, element)->second["time"] = *time;

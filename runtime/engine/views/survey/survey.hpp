@@ -32,6 +32,7 @@ struct query {
   time_ms since = 0;
   time_ms until = far_future_ms;
   std::int64_t late_by_ms = 0; ///< only runs that are this late; 0 = all
+  bool next_only = false;      ///< only the next start of each time trigger
   std::size_t first = 50;
   std::string cursor;
   time_ms now = 0;
@@ -66,6 +67,19 @@ json_result find_workflows(const shard_reader& from, const query& asked, std::si
 
 /// What needs a person, worst first. Failures count from `since` on, or while they are the last.
 json_result attention(const shard_reader& from, const query& asked);
+
+/// The failures that need attention, grouped by their error message across workflows.
+json_result failure_causes(const shard_reader& from, const query& request);
+
+/// One run as lists show it. @pre `name` has the number of the run
+json_result run_summary_json(const shard_reader& from, const run_name& name);
+
+/// The state of each day from `first_day` to `last_day`, which count from 1970-01-01.
+json_result calendar(const shard_reader& from, const std::string& workflow_id,
+                     std::int64_t first_day, std::int64_t last_day, time_ms now);
+
+/// A page of breakpoints by workflow. It ends with all those of its last workflow.
+json_result find_breakpoints(const shard_reader& from, const query& request);
 
 /// The starts by time triggers from `now` to `until`.
 json_result starts(const shard_reader& from, const query& asked);

@@ -1,4 +1,5 @@
 #include "runtime/engine/views/survey/reader.hpp"
+#include "runtime/engine/views/survey/run_fields.hpp"
 
 #include <algorithm>
 
@@ -75,9 +76,15 @@ void add_tags_and_runs(json::object& out, reader& read, std::size_t run_count) {
   if (const auto* entry = read.entry(id); entry && !entry->tags.empty())
     out["tags"] = json::array(entry->tags.begin(), entry->tags.end());
   json::array last;
+  auto inspected = false;
   for (const auto& x : read.last_runs(id, run_count)) {
     last.push_back(brief_json(x));
-    last.back().as_object().erase("workflow_id");
+    auto& element = last.back().as_object();
+    element.erase("workflow_id");
+    // The newest run in progress stands for the workflow; the others would cost reads each.
+    if (shown_status(x.summary) == model::run_status::in_progress
+        && !std::exchange(inspected, true))
+      add_waiting(element, read, x);
   }
   if (!last.empty())
     out["runs"] = std::move(last);

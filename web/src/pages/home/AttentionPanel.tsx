@@ -28,6 +28,8 @@ function verdict(concern: Concern): [Kind, string] {
       return ['wait', 'Retention shortened'];
     case 'late':
       return ['wait', 'Late'];
+    case 'no_worker':
+      return ['wait', 'No worker'];
     case 'breakpoint':
       return ['pause', 'At a breakpoint'];
     case 'paused':

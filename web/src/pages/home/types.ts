@@ -25,6 +25,7 @@ export interface Concern extends Partial<ListedRun> {
     | 'hook_failed'
     | 'failing'
     | 'late'
+    | 'no_worker'
     | 'breakpoint'
     | 'paused'
     | 'dropped_signal'

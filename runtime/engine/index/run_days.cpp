@@ -1,0 +1,56 @@
+#include "runtime/engine/index/run_days.hpp"
+
+#include "runtime/engine/rows/row_key.hpp"
+#include "runtime/engine/rows/tables.hpp"
+
+#include <algorithm>
+
+namespace tutti::engine {
+
+namespace {
+
+std::int64_t& run_day_counter(run_day& day, time_state state) {
+  switch (state) {
+    case time_state::pending:
+    case time_state::queued:
+      return day.queued;
+    case time_state::running:
+      return day.running;
+    case time_state::succeeded:
+      return day.succeeded;
+    case time_state::failed:
+      return day.failed;
+    case time_state::stopped:
+      break;
+  }
+  return day.stopped;
+}
+
+} // namespace
+
+void run_day::add(std::int64_t instance, time_state state) {
+  ++run_day_counter(*this, state);
+  if (state == time_state::failed)
+    failed_instance = instance;
+  if (instance < last_instance)
+    return;
+  last_instance = instance;
+  last_succeeded = state == time_state::succeeded;
+}
+
+void run_day::remove(std::int64_t instance, time_state state) {
+  auto& counter = run_day_counter(*this, state);
+  counter = std::max<std::int64_t>(counter - 1, 0);
+  if (failed_instance == instance)
+    failed_instance = 0;
+  if (last_instance != instance)
+    return;
+  last_instance = 0;
+  last_succeeded = false;
+}
+
+std::string run_day_key(std::string_view workflow_id, std::int64_t day) {
+  return rows::key_builder{rows::table_named("run_days")}.text(workflow_id).number(day).key;
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,43 @@
+#pragma once
+
+#include "runtime/engine/workflow/state.hpp"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+/// The instances of a workflow, counted by the date that they process. Retention leaves the counts
+/// alone, so that a day stays done after its runs have expired.
+namespace tutti::engine {
+
+/// Counts the latest run of each instance. Stored: append members only.
+struct run_day {
+  std::int64_t queued = 0;
+  std::int64_t running = 0;
+  std::int64_t succeeded = 0;
+  std::int64_t failed = 0;
+  std::int64_t stopped = 0;
+  std::int64_t last_instance = 0;
+  bool last_succeeded = false;
+  std::int64_t failed_instance = 0; ///< the last one to fail; 0 after its restart
+
+  std::int64_t total() const { return queued + running + succeeded + failed + stopped; }
+
+  void add(std::int64_t instance, time_state state);
+  void remove(std::int64_t instance, time_state state);
+
+  template <class Self = run_day>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "queued", &Self::queued), field(2, "running", &Self::running),
+                      field(3, "succeeded", &Self::succeeded), field(4, "failed", &Self::failed),
+                      field(5, "stopped", &Self::stopped),
+                      field(6, "last_instance", &Self::last_instance),
+                      field(7, "last_succeeded", &Self::last_succeeded),
+                      field(8, "failed_instance", &Self::failed_instance));
+  }
+};
+
+std::string run_day_key(std::string_view workflow_id, std::int64_t day);
+
+} // namespace tutti::engine

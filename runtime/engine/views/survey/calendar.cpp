@@ -1,0 +1,171 @@
+#include "runtime/cron/wall_time.hpp"
+#include "runtime/engine/index/run_days.hpp"
+#include "runtime/engine/rows/row_key.hpp"
+#include "runtime/engine/run/run_date.hpp"
+#include "runtime/engine/views/backfill.hpp"
+#include "runtime/engine/views/survey/reader.hpp"
+
+#include <algorithm>
+
+/// The days of a workflow. It reads one row for each day, however many runs there are.
+namespace tutti::engine::views::survey {
+
+namespace {
+
+constexpr std::int64_t calendar_days_max = 400;
+constexpr std::int64_t calendar_day_s = 86'400;
+/// The longest day of an hourly schedule. Of a more frequent one only empty days count as missing.
+constexpr std::int64_t calendar_times_max = 25;
+/// A start that was due this recently is not missing yet.
+constexpr time_ms calendar_grace_ms = 60'000;
+
+struct calendar_day {
+  run_day runs{};
+  std::int64_t scheduled = 0; ///< up to now
+  bool is_over = false;
+
+  bool is_frequent() const { return scheduled > calendar_times_max; }
+
+  std::int64_t missing() const {
+    return std::max<std::int64_t>((is_frequent() ? 1 : scheduled) - runs.total(), 0);
+  }
+
+  std::string_view state() const {
+    if (runs.running + runs.queued > 0)
+      return runs.running > 0 ? "running" : "queued";
+    const auto recovered = runs.last_succeeded && !is_frequent() && runs.succeeded >= scheduled;
+    if (runs.failed > 0 && !recovered)
+      return "failed";
+    if (missing() > 0)
+      return "missing";
+    if (runs.stopped > 0 && runs.succeeded < (is_frequent() ? 1 : std::max<time_ms>(scheduled, 1)))
+      return "stopped";
+    if (runs.succeeded > 0)
+      return "done";
+    return is_over ? "none" : "future";
+  }
+};
+
+json::object calendar_day_json(std::int64_t number, const calendar_day& day) {
+  const auto& runs = day.runs;
+  json::object out{{"date", text(day_text(number))}, {"state", text(day.state())}};
+  out["counts"] = json::object{{"succeeded", runs.succeeded}, {"failed", runs.failed},
+                               {"stopped", runs.stopped},     {"running", runs.running},
+                               {"queued", runs.queued},       {"missing", day.missing()}};
+  if (day.scheduled > 0 && !day.is_frequent())
+    out["scheduled"] = day.scheduled;
+  if (runs.last_instance != 0)
+    out["workflow_instance_id"] = runs.last_instance;
+  if (runs.failed_instance != 0)
+    out["failed_instance_id"] = runs.failed_instance;
+  return out;
+}
+
+class calendar_reader {
+public:
+  calendar_reader(reader& read, const workflow_state& state, std::int64_t first, std::int64_t last)
+    : days(static_cast<std::size_t>(last - first + 1)),
+      read_(read),
+      state_(state),
+      rows_(read.from.of(workflow_entity(state.workflow_id))),
+      first_(first),
+      last_(last) {}
+
+  void add_counted_runs() {
+    const auto& id = state_.workflow_id;
+    const auto add = [&](std::string_view key, const run_day& runs) {
+      day_at(static_cast<std::int64_t>(rows::read_number(key, key.size() - 8))).runs = runs;
+      return true;
+    };
+    read_.take(scan_rows<run_day>(rows_, run_day_key(id, first_), run_day_key(id, last_ + 1), add));
+  }
+
+  void add_schedule(const model::workflow& definition, const cron::zone& zone, time_ms now) {
+    std::vector<time_ms> bounds;
+    for (auto day = first_; day <= last_ + 1; ++day) {
+      const auto midnight = day * calendar_day_s;
+      const auto offset_s = zone.span_at(midnight - calendar_day_s).offset_s;
+      const auto begin = cron::find_wall_time(zone, midnight, offset_s).epoch_s() * 1000;
+      if (day > first_)
+        day_at(day - 1).is_over = begin <= now;
+      bounds.push_back(std::min(begin, now - calendar_grace_ms));
+    }
+    const auto counts = read_.take(count_scheduled_times(read_.from, state_.workflow_id, definition,
+                                                         bounds, calendar_times_max + 1));
+    for (std::size_t i = 0; counts && i < days.size(); ++i)
+      days[i].scheduled = (*counts)[i];
+  }
+
+  /// Earlier releases did not count their runs, so this finds them as a backfill would.
+  /// @returns false if the range has too many scheduled times for that
+  bool add_uncounted_runs(time_ms now) {
+    if (!has_uncounted_runs())
+      return true;
+    const auto plan = plan_backfill(
+      read_.from,
+      {.workflow_id = state_.workflow_id, .from = day_text(first_), .to = day_text(last_)}, now);
+    if (!plan)
+      return false;
+    std::map<std::int64_t, run_day> found;
+    for (const auto& slot : plan->slots)
+      if (const auto day = parse_day(slot.time.label.substr(0, 10)); day && slot.served)
+        found[*day].add(slot.time.instance_id, slot.time.state);
+    for (const auto& [day, runs] : found)
+      if (day >= first_ && day <= last_ && runs.total() > day_at(day).runs.total())
+        day_at(day).runs = runs;
+    return true;
+  }
+
+  std::vector<calendar_day> days;
+
+private:
+  calendar_day& day_at(std::int64_t day) { return days.at(static_cast<std::size_t>(day - first_)); }
+
+  bool has_uncounted_runs() {
+    const auto& retention = state_.retention;
+    const auto oldest = retention.kept_count > 0 ? retention.lowest_kept : retention.cursor + 1;
+    const auto run
+      = read_.run({state_.workflow_id, std::max(oldest, state_.deleted_instance_id + 1), 1});
+    return run && run->summary.run_ts == 0;
+  }
+
+  reader& read_;
+  const workflow_state& state_;
+  const row_reader& rows_;
+  std::int64_t first_;
+  std::int64_t last_;
+};
+
+} // namespace
+
+json_result calendar(const shard_reader& from, const std::string& workflow_id,
+                     std::int64_t first_day, std::int64_t last_day, time_ms now) {
+  if (last_day < first_day)
+    return bad_request("to [" + day_text(last_day) + "] is before from [" + day_text(first_day)
+                       + "]");
+  if (last_day - first_day >= calendar_days_max)
+    return bad_request("the range has " + std::to_string(last_day - first_day + 1)
+                       + " days; request at most " + std::to_string(calendar_days_max));
+  reader read{from};
+  const auto state = read.workflow(workflow_id);
+  const auto definition = state ? read.definition(*state) : std::nullopt;
+  if (!definition)
+    return read.failed() ? read.finish(json::value{}) : no_workflow(workflow_id);
+  const auto& zone_name = first_timezone_of(*definition);
+  const auto zone = cron::find_zone(zone_name);
+  if (!zone)
+    return zone.error();
+  calendar_reader range{read, *state, first_day, last_day};
+  range.add_counted_runs();
+  range.add_schedule(*definition, *zone, now);
+  const auto complete = range.add_uncounted_runs(now);
+  json::array days;
+  for (const auto& day : range.days)
+    days.push_back(calendar_day_json(first_day + std::ssize(days), day));
+  return read.finish(json::object{{"workflow_id", text(workflow_id)},
+                                  {"timezone", text(zone_name.empty() ? "UTC" : zone_name)},
+                                  {"incomplete", !complete},
+                                  {"days", std::move(days)}});
+}
+
+} // namespace tutti::engine::views::survey

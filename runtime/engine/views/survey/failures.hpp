@@ -1,0 +1,18 @@
+#pragma once
+
+#include "runtime/engine/views/survey/reader.hpp"
+
+#include <vector>
+
+namespace tutti::engine::views::survey {
+
+struct open_failures {
+  std::vector<known_run> runs; ///< the newest first
+  bool incomplete = false;
+};
+
+/// The failed runs that nobody has restarted, acknowledged or unblocked: those that ended at
+/// `request.since` or later, and else the last result of each active workflow.
+open_failures find_open_failures(reader& read, const query& request);
+
+} // namespace tutti::engine::views::survey
