@@ -6,6 +6,7 @@
 #include "actors/api/runs/backfill.hpp"
 #include "actors/api/runs/files.hpp"
 #include "actors/api/runs/iterations.hpp"
+#include "actors/api/runs/operations.hpp"
 #include "actors/api/security/audit_routes.hpp"
 #include "actors/api/security/connection_routes.hpp"
 #include "actors/api/security/door.hpp"
@@ -49,6 +50,8 @@ api::api(api_deps deps) {
   add_flatten_routes(*table, shared);
   add_backfill_routes(*table, shared);
   add_log_routes(*table, shared);
+  add_run_log_routes(*table, shared);
+  add_annotation_routes(*table, shared);
   add_output_routes(*table, shared);
   add_file_routes(*table, shared);
   add_openapi_routes(*table);

@@ -52,6 +52,7 @@ WAITING = """workflow:
   jobs:
     - job: {id: load, type: noop, wait_for: {orders_ready: {day: 20991231}}}
 """
+FLAKY = "workflow: {id: flaky, owner: ana, jobs: [job: {id: load, type: shell, script: exit 1, retry: {errors: 1, backoff: 1h}}]}"
 REPORT = {"properties": {"owner": "ana"}, "workflow": {
     "id": "report", "time_triggers": [{"type": "CRON", "cron": "30 6 1 1 *", "timezone": "UTC"}],
     "signal_triggers": [{"definitions": {"orders_ready": {}}}], "steps": [{"step": {"id": "load", "type": "NoOp"}}]}}
@@ -178,11 +179,13 @@ def visit_run(call):
     call.each("list_instances list_instance_runs", first=1)
     call("read_log", times="true")
     call("search_log", find="rows")
+    call.each("read_run_log get_version_source")
     call("upload_outputs", {"external_job_id": "pod-1", "params": {"rows": {"type": "LONG", "value": 5}}})
     call("announce_signal", {"name": "orders_ready", "params": {"day": 20260102}})
     call("list_signal_instances", name="orders_ready", first=2)
     days = {"from": "2026-01-01", "to": "2026-01-02"}
     call("start_backfill", days, workflowId="report")
+    call("get_calendar", workflowId="report", **days)
     call("get_backfill", workflowId="report", **days)
     call("list_backfills", workflowId="report")
     call.each("get_stored_backfill stop_backfill", workflowId="report", backfillId=1)
@@ -203,7 +206,9 @@ def visit_loop(call):
     call("list_step_iterations", stepId="train", first=2, **run)
     call("get_step_iteration", stepId="train", **run)
     call("summarize_step_iterations", stepId="train", statusCount="true", valueCount=2, **run)
-    call.each("get_attention list_runs")
+    call("set_run_note", {"text": "Depth 2 needs more memory."}, **run)
+    call.each("get_attention list_runs list_failure_causes")
+    call.each("acknowledge_run get_run_summary unacknowledge_run", **run)
     call.each("unblock_run unblock_instance", **run)
     call("unblock_workflow", workflowId="search")
     call("restart_iterations", {"where": "depth=2"}, stepId="fit", **run)
@@ -234,7 +239,12 @@ def visit_waiting_runs(call):
     step = {"workflowId": "report", "stepId": "load"}
     eventually(lambda: call("list_paused_attempts", **step))
     call("resume_attempt", {}, **run)
+    call("list_all_breakpoints")
     call.each("list_breakpoints remove_breakpoint", **step)
+    call("push_workflow_yaml", FLAKY)
+    run = call.start("flaky", "USER_FAILED")
+    call("retry_step", **run)
+    call.wait(**run)
 
 
 def visit_blobs(call):
@@ -249,6 +259,7 @@ def visit_roles(call):
     grant = {"subject": "group:sales", "role": "run", "scope": "namespace:sales."}
     call("grant_role", grant)
     call("list_grants")
+    call("list_own_roles", scope="workflow:orders")
     call("check_right", role="run", scope="workflow:orders", user="bob")
     call("revoke_role", **grant)
 

@@ -30,10 +30,10 @@ TABLE = [
     ("none", USERS | {"anonymous", "step"}, """check_liveness check_health check_readiness list_step_keys
         get_login_methods start_oidc_login finish_oidc_login redeem_oidc_code"""),
     ("login", USERS, """get_openapi get_openapi_at_root get_yaml_schema get_run_actions get_step_actions list_grants
-        check_right list_templates get_template get_caller begin_session end_session create_token list_tokens revoke_token
+        check_right list_own_roles list_templates get_template get_caller begin_session end_session create_token list_tokens revoke_token
         renew_step_token"""),
     ("view on each workflow", USERS, """list_workflows list_runs list_active_runs list_late_runs get_attention
-        list_planned_starts get_lineage stream_events get_changes"""),
+        list_planned_starts get_lineage stream_events get_changes list_failure_causes list_all_breakpoints"""),
     ("run on each workflow", USERS, "pause_workflows resume_workflows"),
     ("view on each signal", USERS, "list_signal_names"),
     ("view on each secret", USERS, "list_secrets"),
@@ -41,6 +41,7 @@ TABLE = [
         get_version_yaml list_versions get_overview get_timeline get_properties list_breakpoints list_paused_attempts
         list_latest_steps get_latest_step list_steps get_attempt get_step_outputs read_log search_log get_signal_triggers
         list_iterations get_iteration_statuses get_iteration_durations stream_iterations list_loop_failures
+        get_run_summary read_run_log get_calendar get_version_source
         list_iteration_outputs list_run_files list_step_files
         list_step_iterations get_step_iteration summarize_step_iterations get_inline_path get_inline_workflow_id
         find_run_by_request get_run_status get_run_outputs get_run get_instance list_instance_runs list_instances
@@ -48,6 +49,7 @@ TABLE = [
         get_backfill get_progress stream_progress explain_run explain_step explain_workflow get_grid"""),
     ("run on workflow", from_role("run", *WORKFLOW) | {"owner"}, """pause_workflow resume_workflow add_breakpoint
         remove_breakpoint resume_attempt restart_step stop_step kill_step skip_step bypass_signals restart_iterations
+        set_run_note acknowledge_run unacknowledge_run retry_step
         start_run restart_instance stop_instance kill_instance stop_run kill_run stop_all_runs kill_all_runs
         unblock_instance unblock_run unblock_workflow start_backfill stop_backfill resume_backfill upload_blob"""),
     ("edit on workflow", from_role("edit", *WORKFLOW) | {"owner"}, """push_workflow push_workflow_yaml update_properties

@@ -5,6 +5,7 @@
 #include "actors/shard/entity/activity_meter.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/engine/index/state.hpp"
+#include "runtime/engine/run/run_date.hpp"
 #include "runtime/engine/views/survey/history.hpp"
 
 #include <algorithm>
@@ -110,9 +111,40 @@ json_result survey_attention(survey_call& call) {
   return ok ? survey::attention(call.rows, asked) : ok.error();
 }
 
+json_result survey_failures(survey_call& call) {
+  auto query = call.filters.workflows();
+  query.since = call.filters.time("since", query.now - survey_day_ms);
+  const auto ok = call.filters.check();
+  return ok ? survey::failure_causes(call.rows, query) : ok.error();
+}
+
+json_result survey_breakpoints(survey_call& call) {
+  auto query = call.filters.workflows();
+  query.cursor = call.filters.text("cursor");
+  const auto ok = call.filters.check();
+  return ok ? survey::find_breakpoints(call.rows, query) : ok.error();
+}
+
+json_result survey_calendar(survey_call& call) {
+  const auto read_day = [&](std::string_view name) {
+    const auto date = call.filters.text(name);
+    const auto day = engine::parse_day(date);
+    if (!day)
+      call.filters.refuse(name, date, "a date such as 2026-01-31");
+    return day.value_or(0);
+  };
+  const auto first = read_day("from");
+  const auto last = read_day("to");
+  if (const auto ok = call.filters.check(); !ok)
+    return ok.error();
+  return survey::calendar(call.rows, call.params.required_text("workflowId"), first, last,
+                          call.deps.now());
+}
+
 json_result survey_starts(survey_call& call) {
   auto asked = call.filters.workflows();
   asked.until = call.filters.time("until", asked.now + survey_day_ms, true);
+  asked.next_only = call.filters.flag("next_only");
   const auto ok = call.filters.check();
   return ok ? survey::starts(call.rows, asked) : ok.error();
 }
@@ -188,6 +220,9 @@ void add_survey_routes(route_table& to, const deps_ptr& deps) {
   add(each, "/api/v3/late", survey_late);
   add(each, "/api/v3/instances", survey_active);
   add(each, "/api/v3/attention", survey_attention);
+  add(each, "/api/v3/failures", survey_failures);
+  add(each, "/api/v3/breakpoints", survey_breakpoints);
+  add(needs::view_workflow, workflow_path + "/calendar", survey_calendar);
   add(each, "/api/v3/starts", survey_starts);
   add(each, "/api/v3/lineage", survey_lineage);
   add(needs::filtered(access::resource::signal), "/api/v3/signal-names", survey_signals);

@@ -274,8 +274,11 @@ void deactivate(const api_deps& deps, const request& asked, const responder& to)
 
 void pause(const api_deps& deps, bool paused, const request& asked, const responder& to) {
   param_reader read{asked};
+  const auto discard = !paused && read.flag("discard_queued", false);
+  if (read.refusal())
+    return to(*read.refusal());
   ask_for_event(deps, engine::workflow_entity(read.required_text("workflowId")),
-                engine::make_message(engine::pause_workflow{paused, asked.user}), 200, to);
+                engine::make_message(engine::pause_workflow{paused, asked.user, discard}), 200, to);
 }
 
 } // namespace

@@ -7,7 +7,7 @@
 #include <atomic>
 #include <memory>
 
-/// STOP, KILL and SKIP of single steps (spec 05 §5.7 to §5.9).
+/// STOP, KILL and SKIP of single steps (spec 05 §5.7 to §5.9), and their immediate retry.
 namespace tutti::http {
 
 namespace views = engine::views;
@@ -104,6 +104,8 @@ void serve(const api_deps& deps, step_instance_action action, const request& ask
     {}, read.required_text("stepId"), action, asked.user, read.flag("blocking", true)};
   if (read.refusal())
     return to(*read.refusal());
+  // A retry does not end the step, so there is nothing to wait for.
+  order.waits = order.waits && action != step_instance_action::restart;
   if (action != step_instance_action::skip) {
     auto latest = latest_of(deps, std::move(name));
     if (!latest)
@@ -128,8 +130,8 @@ void serve(const api_deps& deps, step_instance_action action, const request& ask
 
 void add_step_action_routes(route_table& to, const deps_ptr& deps) {
   using enum step_instance_action;
-  for (auto [word, action] :
-       {std::pair{"stop", stop}, std::pair{"kill", kill}, std::pair{"skip", skip}})
+  for (auto [word, action] : {std::pair{"stop", stop}, std::pair{"kill", kill},
+                              std::pair{"skip", skip}, std::pair{"retry", restart}})
     to.add(needs::run_workflow, {"PUT", instance_path + "/steps/{stepId}/actions/" + word,
                                  [deps, action = action](request asked, responder answer) {
                                    serve(*deps, action, asked, answer);

@@ -1,12 +1,11 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/api/events/change_feed.hpp"
+#include "actors/api/runs/log_reader.hpp"
 #include "actors/http/errors.hpp"
-#include "runtime/engine/views/worker.hpp"
+#include "runtime/base/text.hpp"
 
 #include <algorithm>
-#include <array>
 #include <atomic>
-#include <cctype>
 
 /// The logs of an attempt: read in pieces, followed, and searched.
 namespace tutti::http {
@@ -14,7 +13,6 @@ namespace tutti::http {
 namespace {
 
 constexpr std::int64_t log_limit_default = 65'536;
-constexpr std::int64_t log_limit_max = 1'048'576;
 constexpr std::int64_t log_wait_max_ms = 60'000;
 constexpr std::chrono::milliseconds log_pause{100};
 /// One search reads so many pieces; the client goes on from `next_offset`.
@@ -60,65 +58,15 @@ result<log_request> read_log_request(const deps_ptr& deps, param_reader& read) {
                      .with_times = read.flag("times", false)};
 }
 
-/// Workers have one stream, which counts as stdout.
-result<log_text> read_worker_log(const log_request& x,
-                                 const engine::views::attempt_brief& attempt) {
-  if (x.of_stderr)
-    return log_text{.text = {}, .offset = x.offset, .next_offset = x.offset};
-  auto piece = engine::views::worker_log(x.deps->rows, attempt, x.offset, x.limit);
-  if (!piece)
-    return piece.error();
-  const auto next = x.offset + std::ssize(piece->text);
-  return log_text{.text = std::move(piece->text),
-                  .offset = x.offset,
-                  .next_offset = next,
-                  .size = *attempt.worker_log_bytes,
-                  .time_marks = std::move(piece->time_marks)};
-}
-
-/// Kubernetes merges both streams of a container, which count as stdout.
-log_text read_pod_log(const log_request& request, const std::string& log) {
-  log_text piece{.text = {}, .offset = request.offset, .next_offset = request.offset};
-  if (request.of_stderr)
-    return piece;
-  piece.size = std::ssize(log);
-  piece.text = log.substr(static_cast<std::size_t>(std::min(request.offset, piece.size)),
-                          static_cast<std::size_t>(request.limit));
-  piece.next_offset += std::ssize(piece.text);
-  return piece;
-}
-
 /// A log that may still come is empty.
 result<log_text> read_log_piece(const log_request& x, const engine::views::attempt_brief& attempt) {
-  if (attempt.worker_log_bytes)
-    return read_worker_log(x, attempt);
-  if (attempt.pod_log)
-    return read_pod_log(x, *attempt.pod_log);
-  auto piece = x.deps->node->read_log(attempt.step_uuid, x.of_stderr, x.offset, x.limit);
+  auto piece = read_attempt_log(*x.deps, attempt, x.of_stderr, x.offset, x.limit);
   if (piece || piece.error().code != ec::not_found)
     return piece;
   auto none = engine::views::why_no_log(x.deps->rows, x.name, x.step_id, x.attempt);
   if (!none.may_come)
     return none.why;
   return log_text{.text = {}, .offset = x.offset, .next_offset = x.offset};
-}
-
-/// Calls `visit(line, offset, time)` until it returns false. A line includes its line break; its
-/// time is null if the log has none.
-template <class Visit>
-void each_log_line(const log_text& piece, Visit visit) {
-  const std::string_view all = piece.text;
-  const auto& marks = piece.time_marks;
-  boost::json::value time;
-  for (std::size_t at = 0, mark = 0; at < all.size();) {
-    const auto offset = piece.offset + static_cast<std::int64_t>(at);
-    for (; mark + 1 < marks.size() && marks[mark] <= offset; mark += 2)
-      time = marks[mark + 1];
-    const auto end = std::min(all.find('\n', at), all.size() - 1) + 1;
-    if (!visit(all.substr(at, end - at), offset, time))
-      return;
-    at = end;
-  }
 }
 
 // -- reading --------------------------------------------------------------------------------------
@@ -216,26 +164,6 @@ void answer_log(const log_request& x, const responder& to) {
 
 // -- searching ------------------------------------------------------------------------------------
 
-std::string folded_log_text(std::string_view line) {
-  std::string folded{line};
-  for (auto& c : folded)
-    c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return folded;
-}
-
-/// Finds a word that ends like a complaint: `ValueError:` does, `errors=0` and `error_rate` do not.
-std::size_t find_error_word(const std::string& folded) {
-  constexpr std::array<std::string_view, 9> words{
-    "error",    "exception", "traceback",         "fatal",       "panic",
-    "critical", "not found", "permission denied", "no such file"};
-  for (const auto word : words)
-    for (auto at = folded.find(word); at != std::string::npos; at = folded.find(word, at + 1))
-      if (const auto next = static_cast<unsigned char>(folded[at + word.size()]);
-          std::isalnum(next) == 0 && next != '_' && next != '=')
-        return at;
-  return std::string::npos;
-}
-
 struct log_search {
   /// In lower case; empty looks for errors.
   std::string wanted;
@@ -251,13 +179,11 @@ struct log_search {
     auto next = piece.next_offset;
     each_log_line(piece, [&](std::string_view line, std::int64_t offset, const auto& time) {
       next = offset + std::ssize(line);
-      const auto folded = folded_log_text(line);
+      const auto folded = lower(line);
       const auto at = wanted.empty() ? find_error_word(folded) : folded.find(wanted);
       if (at == std::string::npos)
         return true;
-      if (line.size() > match_bytes_max)
-        line = line.substr(at - std::min(at, match_bytes_max / 2), match_bytes_max);
-      line = line.substr(0, line.find_last_not_of("\r\n") + 1);
+      line = log_excerpt(line, at, match_bytes_max);
       matches.push_back(boost::json::object{{"offset", offset}, {"text", line}, {"time", time}});
       return matches.size() < count_max;
     });
@@ -271,10 +197,10 @@ engine::views::json_result search_log(const deps_ptr& deps, param_reader& read) 
   if (!count_max)
     return count_max.error();
   const auto* wanted = read.text("find");
-  log_search search{.wanted = wanted ? folded_log_text(*wanted) : "",
+  log_search search{.wanted = wanted ? lower(*wanted) : "",
                     .count_max = static_cast<std::size_t>(*count_max)};
   if (read.flag("errors", false) != search.wanted.empty()
-      || search.wanted.size() > match_bytes_max / 2)
+      || search.wanted.size() > log_find_bytes_max)
     return error{ec::bad_request, "expected either find=TEXT of at most 500 bytes, or errors=true"};
   const auto attempt = engine::views::attempt(deps->rows, x->name, x->step_id, x->attempt);
   if (!attempt)

@@ -208,6 +208,31 @@ engine::views::json_result check_right(const deps_ptr& deps, const request& aske
   return boost::json::value(std::move(out));
 }
 
+/// The caller's highest role on each scope.
+engine::views::json_result list_own_roles(const request& req) {
+  constexpr std::size_t scopes_max = 100;
+  if (const auto ok = filter_reader{req, 0}.check({"scope"}); !ok)
+    return ok.error();
+  boost::json::object roles;
+  for (const auto& [name, scope] : req.query) {
+    if (name != "scope")
+      continue;
+    const auto right = access::parse_right("admin", scope);
+    if (!right)
+      return right.error();
+    roles[scope] = "none";
+    if (roles.size() > scopes_max)
+      return bad_request("too many scopes; request at most " + std::to_string(scopes_max));
+    using enum access::role;
+    for (const auto level : {view, run, edit, admin})
+      if (may(req, {level, right->on, right->name}))
+        roles[scope] = to_string(level);
+  }
+  if (const auto failure = req.rights ? req.rights->failure() : std::nullopt)
+    return *failure;
+  return boost::json::value(boost::json::object{{"roles", std::move(roles)}});
+}
+
 } // namespace
 
 void add_grant_routes(route_table& to, const deps_ptr& deps) {
@@ -224,6 +249,8 @@ void add_grant_routes(route_table& to, const deps_ptr& deps) {
                       }});
   add_read(to, needs::login, path,
            [deps](param_reader& read) { return list_grants(*deps, read.asked()); });
+  add_read(to, needs::login, path + "/roles",
+           [](param_reader& read) { return list_own_roles(read.asked()); });
   add_read(to, needs::login, path + "/check",
            [deps](param_reader& read) { return check_right(deps, read.asked()); });
 }

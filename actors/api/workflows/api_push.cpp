@@ -95,6 +95,7 @@ struct submission {
   std::vector<dsl::mistake> hints{};
   json::value stored{};   ///< the active version, else the latest; null if none could be read
   push_verdict verdict{}; ///< of the slow lane
+  std::optional<engine::version_source> source{};
 };
 
 using verdict_use = void (*)(submission&, push_verdict);
@@ -125,6 +126,10 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
     return then(*x, {.invalid = body.error(), .unfit = {}});
   x->readable = true;
   x->body = *std::move(body);
+  auto source = take_version_source(x->yaml ? x->asked.body : std::string_view{}, x->body);
+  if (!source)
+    return x->to(to_response(source.error()));
+  x->source = std::move(*source);
   if (auto ok = check_push_rights(x->asked, x->body, x->asked.method != "POST"); !ok)
     return x->to(to_response(ok.error()));
   if (x->details || x->asked.method == "POST") {
@@ -206,6 +211,7 @@ void push(submission& sent, push_verdict verdict) {
   if (const auto* id = find_value(sent.asked.query, "request_id"); id && !id->empty())
     order.request_id = md5_hex(*id);
   order.author.name = sent.asked.user;
+  order.source = std::move(sent.source);
   auto entity = engine::workflow_entity(order.request.workflow.id);
   auto then = behind_triggers(deps, order.request.workflow.id, to);
   deps.ask(std::move(entity), engine::make_message(std::move(order)),

@@ -1,7 +1,11 @@
 #include "actors/api/workflows/editor.hpp"
 
+#include "actors/http/utf8.hpp"
+#include "runtime/dsl/dsl.hpp"
 #include "runtime/dsl/schema.hpp"
 #include "runtime/dsl/write.hpp"
+#include "runtime/engine/index/version_source.hpp"
+#include "runtime/engine/rows/read_row.hpp"
 
 namespace tutti::http {
 
@@ -42,11 +46,78 @@ engine::views::json_result version_as_yaml(const api_deps& deps, param_reader& r
                  {"yaml", *yaml}});
 }
 
+/// A version that has no stored source gets generated YAML.
+engine::views::json_result source_of_version(const api_deps& deps, param_reader& read) {
+  const auto id = read.required_text("workflowId");
+  const auto stored = engine::views::workflow_definition(deps.rows, id,
+                                                         read.required_text("version"));
+  if (!stored)
+    return stored.error();
+  const auto version = stored->at("metadata").at("workflow_version_id").to_number<std::int64_t>();
+  const auto row = engine::read_row<engine::version_source>(
+    deps.rows.of(engine::workflow_entity(id)), engine::version_source_key(id, version));
+  if (!row)
+    return row.error();
+  auto source = row->value_or(engine::version_source{.language = "yaml"});
+  if (!*row) {
+    const auto definition = request_of_version(*stored);
+    auto yaml = definition ? dsl::write_workflow(*definition) : definition.error();
+    if (!yaml)
+      return yaml.error();
+    source.text = std::move(*yaml);
+  }
+  json::object out{{"workflow_id", id},
+                   {"workflow_version_id", version},
+                   {"language", source.language},
+                   {"generated", !row->has_value()},
+                   {"text", source.text}};
+  if (!source.name.empty())
+    out["name"] = source.name;
+  return json::value(std::move(out));
+}
+
+result<engine::version_source> read_python_source(const std::string& field) {
+  constexpr std::size_t name_bytes_max = 255;
+  const auto value = model::parse_text(field);
+  const auto string_of = [&](std::string_view name) {
+    const auto* found = value && value->is_object() ? value->get_object().if_contains(name)
+                                                    : nullptr;
+    return found && found->is_string() ? std::string{found->get_string()} : std::string{};
+  };
+  engine::version_source source{.language = string_of("language"),
+                                .name = string_of("name"),
+                                .text = string_of("text")};
+  if (source.language != "python" || source.text.empty() || source.text.size() > dsl::size_limit
+      || source.name.size() > name_bytes_max)
+    return bad_request(R"(tutti_source must be {"language": "python", "name": FILE, "text": TEXT},)"
+                       " with a name of at most 255 bytes and a text of at most 1 MiB");
+  return source;
+}
+
 } // namespace
+
+result<std::optional<engine::version_source>>
+take_version_source(std::string_view yaml, model::workflow_create_request& body) {
+  std::optional<engine::version_source> source;
+  if (constexpr std::string_view bom = "\xEF\xBB\xBF"; yaml.starts_with(bom))
+    yaml.remove_prefix(bom.size());
+  if (!yaml.empty() && is_utf8(yaml)) {
+    source = {.language = "yaml", .text = std::string{yaml}};
+  } else if (const auto* field = body.extras.find("tutti_source")) {
+    auto python = read_python_source(*field);
+    if (!python)
+      return python.error();
+    source = std::move(*python);
+    body.extras.erase("tutti_source");
+  }
+  return source;
+}
 
 void add_editor_routes(route_table& to, const deps_ptr& deps) {
   add_read(to, needs::login, "/api/v3/schemas/workflow",
            [](param_reader&) { return dsl::json_schema(); });
+  add_read(to, needs::view_workflow, workflow_path + "/versions/{version}/source",
+           [deps](param_reader& read) { return source_of_version(*deps, read); });
   add_read(to, needs::view_workflow, workflow_path + "/versions/{version}/yaml",
            [deps](param_reader& read) { return version_as_yaml(*deps, read); });
 }

@@ -1,0 +1,11 @@
+#pragma once
+
+#include "actors/api/api_parts.hpp"
+
+/// Routes on a whole run that Maestro does not have.
+namespace tutti::http {
+
+void add_annotation_routes(route_table& to, const deps_ptr& deps);
+void add_run_log_routes(route_table& to, const deps_ptr& deps);
+
+} // namespace tutti::http
