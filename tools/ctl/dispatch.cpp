@@ -27,7 +27,7 @@ exit_code unknown_command(const std::string& name, surroundings& around) {
     = {{" top ls list status ", "ps"},         {" show describe info inspect ", "get"},
        {" start trigger submit exec ", "run"}, {" apply deploy create ", "push"},
        {" lint check ", "validate"},           {" cancel abort terminate ", "stop"},
-       {" retry rerun ", "restart"},           {" tail ", "logs"},
+       {" rerun ", "restart"},                 {" tail ", "logs"},
        {" unpause continue ", "resume"}};
   std::string_view meant = name;
   for (const auto& [words, ours] : synonyms)

@@ -89,7 +89,8 @@ exit_code pause_matching(const invocation& call, bool paused) {
 exit_code pause_workflow(const invocation& call, bool paused) {
   const auto& id = call.given.words.front();
   auto answer
-    = call.link().send("PUT", workflow_path(id) + (paused ? "/actions/pause" : "/actions/resume"));
+    = call.link().send("PUT", workflow_path(id) + (paused ? "/actions/pause" : "/actions/resume")
+                                + (call.given.has("discard-queued") ? "?discard_queued=true" : ""));
   if (!answer)
     return report(call, answer.error(), "tutti ps --all");
   print(call, *answer, message_of(*answer) + "\n");

@@ -1,10 +1,14 @@
 #include "tools/ctl/actions/push.hpp"
 
+#include "actors/http/utf8.hpp"
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/shell_word.hpp"
+#include "runtime/dsl/dsl.hpp"
 #include "tools/ctl/api/blobs.hpp"
 #include "tools/ctl/api/start_run.hpp"
 #include "tools/ctl/python_export.hpp"
+
+#include <fstream>
 
 namespace tutti::ctl {
 
@@ -38,6 +42,20 @@ void apply_pins(json_value& definition, const definition_file& file,
     }
 }
 
+/// Adds the Python file for the server to store with the version, unless it is too large.
+void add_python_source(json_value& definition, const std::string& argument) {
+  const std::filesystem::path path = python_file_of(argument).value_or("");
+  std::ifstream in{path, std::ios::binary};
+  std::string text(dsl::size_limit + 1, '\0');
+  in.read(text.data(), std::ssize(text));
+  text.resize(static_cast<std::size_t>(in.gcount()));
+  if (!text.empty() && text.size() <= dsl::size_limit && http::is_utf8(text)
+      && definition.is_object())
+    definition.as_object()["tutti_source"] = boost::json::object{{"language", "python"},
+                                                                 {"name", path.filename().string()},
+                                                                 {"text", text}};
+}
+
 /// A Python file need not name an owner: a new workflow belongs to the user who pushes it.
 result<json_value> push_traced(const invocation& call, const server_link& link,
                                const std::string& target, const definition_file& file,
@@ -46,6 +64,7 @@ result<json_value> push_traced(const invocation& call, const server_link& link,
   if (!definition)
     return definition;
   apply_pins(*definition, file, earlier);
+  add_python_source(*definition, file.name);
   auto response = link.send("POST", target, compact(*definition), file.content_type());
   if (response || response.error().reason != error_reason::owner_required
       || !definition->is_object())

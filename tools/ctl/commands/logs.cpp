@@ -1,5 +1,6 @@
 #include "config/options/values.hpp"
 #include "tools/ctl/actions/iterations.hpp"
+#include "tools/ctl/actions/run_log.hpp"
 #include "tools/ctl/actions/step_log.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
@@ -10,9 +11,13 @@ namespace {
 
 exit_code handle_logs(const invocation& call) {
   auto asked = read_address(call.given.words);
-  if (!asked || asked->step_id.empty())
-    return report_usage(call, asked ? "STEP is missing; expected ID INSTANCE STEP"
-                                    : asked.error().message);
+  if (!asked)
+    return report_usage(call, asked.error().message);
+  const auto whole_run = asked->step_id.empty();
+  if (whole_run && (call.given.has("follow") || call.given.has("attempt")))
+    return report_usage(call, "--follow and --attempt require a step; expected ID INSTANCE STEP");
+  if (!whole_run && call.given.has("step"))
+    return report_usage(call, "specify either STEP or --step, not both");
   for (const std::string flag : {"attempt", "run"})
     if (call.given.has(flag) && call.given.text(flag) != "latest"
         && !config::read_integer(call.given.text(flag), {1, INT64_MAX}))
@@ -26,14 +31,16 @@ exit_code handle_logs(const invocation& call) {
     return report(call, run.error(), "tutti ps --all");
   if (call.given.has("run") && call.given.text("run") != "latest")
     run->run_id = *config::read_integer(call.given.text("run"), {1, INT64_MAX});
-  else
+  else if (!whole_run)
     *run = run_with_step(link, *run, asked->step_id);
   if (call.given.has("follow"))
     wait_for_step(link, *run, asked->step_id, [&] {
       call.err() << "tutti: step '" << one_line(asked->step_id)
                  << "' has not started yet; waiting\n";
     });
-  if (const auto end = print_step_log(call, link, *run, asked->step_id); !end)
+  if (const auto end = whole_run ? print_run_log(call, link, *run)
+                                 : print_step_log(call, link, *run, asked->step_id);
+      !end)
     return report(call, end.error(),
                   "tutti get " + run->workflow_id + " " + std::to_string(run->instance_id));
   return exit_code::ok;
@@ -45,21 +52,24 @@ command logs_command() {
   return {
     .name = "logs",
     .group = command_group::inspect,
-    .summary = "print the log of a step",
-    .arguments = {"ID INSTANCE STEP", 1, 3},
+    .summary = "print the log of a step, or of a whole run",
+    .arguments = {"ID [INSTANCE [STEP]]", 1, 3},
     .flags = with_iteration_flags(
       {{"follow", 'f', "", "stream the log until the step finishes"},
        {"stdout", 0, "", "print only standard output"},
        {"stderr", 0, "", "print only standard error, to standard output"},
        {"times", 0, "", "prefix each line with its time (UTC)"},
        {"find", 0, "TEXT", "print only lines that contain TEXT, ignoring case"},
+       {"step", 0, "LIST", "without STEP: print only these steps"},
        {"run", 0, "N", "select this run of the instance instead of the latest"},
        {"attempt", 0, "N", "select this attempt instead of the latest"}}),
     .help
     = "  INSTANCE can be 'latest'. You can also write ID INSTANCE STEP as ID/INSTANCE/STEP.\n"
       "  Only steps that run a process, a pod or a worker job have logs. For a step in a loop,\n"
-      "  select the iteration with 'LOOP[NAME=VALUE]' STEP.\n",
-    .examples = "  tutti logs backfill latest load -f\n"
+      "  select the iteration with 'LOOP[NAME=VALUE]' STEP.\n"
+      "  Without STEP, prints the last 10,000 lines of all steps, merged by time.\n",
+    .examples = "  tutti logs backfill 3 --find timeout\n"
+                "  tutti logs backfill latest load -f\n"
                 "  tutti logs backfill/3/load --stderr --attempt 1\n",
     .run = handle_logs,
   };

@@ -9,6 +9,11 @@ namespace tutti::ctl {
 namespace {
 
 exit_code handle_resume(const invocation& call) {
+  if (call.given.has("discard-queued")
+      && (is_bulk_pause(call) || call.given.words.size() != 1
+          || call.given.words.front().find('/') != std::string::npos))
+    return report_usage(call,
+                        "--discard-queued requires one workflow ID, without filters or a step");
   if (is_bulk_pause(call))
     return pause_matching(call, false);
   auto asked = read_step(call);
@@ -34,12 +39,14 @@ exit_code handle_resume(const invocation& call) {
 } // namespace
 
 command resume_command() {
+  auto flags = bulk_pause_flags();
+  flags.push_back({"discard-queued", 0, "", "stop the queued runs instead of starting them"});
   return {
     .name = "resume",
     .group = command_group::control,
     .summary = "resume a paused workflow or a step at a breakpoint",
     .arguments = {"[ID [INSTANCE STEP]]", 0, 3},
-    .flags = bulk_pause_flags(),
+    .flags = std::move(flags),
     .help
     = "  With only ID, starts the runs that 'tutti pause' has queued. With INSTANCE and STEP,\n"
       "  continues a step at a breakpoint; 'tutti why' lists these steps. INSTANCE can be\n"

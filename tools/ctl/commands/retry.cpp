@@ -1,0 +1,30 @@
+#include "tools/ctl/actions/step_action.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+exit_code handle_retry(const invocation& call) {
+  const auto step = read_step(call);
+  return step ? end_step(call, "retry", *step) : report_usage(call, step.error().message);
+}
+
+} // namespace
+
+command retry_command() {
+  return {
+    .name = "retry",
+    .group = command_group::control,
+    .summary = "retry a step now instead of after its backoff",
+    .arguments = {"ID INSTANCE STEP", 1, 3},
+    .help
+    = "  INSTANCE can be 'latest'. The step must be waiting for a retry, and this uses up that\n"
+      "  retry. For a step that has no retries left, use 'tutti restart'.\n",
+    .examples = "  tutti retry backfill 3 load\n",
+    .run = handle_retry,
+  };
+}
+
+} // namespace tutti::ctl
