@@ -1,0 +1,48 @@
+"""The source that is stored with a version."""
+
+import pytest
+from harness import Node
+
+YAML = """# Lädt die Aufträge.
+workflow:
+  id: commented
+  owner: ana
+  jobs:
+    - job: {id: a, type: noop}  # version 1
+"""
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    started = Node(tmp_path_factory.mktemp("node"), "--shards", 2)
+    yield started
+    started.stop()
+
+
+def definition(name):
+    return {"properties": {"owner": "ana"}, "workflow": {"id": name, "steps": [{"step": {"id": "a", "type": "NoOp"}}]}}
+
+
+def test_yaml_keeps_its_comments_and_a_rollback_returns_to_them(node):
+    second = YAML.replace("version 1", "version 2")
+    node.push(YAML)
+    node.push(second)
+    assert node.get("/workflows/commented/versions/active/source")["text"] == second
+    node.ok("PUT", "/workflows/commented/versions/1/actions/activate")
+    source = node.get("/workflows/commented/versions/active/source")
+    assert (source["text"], source["language"], source["generated"]) == (YAML, "yaml", False)
+
+
+def test_json_gets_generated_yaml(node):
+    node.ok("POST", "/workflows", definition("plain"))
+    source = node.get("/workflows/plain/versions/1/source")
+    assert source["generated"]
+    assert source["text"] == node.get("/workflows/plain/versions/1/yaml")["yaml"]
+
+
+def test_a_python_source_is_stored_outside_the_metadata(node):
+    source = {"language": "python", "name": "flow.py", "text": "import tutti\n"}
+    assert node.call("POST", "/workflows", definition("traced") | {"tutti_source": "flow.py"}).status == 400
+    node.ok("POST", "/workflows", definition("traced") | {"tutti_source": source})
+    assert source.items() <= node.get("/workflows/traced/versions/1/source").items()
+    assert "tutti_source" not in node.get("/workflows/traced/versions/1")["metadata"]
