@@ -9,7 +9,7 @@ tutti_library(tutti_base SOURCES ${base_sources})
 
 tutti_library(tutti_runtime
   SOURCES ${runtime_sources}
-  USES tutti_base Boost::json yaml-cpp date::date-tz
+  USES tutti_base Boost::json yaml-cpp date::date-tz ${FMT_LIBRARY}
   PRECOMPILE <algorithm> <memory> <optional> <string> <string_view> <variant> <vector>)
 
 # All files of the engine see its messages, which take longer to read than most files; who only reads definitions and

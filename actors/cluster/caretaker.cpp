@@ -43,7 +43,7 @@ caretaker::caretaker(caretaker_deps deps)
 void caretaker::wake(const engine::cluster_changed& members) {
   {
     const std::lock_guard guard{lock_};
-    members_ = members.nodes;
+    members_ = cluster::views_of(members.nodes, members.whole);
     rules_ = cluster::rules_of(members.whole, deps_.rules);
   }
   wake();
@@ -115,7 +115,7 @@ std::vector<cluster::node_view> caretaker::nodes_now(const std::vector<surveyed_
     if (read_only)
       read_only_since_.emplace(x.node, since);
     out.push_back({x.node, x.mode, link.up || x.node == deps_.links->self(), link.silent_ms,
-                   read_only, now - since});
+                   read_only, now - since, x.zone, x.group});
   }
   return out;
 }
@@ -128,6 +128,7 @@ void caretaker::take(const std::vector<surveyed_node>& seen) {
     const std::lock_guard guard{lock_};
     rules = rules_;
   }
+  rules.rebalance = shards.size() == deps_.links->leaders().all().size();
   auto moves = cluster::plan_moves(nodes, shards, budget_.limit(rules, deps_.clock->steady_ms()));
   budget_.spend(moves);
   for (auto& x : moves) {

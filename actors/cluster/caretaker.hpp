@@ -50,7 +50,7 @@ private:
   caretaker_deps deps_;
   cluster::move_budget budget_; ///< of the look that is under way
   std::mutex lock_;
-  std::vector<cluster::node_record> members_;
+  std::vector<cluster::node_view> members_;
   cluster::placement_rules rules_;
   /// Since when each node that cannot write has said so.
   std::map<cluster::node_no, std::int64_t> read_only_since_;

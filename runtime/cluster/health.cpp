@@ -1,6 +1,9 @@
 #include "runtime/cluster/health.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <set>
 
 namespace tutti::cluster {
 
@@ -31,6 +34,29 @@ std::string advice_to_join(const placement_rules& rules) {
          + "; add nodes with 'tutti node join'";
 }
 
+void add_zone_warnings(const std::vector<node_view>& nodes, const std::vector<shard_view>& shards,
+                       std::vector<std::string>& warnings) {
+  std::map<std::string, std::set<node_no>> zones;
+  for (const auto& node : nodes)
+    if (!node.zone.empty())
+      zones[node.zone].insert(node.node);
+  if (zones.size() < 2)
+    return;
+  for (const auto& zone : zones) {
+    const auto at_risk = std::ranges::count_if(shards, [&](const shard_view& shard) {
+      const auto inside = std::ranges::count_if(shard.voters, [&](node_no voter) {
+        return zone.second.contains(voter);
+      });
+      return 2 * static_cast<std::size_t>(inside) >= shard.voters.size();
+    });
+    if (at_risk > 0)
+      warnings.push_back(
+        fmt::format("the loss of zone {} would stop {} of {} shards; a cluster "
+                    "needs active nodes in three zones to tolerate the loss of one",
+                    zone.first, at_risk, shards.size()));
+  }
+}
+
 } // namespace
 
 health assess_health(const std::vector<node_view>& nodes, const std::vector<shard_view>& shards,
@@ -45,7 +71,7 @@ health assess_health(const std::vector<node_view>& nodes, const std::vector<shar
     out.replicas_wanted = std::max(out.replicas_wanted, kept);
     out.copies_min = std::min(out.copies_min, copies);
     kept_min = std::min(kept_min, kept);
-    if (copies < kept)
+    if (copies < kept_voters(nodes, rules_for(x.shard, nodes, rules), x.voters.size()))
       out.incomplete.push_back(x.shard);
   }
   if (!shards.empty() && !nodes.empty() && is_fewer_than_asked(kept_min, rules))
@@ -57,7 +83,41 @@ health assess_health(const std::vector<node_view>& nodes, const std::vector<shar
       out.warnings.push_back("node " + std::to_string(x.node)
                              + " cannot write, so its replicas do not count: free space on its "
                                "disk, or repair the disk and restart the node");
+  add_zone_warnings(nodes, shards, out.warnings);
   return out;
+}
+
+std::vector<outage> find_outages(const std::vector<node_view>& nodes,
+                                 const std::map<shard_no, std::vector<node_no>>& voters) {
+  std::map<std::pair<std::vector<node_no>, std::size_t>, std::vector<shard_no>> by_cause;
+  for (const auto& [shard, members] : voters) {
+    std::vector<node_no> down;
+    for (const auto& node : nodes)
+      if (!node.reachable && (members.empty() || std::ranges::count(members, node.node) > 0))
+        down.push_back(node.node);
+    const auto quorum = members.size() / 2 + 1;
+    if (members.empty() && !down.empty())
+      by_cause[{down, 0}].push_back(shard);
+    else if (!members.empty() && members.size() - down.size() < quorum)
+      by_cause[{down, quorum - (members.size() - down.size())}].push_back(shard);
+  }
+  std::vector<outage> out;
+  out.reserve(by_cause.size());
+  for (const auto& [cause, shards] : by_cause)
+    out.push_back({shards, cause.first, cause.second});
+  return out;
+}
+
+std::string outage_warning(const outage& what) {
+  const auto subject = what.shards.size() == 1 ? fmt::format("shard {} has", what.shards.front())
+                                               : fmt::format("{} shards have", what.shards.size());
+  const auto nodes = fmt::format("{} {}", what.nodes.size() == 1 ? "node" : "nodes",
+                                 fmt::join(what.nodes, ", "));
+  if (what.needed == 0)
+    return fmt::format("{} no reachable replica: bring back {}", subject, nodes);
+  if (what.needed == what.nodes.size())
+    return fmt::format("{} no quorum: bring back {}", subject, nodes);
+  return fmt::format("{} no quorum: bring back {} of {}", subject, what.needed, nodes);
 }
 
 std::string removal_warning(const std::vector<node_view>& nodes, const placement_rules& rules) {

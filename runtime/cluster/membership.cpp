@@ -2,10 +2,12 @@
 
 #include "runtime/base/overload.hpp"
 #include "runtime/cluster/newcomer.hpp"
+#include "runtime/cluster/replica_groups.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 namespace tutti::cluster {
 
@@ -15,6 +17,9 @@ const std::string cluster_key = "Kc";
 constexpr std::size_t address_max = 300;
 constexpr std::size_t labels_max = 32;
 constexpr std::size_t label_chars_max = 128;
+/// Older nodes would undo the moves that zones, replica groups and a larger shard 0 cause.
+constexpr std::uint64_t zones_protocol = 4;
+constexpr std::size_t system_shard_replicas = 5;
 
 std::string node_key(node_no node) {
   std::string key = "Kn";
@@ -125,7 +130,7 @@ public:
     if (auto ok = check_protocol(x.node); !ok)
       return ok.error();
     for (auto& [node, other] : now_.nodes)
-      if (other.address == x.node.address)
+      if (other.address == x.node.address && other.mode != node_mode::leaving)
         return refused(named(node) + " already has the address " + other.address
                        + "; if it is permanently gone, run: tutti node remove "
                        + std::to_string(node));
@@ -155,6 +160,7 @@ public:
     auto fresh = x.node;
     fresh.mode = known->second.mode;
     fresh.joined_ms = known->second.joined_ms;
+    fresh.group = known->second.group;
     membership_change change{{}, fresh.node};
     if (fresh != known->second)
       change.rows.push_back(row_of(fresh));
@@ -287,11 +293,63 @@ status load(const membership_row& row, T& into) {
   return unit{};
 }
 
+/// Adds the rows of the nodes whose replica group changes with `change`.
+status regroup(membership members, membership_change& change) {
+  for (const auto& row : change.rows)
+    if (auto ok = evolve(members, row); !ok)
+      return ok;
+  if (!members.cluster || members.cluster->protocol < zones_protocol)
+    return unit{};
+  std::vector<node_record> announced;
+  for (const auto& [number, node] : members.nodes)
+    if (!is_newcomer(node))
+      announced.push_back(node);
+  const auto views = views_of(announced, *members.cluster);
+  const auto replicas = wanted_voters(views, rules_of(*members.cluster, {}));
+  for (const auto& [number, group] : assign_groups(views, replicas)) {
+    auto& node = members.nodes.at(number);
+    if (std::exchange(node.group, group) == group)
+      continue;
+    std::erase_if(change.rows, [key = node_key(number)](auto& row) { return row.key == key; });
+    change.rows.push_back(row_of(node));
+  }
+  return unit{};
+}
+
 } // namespace
 
 result<membership_change> decide(const membership& now, const membership_command& asked,
                                  std::int64_t time_ms) {
-  return std::visit(decider{now, time_ms}, asked);
+  auto change = std::visit(decider{now, time_ms}, asked);
+  if (change && !change->rows.empty())
+    if (auto ok = regroup(now, *change); !ok)
+      return ok.error();
+  return change;
+}
+
+std::string zone_of(const node_record& node) {
+  constexpr std::string_view prefix = "zone=";
+  for (const auto& label : node.labels)
+    if (label.starts_with(prefix))
+      return label.substr(prefix.size());
+  return {};
+}
+
+std::vector<node_view> views_of(const std::vector<node_record>& nodes, const cluster_record& of) {
+  const auto has_zones = of.protocol >= zones_protocol
+                         && std::ranges::any_of(nodes, [](auto& x) { return !zone_of(x).empty(); });
+  std::vector<node_view> out;
+  for (const auto& node : nodes) {
+    auto& view
+      = out.emplace_back(node_view{.node = node.node, .mode = node.mode, .group = node.group});
+    if (!has_zones)
+      continue;
+    view.zone = zone_of(node);
+    // It gets no replicas until its zone is known.
+    if (is_newcomer(node) && node.mode == node_mode::active)
+      view.mode = node_mode::cordoned;
+  }
+  return out;
 }
 
 placement_rules rules_of(const cluster_record& of, placement_rules otherwise) {
@@ -299,6 +357,8 @@ placement_rules rules_of(const cluster_record& of, placement_rules otherwise) {
     otherwise.replicas = static_cast<std::size_t>(of.replicas);
   if (of.dead_after_ms != 0)
     otherwise.dead_after_ms = of.dead_after_ms;
+  if (of.protocol >= zones_protocol)
+    otherwise.system_replicas = system_shard_replicas;
   return otherwise;
 }
 

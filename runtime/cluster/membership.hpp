@@ -54,6 +54,7 @@ struct node_record {
   std::uint64_t protocol_max = 1;
   std::string version;         ///< of its program
   bool login_required = false; ///< at its API
+  std::uint64_t group = 0;     ///< its replica group; `decide` assigns it
 
   bool operator==(const node_record&) const = default;
 
@@ -66,7 +67,8 @@ struct node_record {
       model::field(7, "protocol_min", &self::protocol_min),
       model::field(8, "protocol_max", &self::protocol_max),
       model::field(9, "version", &self::version),
-      model::field(10, "login_required", &self::login_required));
+      model::field(10, "login_required", &self::login_required),
+      model::field(270, "group", &self::group));
   }
 };
 
@@ -229,6 +231,13 @@ result<membership_change> decide(const membership& now, const membership_command
 /// The rules by which copies are placed: as the cluster says; what it does not say stays as in
 /// `otherwise`.
 placement_rules rules_of(const cluster_record& of, placement_rules otherwise);
+
+/// The value of the label `zone`; empty if there is none.
+std::string zone_of(const node_record& node);
+
+/// The members as placement sees them, all reachable. Zones count from the protocol on that all
+/// nodes which plan moves know them.
+std::vector<node_view> views_of(const std::vector<node_record>& nodes, const cluster_record& of);
 
 /// What the rows make of it. Unreadable rows are `corrupt`.
 status evolve(membership& of, const membership_row& row);

@@ -1,8 +1,11 @@
 #include "runtime/cluster/placement.hpp"
 
+#include "runtime/cluster/replica_groups.hpp"
+
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <tuple>
 
 namespace tutti::cluster {
 
@@ -18,28 +21,51 @@ public:
           const placement_rules& rules)
     : shards_(shards),
       rules_(rules),
-      wanted_(wanted_voters(nodes, rules)),
-      kept_(kept_voters(nodes, rules, wanted_ + 1)) {
+      usual_(target_of(nodes, rules)),
+      system_(target_of(nodes, rules_for(0, nodes, rules))) {
     for (auto& x : nodes) {
       nodes_[x.node] = &x;
       if (takes_replicas(x))
         replicas_[x.node] = 0;
     }
-    for (auto& x : shards_)
+    std::vector<const shard_view*> grouped;
+    for (auto& x : shards_) {
       count(x);
+      if (!is_system(x))
+        grouped.push_back(&x);
+    }
+    groups_ = assign_shards(nodes, grouped, usual_.wanted);
   }
 
   std::vector<move> plan() {
     for (auto& x : shards_)
       if (x.leader != 0 && !x.changing)
         mend(x);
-    if (moves_.empty() && fills_ == 0)
+    if (moves_.empty() && fills_ == 0 && rules_.rebalance)
       balance_replicas();
     move_leaders();
     return std::move(moves_);
   }
 
 private:
+  struct replica_target {
+    std::size_t wanted = 0;
+    std::size_t kept = 0; ///< by shards that have more than `wanted`
+    std::size_t per_zone = 0;
+  };
+
+  static replica_target target_of(const std::vector<node_view>& nodes,
+                                  const placement_rules& rules) {
+    const auto wanted = wanted_voters(nodes, rules);
+    return {wanted, kept_voters(nodes, rules, wanted + 1), zone_limit(nodes, wanted)};
+  }
+
+  bool is_system(const shard_view& x) const { return x.shard == 0 && rules_.system_replicas != 0; }
+
+  const replica_target& target(const shard_view& x) const {
+    return x.shard == 0 ? system_ : usual_;
+  }
+
   static bool acts(const node_view& x) { return x.reachable && !x.read_only; }
 
   bool takes_replicas(const node_view& x) const { return x.mode == node_mode::active && acts(x); }
@@ -87,7 +113,35 @@ private:
 
   /// More copies are wanted than there are nodes for. Until then the only ones stay together:
   /// spread out, the end of either node would take some of them.
-  bool stay_together() const { return wanted_ == 1 && rules_.replicas > 1; }
+  bool stay_together() const { return usual_.wanted == 1 && rules_.replicas > 1; }
+
+  // -- zones and groups ----------------------------------------------------------
+
+  bool same_zone(node_no a, node_no b) const {
+    const auto* first = find(a);
+    const auto* second = find(b);
+    return first && second && !first->zone.empty() && first->zone == second->zone;
+  }
+
+  /// Whether the other voters already fill the zone of a node.
+  bool crowds_zone(const shard_view& x, node_no node) const {
+    const auto others = std::count_if(x.voters.begin(), x.voters.end(), [&](node_no voter) {
+      return voter != node && same_zone(voter, node);
+    });
+    return static_cast<std::size_t>(others) >= target(x).per_zone;
+  }
+
+  bool is_outside_group(const shard_view& x, node_no node) const {
+    const auto group = groups_.find(x.shard);
+    const auto* view = find(node);
+    return group != groups_.end() && view && view->group != group->second;
+  }
+
+  /// Whether replacing a voter relieves a crowded zone, or else brings the shard into its group.
+  bool corrects(const shard_view& x, node_no goes, node_no comes) const {
+    return (crowds_zone(x, goes) && !crowds_zone(x, comes))
+           || (is_outside_group(x, goes) && !is_outside_group(x, comes));
+  }
 
   // -- copies --------------------------------------------------------------------
 
@@ -98,9 +152,9 @@ private:
       return go_on(x);
     const auto endangered = std::find_if(x.voters.begin(), x.voters.end(),
                                          [&](node_no n) { return should_go(n); });
-    if (x.voters.size() > kept_)
+    if (x.voters.size() > target(x).kept)
       return shrink(x);
-    if (endangered != x.voters.end() || x.voters.size() < wanted_)
+    if (endangered != x.voters.end() || x.voters.size() < target(x).wanted)
       fill(x);
   }
 
@@ -121,7 +175,7 @@ private:
         return add(remove_replica{x.shard, node});
       if (!has(x.caught_up, node))
         continue;
-      if (x.voters.size() >= wanted_)
+      if (x.voters.size() >= target(x).wanted)
         return replace(x, node);
       if (safe(x, node, 0))
         add(promote{x.shard, node, 0});
@@ -130,9 +184,9 @@ private:
   }
 
   void replace(const shard_view& x, node_no by) {
-    const auto gone = worst(x);
+    const auto gone = worst(x, by);
     // Things may have changed since the filling began.
-    if (!should_go(gone) && count_of(gone) < count_of(by))
+    if (!should_go(gone) && !corrects(x, gone, by) && count_of(gone) < count_of(by))
       return add(remove_replica{x.shard, by});
     // A leader hands over first, so that nobody waits for an election.
     if (auto to = gone == x.leader ? lightest_voter(x) : std::nullopt)
@@ -158,12 +212,21 @@ private:
     return reached > voters / 2;
   }
 
-  /// The voter that should go first. The leader goes last of its kind: it has to move first.
-  node_no worst(const shard_view& x) const {
+  /// The voter that should go first if `comes` joins. The leader goes last of its kind: it has to
+  /// move first.
+  node_no worst(const shard_view& x, node_no comes = 0) const {
     auto rank = [&](node_no node) {
-      return std::tuple{must_go(node),   dead(node),
-                        should_go(node), stay_together() ? node : 0,
-                        count_of(node),  copies_of(node),
+      // Only a voter from a full zone makes room for another node from that zone.
+      const auto makes_room = crowds_zone(x, comes) && same_zone(node, comes);
+      return std::tuple{must_go(node),
+                        makes_room,
+                        dead(node),
+                        should_go(node),
+                        crowds_zone(x, node),
+                        is_outside_group(x, node),
+                        stay_together() ? node : 0,
+                        count_of(node),
+                        copies_of(node),
                         node != x.leader};
     };
     return *std::max_element(x.voters.begin(), x.voters.end(),
@@ -216,22 +279,28 @@ private:
   void fill(const shard_view& x) {
     if (fills_ >= rules_.fills_max)
       return;
-    if (auto to = emptiest(x)) {
+    const auto grows = x.voters.size() < target(x).wanted;
+    if (auto to = best_host(x, [&](node_no node) { return grows || should_go(worst(x, node)); })) {
       ++fills_;
       ++replicas_[*to];
       add(add_learner{x.shard, *to});
     }
   }
 
-  /// The node with the fewest replicas that could take one of this shard.
-  std::optional<node_no> emptiest(const shard_view& x) const {
+  /// The best of the `allowed` nodes for a new replica: by zone, by group, then the emptiest.
+  template <class Predicate>
+  std::optional<node_no> best_host(const shard_view& x, Predicate allowed) const {
+    const auto rank = [&](node_no node) {
+      const auto replaces_mate = x.voters.size() >= target(x).wanted
+                                 && same_zone(worst(x, node), node);
+      return std::tuple{crowds_zone(x, node) && !replaces_mate, is_outside_group(x, node),
+                        count_of(node), copies_of(node)};
+    };
     std::optional<node_no> best;
     for (auto& [node, replicas] : replicas_)
       if (auto* view = find(node); view && takes_replicas(*view) && !has(x.voters, node)
-                                   && !has(x.learners, node)
-                                   && (!best
-                                       || std::pair{replicas, copies_of(node)}
-                                            < std::pair{count_of(*best), copies_of(*best)}))
+                                   && !has(x.learners, node) && allowed(node)
+                                   && (!best || rank(node) < rank(*best)))
         best = node;
     return best;
   }
@@ -243,16 +312,34 @@ private:
     std::uint64_t unevenness = 0; ///< of the load of both nodes afterwards
   };
 
-  /// The copy whose move evens out numbers, and load best.
+  bool may_move(const shard_view& x) const {
+    return x.leader != 0 && !x.changing && x.voters.size() == target(x).wanted && !touched(x.shard);
+  }
+
+  /// A replica that is in the wrong zone or group. Those of shard 0 come last.
+  std::optional<copy_move> next_correction() const {
+    for (auto x = shards_.rbegin(); x != shards_.rend(); ++x) {
+      const auto is_correction = [&](node_no node) {
+        const auto from = worst(*x, node);
+        return corrects(*x, from, node) && safe(*x, node, from);
+      };
+      if (const auto to = may_move(*x) ? best_host(*x, is_correction) : std::nullopt)
+        return copy_move{&*x, worst(*x, *to), *to};
+    }
+    return std::nullopt;
+  }
+
+  /// The copy whose move evens out numbers within a group, and load best.
   std::optional<copy_move> next_copy() const {
     std::optional<copy_move> best;
     for (auto& x : shards_) {
-      if (x.leader == 0 || x.changing || x.voters.size() != wanted_ || touched(x.shard))
+      const auto evens_out = [&](node_no node) {
+        return !is_outside_group(x, node) && count_of(worst(x, node)) > count_of(node) + 1;
+      };
+      const auto to = may_move(x) && !is_system(x) ? best_host(x, evens_out) : std::nullopt;
+      if (!to)
         continue;
-      const auto to = emptiest(x);
-      const auto from = worst(x);
-      if (!to || count_of(from) <= count_of(*to) + 1)
-        continue;
+      const auto from = worst(x, *to);
       const auto less = copies_of(from) - weight(x);
       const auto more = copies_of(*to) + weight(x);
       const auto unevenness = less > more ? less - more : more - less;
@@ -266,7 +353,9 @@ private:
     if (stay_together())
       return;
     while (fills_ < rules_.fills_max) {
-      const auto next = next_copy();
+      auto next = next_correction();
+      if (!next)
+        next = next_copy();
       if (!next)
         return;
       --replicas_[next->from];
@@ -310,14 +399,19 @@ private:
       return;
     const auto average = total_weight_ / static_cast<std::uint64_t>(leaders);
     const auto slack = average * rules_.leader_slack_percent / 100;
-    for (auto& x : shards_) {
+    const auto balance = [&](const shard_view& x) {
       if (x.leader == 0 || x.changing || !x.learners.empty())
-        continue;
+        return;
       auto to = lightest_voter(x);
       // It must be better afterwards, not only the other way round.
       if (to && weight_of(x.leader) > weight_of(*to) + weight(x) + slack)
         transfer(x, *to);
-    }
+    };
+    for (auto& x : shards_)
+      if (!is_system(x))
+        balance(x);
+    if (moves_.empty() && fills_ == 0 && !shards_.empty() && is_system(shards_.front()))
+      balance(shards_.front());
   }
 
   void transfer(const shard_view& x, node_no to) {
@@ -339,8 +433,9 @@ private:
 
   const std::vector<shard_view>& shards_;
   const placement_rules& rules_;
-  std::size_t wanted_;
-  std::size_t kept_; ///< by shards that have more than `wanted_`
+  replica_target usual_;
+  replica_target system_;
+  std::map<shard_no, std::uint64_t> groups_;
   std::map<node_no, const node_view*> nodes_;
   std::map<node_no, std::size_t> replicas_;
   std::map<node_no, std::uint64_t> copy_weight_;
@@ -363,6 +458,20 @@ std::size_t voters_max(const std::vector<node_view>& nodes, const placement_rule
 }
 
 } // namespace
+
+placement_rules rules_for(shard_no shard, const std::vector<node_view>& nodes,
+                          placement_rules rules) {
+  if (shard != 0 || rules.replicas < 3 || rules.replicas >= rules.system_replicas)
+    return rules;
+  auto raised = rules;
+  raised.replicas = rules.system_replicas;
+  const auto survives_zone = [&](const placement_rules& with) {
+    const auto voters = wanted_voters(nodes, with);
+    return zone_limit(nodes, voters) <= voters / 2;
+  };
+  const auto fits = wanted_voters(nodes, raised) == raised.replicas;
+  return fits && (survives_zone(raised) || !survives_zone(rules)) ? raised : rules;
+}
 
 std::size_t wanted_voters(const std::vector<node_view>& nodes, const placement_rules& rules) {
   return odd_at_most(voters_max(nodes, rules));

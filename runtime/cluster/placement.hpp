@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <variant>
 #include <vector>
 
@@ -32,6 +33,8 @@ struct node_view {
   /// Its disk takes nothing: it can neither lead nor acknowledge.
   bool read_only = false;
   std::int64_t read_only_ms = 0; ///< for how long it has been so
+  std::string zone{};            ///< empty: none
+  std::uint64_t group = 0;       ///< see replica_groups.hpp
 };
 
 /// A shard as its leader sees it.
@@ -63,6 +66,11 @@ struct placement_rules {
   /// Leaders move for balance only if the heavier node has so much more than the lighter one, in
   /// percent of the average; against moving to and fro.
   std::uint64_t leader_slack_percent = 20;
+  /// Replicas of shard 0, which holds the members, tokens, roles and secrets. It belongs to no
+  /// replica group and is not moved for balance. 0: it is placed like any other shard.
+  std::size_t system_replicas = 0;
+  /// False while the views of some shards are missing, without which the groups' shares are wrong.
+  bool rebalance = true;
 };
 
 /// Begin to fill a replica.
@@ -112,6 +120,11 @@ using move = std::variant<add_learner, promote, remove_replica, transfer_leader,
 /// and so is carrying out none: the next plan is made from what is there then.
 std::vector<move> plan_moves(const std::vector<node_view>& nodes,
                              const std::vector<shard_view>& shards, const placement_rules& rules);
+
+/// The rules for one shard. Shard 0 gets `system_replicas` if there are nodes for them, unless that
+/// would put a majority into one zone.
+placement_rules rules_for(shard_no shard, const std::vector<node_view>& nodes,
+                          placement_rules rules);
 
 /// How many voters a shard should have: the largest odd number that neither the rules nor the nodes
 /// that stay exceed. A dead node counts until it is told to leave, since its return is likelier

@@ -41,4 +41,13 @@ TEST_CASE("a removal warns only if it costs a copy") {
   CHECK(removal_warning(nodes, {}).starts_with("shards will keep only one replica"));
 }
 
+TEST_CASE("an outage names the unreachable nodes that have a replica, and how many are needed") {
+  std::vector<node_view> nodes{{1}, {2}, {3}, {4}, {5}};
+  nodes[1].reachable = nodes[2].reachable = nodes[4].reachable = false;
+  const auto found = find_outages(nodes, {{1, {1, 2, 3}}, {2, {1, 2, 3}}, {3, {1, 2, 4}}, {4, {}}});
+  REQUIRE(found.size() == 2);
+  CHECK(outage_warning(found[0]) == "2 shards have no quorum: bring back 1 of nodes 2, 3");
+  CHECK(outage_warning(found[1]) == "shard 4 has no reachable replica: bring back nodes 2, 3, 5");
+}
+
 } // namespace tutti::cluster

@@ -2,6 +2,7 @@
 #include "runtime/cluster/load_average.hpp"
 #include "runtime/cluster/move_budget.hpp"
 #include "runtime/cluster/placement.hpp"
+#include "runtime/cluster/replica_groups.hpp"
 
 #include <doctest/doctest.h>
 
@@ -555,4 +556,86 @@ TEST_CASE("a node whose disk takes nothing is replaced after the grace, not befo
   ++w.at(2).read_only_ms;
   w.settle();
   CHECK(w.replicas() == std::map<node_no, int>{{1, 16}, {3, 16}, {4, 16}});
+}
+
+namespace {
+
+/// Adds a node for each letter, in that zone (`-`: none), and lets the cluster settle each time.
+void grow(world& w, std::string_view zones) {
+  w.rules.system_replicas = 5;
+  w.rules.fills_max = 8;
+  for (const char zone : zones) {
+    w.all.push_back({.node = w.all.empty() ? 1 : w.all.back().node + 1,
+                     .zone = zone == '-' ? "" : std::string(1, zone)});
+    for (const auto& [node, group] : assign_groups(w.all, wanted_voters(w.all, w.rules)))
+      w.at(node).group = group;
+    w.settle();
+  }
+}
+
+std::size_t most_in_one_zone(world& w, const shard_view& shard) {
+  std::map<std::string, std::size_t> counts;
+  std::size_t most = 0;
+  for (const auto voter : shard.voters)
+    most = std::max(most, ++counts[w.at(voter).zone]);
+  return most;
+}
+
+} // namespace
+
+TEST_CASE("in whatever order nodes join, no zone holds a majority, and shards stay in a group") {
+  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+    std::mt19937_64 random{seed};
+    std::string zones = "abc";
+    for (auto more = random() % 12; more > 0; --more)
+      zones += "abcd"[random() % (3 + seed % 2)];
+    std::shuffle(zones.begin(), zones.end(), random);
+    CAPTURE(zones);
+    world w{0, 24};
+    grow(w, zones);
+    for (const auto& shard : w.parts) {
+      CHECK(most_in_one_zone(w, shard) <= shard.voters.size() / 2);
+      for (const auto voter : shard.voters)
+        CHECK((shard.shard == 0 || w.at(voter).group == w.at(shard.leader).group));
+    }
+  }
+}
+
+TEST_CASE(
+  "twelve nodes form four replica groups with equal shares, and shard 0 stays where it is") {
+  world w{0, 65};
+  grow(w, "-----");
+  const auto system = w.parts[0].voters;
+  CHECK(system.size() == 5);
+  grow(w, "-------");
+  CHECK(w.parts[0].voters == system);
+  std::map<std::set<node_no>, int> sets;
+  for (std::size_t i = 1; i < w.parts.size(); ++i)
+    ++sets[{w.parts[i].voters.begin(), w.parts[i].voters.end()}];
+  CHECK(spread(sets, 4) == 0);
+}
+
+TEST_CASE("the replicas of a lost zone are not re-created in the other zones") {
+  world w{0, 12};
+  grow(w, "abcabc");
+  w.kill(3, w.rules.dead_after_ms);
+  w.settle();
+  CHECK(w.replicas()[3] == 0);
+  w.kill(6, w.rules.dead_after_ms);
+  w.settle();
+  for (const auto& shard : w.parts) {
+    CHECK(shard.leader != 0);
+    CHECK(most_in_one_zone(w, shard) <= shard.voters.size() / 2);
+  }
+}
+
+TEST_CASE("a node that replaces another one takes its place in the group") {
+  world w{0, 12};
+  grow(w, "abcabcabc");
+  const auto before = w.all;
+  w.at(2).mode = node_mode::leaving;
+  grow(w, "b");
+  CHECK(w.at(10).group == before[1].group);
+  for (const auto& node : before)
+    CHECK(w.at(node.node).group == node.group);
 }
