@@ -2,6 +2,7 @@
 
 #include "actors/transport/peer/durable_file.hpp"
 #include "actors/transport/peer/join.hpp"
+#include "config/options/cluster_options.hpp"
 #include "config/options/node_options.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/model/stored.hpp"
@@ -17,8 +18,7 @@ namespace {
 
 constexpr std::int64_t day_s = 24 * 3600;
 constexpr auto join_patience = std::chrono::seconds{20};
-/// Nodes that start together find each other in this time.
-constexpr auto join_again_for = std::chrono::seconds{60};
+constexpr auto probe_timeout = std::chrono::seconds{3};
 constexpr auto join_pause = std::chrono::seconds{1};
 
 std::filesystem::path file_of(const std::filesystem::path& data) {
@@ -50,11 +50,16 @@ status try_listen(const config::node_options& options, bool in_clear) {
   return link::check_listen(where->host, where->port, in_clear);
 }
 
+void set_addresses(cluster_seat& seat, const config::node_options& options) {
+  seat.address = config::advertised_address(options);
+  seat.listen = seat.address == options.listen ? "" : options.listen;
+}
+
 result<cluster_seat> found(const config::node_options& options, std::int64_t now_s) {
   cluster_seat out;
   out.cluster = options.cluster_name;
   out.node = 1;
-  out.address = options.listen;
+  set_addresses(out, options);
   out.shards = options.shards;
   out.founder = true;
   if (options.insecure)
@@ -74,33 +79,60 @@ result<cluster_seat> found(const config::node_options& options, std::int64_t now
   return out;
 }
 
-/// Until somebody answers: the members may be starting, or without a leader just now.
-result<link::joined> ask_for_seat(const config::node_options& options, const link::newcomer& self) {
-  std::optional<link::join_token> token;
-  if (!options.insecure) {
-    const auto text = config::token_of(options);
-    if (!text)
-      return text.error();
-    auto read = link::parse_token(*text);
-    if (!read)
-      return error{ec::bad_request,
-                   (options.token_file.empty() ? "--token" : "--token-file " + options.token_file)
-                     + ": " + read.error().message};
-    token = std::move(*read);
+result<link::join_token> read_join_token(const config::node_options& options) {
+  const auto text = config::token_of(options);
+  if (!text)
+    return text.error();
+  auto token = link::parse_token(*text);
+  if (!token)
+    return bad_request(
+      (options.token_file.empty() ? "--token" : "--token-file " + options.token_file) + ": "
+      + token.error().message);
+  return token;
+}
+
+/// Tries each address once. A rejection is reported in preference to a node that is unavailable.
+result<link::joined> try_to_join(const config::node_options& options, const link::newcomer& self) {
+  const auto token = options.insecure ? result<link::join_token>{link::join_token{}}
+                                      : read_join_token(options);
+  if (!token)
+    return token.error();
+  error failure{ec::unavailable, "'join' names no other node than this one; to create a cluster, "
+                                 "run 'tuttid --init-cluster' with the same options"};
+  for (const auto& address : config::join_addresses_of(options)) {
+    auto joined = options.insecure ? link::join_in_clear(address, self, join_patience)
+                                   : link::join_cluster(address, *token, self, join_patience);
+    if (joined)
+      return joined;
+    if (failure.code == ec::unavailable)
+      failure = joined.error();
   }
-  const auto until = std::chrono::steady_clock::now() + join_again_for;
+  return failure;
+}
+
+/// Until somebody answers: the members may be starting, or without a leader just now. Also ends
+/// when `init_cluster` has written a seat.
+result<link::joined> ask_for_seat(const config::node_options& options, const link::newcomer& self) {
+  const auto until = std::chrono::steady_clock::now()
+                     + std::chrono::milliseconds{options.join_timeout_ms};
   for (;;) {
-    auto got = token ? link::join_cluster(options.join, *token, self, join_patience)
-                     : link::join_in_clear(options.join, self, join_patience);
+    auto got = try_to_join(options, self);
     const auto left = until - std::chrono::steady_clock::now();
-    if (got || got.error().code != ec::unavailable || left <= join_pause)
+    if (got)
       return got;
-    log::warning(
-      "join-waits",
-      {{"why", got.error().message},
-       {"seconds-left",
-        std::to_string(std::chrono::duration_cast<std::chrono::seconds>(left).count())}});
+    if (options.join_timeout_ms == 0)
+      log::warning("join-waits", {{"why", got.error().message}});
+    else if (got.error().code != ec::unavailable || left <= join_pause)
+      return got;
+    else
+      log::warning(
+        "join-waits",
+        {{"why", got.error().message},
+         {"seconds-left",
+          std::to_string(std::chrono::duration_cast<std::chrono::seconds>(left).count())}});
     std::this_thread::sleep_for(join_pause);
+    if (std::filesystem::exists(file_of(options.data)))
+      return got;
   }
 }
 
@@ -110,18 +142,21 @@ result<cluster_seat> join(const config::node_options& options, const std::string
     return error{ec::precondition_failed,
                  "data folder " + options.data
                    + " has data of its own, which a cluster cannot take over; join with an empty "
-                     "folder"};
+                     "folder, or create a cluster from it with 'tuttid --init-cluster'"};
   auto key = link::make_key_request();
   if (!key)
     return key.error();
-  const link::newcomer self{options.listen, version, speaks.min, speaks.max, std::move(*key)};
+  const link::newcomer self{config::advertised_address(options), version, speaks.min, speaks.max,
+                            std::move(*key)};
   auto got = ask_for_seat(options, self);
+  if (std::filesystem::exists(file_of(options.data)))
+    return read_seat(file_of(options.data));
   if (!got)
     return got.error();
   cluster_seat out;
   out.cluster = got->answer.cluster;
   out.node = got->answer.node;
-  out.address = options.listen;
+  set_addresses(out, options);
   out.shards = got->answer.shards;
   out.certificate = got->identity.own.certificate;
   out.key = got->identity.own.key;
@@ -152,10 +187,13 @@ result<std::optional<cluster_seat>> take_seat(const config::node_options& option
                    "the cluster of data folder " + options.data + " uses protocol "
                      + std::to_string(seat->protocol) + ", this program speaks no newer one than "
                      + std::to_string(speaks.max) + "; install the release of the other nodes"};
-    if (!options.listen.empty() && options.listen != seat->address) {
+    auto moved = *seat;
+    if (!options.listen.empty())
+      set_addresses(moved, options);
+    if (moved != *seat) {
       if (auto ok = try_listen(options, seat->certificate.empty()); !ok)
         return ok.error();
-      seat->address = options.listen;
+      *seat = std::move(moved);
       if (auto ok = save_seat(data, *seat); !ok)
         return ok.error();
     }
@@ -175,6 +213,22 @@ result<std::optional<cluster_seat>> take_seat(const config::node_options& option
   if (auto ok = save_seat(data, *made); !ok)
     return ok.error();
   return std::optional{std::move(*made)};
+}
+
+status init_cluster(const config::node_options& options, std::int64_t now_s) {
+  if (std::filesystem::exists(file_of(options.data)))
+    return error{ec::precondition_failed,
+                 "data directory " + options.data + " already belongs to a cluster"};
+  if (auto ok = try_listen(options, options.insecure); !ok)
+    return ok;
+  for (const auto& address : config::join_addresses_of(options))
+    if (link::is_listening(address, probe_timeout))
+      return error{ec::precondition_failed,
+                   "a node is already running at " + address
+                     + ", so no second cluster is created; join it with a token from 'tutti node "
+                       "token'"};
+  const auto seat = found(options, now_s);
+  return seat ? save_seat(options.data, *seat) : status{seat.error()};
 }
 
 status save_seat(const std::filesystem::path& data, const cluster_seat& what) {

@@ -24,7 +24,7 @@ namespace tutti::actors {
 struct cluster_seat {
   std::string cluster;
   cluster::node_no node = 0;
-  std::string address; ///< of its links, `HOST:PORT`
+  std::string address; ///< at which others reach its links, `HOST:PORT`
   std::int64_t shards = 0;
   /// PEM; all empty where links are in the clear.
   std::string certificate;
@@ -45,6 +45,7 @@ struct cluster_seat {
   bool removed = false;
   /// Another member has required a login. Only a start with `--login none` takes it back.
   bool login_required = false;
+  std::string listen{}; ///< where its links listen; empty: at `address`
 
   bool operator==(const cluster_seat&) const = default;
 
@@ -60,7 +61,8 @@ struct cluster_seat {
       model::field(11, "members_term", &self::members_term),
       model::field(12, "members_count", &self::members_count),
       model::field(13, "protocol", &self::protocol), model::field(14, "removed", &self::removed),
-      model::field(15, "login_required", &self::login_required));
+      model::field(15, "login_required", &self::login_required),
+      model::field(270, "listen", &self::listen));
   }
 };
 
@@ -77,6 +79,11 @@ result<std::optional<cluster_seat>> take_seat(const config::node_options& option
                                               const std::string& version,
                                               const cluster::protocol_range& speaks,
                                               std::int64_t now_s);
+
+/// Makes the data folder that of the first node of a new cluster. A node that waits to join on
+/// this folder notices it. Refused if the folder belongs to a cluster, or a node in `join` listens.
+/// @pre the data folder exists
+status init_cluster(const config::node_options& options, std::int64_t now_s);
 
 /// Writes the file anew, as one step.
 status save_seat(const std::filesystem::path& data, const cluster_seat& what);

@@ -105,6 +105,7 @@ status node_links::open(link_targets targets) {
   link::hub_options options;
   options.address = settings_.address;
   options.port = settings_.port;
+  options.seeds = settings_.seeds;
   options.identity = settings_.identity;
   options.connections_max = settings_.accepted_max;
   options.silence_max = settings_.silence_max;

@@ -4,9 +4,9 @@
 #include "actors/cluster/node_clock.hpp"
 #include "actors/cluster/shard_words.hpp"
 #include "actors/cluster/silence_table.hpp"
-#include "actors/transport/peer/hub.hpp"
 #include "actors/shard/messages/shard_map.hpp"
 #include "actors/shard/messages/shard_messages.hpp"
+#include "actors/transport/peer/hub.hpp"
 #include "runtime/cluster/protocol.hpp"
 
 #include <atomic>
@@ -37,7 +37,8 @@ struct link_settings {
   std::string cluster;
   std::string address = "127.0.0.1"; ///< to listen on
   std::uint16_t port = 0;
-  std::string reached_at; ///< as others should dial it
+  std::string reached_at;           ///< as others should dial it
+  std::vector<std::string> seeds{}; ///< as in `link::hub_options`
   /// Absent: links in the clear.
   std::optional<link::node_identity> identity;
   std::string version;
@@ -95,6 +96,7 @@ struct surveyed_node {
   std::int64_t certificate_until_s = 0; ///< since the epoch; 0: links in the clear
   std::vector<engine::shard_no> lost{}; ///< whose copy on the node cannot be used
   node_gauges gauges{};
+  std::vector<shard_led> replicas{}; ///< as in `shards_seen`
 };
 
 /// Each shard as its newest leader sees it, ascending; those that nobody leads are missing.

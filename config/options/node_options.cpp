@@ -1,5 +1,6 @@
 #include "config/options/node_options.hpp"
 
+#include "config/options/cluster_options.hpp"
 #include "config/options/machine.hpp"
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/text.hpp"
@@ -338,6 +339,10 @@ lines http_step_lines() {
 }
 
 lines cluster_lines() {
+  auto init = boolean("init-cluster", &self::init_cluster,
+                      "Create a new cluster in the data directory and exit, unless a node in "
+                      "'join' is running. Run it once, on one node.");
+  init.in_file = false;
   return {
     integer("node-id", &self::node_id, {1, 1'000'000'000},
             "Permanent ID of this node. Cannot be changed after the data directory is created. A "
@@ -348,9 +353,20 @@ lines cluster_lines() {
     text("service-listen", &self::service_listen, 300,
          "IP:PORT on which services connect with the client library, over mutual TLS. Empty: "
          "disabled."),
-    text("join", &self::join, 300,
-         "HOST:PORT of the 'listen' address of a cluster member. Needed only at the first start, "
-         "together with 'token'."),
+    text("advertise", &self::advertise, 300,
+         "HOST or HOST:PORT at which other nodes reach this node, if that is not 'listen'. HOST "
+         "may be a DNS name. With it, 'listen' may be 0.0.0.0:PORT."),
+    text("join", &self::join, 20'000,
+         "Comma-separated HOST:PORT of cluster members; may include this node. A node with an "
+         "empty data directory joins through them with 'token', and never creates a cluster. A "
+         "member uses them to find nodes whose addresses have changed."),
+    duration("join-timeout", &self::join_timeout_ms, {0, day},
+             "How long a new node tries to join before it exits. 0s: indefinitely, also while "
+             "'token-file' is missing or the cluster rejects the node."),
+    std::move(init),
+    text("zone", &self::zone, 63,
+         "Failure domain of this node, such as an availability zone or a rack. The replicas of a "
+         "shard are placed in different zones. Same as the label zone=NAME."),
     text("token", &self::token, 200, "Join token, created by 'tutti node token'."),
     path("token-file", &self::token_file,
          "File that contains the join token, instead of 'token'. Read only when the node joins."),
@@ -431,11 +447,6 @@ std::vector<std::string> split(const std::string& text) {
   return out;
 }
 
-/// An address to listen on that names no machine.
-bool is_wildcard(std::string_view host) {
-  return host == "0.0.0.0" || host == "::" || host == "*";
-}
-
 /// What would fail only after the node has joined.
 status validate_listen(const node_options& options) {
   const auto where = read_endpoint(options.listen);
@@ -480,7 +491,11 @@ std::vector<std::string> http_allowed_hosts_of(const node_options& options) {
 }
 
 std::vector<std::string> labels_of(const node_options& options) {
-  return split(options.labels);
+  auto labels = split(options.labels);
+  if (const auto zone = "zone=" + options.zone;
+      !options.zone.empty() && std::ranges::count(labels, zone) == 0)
+    labels.push_back(zone);
+  return labels;
 }
 
 std::vector<std::string> http_step_hosts_of(const node_options& options) {
@@ -530,7 +545,8 @@ status validate(const node_options& options) {
   if (options.data.empty())
     return error{ec::bad_request, "data is not set: set the data directory with --data DIR, "
                                   "TUTTI_DATA=DIR or 'data' in the file of --config"};
-  for (auto ok : {validate_login(options), validate_mail(options), validate_blobs(options)})
+  for (auto ok : {validate_login(options), validate_mail(options), validate_blobs(options),
+                  validate_cluster(options)})
     if (!ok)
       return ok;
   auto is_place = [](const std::string& text) {
@@ -540,19 +556,15 @@ status validate(const node_options& options) {
   if (!options.listen.empty() && !is_place(options.listen))
     return error{ec::bad_request, "listen is '" + options.listen
                                     + "'; expected a HOST:PORT that other nodes can reach"};
-  if (const auto where = read_endpoint(options.listen); where && is_wildcard(where->host))
-    return error{
-      ec::bad_request,
-      "listen is '" + options.listen
-        + "', which other nodes cannot connect to; set the address at which they reach this node"};
+  if (const auto where = read_endpoint(options.listen);
+      where && is_wildcard(where->host) && options.advertise.empty())
+    return error{ec::bad_request, "listen is '" + options.listen
+                                    + "', which other nodes cannot connect to; set the address at "
+                                      "which they reach this node, or add 'advertise'"};
   if (!options.service_listen.empty() && !is_place(options.service_listen))
     return bad_request("service-listen is '" + options.service_listen + "'; expected IP:PORT");
   if (auto ok = validate_listen(options); !ok)
     return ok;
-  if (!options.join.empty() && !is_place(options.join))
-    return error{ec::bad_request,
-                 "join is '" + options.join
-                   + "'; expected the 'listen' address of a cluster member, as HOST:PORT"};
   if (!options.join.empty() && options.listen.empty())
     return error{ec::bad_request,
                  "join requires 'listen', so that the members can reach this node"};

@@ -21,7 +21,11 @@ std::int64_t memory_of_machine();
 
 /// What an operator can set for one node, the program `tuttid`. Components get their own
 /// small struct from it, never the whole.
-struct node_options : workflow_limits, isolation_options, login_options, mail_options, blob_options {
+struct node_options : workflow_limits,
+                      isolation_options,
+                      login_options,
+                      mail_options,
+                      blob_options {
   std::string data;
   endpoint http{"127.0.0.1", 8080};
   std::string config;
@@ -105,8 +109,13 @@ struct node_options : workflow_limits, isolation_options, login_options, mail_op
   std::string listen;
   /// `IP:PORT` of the links of services; empty: none.
   std::string service_listen{};
-  /// `HOST:PORT` of the links of a member.
+  /// `HOST[:PORT]` at which other nodes reach `listen`; empty: `listen` itself.
+  std::string advertise{};
+  /// `HOST:PORT` of the links of members, separated by commas.
   std::string join;
+  std::int64_t join_timeout_ms = 60'000;
+  bool init_cluster = false;
+  std::string zone{};
   std::string token;
   std::string token_file;
   std::string cluster_name = "tutti";

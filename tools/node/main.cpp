@@ -1,8 +1,10 @@
-#include "actors/transport/sockets/readiness.hpp"
-#include "actors/node/cluster/cluster_part.hpp"
-#include "actors/node/log_sink.hpp"
 #include "actors/admin/service.hpp"
+#include "actors/node/blobs/blob_part.hpp"
+#include "actors/node/cluster/cluster_part.hpp"
+#include "actors/node/data_folder.hpp"
+#include "actors/node/log_sink.hpp"
 #include "actors/node/version.hpp"
+#include "actors/transport/sockets/readiness.hpp"
 #include "config/load/loader.hpp"
 #include "runtime/base/log.hpp"
 
@@ -13,6 +15,7 @@
 #include <atomic>
 #include <csignal>
 #include <cstdlib>
+#include <ctime>
 #include <filesystem>
 #include <iostream>
 #include <memory>
@@ -119,6 +122,18 @@ int serve(const config::node_options& options, const sigset_t& signals) {
   return 0;
 }
 
+int create_cluster(const config::node_options& options) {
+  auto ok = actors::prepare_data_folder(options.data);
+  if (ok)
+    ok = actors::check_default_blobs(options, true);
+  if (ok)
+    ok = actors::init_cluster(options, std::time(nullptr));
+  if (!ok)
+    return fail(cannot_start, ok.error());
+  std::cout << "created the cluster '" << options.cluster_name << "' in " << options.data << "\n";
+  return 0;
+}
+
 /// Raises the soft limit of descriptors to the hard one. Returns the old one, or 0 if unchanged.
 std::int64_t raise_open_file_limit() {
   rlimit before{};
@@ -157,6 +172,8 @@ int run(int argc, char** argv) {
 #endif
   if (auto ok = actors::start_log(options.log_level, options.log_file); !ok)
     return fail(cannot_start, ok.error());
+  if (options.init_cluster)
+    return create_cluster(options);
   // Whoever reads the log may end first.
   ::signal(SIGPIPE, SIG_IGN);
   // Before there are threads: all of them inherit the mask, so only `sigwait` sees these.

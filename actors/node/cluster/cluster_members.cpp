@@ -1,6 +1,7 @@
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/version.hpp"
+#include "config/options/cluster_options.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/units.hpp"
 #include "runtime/cluster/newcomer.hpp"
@@ -22,6 +23,15 @@ std::vector<link::member_address> addresses_of(const engine::cluster_changed& me
   for (auto& x : members.nodes)
     out.push_back({x.node, x.address});
   return out;
+}
+
+/// An API that listens on all interfaces is reached at the node's advertised host.
+std::string reachable_api_address(const std::string& http, const std::string& advertised) {
+  const auto api = config::read_endpoint(http);
+  const auto node = config::read_endpoint(advertised);
+  return api && node && config::is_wildcard(api->host)
+           ? config::print_endpoint({node->host, api->port})
+           : http;
 }
 
 bool any_requires_login(const engine::cluster_changed& members) {
@@ -173,7 +183,7 @@ cluster::node_record cluster_part::own_record() const {
   cluster::node_record out;
   out.node = seat_.node;
   out.address = seat_.address;
-  out.http = http_;
+  out.http = reachable_api_address(http_, seat_.address);
   out.login_required = login_required_;
   out.labels = config::labels_of(options_);
   out.protocol_min = host_->speaks().min;

@@ -2,6 +2,7 @@
 
 #include "actors/node/node.hpp"
 #include "actors/node/version.hpp"
+#include "config/options/cluster_options.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/model/stored.hpp"
 
@@ -48,12 +49,13 @@ link_settings settings_of(const cluster_seat& seat, const config::node_options& 
   link_settings out;
   out.node = seat.node;
   out.cluster = seat.cluster;
-  auto where = config::read_endpoint(seat.address);
+  auto where = config::read_endpoint(seat.listen.empty() ? seat.address : seat.listen);
   if (where) {
     out.address = where->host;
     out.port = where->port;
     out.reached_at = seat.address;
   }
+  out.seeds = config::join_addresses_of(options);
   out.identity = identity_of(seat);
   out.version = program_version;
   out.speaks = {std::max(host.speaks().min, seat.protocol), host.speaks().max};

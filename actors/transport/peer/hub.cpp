@@ -13,6 +13,7 @@
 #include <map>
 #include <set>
 #include <thread>
+#include <utility>
 
 namespace tutti::link {
 
@@ -23,6 +24,8 @@ using boost::system::error_code;
 namespace {
 
 constexpr std::chrono::milliseconds accept_pause{50};
+/// Connections to seeds that are open at a time.
+constexpr std::size_t probes_max = 64;
 
 status check(const hub_options& x) {
   error_code why;
@@ -47,6 +50,7 @@ public:
               options_.silence_max, options_.handshake_max},
       acceptor_(context_),
       accept_pause_(context_),
+      seed_pause_(context_),
       work_(asio::make_work_guard(context_)) {
     door_->context = &context_;
   }
@@ -98,6 +102,7 @@ private:
     std::chrono::milliseconds next_pause{0};
     std::shared_ptr<session> out;
     std::uint64_t generation = 0; ///< callbacks of an earlier try are stale
+    std::size_t attempts = 0;     ///< picks among the addresses of a name
   };
 
   /// Late answers find it closed instead of a hub that is gone.
@@ -121,7 +126,11 @@ private:
   void connect(node_no to, std::uint64_t generation, const tcp::resolver::results_type& found);
   void dialled(node_no to);
   void redial(node_no to, const std::string& why);
-  void follow(const hello& moved);
+  void follow(const member_address& moved);
+  void watch_seeds();
+  void resolve_seed(const std::string& address);
+  void probe(const tcp::endpoint& place);
+  void learn_from_seed(const hello& seed);
   void close_all();
   void say_down(node_no to, const std::string& why);
 
@@ -137,6 +146,7 @@ private:
   asio::io_context context_{1};
   tcp::acceptor acceptor_;
   asio::steady_timer accept_pause_;
+  asio::steady_timer seed_pause_;
   asio::executor_work_guard<asio::io_context::executor_type> work_;
   std::uint16_t port_ = 0;
   bool closing_ = false;
@@ -147,6 +157,9 @@ private:
   std::map<node_no, peer> peers_;
   node_no next_node_ = 0;
   std::set<std::shared_ptr<session>> accepted_;
+  std::map<std::string, tcp::resolver> seed_lookups_;
+  std::map<tcp::endpoint, tcp::socket> seed_sockets_; ///< while they connect
+  std::set<std::shared_ptr<session>> probes_;
 
   mutable std::mutex mutex_; ///< guards what follows
   std::map<node_no, shown> shown_;
@@ -179,6 +192,8 @@ status hub::impl::start() {
                                       "address with --listen"};
   port_ = acceptor_.local_endpoint(why).port();
   accept();
+  if (!options_.seeds.empty())
+    watch_seeds();
   thread_ = std::thread{[this] { context_.run(); }};
   return unit{};
 }
@@ -245,13 +260,22 @@ void hub::impl::accept() {
 void hub::impl::on_accept(tcp::socket socket) {
   if (accepted_.size() >= options_.connections_max)
     return;
-  auto made = std::make_shared<session>(std::move(socket), tls_.get(), session::role::accepts,
-                                        options_.self, node_no{0}, limits_, *this);
+  auto self = options_.self;
+  for (const auto& [node, x] : peers_)
+    if (x.out && x.out->ready())
+      self.peers.push_back({node, x.address});
+  auto made = std::make_shared<session>(std::move(socket), tls_.get(), session::role::accepts, self,
+                                        node_no{0}, limits_, *this);
   accepted_.insert(made);
   made->start();
 }
 
 bool hub::impl::on_ready(session& of, std::string& why) {
+  if (probes_.contains(of.shared_from_this())) {
+    learn_from_seed(of.peer());
+    why = "only addresses were exchanged";
+    return false;
+  }
   const auto node = of.peer().node;
   auto at = peers_.find(node);
   if (at == peers_.end()) {
@@ -261,7 +285,7 @@ bool hub::impl::on_ready(session& of, std::string& why) {
     return false;
   }
   if (of.as() == session::role::accepts) {
-    follow(of.peer());
+    follow({node, of.peer().address});
     return true;
   }
   at->second.next_pause = options_.redial_min;
@@ -284,6 +308,8 @@ void hub::impl::on_frame(session& of, frame_kind kind, std::string_view payload)
 
 void hub::impl::on_closed(session& of, const std::string& why) {
   const auto keep = of.shared_from_this();
+  if (probes_.erase(keep) != 0)
+    return;
   if (of.as() == session::role::accepts) {
     accepted_.erase(keep);
     log::debug("link_ended", {{"node", std::to_string(of.peer().node)}, {"reason", why}});
@@ -407,7 +433,8 @@ void hub::impl::connect(node_no to, std::uint64_t generation,
       late->socket.close(ignored);
     }
   });
-  auto place = found.begin()->endpoint();
+  const auto turn = static_cast<std::ptrdiff_t>(x.attempts++ % found.size());
+  auto place = std::next(found.begin(), turn)->endpoint();
   x.socket.async_connect(place, [this, to, generation](error_code why) {
     auto* here = find(to, generation);
     if (!here)
@@ -448,7 +475,7 @@ void hub::impl::redial(node_no to, const std::string& why) {
 
 /// A peer has started again elsewhere: nobody could tell it who leads what, or hear of its new
 /// address from the cluster, if it was not dialled there.
-void hub::impl::follow(const hello& moved) {
+void hub::impl::follow(const member_address& moved) {
   auto& x = peers_.at(moved.node);
   if (moved.address.empty() || moved.address == x.address)
     return;
@@ -464,6 +491,66 @@ void hub::impl::follow(const hello& moved) {
   else
     redial(moved.node, "it has another address now");
 }
+
+// -- seeds -------------------------------------------------------------------------
+
+void hub::impl::watch_seeds() {
+  seed_pause_.expires_after(options_.redial_max);
+  seed_pause_.async_wait([this](error_code stopped) {
+    if (stopped || closing_)
+      return;
+    // Their handlers erase the sockets that did not connect in time.
+    error_code ignored;
+    for (auto& [place, socket] : seed_sockets_)
+      socket.close(ignored);
+    if (!std::ranges::all_of(peers(), &peer_state::up))
+      for (const auto& address : options_.seeds)
+        resolve_seed(address);
+    watch_seeds();
+  });
+}
+
+void hub::impl::resolve_seed(const std::string& address) {
+  const auto [lookup, is_new] = seed_lookups_.try_emplace(address, context_);
+  if (!is_new)
+    return;
+  const auto [host, port] = split_address(address);
+  lookup->second.async_resolve(
+    host, port, [this, address](error_code, const tcp::resolver::results_type& found) {
+      seed_lookups_.erase(address);
+      for (const auto& entry : found)
+        probe(entry.endpoint());
+    });
+}
+
+void hub::impl::probe(const tcp::endpoint& place) {
+  if (closing_ || seed_sockets_.contains(place)
+      || seed_sockets_.size() + probes_.size() >= probes_max)
+    return;
+  auto& socket = seed_sockets_.try_emplace(place, context_).first->second;
+  socket.async_connect(place, [this, place](error_code why) {
+    auto entry = seed_sockets_.extract(place);
+    if (why || closing_ || !entry.mapped().is_open())
+      return;
+    const auto made = std::make_shared<session>(std::move(entry.mapped()), tls_.get(),
+                                                session::role::dials, options_.self, node_no{0},
+                                                limits_, *this);
+    probes_.insert(made);
+    made->start();
+  });
+}
+
+/// The seed has learned this node's address from the same exchange.
+void hub::impl::learn_from_seed(const hello& seed) {
+  auto members = seed.peers;
+  members.push_back({seed.node, seed.address});
+  for (const auto& member : members)
+    if (const auto known = peers_.find(member.node);
+        known != peers_.end() && !(known->second.out && known->second.out->ready()))
+      follow(member);
+}
+
+// -- closing -----------------------------------------------------------------------
 
 void hub::impl::say_down(node_no to, const std::string& why) {
   {
@@ -481,6 +568,13 @@ void hub::impl::close_all() {
   error_code ignored;
   acceptor_.close(ignored);
   accept_pause_.cancel();
+  seed_pause_.cancel();
+  for (auto& [address, lookup] : seed_lookups_)
+    lookup.cancel();
+  for (auto& [place, socket] : seed_sockets_)
+    socket.close(ignored);
+  for (const auto& x : std::exchange(probes_, {}))
+    x->close("this node ends", true);
   {
     const std::lock_guard guard{mutex_};
     shown_.clear();

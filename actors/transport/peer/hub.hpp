@@ -26,6 +26,9 @@ struct hub_options {
   std::uint16_t port = 0;
   /// What this node says of itself.
   hello self;
+  /// Addresses at which members may be. They are tried while some peer is not up, so that nodes
+  /// find each other after all addresses have changed.
+  std::vector<std::string> seeds{};
   /// Absent: links in the clear, without any proof of who is there. Only on a loopback address.
   std::optional<node_identity> identity;
 

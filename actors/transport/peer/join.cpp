@@ -227,6 +227,10 @@ status check_listen(const std::string& host, std::uint16_t port, bool in_clear) 
   return unit{};
 }
 
+bool is_listening(const std::string& address, std::chrono::milliseconds timeout) {
+  return static_cast<bool>(caller{address, "listen", nullptr, clock::now() + timeout}.connect());
+}
+
 result<joined> join_in_clear(const std::string& address, const newcomer& self,
                              std::chrono::milliseconds patience) {
   caller there{address, self.listen_option, nullptr, clock::now() + patience};

@@ -31,6 +31,9 @@ struct joined {
 /// member even of a node that then cannot start.
 status check_listen(const std::string& host, std::uint16_t port, bool in_clear);
 
+/// Whether anything accepts a connection at `host:port`.
+bool is_listening(const std::string& address, std::chrono::milliseconds timeout);
+
 /// Asks the node at `host:port` for a place in its cluster and waits for the answer. The newcomer
 /// first looks whether the authority there is the one of the token, and only then shows the secret.
 /// `unavailable` if nobody answers in time, or if the cluster has no leader to ask now;

@@ -25,6 +25,19 @@ enum class word : std::uint16_t {
 
 inline constexpr std::uint16_t first_user_kind = 16;
 
+struct member_address {
+  std::uint64_t node = 0;
+  std::string address; ///< `host:port` of its links
+
+  bool operator==(const member_address&) const = default;
+
+  template <class self = member_address>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "node", &self::node),
+                      model::field(2, "address", &self::address));
+  }
+};
+
 /// The first word of both ends. With certificates the name in them counts, and this must agree.
 struct hello {
   std::uint64_t protocol_min = 0;
@@ -36,6 +49,8 @@ struct hello {
   /// `host:port` of its links now; empty from earlier programs. A node that comes back at another
   /// place is found by this.
   std::string address{};
+  /// From the end that accepts: the members that it has a link to.
+  std::vector<member_address> peers{};
 
   bool operator==(const hello&) const = default;
 
@@ -47,20 +62,8 @@ struct hello {
                       model::field(4, "node", &self::node),
                       model::field(5, "incarnation", &self::incarnation),
                       model::field(6, "version", &self::version),
-                      model::field(7, "address", &self::address));
-  }
-};
-
-struct member_address {
-  std::uint64_t node = 0;
-  std::string address; ///< `host:port` of its links
-
-  bool operator==(const member_address&) const = default;
-
-  template <class self = member_address>
-  static constexpr auto fields() {
-    return field_list(model::field(1, "node", &self::node),
-                      model::field(2, "address", &self::address));
+                      model::field(7, "address", &self::address),
+                      model::field(270, "peers", &self::peers));
   }
 };
 
