@@ -1,29 +1,31 @@
 #include "actors/admin/service.hpp"
 
-#include "actors/executors/workers/job_broker.hpp"
-#include "actors/api/api.hpp"
-#include "actors/http/request_cost.hpp"
-#include "actors/http/server.hpp"
-#include "actors/node/threads/call_pool.hpp"
-#include "actors/node/blobs/blob_part.hpp"
-#include "actors/node/cluster/cluster_part.hpp"
-#include "actors/node/security/credential_part.hpp"
-#include "actors/node/hooks/hook_warnings.hpp"
-#include "actors/node/threads/later.hpp"
-#include "actors/node/security/login_part.hpp"
-#include "actors/node/metrics/scrape.hpp"
-#include "actors/node/monitoring/node_status.hpp"
-#include "actors/node/proxy_settings.hpp"
-#include "actors/node/threads/request_threads.hpp"
-#include "actors/node/monitoring/sample_saver.hpp"
 #include "actors/admin/shell/admin_shell.hpp"
 #include "actors/admin/shell/admin_socket.hpp"
-#include "actors/node/uuid.hpp"
+#include "actors/api/api.hpp"
 #include "actors/api/events/change_feed.hpp"
-#include "actors/executors/scheduler/process_language.hpp"
-#include "actors/shard/entity/shard_rows.hpp"
 #include "actors/api/services/service_port.hpp"
+#include "actors/cluster/reads/batched_view.hpp"
+#include "actors/executors/scheduler/process_language.hpp"
+#include "actors/executors/workers/job_broker.hpp"
+#include "actors/http/request_cost.hpp"
+#include "actors/http/server.hpp"
+#include "actors/node/blobs/blob_part.hpp"
+#include "actors/node/cluster/cluster_part.hpp"
+#include "actors/node/hooks/hook_warnings.hpp"
+#include "actors/node/metrics/scrape.hpp"
+#include "actors/node/monitoring/node_status.hpp"
+#include "actors/node/monitoring/sample_saver.hpp"
+#include "actors/node/proxy_settings.hpp"
+#include "actors/node/security/credential_part.hpp"
+#include "actors/node/security/login_part.hpp"
+#include "actors/node/threads/call_pool.hpp"
+#include "actors/node/threads/later.hpp"
+#include "actors/node/threads/request_threads.hpp"
+#include "actors/node/uuid.hpp"
+#include "actors/shard/entity/shard_rows.hpp"
 #include "runtime/base/log.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "storage/rocks/rocks_store.hpp"
 
 #include <boost/json.hpp>
@@ -60,8 +62,9 @@ public:
     samples_.emplace(*node_);
     if (auto* cluster = node_->cluster()) {
       changes_->unseen_shards = [this] { return shards_without_replica(); };
-      changes_->may_have_dropped_replicas
-        = [cluster] { return cluster->has_more_members_than_replicas(); };
+      changes_->may_have_dropped_replicas = [cluster] {
+        return cluster->has_more_members_than_replicas();
+      };
       changes_->applied_at_leaders = [cluster] { return cluster->applied_at_leaders(); };
     }
     for (engine::shard_no shard = 0; shard < node_->shards(); ++shard)
@@ -95,9 +98,9 @@ public:
     if (!listening)
       return listening.error();
     server_ = std::move(*listening);
-    admin_socket_ = shell::open_admin_socket(
-      options_.data, server.body_max,
-      on_request_threads(api, *requests_, node_->cluster() != nullptr));
+    admin_socket_
+      = shell::open_admin_socket(options_.data, server.body_max,
+                                 on_request_threads(api, *requests_, node_->cluster() != nullptr));
     request_meter_.set_server(server_.get());
     if (auto ok = login_.record(options_); !ok)
       return ok;
@@ -165,16 +168,16 @@ private:
     if (options_.service_listen.empty())
       return unit{};
     const client_registry clients{node_->records()};
-    auto made = service_port::start(
-      {.listen = options_.service_listen,
-       .node = node_->id(),
-       .links_max = service_links_max(),
-       .body_max = static_cast<std::size_t>(options_.request_body_max),
-       .clients = clients,
-       .serve = on_request_threads(identify_services(clients, api), *requests_,
-                                   node_->cluster() != nullptr),
-       .in_background = std::ref(*requests_),
-       .now = wall_ms});
+    auto made
+      = service_port::start({.listen = options_.service_listen,
+                             .node = node_->id(),
+                             .links_max = service_links_max(),
+                             .body_max = static_cast<std::size_t>(options_.request_body_max),
+                             .clients = clients,
+                             .serve = on_request_threads(identify_services(clients, api),
+                                                         *requests_, node_->cluster() != nullptr),
+                             .in_background = std::ref(*requests_),
+                             .now = wall_ms});
     if (!made)
       return made.error();
     service_port_ = std::move(*made);
@@ -188,6 +191,13 @@ private:
     if (auto* cluster = node_->cluster()) {
       deps.rows.rows = [cluster](engine::shard_no shard) -> const engine::row_reader& {
         return cluster->rows().rows(shard);
+      };
+      deps.batched = [cluster, direct = deps.rows.rows](std::size_t page_size, const auto& view)
+        -> result<std::vector<engine::shard_no>> {
+        if (cluster->protocol() >= engine::protocol_4)
+          return run_batched(cluster->rows(), page_size, view);
+        view(direct);
+        return std::vector<engine::shard_no>{};
       };
       deps.cluster = this;
     } else
@@ -267,10 +277,10 @@ private:
     if (auto why = node_->trouble())
       return why;
     if (!node_->is_operational())
-      return error{ec::unavailable,
-                   node_->cluster() ? "this node is starting, or reaches fewer than half of the "
-                                      "members or no shard leader; see 'tutti cluster status'"
-                                    : "this node is starting"};
+      return error{ec::unavailable, node_->cluster()
+                                      ? "this node is starting, or reaches fewer than half of the "
+                                        "members or no shard leader; see 'tutti cluster status'"
+                                      : "this node is starting"};
     return std::nullopt;
   }
 

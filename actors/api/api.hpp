@@ -1,10 +1,11 @@
 #pragma once
 
-#include "actors/security/authorization/access_deps.hpp"
 #include "actors/http/message.hpp"
 #include "actors/http/server.hpp"
+#include "actors/security/authorization/access_deps.hpp"
 #include "runtime/engine/messages/message.hpp"
 #include "runtime/engine/messages/outcome.hpp"
+#include "runtime/engine/rows/batched_reads.hpp"
 #include "runtime/engine/views/views.hpp"
 #include "runtime/model/validate.hpp"
 #include "runtime/params/slow_lane.hpp"
@@ -82,8 +83,10 @@ public:
   virtual boost::json::object node_status() const = 0;
   /// Why this node should get no requests, if so.
   virtual std::optional<error> not_ready() const = 0;
+
   /// False while some shard has no leader that this node can reach. The node may still be ready.
   virtual bool reaches_all_shards() const { return true; }
+
   /// The node is about to end: what waits is answered as it is now.
   virtual bool ending() const = 0;
   virtual result<log_text> read_log(const std::string& step_uuid, bool stderr_stream,
@@ -119,6 +122,8 @@ struct api_deps {
 
   shard_api* shards = nullptr;
   engine::shard_reader rows;
+  /// For views over many shards. Absent on a node alone.
+  engine::batched_reads batched{};
   /// Absent on a node alone.
   cluster_api* cluster = nullptr;
   std::function<engine::time_ms()> now;

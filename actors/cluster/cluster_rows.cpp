@@ -43,13 +43,15 @@ struct rows_asked {
   std::string to;
   bool single = false;
   bool backwards = false;
+  std::uint64_t rows_max = 0;
 
   template <class self = rows_asked>
   static constexpr auto fields() {
     return field_list(model::field(1, "number", &self::number),
                       model::field(2, "shard", &self::shard), model::field(3, "from", &self::from),
                       model::field(4, "to", &self::to), model::field(5, "single", &self::single),
-                      model::field(6, "backwards", &self::backwards));
+                      model::field(6, "backwards", &self::backwards),
+                      model::field(270, "rows_max", &self::rows_max));
   }
 };
 
@@ -152,7 +154,11 @@ private:
   status pages(stretch what,
                const std::function<bool(std::string_view, std::string_view)>& visit) const {
     range left{std::string{what.from}, std::string{what.to}, false, what.backwards};
-    for (;;) {
+    // Most scans stop after a few rows.
+    constexpr std::uint64_t first_page_rows = 64;
+    constexpr std::uint64_t page_rows_max = 65'536;
+    for (left.rows_max = first_page_rows;;
+         left.rows_max = std::min(32 * left.rows_max, page_rows_max)) {
       auto got = of_.fetch(shard_, left);
       if (!got)
         return got.error();
@@ -181,7 +187,9 @@ cluster_rows::cluster_rows(std::shared_ptr<const storage::read_view> store,
     links_(std::move(links)),
     log_(std::move(log)),
     fresh_(shards),
-    peer_reads_(served_patience) {
+    missing_until_(std::make_shared<std::vector<std::atomic<std::int64_t>>>(shards)),
+    peer_reads_(served_patience),
+    batches_(*this, *links_, peer_reads_) {
   for (engine::shard_no shard = 0; shard < shards; ++shard)
     readers_.push_back(std::make_unique<reader>(*this, shard));
 }
@@ -199,6 +207,7 @@ void cluster_rows::stop() {
   }
   for (auto& [number, x] : open)
     x->answer.set_value(error{ec::unavailable, "this node is shutting down"});
+  batches_.on_down(0);
   peer_reads_.stop();
   const std::lock_guard guard{lock_};
   log_ = nullptr;
@@ -228,24 +237,48 @@ result<bool> cluster_rows::pass(engine::shard_no shard) {
     return wait_at_log(shard, log_patience);
   if (auto known = mine.passed.find(shard); known != mine.passed.end())
     return known->second;
-  auto here = mine.age_ms ? pass_as_it_is(shard, *mine.age_ms) : wait_at_log(shard, log_patience);
+  auto here = mine.age_ms ? pass_as_it_is(shard) : wait_at_log(shard, log_patience);
   if (here)
     mine.passed.emplace(shard, *here);
   return here;
 }
 
-result<bool> cluster_rows::pass_as_it_is(engine::shard_no shard,
-                                         std::atomic<std::int64_t>& age_ms) {
+result<bool> cluster_rows::pass_as_it_is(engine::shard_no shard) {
   auto here = wait_at_log(shard, stale_patience);
-  if (here || here.error().code != ec::unavailable)
-    return here;
+  if (!here && here.error().code == ec::unavailable && accept_stale(shard))
+    return true;
+  return here;
+}
+
+bool cluster_rows::accept_stale(engine::shard_no shard) {
+  const auto& age_ms = of_thread().age_ms;
+  if (!age_ms)
+    return false;
   const std::lock_guard guard{lock_};
   const auto complete = look(shard).complete_at;
   // Before this node hears of a leader nobody knows how old its copy is.
   if (complete == 0)
-    return here;
-  age_ms = std::max(age_ms.load(), steady_ms() - complete);
+    return false;
+  *age_ms = std::max(age_ms->load(), steady_ms() - complete);
   return true;
+}
+
+void cluster_rows::keep_local(engine::shard_no shard) {
+  of_thread().passed[shard] = true;
+}
+
+bool cluster_rows::was_missing(engine::shard_no shard) const {
+  return (*missing_until_)[shard] > steady_ms();
+}
+
+void cluster_rows::set_missing(engine::shard_no shard, bool missing) {
+  constexpr std::int64_t memory_ms = 60'000;
+  (*missing_until_)[shard] = missing ? steady_ms() + memory_ms : 0;
+}
+
+bool cluster_rows::is_stopping() {
+  const std::lock_guard guard{lock_};
+  return stopping_;
 }
 
 cluster_rows::freshness& cluster_rows::look(engine::shard_no shard) {
@@ -271,46 +304,64 @@ template <class Future>
 bool cluster_rows::wait(Future& what, std::chrono::milliseconds patience) {
   if (what.wait_for(moment) == std::future_status::ready)
     return true;
-  {
-    const std::lock_guard guard{lock_};
-    if (patient_ >= patient_max)
-      return false;
-    ++patient_;
-  }
+  if (!begin_long_wait())
+    return false;
   const auto came = what.wait_for(patience - moment) == std::future_status::ready;
-  const std::lock_guard guard{lock_};
-  --patient_;
+  end_long_wait();
   return came;
 }
 
-result<bool> cluster_rows::wait_at_log(engine::shard_no shard, std::chrono::milliseconds patience) {
-  wire::log_actor log;
-  {
-    const std::lock_guard guard{lock_};
-    log = log_;
-  }
-  if (!log)
-    return error{ec::unavailable, "this node is shutting down"};
-  const auto asked_at = steady_ms();
-  auto answer = std::make_shared<std::promise<result<bool>>>();
-  auto later = answer->get_future();
-  caf::anon_send(log, wire::read_barrier{shard, [answer](result<bool> x) {
-                                           answer->set_value(std::move(x));
-                                         }});
-  // The log must be the last to hold it, so that its end is noticed.
-  answer.reset();
-  if (!wait(later, patience))
-    return no_leader(shard);
+bool cluster_rows::begin_long_wait() {
+  const std::lock_guard guard{lock_};
+  if (patient_ >= patient_max)
+    return false;
+  ++patient_;
+  return true;
+}
+
+void cluster_rows::end_long_wait() {
+  const std::lock_guard guard{lock_};
+  --patient_;
+}
+
+void cluster_rows::start_barrier(engine::shard_no shard, peer_read_queue::callback done) {
+  const std::lock_guard guard{lock_};
+  if (log_)
+    caf::anon_send(log_, wire::read_barrier{shard, std::move(done)});
+}
+
+std::future<result<bool>> cluster_rows::start_barrier(engine::shard_no shard) {
+  auto promise = std::make_shared<std::promise<result<bool>>>();
+  auto future = promise->get_future();
+  // The log must be the last to hold the promise, so that its end is noticed.
+  start_barrier(shard, [promise = std::move(promise), missing = missing_until_,
+                        shard](result<bool> is_local) {
+    if (is_local && *is_local)
+      (*missing)[shard] = 0;
+    promise->set_value(std::move(is_local));
+  });
+  return future;
+}
+
+result<bool> cluster_rows::result_of(std::future<result<bool>>& barrier) {
   try {
-    auto here = later.get();
-    if (here && *here) {
-      const std::lock_guard guard{lock_};
-      fresh_[shard].complete_at = std::max(fresh_[shard].complete_at, asked_at);
-    }
-    return here;
+    return barrier.get();
   } catch (const std::future_error&) {
     return error{ec::unavailable, "this node is shutting down"};
   }
+}
+
+result<bool> cluster_rows::wait_at_log(engine::shard_no shard, std::chrono::milliseconds patience) {
+  const auto asked_at = steady_ms();
+  auto barrier = start_barrier(shard);
+  if (!wait(barrier, patience))
+    return no_leader(shard);
+  auto here = result_of(barrier);
+  if (here && *here) {
+    const std::lock_guard guard{lock_};
+    fresh_[shard].complete_at = std::max(fresh_[shard].complete_at, asked_at);
+  }
+  return here;
 }
 
 // -- rows of others -------------------------------------------------------------------------------
@@ -331,7 +382,7 @@ result<cluster_rows::page> cluster_rows::fetch(engine::shard_no shard, const ran
   auto later = asked->answer.get_future();
   auto sent = links_->send(asked->node, link::lane::normal, kind_of(shard_word::rows_wanted),
                            model::encode(rows_asked{number, shard, what.from, what.to, what.single,
-                                                    what.backwards}));
+                                                    what.backwards, what.rows_max}));
   auto came = sent && wait(later, peer_patience);
   {
     const std::lock_guard guard{lock_};
@@ -345,6 +396,7 @@ result<cluster_rows::page> cluster_rows::fetch(engine::shard_no shard, const ran
 }
 
 void cluster_rows::on_down(cluster::node_no node) {
+  batches_.on_down(node);
   std::vector<std::shared_ptr<question>> lost;
   {
     const std::lock_guard guard{lock_};
@@ -366,6 +418,10 @@ void cluster_rows::on_frame(cluster::node_no from, link::frame_kind kind,
     serve(from, payload);
     return;
   }
+  if (kind == kind_of(shard_word::batch_request))
+    return batches_.on_request(from, payload);
+  if (kind == kind_of(shard_word::batch_response))
+    return batches_.on_response(from, payload);
   if (kind != kind_of(shard_word::rows_read))
     return;
   auto read = model::decode<rows_answered>(payload);
@@ -400,15 +456,14 @@ void cluster_rows::serve(cluster::node_no from, std::string_view payload) {
   const served what{from,
                     read->number,
                     read->shard,
-                    {std::move(read->from), std::move(read->to), read->single, read->backwards}};
+                    {std::move(read->from), std::move(read->to), read->single, read->backwards,
+                     read->rows_max}};
   auto done = peer_reads_.add(what.shard, [this, what](const result<bool>& x) { answer(what, x); });
   if (!done) {
     answer(what, done.error());
     return;
   }
-  const std::lock_guard guard{lock_};
-  if (log_)
-    caf::anon_send(log_, wire::read_barrier{what.shard, std::move(*done)});
+  start_barrier(what.shard, std::move(*done));
 }
 
 void cluster_rows::answer(const served& what, result<bool> here) {
@@ -419,7 +474,7 @@ void cluster_rows::answer(const served& what, result<bool> here) {
   status ok{unit{}};
   std::size_t bytes = 0;
   auto take = [&](std::string_view key, std::string_view value) {
-    if (bytes >= page_bytes) {
+    if (bytes >= page_bytes || (what.keys.rows_max != 0 && out.rows.size() >= what.keys.rows_max)) {
       out.more = true;
       return false;
     }

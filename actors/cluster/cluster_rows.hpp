@@ -2,6 +2,7 @@
 
 #include "actors/cluster/node_links.hpp"
 #include "actors/cluster/peer_read_queue.hpp"
+#include "actors/cluster/reads/batch_exchange.hpp"
 #include "runtime/engine/rows/row_reader.hpp"
 #include "storage/journal/node_store.hpp"
 
@@ -10,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -48,7 +50,8 @@ public:
 
   const engine::row_reader& rows(engine::shard_no shard) const;
 
-  /// Frames of kinds `rows_wanted` and `rows_read`. Does not wait.
+  /// Frames of kinds `rows_wanted`, `rows_read`, `batch_request` and `batch_response`. Does not
+  /// wait.
   void on_frame(cluster::node_no from, link::frame_kind kind, std::string_view payload);
 
   /// See `link_targets`. Does not wait.
@@ -62,6 +65,7 @@ public:
     std::string to; ///< empty with `single`
     bool single = false;
     bool backwards = false;
+    std::uint64_t rows_max = 0; ///< 0: as many as fit into a page
   };
 
   struct page {
@@ -77,6 +81,35 @@ public:
 
   const storage::read_view& store() const { return *store_; }
 
+  // -- for batches (reads/batch_fetch.hpp) --------------------------------------------------------
+
+  engine::shard_no shards() const { return static_cast<engine::shard_no>(readers_.size()); }
+
+  node_links& links() { return *links_; }
+
+  batch_exchange& batches() { return batches_; }
+
+  /// Calls `done` with what `pass` would return, unless the node stops first. Does not wait.
+  void start_barrier(engine::shard_no shard, peer_read_queue::callback done);
+  std::future<result<bool>> start_barrier(engine::shard_no shard);
+  static result<bool> result_of(std::future<result<bool>>& barrier);
+
+  /// Whether the session allows old rows and this node has some; records their age if so.
+  bool accept_stale(engine::shard_no shard);
+
+  /// For the rest of the session, the shard is read from this node's replica.
+  void keep_local(engine::shard_no shard);
+
+  /// Whether a batch has recently given up on the shard, and no read has succeeded since.
+  bool was_missing(engine::shard_no shard) const;
+  void set_missing(engine::shard_no shard, bool missing);
+
+  /// False if too many threads wait already. Otherwise `end_long_wait` must follow.
+  bool begin_long_wait();
+  void end_long_wait();
+
+  bool is_stopping();
+
 private:
   class reader;
   struct question;
@@ -86,7 +119,7 @@ private:
   void serve(cluster::node_no from, std::string_view payload);
   void answer(const served& what, result<bool> here);
   result<bool> wait_at_log(engine::shard_no shard, std::chrono::milliseconds patience);
-  result<bool> pass_as_it_is(engine::shard_no shard, std::atomic<std::int64_t>& age_ms);
+  result<bool> pass_as_it_is(engine::shard_no shard);
 
   template <class Future>
   bool wait(Future& what, std::chrono::milliseconds patience);
@@ -112,7 +145,10 @@ private:
   std::uint64_t last_question_ = 0;
   std::size_t patient_ = 0; ///< who waits longer than a moment
   bool stopping_ = false;
+  /// Steady ms until which each shard counts as missing. Late read barriers share it.
+  std::shared_ptr<std::vector<std::atomic<std::int64_t>>> missing_until_;
   peer_read_queue peer_reads_;
+  batch_exchange batches_;
 };
 
 /// A session for the time of a call.

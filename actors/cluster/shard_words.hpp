@@ -18,30 +18,34 @@ namespace tutti::actors {
 
 /// Kinds of frames. Sent: append only.
 enum class shard_word : link::frame_kind {
-  leads = 32,        ///< shards_led
-  letters = 33,      ///< letters_carried
-  confirmed = 34,    ///< letters_confirmed
-  request = 35,      ///< request_carried
-  answer = 36,       ///< answer_carried
-  news = 37,         ///< request_carried that nobody waits for
-  members = 38,      ///< engine::cluster_changed without secrets
-  survey = 39,       ///< survey_wanted
-  views = 40,        ///< shards_seen
-  move = 41,         ///< move_ordered
-  rows_wanted = 42,  ///< rows_asked
-  rows_read = 43,    ///< rows_answered
-  job_wanted = 44,   ///< job_wanted
-  job_found = 45,    ///< job_found
-  job_order = 46,    ///< job_ordered
-  index_wanted = 47, ///< index_wanted
-  index_told = 48,   ///< index_carried
-  silence = 49,      ///< silence_told
-  rest = 50,         ///< rest_told
-  job_offer = 51,    ///< job_offered
-  room = 52,         ///< room_told
-  log_wanted = 53,   ///< log_asked
-  log_read = 54,     ///< log_answered
-  shell_call = 80,   ///< see actors/admin/shell/relay.cpp
+  leads = 32,          ///< shards_led
+  letters = 33,        ///< letters_carried
+  confirmed = 34,      ///< letters_confirmed
+  request = 35,        ///< request_carried
+  answer = 36,         ///< answer_carried
+  news = 37,           ///< request_carried that nobody waits for
+  members = 38,        ///< engine::cluster_changed without secrets
+  survey = 39,         ///< survey_wanted
+  views = 40,          ///< shards_seen
+  move = 41,           ///< move_ordered
+  rows_wanted = 42,    ///< rows_asked
+  rows_read = 43,      ///< rows_answered
+  job_wanted = 44,     ///< job_wanted
+  job_found = 45,      ///< job_found
+  job_order = 46,      ///< job_ordered
+  index_wanted = 47,   ///< index_wanted
+  index_told = 48,     ///< index_carried
+  silence = 49,        ///< silence_told
+  rest = 50,           ///< rest_told
+  job_offer = 51,      ///< job_offered
+  room = 52,           ///< room_told
+  log_wanted = 53,     ///< log_asked
+  log_read = 54,       ///< log_answered
+  batch_request = 70,  ///< read_batch_request
+  batch_response = 71, ///< read_batch_response
+  watch_applied = 72,  ///< empty; see `applied_watch`
+  applied_report = 73, ///< shards_led
+  shell_call = 80,     ///< see actors/admin/shell/relay.cpp
   shell_answer = 81,
 };
 
@@ -219,6 +223,8 @@ struct shards_seen {
   std::int64_t certificate_until_s = 0; ///< since the epoch; 0: links in the clear
   std::vector<engine::shard_no> lost{}; ///< whose copy on the node cannot be used
   node_gauges gauges{};
+  /// The replicas on the node, with their voters; only while it cannot reach some member.
+  std::vector<shard_led> replicas{};
 
   template <class self = shards_seen>
   static constexpr auto fields() {
@@ -227,7 +233,8 @@ struct shards_seen {
       model::field(3, "jobs", &self::jobs), model::field(4, "job_slots", &self::job_slots),
       model::field(5, "read_only", &self::read_only),
       model::field(6, "certificate_until_s", &self::certificate_until_s),
-      model::field(7, "lost", &self::lost), model::field(8, "gauges", &self::gauges));
+      model::field(7, "lost", &self::lost), model::field(8, "gauges", &self::gauges),
+      model::field(270, "replicas", &self::replicas));
   }
 };
 

@@ -202,7 +202,7 @@ status filter_reader::check(const std::vector<std::string_view>& ignored) const 
   if (mistake_)
     return *mistake_;
   const auto unknown = std::ranges::find_if(asked_.query, [&](const auto& x) {
-    return !x.first.empty() && x.first != "stale" && x.first != "_"
+    return !x.first.empty() && x.first != "stale" && x.first != "partial" && x.first != "_"
            && std::ranges::count(known_, x.first) + std::ranges::count(ignored, x.first) == 0;
   });
   if (unknown == asked_.query.end())

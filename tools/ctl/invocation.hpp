@@ -56,11 +56,16 @@ struct invocation {
 
   server_link link() const {
     const auto logs_in = !login.token.empty() || !login.cert_file.empty();
-    return server_link{server, logs_in && !user_named ? "" : user,
-                       [to = &err()](const error& why) {
-                         *to << "tutti: " << plain_message(why.message) << "; retrying\n";
-                       },
-                       login};
+    server_link link{server, logs_in && !user_named ? "" : user,
+                     [to = &err()](const error& why) {
+                       *to << "tutti: " << plain_message(why.message) << "; retrying\n";
+                     },
+                     login};
+    link.on_incomplete_list([to = &err()] {
+      *to << "tutti: warning: the list is incomplete because some shards have no leader; see "
+             "'tutti cluster status'\n";
+    });
+    return link;
   }
 };
 

@@ -20,6 +20,36 @@ std::vector<engine::shard_no> remote_shards_of(const api_deps& deps) {
   return feed.unseen_shards ? feed.unseen_shards() : std::vector<engine::shard_no>{};
 }
 
+using shard_events = std::map<engine::shard_no, engine::views::survey::run_events>;
+
+/// The events of each shard since its time, without the shards that cannot be read now.
+shard_events read_events(const api_deps& deps,
+                         const std::map<engine::shard_no, engine::time_ms>& since) {
+  constexpr std::size_t page_size = 200;
+  shard_events out;
+  if (since.empty())
+    return out;
+  const auto view = [&](const engine::row_source& source) {
+    auto rows = deps.rows;
+    rows.rows = source;
+    out.clear();
+    for (const auto& [shard, time] : since)
+      if (auto found = engine::views::survey::events_since(rows, {shard}, time))
+        out.emplace(shard, std::move(*found));
+  };
+  const auto session = deps.read_session();
+  if (!deps.batched) {
+    view(deps.rows.rows);
+    return out;
+  }
+  const auto missing = deps.batched(page_size, view);
+  if (!missing)
+    return {};
+  for (const auto shard : *missing)
+    out.erase(shard);
+  return out;
+}
+
 } // namespace
 
 void remote_changes::start(const api_deps& deps) {
@@ -58,22 +88,20 @@ void remote_changes::collect(const api_deps& deps, applied_changes& into) {
   if (positions_.empty())
     return;
   auto applied = deps.changes->applied_at_leaders();
-  const auto session = deps.read_session();
-  for (auto& [shard, known] : positions_) {
-    if (applied[shard] == 0)
-      continue;
-    if (applied[shard] != known.applied) {
-      const auto since = std::max(*started_at_, known.read_at - remote_overlap_ms);
-      const auto found = engine::views::survey::events_since(deps.rows, {shard}, since);
-      if (!found)
-        continue;
-      into.runs.insert(into.runs.end(), found->runs.begin(), found->runs.end());
-      into.runs_partial = into.runs_partial || !found->complete;
-      // Only runs have an index by time.
-      into.progressed_partial = into.names_partial = true;
-    }
-    known = {applied[shard], now};
+  std::map<engine::shard_no, engine::time_ms> advanced;
+  for (const auto& [shard, known] : positions_)
+    if (applied[shard] != 0 && applied[shard] != known.applied)
+      advanced[shard] = std::max(*started_at_, known.read_at - remote_overlap_ms);
+  const auto found = read_events(deps, advanced);
+  for (const auto& [shard, events] : found) {
+    into.runs.insert(into.runs.end(), events.runs.begin(), events.runs.end());
+    into.runs_partial = into.runs_partial || !events.complete;
+    // Only runs have an index by time.
+    into.progressed_partial = into.names_partial = true;
   }
+  for (auto& [shard, known] : positions_)
+    if (applied[shard] != 0 && advanced.contains(shard) == found.contains(shard))
+      known = {applied[shard], now};
   // A replica arrives as a snapshot, which shows no changes, so its shard is read one last time.
   std::erase_if(positions_, [&](const auto& entry) {
     return entry.second.read_at == now && std::ranges::count(shards, entry.first) == 0;

@@ -8,6 +8,8 @@
 #include "runtime/engine/run/run_date.hpp"
 #include "runtime/engine/views/survey/history.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <limits>
 
@@ -201,33 +203,71 @@ json_result survey_history(survey_call& call) {
                                                    : std::vector<engine::node_sample>{});
 }
 
+using survey_view = json_result (*)(survey_call&);
+
+json_result run_survey(const api_deps& deps, param_reader& params, survey_view view,
+                       const engine::row_source& rows) {
+  survey_call call{deps, params, {params.asked(), deps.now()}};
+  const auto& rights = params.asked().rights;
+  call.rows.rows = rows;
+  call.rows.visible = visibility_for(rights);
+  auto out = view(call);
+  if (const auto failure = rights ? rights->failure() : std::nullopt)
+    out = *failure;
+  return out;
+}
+
+/// In a cluster, a list names the shards that it could not read and returns the rest.
+json_result run_list(const api_deps& deps, param_reader& params, survey_view view) {
+  filter_reader filters{params.asked(), 0};
+  const auto partial = lower(filters.text("partial"));
+  const auto page_size = filters.number("first", 50, 1, 200);
+  if (!partial.empty() && partial != "true" && partial != "false")
+    return bad_request("partial is [" + partial + "]; expected true or false");
+  if (!deps.batched)
+    return run_survey(deps, params, view, deps.rows.rows);
+  json_result out = boost::json::value{};
+  const auto missing = deps.batched(static_cast<std::size_t>(page_size), [&](const auto& rows) {
+    out = run_survey(deps, params, view, rows);
+  });
+  if (!missing)
+    return missing.error();
+  if (missing->empty() || (!out && out.error().code == ec::bad_request))
+    return out;
+  // Any other error may be due to the rows that are missing.
+  if (!out || partial == "false" || missing->size() == deps.rows.shards)
+    return error{ec::unavailable,
+                 fmt::format("shards [{}] have no leader that this node can reach; try again",
+                             fmt::join(*missing, ", "))};
+  out->as_object()["missing_shards"] = boost::json::array(missing->begin(), missing->end());
+  return out;
+}
+
 } // namespace
 
 void add_survey_routes(route_table& to, const deps_ptr& deps) {
-  const auto add = [&](need wanted, std::string path, json_result (*view)(survey_call&)) {
+  const auto add = [&](need wanted, std::string path, survey_view view) {
     add_read(to, wanted, std::move(path), [deps, view](param_reader& params) {
-      survey_call call{*deps, params, {params.asked(), deps->now()}};
-      const auto& rights = params.asked().rights;
-      call.rows.visible = visibility_for(rights);
-      auto out = view(call);
-      if (const auto failure = rights ? rights->failure() : std::nullopt)
-        out = *failure;
-      return out;
+      return run_survey(*deps, params, view, deps->rows.rows);
     });
   };
+  const auto add_list = [&](need wanted, std::string path, survey_view view) {
+    add_read(to, wanted, std::move(path),
+             [deps, view](param_reader& params) { return run_list(*deps, params, view); });
+  };
   constexpr auto each = needs::filtered(access::resource::workflow);
-  add(each, "/api/v3/runs", survey_runs);
-  add(each, "/api/v3/late", survey_late);
-  add(each, "/api/v3/instances", survey_active);
-  add(each, "/api/v3/attention", survey_attention);
-  add(each, "/api/v3/failures", survey_failures);
-  add(each, "/api/v3/breakpoints", survey_breakpoints);
+  add_list(each, "/api/v3/runs", survey_runs);
+  add_list(each, "/api/v3/late", survey_late);
+  add_list(each, "/api/v3/instances", survey_active);
+  add_list(each, "/api/v3/attention", survey_attention);
+  add_list(each, "/api/v3/failures", survey_failures);
+  add_list(each, "/api/v3/breakpoints", survey_breakpoints);
   add(needs::view_workflow, workflow_path + "/calendar", survey_calendar);
-  add(each, "/api/v3/starts", survey_starts);
-  add(each, "/api/v3/lineage", survey_lineage);
-  add(needs::filtered(access::resource::signal), "/api/v3/signal-names", survey_signals);
+  add_list(each, "/api/v3/starts", survey_starts);
+  add_list(each, "/api/v3/lineage", survey_lineage);
+  add_list(needs::filtered(access::resource::signal), "/api/v3/signal-names", survey_signals);
   add(needs::view_metrics, "/api/v3/metrics/history", survey_history);
-  add(each, workflows_path, survey_workflows);
+  add_list(each, workflows_path, survey_workflows);
   add(needs::view_workflow, workflow_path + "/instances", survey_instances);
   add(needs::view_workflow, workflow_path + "/grid", survey_grid);
 }

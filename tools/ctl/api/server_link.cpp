@@ -44,7 +44,11 @@ server_link::server_link(std::string url, std::string user, on_delay delayed,
     client_(std::make_shared<std::optional<client::http_client>>()) {}
 
 result<json_value> server_link::get(const std::string& target, patience timeout) const {
-  return answer_of(call({"GET", target, {}, {}, timeout}));
+  auto answer = answer_of(call({"GET", target, {}, {}, timeout}));
+  const auto* list = answer ? answer->if_object() : nullptr;
+  if (list && list->contains("missing_shards") && incomplete_)
+    incomplete_();
+  return answer;
 }
 
 result<json_value> server_link::send(std::string_view method, const std::string& target,

@@ -33,6 +33,9 @@ public:
   /// The same server and caller, with a connection of its own.
   server_link separate() const { return {url_, user_, delayed_, login_}; }
 
+  /// Calls `handler` for each list that has `missing_shards`.
+  void on_incomplete_list(std::function<void()> handler) { incomplete_ = std::move(handler); }
+
   /// An answer that is no JSON is given as a JSON text; an empty one as null.
   result<json_value> get(const std::string& target, patience timeout = default_timeout) const;
 
@@ -78,6 +81,7 @@ private:
   std::string url_;
   std::string user_;
   on_delay delayed_;
+  std::function<void()> incomplete_;
   client::credentials login_;
   std::shared_ptr<std::optional<client::http_client>> client_;
 };
