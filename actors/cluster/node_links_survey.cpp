@@ -99,7 +99,8 @@ void node_links::take_views(cluster::node_no from, shards_seen told) {
                      told.read_only,
                      told.certificate_until_s,
                      std::move(told.lost),
-                     told.gauges};
+                     told.gauges,
+                     std::move(told.replicas)};
   // Who heard no word of a new leader hears it here.
   for (auto& x : what.shards)
     learn(what.node, x.shard, x.term);

@@ -60,7 +60,29 @@ std::string warning_of_removal(const engine::answer& x) {
   return cluster::removal_warning(nodes, cluster::rules_of(now->whole, {}));
 }
 
-void set_mode(const api_deps& deps, const request& asked, const responder& to) {
+/// From the cluster status: why no removal can finish now; empty if it can.
+std::string removal_obstacle(const boost::json::object& status) {
+  const auto& outages = status.at("shards").at("unavailable").as_array();
+  return outages.empty() ? ""
+                         : "some shards have no quorum, and the removal cannot finish until they "
+                           "have; 'tutti cluster status' names the nodes to bring back";
+}
+
+void send_mode(const api_deps& deps, const cluster::set_mode& order, const std::string& action,
+               const std::string& obstacle, const responder& to) {
+  deps.ask(engine::cluster_entity(), engine::make_message(engine::cluster_order{order}),
+           [to, order, action, obstacle](const result<engine::answer>& x) {
+             if (!x)
+               return to(to_response(x.error()));
+             boost::json::object out{{"node", order.node}, {"action", action}};
+             const auto warning = obstacle.empty() ? warning_of_removal(*x) : obstacle;
+             if (order.mode == cluster::node_mode::leaving && !warning.empty())
+               out["warning"] = warning;
+             to(json_response(std::move(out)));
+           });
+}
+
+void set_mode(const deps_ptr& deps, const request& asked, const responder& to) {
   static const std::map<std::string, cluster::node_mode, std::less<>> modes{
     {"uncordon", cluster::node_mode::active},
     {"cordon", cluster::node_mode::cordoned},
@@ -72,7 +94,7 @@ void set_mode(const api_deps& deps, const request& asked, const responder& to) {
   auto action = read.required_text("action");
   if (read.refusal())
     return to(*read.refusal());
-  if (!deps.cluster)
+  if (!deps->cluster)
     return to(to_response(alone()));
   auto mode = modes.find(action);
   if (mode == modes.end())
@@ -80,17 +102,12 @@ void set_mode(const api_deps& deps, const request& asked, const responder& to) {
                                               + "'; expected cordon, drain, remove or uncordon"}));
   if (node < 1)
     return to(to_response({ec::not_found, "there is no node " + std::to_string(node)}));
-  deps.ask(engine::cluster_entity(),
-           engine::make_message(engine::cluster_order{
-             cluster::set_mode{static_cast<cluster::node_no>(node), mode->second}}),
-           [to, node, action](const result<engine::answer>& x) {
-             if (!x)
-               return to(to_response(x.error()));
-             boost::json::object out{{"node", node}, {"action", action}};
-             if (auto warning = warning_of_removal(*x); action == "remove" && !warning.empty())
-               out["warning"] = warning;
-             to(json_response(std::move(out)));
-           });
+  const cluster::set_mode order{static_cast<cluster::node_no>(node), mode->second};
+  if (order.mode != cluster::node_mode::leaving)
+    return send_mode(*deps, order, action, {}, to);
+  deps->cluster->describe([deps, order, action, to](const boost::json::object& status) {
+    send_mode(*deps, order, action, removal_obstacle(status), to);
+  });
 }
 
 void set_cluster(const api_deps& deps, const request& asked, const responder& to) {
@@ -136,7 +153,7 @@ void add_cluster_routes(route_table& to, const deps_ptr& deps) {
           [deps](request asked, responder answer) { make_token(*deps, asked, answer); }});
   to.add(needs::admin_cluster,
          {"POST", cluster_path + "/nodes/{node}/actions/{action}",
-          [deps](request asked, responder answer) { set_mode(*deps, asked, answer); }});
+          [deps](request asked, responder answer) { set_mode(deps, asked, answer); }});
 }
 
 } // namespace tutti::http

@@ -1,5 +1,6 @@
 #include "actors/node/cluster/cluster_part.hpp"
 
+#include "actors/cluster/applied_watch.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/version.hpp"
 #include "config/options/cluster_options.hpp"
@@ -141,6 +142,7 @@ status cluster_part::open(surroundings around) {
   if (auto ok = start_courier(around.log); !ok)
     return ok;
   rows_ = std::make_shared<cluster_rows>(around.store, links_, around.log, shards_);
+  applied_ = std::make_shared<applied_watch>(around.store, links_, host_);
   logs_ = std::make_shared<cluster_logs>(links_, std::move(around.read_log));
   auto ok = links_->open({.log = around.log,
                           .gateway = around.gateway,

@@ -6,12 +6,12 @@
 #include "actors/cluster/cluster_rows.hpp"
 #include "actors/cluster/node_links.hpp"
 #include "actors/cluster/picture_courier.hpp"
+#include "actors/executors/scheduler/executor.hpp"
+#include "actors/node/monitoring/node_load.hpp"
+#include "actors/node/node_host.hpp"
+#include "actors/shard/entity/gateway.hpp"
 #include "actors/shard/journal/log_writer.hpp"
 #include "actors/shard/journal/shard_keeper.hpp"
-#include "actors/node/node_host.hpp"
-#include "actors/node/monitoring/node_load.hpp"
-#include "actors/executors/scheduler/executor.hpp"
-#include "actors/shard/entity/gateway.hpp"
 #include "actors/shard/messages/shard_map.hpp"
 #include "config/options/node_options.hpp"
 #include "storage/journal/node_store.hpp"
@@ -32,6 +32,7 @@
 
 namespace tutti::actors {
 
+class applied_watch;
 class job_broker;
 
 /// What a node has to do with other nodes, as one part: links, pictures, the care for replicas,
@@ -96,7 +97,7 @@ public:
   /// There are more members than replicas of a shard, so replicas move from node to node.
   bool has_more_members_than_replicas() const;
 
-  /// The applied index of each shard whose leader responds. Waits about a second at most.
+  /// The applied index of each shard whose leader is reachable; see `applied_watch::current`.
   std::map<engine::shard_no, std::uint64_t> applied_at_leaders();
 
   /// Fails if this node was removed while it was down; it is then told to end, as always. Waits at
@@ -213,6 +214,7 @@ private:
   std::shared_ptr<node_links> links_;
   std::shared_ptr<caretaker> care_;
   std::shared_ptr<cluster_rows> rows_;
+  std::shared_ptr<applied_watch> applied_;
   std::shared_ptr<cluster_logs> logs_;
   std::shared_ptr<job_broker> broker_;
 

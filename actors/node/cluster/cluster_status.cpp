@@ -1,11 +1,12 @@
+#include "actors/cluster/applied_watch.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "runtime/base/units.hpp"
 #include "runtime/cluster/health.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 
 #include <boost/json.hpp>
 
 #include <algorithm>
-#include <future>
 #include <map>
 #include <set>
 
@@ -68,6 +69,9 @@ boost::json::object member_json(const cluster::node_record& x, const node_tally&
     {"jobs", tally.survey.jobs},
     {"job_slots", tally.survey.job_slots},
   };
+  out["group"] = x.group;
+  if (const auto zone = cluster::zone_of(x); !zone.empty())
+    out["zone"] = zone;
   if (const auto& gauges = tally.survey.gauges; gauges != node_gauges{}) {
     out["uptime_ms"] = gauges.uptime_ms;
     out["processor_ms"] = gauges.processor_ms;
@@ -99,15 +103,36 @@ boost::json::array shard_leaders(const std::vector<cluster::shard_view>& shards,
   return out;
 }
 
-boost::json::array leaderless_shards(const std::vector<cluster::shard_view>& shards,
-                                     engine::shard_no total) {
-  std::set<engine::shard_no> led;
-  for (const auto& x : shards)
-    led.insert(x.shard);
-  boost::json::array out;
+using voter_map = std::map<engine::shard_no, std::vector<cluster::node_no>>;
+
+/// The shards without a leader, with the voters that their newest reachable replica knows of.
+voter_map leaderless_shards(const std::vector<surveyed_node>& seen,
+                            const std::vector<cluster::shard_view>& shards,
+                            engine::shard_no total) {
+  voter_map out;
   for (engine::shard_no shard = 0; shard < total; ++shard)
-    if (!led.contains(shard))
-      out.push_back(shard);
+    out.try_emplace(shard);
+  for (const auto& x : shards)
+    out.erase(x.shard);
+  std::map<engine::shard_no, std::uint64_t> newest;
+  for (const auto& node : seen)
+    for (const auto& replica : node.replicas)
+      if (out.contains(replica.shard) && replica.applied > newest[replica.shard]) {
+        newest[replica.shard] = replica.applied;
+        out[replica.shard] = replica.members;
+      }
+  return out;
+}
+
+template <class T>
+boost::json::array json_list(const std::vector<T>& values) {
+  return boost::json::array(values.begin(), values.end());
+}
+
+boost::json::object outage_json(const cluster::outage& outage) {
+  boost::json::object out{{"shards", json_list(outage.shards)}, {"nodes", json_list(outage.nodes)}};
+  if (outage.needed != 0)
+    out["needed"] = outage.needed;
   return out;
 }
 
@@ -146,19 +171,7 @@ bool cluster_part::has_more_members_than_replicas() const {
 }
 
 std::map<engine::shard_no, std::uint64_t> cluster_part::applied_at_leaders() {
-  using indexes = std::map<engine::shard_no, std::uint64_t>;
-  constexpr std::chrono::milliseconds timeout{1'000};
-  const auto promise = std::make_shared<std::promise<indexes>>();
-  auto future = promise->get_future();
-  links_->survey(timeout, [promise](const std::vector<surveyed_node>& nodes) {
-    indexes applied;
-    for (const auto& one : nodes)
-      for (const auto& led : one.shards)
-        applied[led.shard] = std::max(applied[led.shard], led.applied);
-    promise->set_value(std::move(applied));
-  });
-  // A node that stops does not finish its surveys.
-  return future.wait_for(2 * timeout) == std::future_status::ready ? future.get() : indexes{};
+  return applied_->current(protocol() >= engine::protocol_4);
 }
 
 void cluster_part::describe(std::function<void(boost::json::object)> done) {
@@ -177,11 +190,21 @@ boost::json::object cluster_part::described(const std::vector<surveyed_node>& se
   const auto shards = newest_views(seen);
   auto tallies = tally_nodes(seen, shards);
   const auto peers = links_->peers();
-  std::vector<cluster::node_view> views;
+  const auto leaderless = leaderless_shards(seen, shards, shards_);
+  boost::json::array without_leader;
+  for (const auto& [shard, voters] : leaderless) {
+    without_leader.push_back(shard);
+    for (const auto voter : voters)
+      ++tallies[voter].replicas;
+  }
+  auto views = cluster::views_of(members.nodes, members.whole);
+  for (auto& view : views) {
+    view.reachable = tallies[view.node].answered;
+    view.read_only = tallies[view.node].survey.read_only;
+  }
   boost::json::array nodes;
   for (const auto& x : members.nodes) {
     const auto& tally = tallies[x.node];
-    views.push_back({x.node, x.mode, tally.answered, 0, tally.survey.read_only});
     const auto up = tally.answered || x.node == links_->self();
     auto one = member_json(x, tally, up);
     if (!up)
@@ -189,7 +212,12 @@ boost::json::object cluster_part::described(const std::vector<surveyed_node>& se
     nodes.push_back(std::move(one));
   }
   const auto rules = cluster::rules_of(members.whole, own_rules());
-  const auto health = cluster::assess_health(views, shards, rules);
+  auto health = cluster::assess_health(views, shards, rules);
+  boost::json::array unavailable;
+  for (const auto& outage : cluster::find_outages(views, leaderless)) {
+    unavailable.push_back(outage_json(outage));
+    health.warnings.push_back(cluster::outage_warning(outage));
+  }
   return {
     {"name", seat_.cluster},
     {"node", links_->self()},
@@ -204,7 +232,8 @@ boost::json::object cluster_part::described(const std::vector<surveyed_node>& se
       {"copies_min", health.copies_min},
       {"moving", std::count_if(shards.begin(), shards.end(), is_moving_shard)},
       {"leaders", shard_leaders(shards, shards_)},
-      {"without_leader", leaderless_shards(shards, shards_)},
+      {"without_leader", std::move(without_leader)},
+      {"unavailable", std::move(unavailable)},
       {"incomplete", boost::json::array(health.incomplete.begin(), health.incomplete.end())}}},
     {"nodes", std::move(nodes)},
     {"warnings", boost::json::array(health.warnings.begin(), health.warnings.end())},

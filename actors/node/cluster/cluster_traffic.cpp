@@ -1,11 +1,34 @@
+#include "actors/cluster/applied_watch.hpp"
 #include "actors/executors/workers/job_broker.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "runtime/base/log.hpp"
+#include "storage/raft/membership.hpp"
 
 #include <caf/send.hpp>
 
+#include <algorithm>
+
 /// What the actors of this node send to other nodes, and where the frames of those nodes go.
 namespace tutti::actors {
+
+namespace {
+
+std::vector<shard_led> stored_replicas(const storage::read_view& store, engine::shard_no shards) {
+  std::vector<shard_led> out;
+  for (engine::shard_no shard = 0; shard < shards; ++shard) {
+    const auto position = store.position(shard);
+    if (!position || position->applied == 0)
+      continue;
+    auto& replica = out.emplace_back(shard_led{.shard = shard, .applied = position->applied});
+    if (const auto members = raft::members_of(position->conf_state))
+      for (const auto& member : *members)
+        if (member.voter)
+          replica.members.push_back(member.id);
+  }
+  return out;
+}
+
+} // namespace
 
 // -- log_peers ------------------------------------------------------------------------------------
 
@@ -91,6 +114,8 @@ void cluster_part::on_other(cluster::node_no from, link::frame_kind kind,
     on_job_frame(from, word, payload);
   else if (word == shard_word::shell_call || word == shard_word::shell_answer)
     on_shell_frame(from, word, payload);
+  else if (word == shard_word::watch_applied || word == shard_word::applied_report)
+    applied_->on_frame(from, word, payload);
   else if (kind == broker_frame_kind && broker_)
     broker_->on_frame(from, payload);
   else
@@ -115,6 +140,7 @@ void cluster_part::on_applied(engine::shard_no shard, std::uint64_t applied,
 }
 
 void cluster_part::on_up(cluster::node_no peer) {
+  applied_->on_up();
   care_->wake();
   const std::lock_guard guard{lock_};
   if (executor_)
@@ -125,6 +151,7 @@ void cluster_part::on_down(cluster::node_no peer) {
   if (auto carrier = courier())
     carrier->on_down(peer);
   rows_->on_down(peer);
+  applied_->on_down(peer);
   logs_->on_down(peer);
   care_->wake();
 }
@@ -138,6 +165,8 @@ void cluster_part::on_survey(shards_seen& response) const {
   response.job_slots = load_->job_slots();
   response.gauges = load_->gauges();
   response.read_only = load_->read_only();
+  if (!std::ranges::all_of(links_->peers(), &link::peer_state::up))
+    response.replicas = stored_replicas(rows_->store(), shards_);
   const std::lock_guard guard{lock_};
   if (seat_.certificate.empty())
     return;
