@@ -1,5 +1,6 @@
 #include "runtime/cron/push_checks.hpp"
 
+#include "runtime/cron/catchup.hpp"
 #include "runtime/cron/schedule.hpp"
 #include "runtime/cron/zone.hpp"
 #include "runtime/zones/zone_rules.hpp"
@@ -62,6 +63,9 @@ std::vector<std::string> violations(const model::workflow& x, std::int64_t now_m
     auto path = "workflow.timeTriggers[" + std::to_string(at++) + "]";
     if (auto flaws = check_trigger(trigger, x.id, now_ms); !flaws.empty())
       check(trigger, path, flaws, out);
+    if (one.catchup && !parse_catchup(*one.catchup))
+      out.push_back(path + ".catchup must be all, latest, none or a duration such as 6h, found ["
+                    + *one.catchup + "]");
   }
   return out;
 }

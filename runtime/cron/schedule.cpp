@@ -4,6 +4,7 @@
 #include "runtime/model/durations.hpp"
 #include "runtime/model/enum_text.hpp"
 #include "runtime/model/ids.hpp"
+#include "runtime/model/json.hpp"
 
 #include <array>
 #include <utility>
@@ -91,6 +92,8 @@ trigger trigger_of(const model::time_trigger& x) {
   out.run_in_gap = x.run_in_gap.value_or(false);
   out.every_minute = x.every_minute.value_or(false);
   out.fuzzy_max_delay = x.fuzzy_max_delay;
+  if (x.params && !x.params->empty())
+    out.params_digest = model::name_uuid(model::json_text(*x.params));
   return out;
 }
 
@@ -127,6 +130,9 @@ std::string trigger_text(const trigger& x) {
   }
   if (x.fuzzy_max_delay)
     out += ", fuzzyMaxDelay=" + model::written(*x.fuzzy_max_delay);
+  // Triggers that differ only in their params start a run each.
+  if (!x.params_digest.empty())
+    out += ", params=" + x.params_digest;
   return out + (x.run_in_gap ? ", runInGap=true)" : ")");
 }
 

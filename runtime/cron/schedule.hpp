@@ -29,6 +29,7 @@ struct trigger {
   std::optional<std::int64_t> start_ms;
   bool run_in_gap = false;
   bool every_minute = false;
+  std::string params_digest{}; ///< empty without params
 };
 
 /// The trigger of a definition.

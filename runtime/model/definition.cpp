@@ -15,7 +15,8 @@ constexpr std::array kind_names{name{"step"}, name{"subworkflow"}, name{"foreach
 constexpr std::array failure_mode_names{name{"FAIL_AFTER_RUNNING"}, name{"FAIL_IMMEDIATELY"},
                                         name{"IGNORE_FAILURE"}};
 
-constexpr std::array run_result_names{name{"FAILURE"}, name{"SUCCESS"}};
+constexpr std::array run_result_names{name{"FAILURE"}, name{"SUCCESS"}, name{"STOP"},
+                                      name{"EXIT"}};
 constexpr std::array criticality_names{name{"CRITICAL"}, name{"HIGH"}, name{"MEDIUM"}, name{"LOW"}};
 
 constexpr std::array rule_names{name{"SEQUENTIAL"}, name{"STRICT_SEQUENTIAL"},

@@ -66,6 +66,8 @@ enum class criticality : std::uint8_t {
 enum class run_result : std::uint8_t {
   failure = 0, ///< FAILED or TIMED_OUT
   success = 1,
+  stop = 2,
+  exit = 3, ///< any of these
 };
 
 enum class run_rule : std::uint8_t {
@@ -218,6 +220,14 @@ struct step {
   /// Makes the step a hook: it runs after all others if the run has this result.
   std::optional<run_result> runs_on;
   std::optional<secret_references> secrets{};
+  /// With `runs_on`: the hook runs after this step, and depends on that step's result.
+  std::optional<std::string> hook_for{};
+  /// An expression. If it is false, the step is skipped.
+  std::optional<std::string> run_if{};
+  /// Limits the wait for signals and for the previous instance.
+  std::optional<parsable_long> wait_timeout{};
+  /// The step requires that the previous instance has completed it.
+  std::optional<bool> depends_on_past{};
 
   bool operator==(const step&) const = default;
 
@@ -236,6 +246,9 @@ struct step {
       field(19, "strict_ordering", &self::strict_ordering),
       field(70, "max_failures", &self::max_failures), field(71, "runs_on", &self::runs_on),
       field(90, "secrets", &self::secrets), field(20, "condition", &self::condition),
+      field(370, "hook_for", &self::hook_for), field(371, "if", &self::run_if),
+      field(372, "wait_timeout", &self::wait_timeout),
+      field(373, "depends_on_past", &self::depends_on_past),
       field(22, "signal_dependencies", &self::signal_dependencies),
       field(23, "signal_outputs", &self::signal_outputs), field(15, "params", &self::params),
       field(21, "steps", &self::steps));
@@ -260,6 +273,8 @@ struct workflow {
   std::optional<std::int64_t> instance_step_concurrency;
   std::optional<param_map> params;
   std::vector<step> steps;
+  /// Its runs, and the runs below them, send no signals.
+  std::optional<bool> trial{};
 
   bool operator==(const workflow&) const = default;
 
@@ -271,6 +286,7 @@ struct workflow {
                       field(12, "time_triggers", &self::time_triggers),
                       field(13, "signal_triggers", &self::signal_triggers),
                       field(8, "criticality", &self::criticality),
+                      field(370, "trial", &self::trial),
                       field(9, "instance_step_concurrency", &self::instance_step_concurrency),
                       field(10, "params", &self::params),
                       field(11, "steps", &self::steps, emit::not_empty));

@@ -87,6 +87,10 @@ std::string_view to_string(predefined_schedule x) {
 std::optional<predefined_schedule> parse_predefined_schedule(std::string_view any_case) {
   auto signed_text = any_case.starts_with('@') ? std::string{any_case}
                                                : '@' + std::string{any_case};
+  if (equal_any_case(signed_text, "@midnight"))
+    return predefined_schedule::daily;
+  if (equal_any_case(signed_text, "@annually"))
+    return predefined_schedule::yearly;
   return find_any_case<predefined_schedule>(schedule_names, signed_text);
 }
 

@@ -170,6 +170,15 @@ flaw hook_flaw(const std::vector<step>& steps, bool in_loop) {
   for (const auto& x : steps) {
     if (auto inner = hook_flaw(body_of(x), true))
       return inner;
+    const auto is_watched = [&](const step& y) { return y.id == x.hook_for.value_or("") && !y.runs_on; };
+    if (x.hook_for && (!x.runs_on || std::none_of(steps.begin(), steps.end(), is_watched)))
+      return "[workflow step definitions] step [" + x.id
+             + "] has hook_for, so it needs runs_on, and [" + *x.hook_for
+             + "] must be a top-level step that is not a hook";
+    if (x.depends_on_past.value_or(false) && (in_loop || x.runs_on))
+      return "[workflow step definitions] step [" + x.id
+             + "] cannot have depends_on_past, because it is a hook or inside a loop; for a loop, "
+               "set it on the loop step";
     if (!x.runs_on)
       continue;
     const auto start = "[workflow step definitions] step [" + x.id

@@ -2,6 +2,7 @@
 
 #include "runtime/base/ordered_map.hpp"
 #include "runtime/model/kept_form.hpp"
+#include "runtime/model/param.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -49,6 +50,9 @@ struct time_trigger {
   std::optional<bool> run_in_gap{};
   /// Allows runs that are one minute apart. Maestro requires two minutes.
   std::optional<bool> every_minute{};
+  /// Which missed times start a run: `all`, `latest`, `none` or a duration.
+  std::optional<std::string> catchup{};
+  std::optional<param_map> params{}; ///< of its runs
 
   using own_json = void;
 
@@ -62,7 +66,8 @@ struct time_trigger {
                       field(6, "timezone", &self::timezone),
                       field(7, "type", &self::type, emit::always),
                       field(8, "run_in_gap", &self::run_in_gap),
-                      field(240, "every_minute", &self::every_minute));
+                      field(240, "every_minute", &self::every_minute),
+                      field(370, "catchup", &self::catchup), field(371, "params", &self::params));
   }
 };
 

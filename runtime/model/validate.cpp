@@ -220,6 +220,10 @@ void check_steps(findings& out, const std::string& path, const std::vector<step>
     check_tags(out, here + ".tags", x.tags);
     if (x.timeout)
       out.add(here + ".timeout", timeout_flaw(*x.timeout, out.bounds()));
+    if (x.wait_timeout)
+      out.add(here + ".waitTimeout", x.signal_dependencies || x.depends_on_past
+                                       ? timeout_flaw(*x.wait_timeout, out.bounds())
+                                       : "needs signal_dependencies or depends_on_past");
     auto concurrency_max = out.bounds().foreach_concurrency_max;
     out.add(here + ".concurrency", x.concurrency && *x.concurrency > concurrency_max,
             "must be less than or equal to " + std::to_string(concurrency_max));
@@ -293,6 +297,17 @@ void check_run_params(findings& out, const std::optional<param_map>& params,
   check_params(out, place, *params);
 }
 
+void check_trigger_params(findings& out, const std::vector<time_trigger>& triggers) {
+  for (std::size_t i = 0; i < triggers.size(); ++i) {
+    const auto& params = triggers[i].params;
+    if (!params)
+      continue;
+    const auto here = in_list("workflow", ".timeTriggers", i) + ".params";
+    check_run_params(out, params, here);
+    out.add(here, params->contains("RUN_TS"), "cannot set RUN_TS, which is the scheduled time");
+  }
+}
+
 void check_initiator(findings& out, const initiator& x) {
   auto triggered = x.type == initiator_type::time || x.type == initiator_type::signal;
   out.add("initiator.triggerUuid", triggered && !x.trigger_uuid, "may not be null");
@@ -334,6 +349,8 @@ std::vector<std::string> violations(const workflow_create_request& x, const limi
   if (x.properties)
     check_properties(out, "properties.", *x.properties);
   check_workflow(out, x.workflow);
+  if (x.workflow.time_triggers)
+    check_trigger_params(out, *x.workflow.time_triggers);
   return out.take();
 }
 

@@ -5,6 +5,7 @@
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/interpolate.hpp"
+#include "runtime/params/interval_dates.hpp"
 #include "runtime/params/iso_dates.hpp"
 #include "runtime/params/kinds.hpp"
 #include "runtime/params/masked.hpp"
@@ -390,6 +391,8 @@ result<value> evaluation::resolve_in_workflow(std::string_view name) {
     const auto found = resolve(*date);
     return found ? result<value>{to_iso_date(*found)} : found;
   }
+  if (is_interval_date(name))
+    return interval_date(name, *around_.instance, [this](auto other) { return resolve(other); });
   auto at = name.find(separator);
   if (at != std::string_view::npos)
     return from_signal(name.substr(0, at), name.substr(at + separator.size()));
@@ -436,6 +439,8 @@ result<value> evaluation::resolve_in_step(std::string_view name) {
     const auto found = resolve(*date);
     return found ? result<value>{to_iso_date(*found)} : found;
   }
+  if (is_interval_date(name))
+    return interval_date(name, *around_.instance, [this](auto other) { return resolve(other); });
   // Only a step that is satisfied has anything evaluated.
   if (name == satisfied_param)
     return value{true};

@@ -31,6 +31,8 @@ struct instance_facts {
   bool dry_run = false; ///< the initiator's type is then told to be VALIDATION
   /// The lists of params that the role `run` may set; may be null.
   const model::access_control* param_access = nullptr;
+  /// Defines the data interval; null = each day.
+  const model::time_trigger* schedule = nullptr;
 };
 
 /// Every step has this BOOLEAN: whether its conditions allowed it to run (spec 02 §7.7).

@@ -4,6 +4,7 @@
 #include "runtime/model/durations.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/interpolate.hpp"
+#include "runtime/params/interval_dates.hpp"
 #include "runtime/params/iso_dates.hpp"
 
 #include <algorithm>
@@ -31,6 +32,8 @@ public:
     if (const auto* known = instance_ ? find_default(system_defaults(), name) : nullptr)
       if (auto out = known->derive(*instance_, nullptr); !out.is_null())
         return out;
+    if (instance_ && is_interval_date(name))
+      return interval_date(name, *instance_, [this](auto other) { return resolve(other); });
     if (const auto date = date_of_iso_name(name))
       if (const auto plain = resolve(*date))
         return to_iso_date(*plain);

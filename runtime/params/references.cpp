@@ -132,6 +132,8 @@ reference_set step_references(const model::step& step) {
     add_name(name, out);
   if (step.condition)
     add_expression_references(*step.condition, out);
+  if (step.run_if)
+    add_expression_references(*step.run_if, out);
   for (const auto& successor : step.transition.successors)
     add_expression_references(successor.second, out);
   add_signal_references(step, out);

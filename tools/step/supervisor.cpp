@@ -418,6 +418,9 @@ void supervisor::complete_result() {
   const bool failed = result_.exit_code != 0 || result_.signal != 0;
   if (failed && !result_.terminated && result_.message.empty())
     result_.message = err_end_.text();
+  constexpr std::size_t failure_log_lines = 10;
+  if (failed && !result_.terminated)
+    result_.failure_log = err_end_.lines(failure_log_lines);
   if (order_.sandbox && !result_.terminated)
     cgroups().explain(result_);
   result_.external_id = external_id_.finish();

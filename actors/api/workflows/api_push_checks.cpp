@@ -44,6 +44,8 @@ private:
           + ", which this version cannot run; it runs " + supported_types());
     if (x.type == model::step_type::while_)
       check_condition(name + ", condition", x.condition.value_or(std::string{}));
+    if (x.run_if)
+      check_condition(name + ", if", *x.run_if);
     if (const auto checked = engine::check_isolation(x); !checked)
       add(name + ": " + checked.error().message);
     if (x.signal_dependencies)

@@ -1,6 +1,7 @@
 #include "actors/api/workflows/risky_settings.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/cron/schedule.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/dsl/hints/shell_errors.hpp"
 
@@ -38,6 +39,19 @@ void add_script_hints(const std::vector<model::step>& steps, std::vector<std::st
   }
 }
 
+void add_schedule_hints(const std::vector<model::time_trigger>& triggers,
+                        std::vector<std::string>& out) {
+  // A fixed start, so that a document gets the same hints whenever it is checked.
+  constexpr std::int64_t year_2026_ms = 1'767'225'600'000;
+  for (std::size_t i = 0; i < triggers.size() && i < dsl::hint_limit; ++i) {
+    const auto times = cron::make_schedule(cron::trigger_of(triggers[i]), {}, year_2026_ms);
+    if (times && !times->next(year_2026_ms))
+      out.push_back("workflow.timeTriggers[" + std::to_string(i)
+                    + "] never fires: no future date matches [" + triggers[i].cron.value_or("")
+                    + "]");
+  }
+}
+
 } // namespace
 
 std::vector<std::string> unitless_age_hints(const std::optional<model::properties>& properties) {
@@ -62,6 +76,8 @@ std::vector<std::string> unitless_age_hints(const std::optional<model::propertie
 std::vector<std::string> risky_setting_hints(const model::workflow_create_request& request) {
   auto out = unitless_age_hints(request.properties);
   add_script_hints(request.workflow.steps, out);
+  if (request.workflow.time_triggers)
+    add_schedule_hints(*request.workflow.time_triggers, out);
   return out;
 }
 

@@ -4,6 +4,7 @@
 #include "runtime/model/step_types/settings.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/interpolate.hpp"
+#include "runtime/params/interval_dates.hpp"
 #include "runtime/params/iso_dates.hpp"
 
 #include <set>
@@ -16,12 +17,10 @@ namespace {
 class names_in_sight {
 public:
   explicit names_in_sight(const model::workflow& x) {
-    for (auto& one : params::system_defaults()) {
-      add(std::string{one.name});
-      if (auto iso = std::string{one.name}.append(params::iso_date_suffix);
-          params::date_of_iso_name(iso))
-        add(std::move(iso));
-    }
+    for (auto& one : params::system_defaults())
+      add_with_iso_form(one.name);
+    for (const auto name : params::interval_date_names())
+      add_with_iso_form(name);
     for (auto& one : params::step_defaults())
       add(std::string{one.name});
     add_all(params::workflow_default_params());
@@ -64,6 +63,13 @@ public:
   }
 
 private:
+  void add_with_iso_form(std::string_view name) {
+    add(std::string{name});
+    if (const auto iso = std::string{name}.append(params::iso_date_suffix);
+        params::date_of_iso_name(iso))
+      add(iso);
+  }
+
   void add_steps(const std::vector<model::step>& steps) {
     for (auto& x : steps) {
       steps_.insert(x.id);
@@ -101,7 +107,7 @@ private:
       const auto before = sight_.size();
       sight_.add_all(params::type_defaults(x.type));
       if (x.runs_on)
-        for (const auto* name : {"run_status", "run_message", "failed_step", "failure_message"})
+        for (const auto* name : {"run_status", "run_message", "failed_step", "failure_message", "failure_log"})
           sight_.add(name);
       look_at_signals(x);
       if (x.params) {
@@ -111,6 +117,9 @@ private:
             sight_.add_all(*names);
         look("step [" + x.id + "]", model::step_types::params_with_references(x));
       }
+      if (x.run_if)
+        if (const auto names = language_.references(*x.run_if))
+          look("step [" + x.id + "]", "if", *names, false);
       if (x.steps)
         look(*x.steps);
       sight_.forget_after(before);

@@ -139,6 +139,8 @@ struct job_result {
   std::string reason{};
   /// The last external id that the job reported; an empty one closes it.
   std::optional<std::string> external_id{};
+  /// The last lines of standard error, if the job failed.
+  std::string failure_log{};
 
   bool operator==(const job_result&) const = default;
 };

@@ -69,4 +69,18 @@ std::string last_line::text() const {
   return begin == std::string_view::npos ? std::string{} : cleaned(rest.substr(begin));
 }
 
+std::string last_line::lines(std::size_t count) const {
+  std::string out;
+  std::string_view rest{tail_};
+  for (; count > 0; --count) {
+    rest = rest.substr(0, rest.find_last_not_of(blanks) + 1);
+    if (rest.empty())
+      break;
+    const auto begin = rest.find_last_of("\r\n") + 1;
+    out.insert(0, cleaned(rest.substr(begin)) + (out.empty() ? "" : "\n"));
+    rest = rest.substr(0, begin);
+  }
+  return out;
+}
+
 } // namespace tutti::worker

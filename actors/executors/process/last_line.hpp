@@ -17,6 +17,9 @@ public:
   /// In valid UTF-8, without control characters, cut short when long; empty if there is none.
   std::string text() const;
 
+  /// The last lines that are not blank, each as in `text`.
+  std::string lines(std::size_t count) const;
+
 private:
   std::string tail_;
 };

@@ -113,6 +113,7 @@ engine::job_update to_update(const std::string& step_uuid, const worker::job_eve
   news.masked_outputs = params::to_masked_outputs(r.masked_outputs);
   news.message = r.message;
   news.reason = r.reason;
+  news.failure_log = r.failure_log;
   if (!r.outputs_error.empty() && news.exit_code == 0 && news.signal == 0) {
     // A job whose outputs cannot be read has failed its contract: a user error.
     news.exit_code = 1;

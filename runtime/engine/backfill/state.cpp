@@ -73,6 +73,7 @@ start_run backfill_run_request(start_run common, const backfill_time& time) {
   common.uuid = time.instance_id == 0
                   ? time.request_id
                   : model::name_uuid(time.request_id + ":" + std::to_string(time.instance_id));
+  common.time_trigger = time.time_trigger;
   auto& params = common.request.run_params;
   if (!params)
     params.emplace();

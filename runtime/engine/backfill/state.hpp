@@ -45,6 +45,9 @@ struct backfill_record {
   bool deferred = false;
   std::string stopped_by{};
   std::string stop_reason{}; ///< why the server stopped creating its runs
+  /// The instance that it created last and the key of its time, for `depends_on_past`.
+  std::int64_t last_instance = 0;
+  std::int64_t last_instance_key = 0;
 
   std::int64_t unfinished() const { return pending + queued + running; }
 
@@ -67,7 +70,9 @@ struct backfill_record {
       field(13, "failed", &Self::failed), field(14, "stopped", &Self::stopped),
       field(15, "pending_from", &Self::pending_from), field(16, "queued_from", &Self::queued_from),
       field(17, "stopping", &Self::stopping), field(18, "deferred", &Self::deferred),
-      field(19, "stopped_by", &Self::stopped_by), field(20, "stop_reason", &Self::stop_reason));
+      field(19, "stopped_by", &Self::stopped_by), field(20, "stop_reason", &Self::stop_reason),
+      field(370, "last_instance", &Self::last_instance),
+      field(371, "last_instance_key", &Self::last_instance_key));
   }
 };
 

@@ -56,7 +56,8 @@ struct backfill_time {
   time_state state = time_state::pending;
   std::int64_t instance_id = 0;
   std::int64_t run_id = 0;
-  bool launched = false; ///< a run of that instance has left the queue
+  bool launched = false;         ///< a run of that instance has left the queue
+  std::int64_t time_trigger = 0; ///< as in `start_run`
 
   bool operator==(const backfill_time&) const = default;
 
@@ -67,7 +68,8 @@ struct backfill_time {
                       field(3, "label", &Self::label), field(4, "timezone", &Self::timezone),
                       field(5, "request_id", &Self::request_id), field(6, "state", &Self::state),
                       field(7, "instance_id", &Self::instance_id),
-                      field(8, "run_id", &Self::run_id), field(9, "launched", &Self::launched));
+                      field(8, "run_id", &Self::run_id), field(9, "launched", &Self::launched),
+                      field(370, "time_trigger", &Self::time_trigger));
   }
 };
 

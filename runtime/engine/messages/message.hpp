@@ -9,6 +9,7 @@
 #include "runtime/engine/messages/breakpoint.hpp"
 #include "runtime/engine/messages/dropped_signal.hpp"
 #include "runtime/engine/messages/metrics.hpp"
+#include "runtime/engine/messages/past_step.hpp"
 #include "runtime/engine/messages/permit.hpp"
 #include "runtime/engine/messages/record.hpp"
 #include "runtime/engine/messages/remote.hpp"
@@ -73,6 +74,8 @@ struct child_order {
   std::optional<run_signals> signals;
   /// Whose rights the step has; set only behind a login.
   std::optional<std::string> parent_owner{};
+  std::optional<model::time_trigger> schedule{}; ///< defines the parent's data interval
+  bool trial = false;                            ///< as in `run_properties`
 
   template <class self = child_order>
   static constexpr auto fields() {
@@ -84,6 +87,7 @@ struct child_order {
                       field(6, "shown_workflow_id", &self::shown_workflow_id),
                       field(7, "shown_owner", &self::shown_owner),
                       field(8, "first_timezone", &self::first_timezone),
+                      field(370, "schedule", &self::schedule), field(371, "trial", &self::trial),
                       field(10, "signals", &self::signals),
                       field(70, "parent_owner", &self::parent_owner));
   }
@@ -100,6 +104,8 @@ struct start_run {
   /// A step starts it, and is told in place of a client.
   std::optional<child_order> child;
   std::optional<run_signals> signals; ///< of a signal trigger
+  /// The position of the time trigger that it is for, counted from 1; 0 = none.
+  std::int64_t time_trigger = 0;
 
   bool is_idempotent() const { return !uuid.empty(); }
 
@@ -108,6 +114,7 @@ struct start_run {
     using model::field;
     return field_list(field(1, "version", &self::version), field(2, "request", &self::request),
                       field(3, "uuid", &self::uuid), field(4, "child", &self::child),
+                      field(370, "time_trigger", &self::time_trigger),
                       field(10, "signals", &self::signals));
   }
 };
@@ -527,6 +534,7 @@ struct step_ended {
   std::string step_uuid;
   std::string failure; ///< why it is not complete
   std::string cause{}; ///< the job's own error line, if `failure` contains one
+  std::string failure_log{}; ///< as in `step_state`
 
   template <class self = step_ended>
   static constexpr auto fields() {
@@ -537,6 +545,7 @@ struct step_ended {
                       field(6, "conditions", &self::conditions), field(7, "leaves", &self::leaves),
                       field(8, "failure_mode", &self::failure_mode),
                       field(9, "ignore_failure_mode", &self::ignore_failure_mode),
+                      field(370, "failure_log", &self::failure_log),
                       field(70, "failure", &self::failure), field(180, "cause", &self::cause));
   }
 };
@@ -767,6 +776,7 @@ struct job_update {
   /// With `failed_to_start`: a `failure_reason`. Empty from nodes of older versions.
   std::string reason{};
   model::job_file_report files{};
+  std::string failure_log{}; ///< the last lines of standard error of a process that failed
 
   template <class self = job_update>
   static constexpr auto fields() {
@@ -778,6 +788,7 @@ struct job_update {
       field(7, "message", &self::message), field(8, "outputs_error", &self::outputs_error),
       field(150, "external_id", &self::external_id),
       field(151, "external_id_seq", &self::external_id_seq),
+      field(370, "failure_log", &self::failure_log),
       field(20, "start_time", &self::start_time), field(21, "process", &self::process),
       field(210, "files", &self::files), field(120, "masked_outputs", &self::masked_outputs),
       field(180, "reason", &self::reason));
@@ -852,7 +863,7 @@ using message = std::variant<
   scheduled_started, purge_runs, runs_purged, ask_parent, release_child, count_workflow,
   save_samples, open_change_log, append_audit, worker_report, change_records, signal_duplicated,
   signals_dropped, start_backfill, change_backfill, put_blob_rows, record_blob_object,
-  release_blobs, blob_objects_deleted, annotate_run>;
+  release_blobs, blob_objects_deleted, annotate_run, check_past_step, past_step_checked>;
 
 using message_ptr = std::shared_ptr<const message>;
 

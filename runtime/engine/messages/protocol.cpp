@@ -8,6 +8,7 @@
 #include "runtime/model/hooks/message_hook.hpp"
 #include "runtime/model/loops/loop_rows.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/params/interval_dates.hpp"
 #include "runtime/params/references.hpp"
 
 #include <algorithm>
@@ -141,10 +142,36 @@ bool is_newer_action(const message& request) {
          || (resume && resume->discard_queued);
 }
 
+bool reads_interval_dates(const params::reference_set& references) {
+  return std::ranges::any_of(references, params::is_interval_date);
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
+bool has_pipeline_settings(const model::step& step) {
+  return step.run_if || step.wait_timeout || step.depends_on_past || step.hook_for
+         || step.runs_on > model::run_result::success
+         || reads_interval_dates(params::step_references(step))
+         || (step.steps && std::ranges::any_of(*step.steps, has_pipeline_settings));
+}
+
+/// An older leader would drop these fields, and does not know these dates.
+bool needs_pipeline_settings(const model::workflow& definition) {
+  for (const auto& trigger : definition.time_triggers.value_or(std::vector<model::time_trigger>{}))
+    if (trigger.catchup || trigger.params)
+      return true;
+  for (const auto& entry : definition.params.value_or(model::param_map{}))
+    if (reads_interval_dates(params::param_references(entry.second)))
+      return true;
+  return definition.trial || std::ranges::any_of(definition.steps, has_pipeline_settings);
+}
+
 /// The protocol that newer fields of an older message require.
 std::uint64_t protocol_of_content(const message& x) {
   if (const auto* push = std::get_if<push_definition>(&x);
       push && has_loop_rows(push->request.workflow.steps))
+    return protocol_4;
+  if (const auto* push = std::get_if<push_definition>(&x);
+      push && needs_pipeline_settings(push->request.workflow))
     return protocol_4;
   if (sets_allowed_params(x) || calls_get_from_while(x) || is_newer_action(x))
     return protocol_4;

@@ -94,6 +94,7 @@ struct start_scheduled {
   time_ms due = 0; ///< the timer that fired
   std::vector<due_run> runs;
   std::vector<std::string> next_requests; ///< runs that are due too and come with the next message
+  std::string skipped{}; ///< for the timeline: the times that `catchup` has left out
 
   bool operator==(const start_scheduled&) const = default;
 
@@ -102,7 +103,8 @@ struct start_scheduled {
     using model::field;
     return field_list(field(1, "trigger_uuid", &Self::trigger_uuid), field(2, "due", &Self::due),
                       field(3, "runs", &Self::runs),
-                      field(4, "next_requests", &Self::next_requests));
+                      field(4, "next_requests", &Self::next_requests),
+                      field(370, "skipped", &Self::skipped));
   }
 };
 

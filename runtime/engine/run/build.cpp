@@ -13,6 +13,7 @@
 #include "runtime/engine/run/supplied_params.hpp"
 #include "runtime/engine/run/version_change.hpp"
 #include "runtime/engine/step/child_run.hpp"
+#include "runtime/model/hooks/conditions.hpp"
 #include "runtime/params/alerting.hpp"
 #include "runtime/params/evaluate.hpp"
 #include "runtime/params/fields.hpp"
@@ -46,6 +47,7 @@ params::instance_facts facts_of(const run_spec& spec, const model::workflow& def
   facts.first_trigger_timezone = spec.shown_workflow_id.empty() && spec.first_timezone.empty()
                                    ? first_timezone_of(definition)
                                    : spec.first_timezone;
+  facts.schedule = schedule_of(spec, definition);
   facts.policy = spec.policy;
   if (spec.properties.param_access)
     facts.param_access = &*spec.properties.param_access;
@@ -109,8 +111,23 @@ void take_order(run_spec& spec, const child_order& order) {
   spec.shown_workflow_id = order.shown_workflow_id;
   spec.shown_owner = order.shown_owner;
   spec.first_timezone = order.first_timezone;
+  spec.schedule = order.schedule;
+  spec.properties.trial = spec.properties.trial || order.trial;
   if (order.signals)
     spec.signals = order.signals;
+}
+
+/// Gives a scheduled or backfilled run the params and the data interval of its trigger.
+void take_time_trigger(run_spec& spec, const model::workflow& definition, std::int64_t position) {
+  const auto& triggers = definition.time_triggers;
+  if (!triggers || position < 1 || position > std::ssize(*triggers))
+    return;
+  const auto& trigger = (*triggers)[static_cast<std::size_t>(position - 1)];
+  if (position > 1)
+    spec.schedule = schedule_to_store(&trigger);
+  for (const auto& [name, param] : trigger.params.value_or(model::param_map{}))
+    if (!spec.run_params.contains(name))
+      spec.run_params.append(name, param);
 }
 
 /// A parent of another owner gives inputs only at the start, where its rights for them are checked.
@@ -241,6 +258,7 @@ result<run_spec> outline_run(const start_inputs& in, const surroundings& around)
   if (props.owner)
     spec.properties.owner = props.owner->name;
   spec.properties.run_as = run_as_of(*in.definition);
+  spec.properties.trial = spec.properties.trial || in.definition->trial.value_or(false);
   spec.properties.alerting = props.alerting;
   spec.properties.step_concurrency = props.step_concurrency;
   spec.properties.tags = props.tags;
@@ -251,6 +269,7 @@ result<run_spec> outline_run(const start_inputs& in, const surroundings& around)
   if (auto ok = check_params(spec, *in.definition, nullptr, around); !ok)
     return ok.error();
   restrict_unlisted_run_params(spec);
+  take_time_trigger(spec, *in.definition, in.request->time_trigger);
   return spec;
 }
 
@@ -282,8 +301,7 @@ status evaluate_run(run_spec& spec, const start_inputs& in, const surroundings& 
       spec.params = *in.definition->params;
     const auto& steps = in.definition->steps;
     if (in.request->request.persist_failed_run
-        && std::any_of(steps.begin(), steps.end(),
-                       [](const auto& x) { return x.runs_on == model::run_result::failure; }))
+        && std::any_of(steps.begin(), steps.end(), model::is_run_failure_hook))
       evaluate_for_hooks(spec.params, inputs, around.now);
     withhold_unchecked_values(spec.params, *in.definition);
     return as_clients_know(made.error());

@@ -139,6 +139,22 @@ struct step_trial {
   }
 };
 
+/// A param of the wrong type or mode would fail each run of its trigger.
+status try_trigger_params(const model::workflow& workflow, params::workflow_inputs inputs) {
+  if (!workflow.time_triggers)
+    return unit{};
+  for (const auto& trigger : *workflow.time_triggers) {
+    if (!trigger.params)
+      continue;
+    inputs.run_params = &*trigger.params;
+    if (const auto tried = params::evaluate_workflow_params(inputs, some_time); !tried)
+      return bad_request("with the params of time trigger "
+                         + std::to_string(&trigger - workflow.time_triggers->data() + 1) + ": "
+                         + tried.error().message);
+  }
+  return unit{};
+}
+
 /// The first thing that goes wrong.
 status try_all(const model::workflow_create_request& request,
                const params::expression_evaluator& language, const template_reader& templates,
@@ -165,6 +181,8 @@ status try_all(const model::workflow_create_request& request,
   auto evaluated = params::evaluate_workflow_params(inputs, some_time);
   if (!evaluated)
     return evaluated.error();
+  if (auto ok = try_trigger_params(workflow, inputs); !ok)
+    return ok;
   if (workflow.timeout)
     if (auto ok = params::timeout_ms(*workflow.timeout, *evaluated, &inputs.instance); !ok)
       return ok.error();

@@ -39,7 +39,7 @@ void name_failed_job(const instance_memory& mem, run_ended& news) {
 void run_processor::end_if_done() {
   if (!mem_.state.launched || over())
     return;
-  if (mem_.run->workflow->has_hooks && (mem_.running == 0 || mem_.state.verdict))
+  if (mem_.run->workflow->has_hooks && (mem_.state.verdict || !has_running_steps()))
     start_hooks();
   if (mem_.running == 0)
     end_run(mem_.state.verdict.value_or(own_result()));
@@ -51,8 +51,9 @@ run_status run_processor::own_result() const {
   auto any = false;
   auto timed_out = false;
   auto stopped = false;
-  for (auto& step : mem_.steps) {
-    if (!step.ended)
+  for (std::size_t at = 0; at < mem_.steps.size(); ++at) {
+    const auto& step = mem_.steps[at];
+    if (!step.ended || definition_at(at).runs_on)
       continue;
     any = true;
     if (step.brief.status == step_status::fatally_failed

@@ -1,13 +1,18 @@
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/engine/run/processor.hpp"
 #include "runtime/engine/step/retry.hpp"
+#include "runtime/model/hooks/conditions.hpp"
+#include "runtime/params/references.hpp"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 
 namespace tutti::engine {
 
-// Hooks are the steps of `on_failure` and `on_success`. They start when all others have ended and
-// the result is fixed; the run ends after them.
+// Hooks are the steps of `on_failure`, `on_success`, `on_stop` and `on_exit`. Those of the run
+// start when all other steps have ended and the result is fixed, and those of a step when that has
+// ended. The run ends after all of them.
 
 using model::run_status;
 
@@ -39,7 +44,7 @@ std::int64_t hook_deadline_ms(const model::step& hook, const run_context& run) {
 
 /// A param that can stand between quotes in JSON and in a shell: look-alikes replace the characters
 /// that have a meaning there.
-model::param quotable_param(std::string_view text) {
+model::param quotable_param(std::string_view text, bool keep_lines = false) {
   std::string out;
   for (const auto c : text) {
     if (c == '"' || c == '\'' || c == '`')
@@ -48,10 +53,36 @@ model::param quotable_param(std::string_view text) {
       out += "\uFF04";
     else if (c == '\\')
       out += "\u2216";
+    else if (c == '\n' && keep_lines)
+      out += c;
     else
       out += static_cast<unsigned char>(c) < ' ' ? ' ' : c;
   }
   return model::make_param(model::value{std::move(out)});
+}
+
+model::run_result hook_condition_of(run_status result) {
+  if (result == run_status::stopped)
+    return model::run_result::stop;
+  return result == run_status::succeeded ? model::run_result::success : model::run_result::failure;
+}
+
+/// The result of a step as its hooks see it; nothing if it has not run.
+std::optional<run_status> result_of_step(model::step_status status) {
+  switch (status) {
+    case model::step_status::succeeded:
+      return run_status::succeeded;
+    case model::step_status::stopped:
+      return run_status::stopped;
+    case model::step_status::timed_out:
+      return run_status::timed_out;
+    case model::step_status::fatally_failed:
+    case model::step_status::internally_failed:
+    case model::step_status::completed_with_error:
+      return run_status::failed;
+    default:
+      return std::nullopt;
+  }
 }
 
 bool is_cause_of_failure(model::step_status x) {
@@ -67,20 +98,17 @@ void run_processor::start_hooks() {
   const auto overall = overall_result(own);
   const auto& spec = mem_.run->spec;
   const auto nothing_new = spec.start_steps.empty() && spec.baseline_status == overall;
-  if (overall == run_status::stopped || nothing_new)
+  if (nothing_new)
     return;
-  const auto wanted = overall == run_status::succeeded ? model::run_result::success
-                                                       : model::run_result::failure;
   std::int64_t timeout_ms = 0;
   for (std::size_t at = 0; at < mem_.steps.size(); ++at) {
-    if (definition_at(at).runs_on != wanted)
+    const auto& hook = definition_at(at);
+    if (hook.hook_for ? !mem_.steps[at].started
+                      : !model::hook_runs_on(hook, hook_condition_of(overall)))
       continue;
-    timeout_ms = std::max(timeout_ms, hook_deadline_ms(definition_at(at), *mem_.run));
-    if (mem_.steps[at].started)
-      continue;
-    start_step request;
-    request.hook_params = hook_params(overall);
-    send_start(at, std::move(request));
+    timeout_ms = std::max(timeout_ms, hook_deadline_ms(hook, *mem_.run));
+    if (!mem_.steps[at].started)
+      start_hook(at, overall, cause_of(overall));
   }
   const auto timer_was_set = state.verdict && (state.timeout_due != 0 || state.ending);
   if (timer_was_set || mem_.running == 0)
@@ -122,16 +150,54 @@ run_processor::result_cause run_processor::cause_of(run_status overall) const {
     why = mem_.state.ended_by;
   if (!why.empty())
     sentence += ": " + why;
-  return {std::move(step_id), std::move(why), std::move(sentence)};
+  return {std::move(step_id), std::move(why), std::move(sentence),
+          first ? first->failure_log : std::string{}};
 }
 
-model::param_map run_processor::hook_params(run_status overall) const {
-  const auto cause = cause_of(overall);
+/// Safe to repeat. A hook starts once in a run, even if its step is restarted there.
+void run_processor::start_hooks_of_step(std::size_t at) {
+  const auto& step = mem_.steps[at];
+  const auto result = result_of_step(step.brief.status);
+  if (!mem_.run->workflow->has_hooks || !step.ended || !result)
+    return;
+  const auto& id = definition_at(at).id;
+  for (std::size_t hook = 0; hook < mem_.steps.size(); ++hook) {
+    const auto& definition = definition_at(hook);
+    if (!definition.hook_for || *definition.hook_for != id || mem_.steps[hook].started
+        || !model::hook_runs_on(definition, hook_condition_of(*result)))
+      continue;
+    const auto failed = hook_condition_of(*result) == model::run_result::failure;
+    start_hook(hook, *result,
+               {.step_id = failed ? std::string{id} : std::string{},
+                .message = step.failure,
+                .sentence = fmt::format("step {} {}{}{}", std::string_view{id}, to_string(*result),
+                                        step.failure.empty() ? "" : ": ", step.failure),
+                .log = step.failure_log});
+  }
+}
+
+void run_processor::start_hook(std::size_t at, run_status result, const result_cause& cause) {
   const auto name = mem_.id.workflow_id + "/" + std::to_string(mem_.id.instance_id);
-  return {{"run_status", quotable_param(to_string(overall))},
-          {"failed_step", quotable_param(cause.step_id)},
-          {"failure_message", quotable_param(cause.message)},
-          {"run_message", quotable_param(name + " " + cause.sentence)}};
+  start_step request;
+  request.hook_params = {{"run_status", quotable_param(to_string(result))},
+                         {"failed_step", quotable_param(cause.step_id)},
+                         {"failure_message", quotable_param(cause.message)},
+                         {"run_message", quotable_param(name + " " + cause.sentence)}};
+  const auto& own = definition_at(at).params;
+  // Definitions may have a param of that name.
+  if (params::step_references(definition_at(at)).contains(model::failure_log_param)
+      && !mem_.run->spec.params.contains(model::failure_log_param)
+      && !(own && own->contains(model::failure_log_param)))
+    request.hook_params.append(model::failure_log_param, quotable_param(cause.log, true));
+  send_start(at, std::move(request));
+}
+
+/// Hooks do not count.
+bool run_processor::has_running_steps() const {
+  for (std::size_t at = 0; at < mem_.steps.size(); ++at)
+    if (mem_.steps[at].started && !mem_.steps[at].ended && !definition_at(at).runs_on)
+      return true;
+  return false;
 }
 
 /// For the step above this run; empty unless the run has failed.

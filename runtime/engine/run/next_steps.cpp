@@ -20,6 +20,8 @@ void run_processor::act_on_loaded_steps() {
   for (std::size_t i = 0; i < mem_.steps.size(); ++i)
     if (mem_.steps[i].ends_all)
       fail_immediately(steps[i].id);
+  for (std::size_t i = 0; i < mem_.steps.size(); ++i)
+    start_hooks_of_step(i);
   start_all_ready();
 }
 
@@ -73,8 +75,10 @@ status run_processor::on(const step_ended& x) {
   }
   step.failure = x.failure;
   step.cause = x.cause;
+  step.failure_log = x.failure_log;
   mem_.leaves.add(x.leaves);
   remember_params(x);
+  start_hooks_of_step(at);
   auto fatal = x.status == step_status::fatally_failed && !x.ignore_failure_mode;
   if (fatal && x.failure_mode == model::failure_mode::fail_immediately)
     fail_immediately(x.step_id);

@@ -26,6 +26,7 @@ public:
   status on(const await_end& x);
   status on(const note_run& x);
   status on(const ask_values& x);
+  status on(const check_past_step& request);
   status finish();
 
 private:
@@ -78,13 +79,16 @@ private:
     std::string step_id;
     std::string message;
     std::string sentence; ///< `FAILED at step load: ...`
+    std::string log{};
   };
 
   void start_hooks();
+  void start_hooks_of_step(std::size_t at);
+  void start_hook(std::size_t at, model::run_status result, const result_cause& cause);
+  bool has_running_steps() const;
   result_cause cause_of(model::run_status overall) const;
   std::string failure_for_parent() const;
   std::optional<bool> hooks_failed() const;
-  model::param_map hook_params(model::run_status overall) const;
 
   // -- restart.cpp --------------------------------------------------------------------------------
 

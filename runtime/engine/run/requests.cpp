@@ -1,7 +1,10 @@
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/run/processor.hpp"
 #include "runtime/engine/step/asked_values.hpp"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 
@@ -48,6 +51,30 @@ result<bool> run_processor::end_is_applied() const {
   if (!applied)
     return applied.error();
   return *applied && is_terminal((*applied)->status);
+}
+
+status run_processor::on(const check_past_step& request) {
+  past_step_checked response{.step_uuid = request.step_uuid};
+  // Without a run, `create_run` is still on its way, and the step will ask again.
+  if (mem_.run) {
+    const auto at = mem_.run->workflow->position(request.step.step_id);
+    const auto* carried = find_carried(mem_.run->spec, request.step.step_id);
+    auto latest = model::step_status::not_created;
+    if (at != compiled_workflow::npos)
+      latest = at < mem_.state.steps.size() ? mem_.state.steps[at].status
+                                            : mem_.steps[at].brief.status;
+    if (latest == model::step_status::not_created && carried && at != compiled_workflow::npos
+        && !mem_.steps[at].in_dag)
+      latest = carried->status;
+    // A step that is new in this version has no past.
+    response.complete = at == compiled_workflow::npos || model::is_complete(latest);
+    if (!response.complete && over())
+      response.failure = fmt::format("has finished as {} with this step {}",
+                                     to_string(mem_.state.status), to_string(latest));
+  }
+  send(request.step, std::move(response));
+  out_.at_rest = mem_.run ? over() : mem_.waiters.empty();
+  return unit{};
 }
 
 /// Of a run that goes on, what its steps have by now.

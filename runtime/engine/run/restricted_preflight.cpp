@@ -18,7 +18,8 @@ constexpr std::int64_t preflight_time = 1'600'000'000'000;
 /// Stands in for what a hook is told about its run. A hook that fails only then is a lost alert.
 model::param_map sample_hook_params() {
   model::param_map out;
-  for (const auto* name : {"run_status", "failed_step", "failure_message", "run_message"})
+  for (const auto* name :
+       {"run_status", "failed_step", "failure_message", "run_message", "failure_log"})
     out.append(name, model::make_param(model::value{std::string{"sample"}}));
   return out;
 }

@@ -85,6 +85,27 @@ const std::string& run_context::first_timezone() const {
            : spec.first_timezone;
 }
 
+const model::time_trigger* schedule_of(const run_spec& spec, const model::workflow& definition) {
+  if (spec.schedule)
+    return &*spec.schedule;
+  const auto& triggers = definition.time_triggers;
+  return triggers && !triggers->empty() ? &triggers->front() : nullptr;
+}
+
+std::optional<model::time_trigger> schedule_to_store(const model::time_trigger* trigger) {
+  if (!trigger)
+    return std::nullopt;
+  auto copy = *trigger;
+  copy.params.reset();
+  return copy;
+}
+
+const model::time_trigger* run_context::schedule() const {
+  if (loop)
+    return loop->spec.schedule ? &*loop->spec.schedule : nullptr;
+  return schedule_of(spec, workflow->workflow);
+}
+
 std::optional<std::int64_t> run_context::tree_concurrency() const {
   if (!loop && spec.is_child)
     return spec.tree_concurrency;

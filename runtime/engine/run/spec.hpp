@@ -81,6 +81,7 @@ struct run_properties {
   std::string run_as{};
   /// Only the lists of params in `access_control`; absent if it has none.
   std::optional<model::access_control> param_access{};
+  bool trial = false; ///< it sends no signals, because it or a run above it is a trial
 
   bool operator==(const run_properties&) const = default;
 
@@ -92,6 +93,7 @@ struct run_properties {
                       field(4, "step_concurrency", &self::step_concurrency),
                       field(5, "tags", &self::tags), field(7, "runs_max", &self::runs_max),
                       field(20, "run_as", &self::run_as),
+                      field(370, "trial", &self::trial),
                       field(110, "param_access", &self::param_access));
   }
 
@@ -144,6 +146,7 @@ struct loop_spec {
   ordered_map<model::param_origin> value_origins;
   /// What the body reads of steps before the loop, by `step__param`.
   model::param_map outer_params{};
+  std::optional<model::time_trigger> schedule{}; ///< defines the data interval
 
   template <class self = loop_spec>
   static constexpr auto fields() {
@@ -160,6 +163,7 @@ struct loop_spec {
       field(16, "run_ts", &self::run_ts), field(17, "shown_workflow_id", &self::shown_workflow_id),
       field(18, "shown_owner", &self::shown_owner), field(19, "restart", &self::restart),
       field(20, "first_timezone", &self::first_timezone),
+      field(370, "schedule", &self::schedule),
       field(110, "value_origins", &self::value_origins), field(30, "counted_in", &self::counted_in),
       field(31, "signals", &self::signals), field(70, "versions", &self::versions),
       field(100, "outer_params", &self::outer_params));
@@ -256,6 +260,9 @@ struct run_spec {
   /// Restart: what the API shows as `run_properties`, if `properties` has newer limits.
   std::optional<run_properties> shown_properties{};
   std::int64_t backfill_id = 0; ///< the backfill that created the instance; 0 = none
+  /// Defines the data interval, if the first trigger of the definition does not.
+  std::optional<model::time_trigger> schedule{};
+  std::int64_t past_instance_id = 0; ///< that `depends_on_past` refers to; 0 = none
 
   template <class self = run_spec>
   static constexpr auto fields() {
@@ -283,6 +290,8 @@ struct run_spec {
       field(100, "warnings", &self::warnings),
       field(101, "shown_properties", &self::shown_properties),
       field(125, "backfill_id", &self::backfill_id),
+      field(370, "schedule", &self::schedule),
+      field(371, "past_instance_id", &self::past_instance_id),
       field(70, "versions", &self::versions));
   }
 
@@ -357,6 +366,8 @@ public:
   /// The zone of the first time trigger, of the workflow itself or handed on as `shown_owner` is;
   /// empty = UTC. Dates of the run are told in it (spec 02 §12.1).
   const std::string& first_timezone() const;
+  /// The trigger that defines the data interval; null if there is none.
+  const model::time_trigger* schedule() const;
   /// The workflow that has the definition: its own id, or of an iteration that around all loops.
   const std::string& defining_workflow() const;
 
@@ -372,6 +383,12 @@ using run_ptr = std::shared_ptr<const run_context>;
 
 /// The zone of the first time trigger; empty if there is none.
 const std::string& first_timezone_of(const model::workflow& definition);
+
+/// The trigger that defines the data interval of a run; null if there is none.
+const model::time_trigger* schedule_of(const run_spec& spec, const model::workflow& definition);
+
+/// A copy with only what the data interval depends on.
+std::optional<model::time_trigger> schedule_to_store(const model::time_trigger* trigger);
 
 /// The step that has started a run. @pre it has ancestors
 entity_id parent_step(const model::initiator& x);

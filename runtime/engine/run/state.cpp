@@ -121,6 +121,7 @@ void take_progress(instance_memory& mem, std::size_t at, const step_state& state
   if (!is_complete(status) || status == step_status::completed_with_error)
     step.failure = failure_with_cause(state);
   step.cause = job_error_line(state);
+  step.failure_log = state.failure_log;
   step.ends_all = status == step_status::fatally_failed && !state.ignore_failure_mode
                   && definition.failure_mode == model::failure_mode::fail_immediately;
   if (is_complete(status))

@@ -88,6 +88,7 @@ struct step_progress {
   bool passed_through = false;
   std::string failure; ///< why it has ended and is not complete
   std::string cause{}; ///< as in `step_ended`
+  std::string failure_log{};
 };
 
 struct instance_memory {

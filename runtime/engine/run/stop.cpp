@@ -112,8 +112,10 @@ void run_processor::limit_leaves() {
 }
 
 void run_processor::stop_steps(terminate_run how) {
+  // Until the result is fixed, a running hook reports on a step, and must be able to finish.
   for (std::size_t i = 0; i < mem_.steps.size(); ++i)
-    if (mem_.steps[i].started && !mem_.steps[i].ended)
+    if (mem_.steps[i].started && !mem_.steps[i].ended
+        && (mem_.state.verdict || !definition_at(i).runs_on))
       send(step_at(i), terminate_step{how});
   mem_.state.ending = std::move(how);
   changed_ = true;

@@ -1,13 +1,18 @@
 #include "runtime/base/invariant.hpp"
+#include "runtime/cron/catchup.hpp"
 #include "runtime/cron/schedule.hpp"
 #include "runtime/engine/schedule/state.hpp"
+#include "runtime/model/int_seq.hpp"
+
+#include <fmt/format.h>
 
 #include <map>
 #include <optional>
 #include <utility>
 
-/// Each time at which a trigger in force fires starts one run, however late: the oldest first,
-/// `runs_per_look` at a time. Times before the triggers came into force start none.
+/// Each time at which a trigger in force fires starts one run, unless its `catchup` leaves the
+/// time out: the oldest first, `runs_per_look` at a time. Times before the triggers came into
+/// force start none.
 namespace tutti::engine {
 
 namespace {
@@ -59,6 +64,36 @@ std::vector<due_run> due_runs(schedule_state& state, const std::string& workflow
   return out;
 }
 
+/// Moves each trigger past the missed times that its `catchup` leaves out, and describes them.
+std::string skip_missed_times(schedule_state& state, const std::string& workflow_id,
+                              const std::vector<model::time_trigger>& triggers, time_ms now) {
+  constexpr std::size_t note_bytes_max = 1000;
+  const auto utc = [](time_ms time) {
+    const auto minutes = time / 60'000;
+    const auto date = model::day_of_number(minutes / 1440);
+    return fmt::format("{}-{:02}-{:02} {:02}:{:02} UTC", date / 10'000, date / 100 % 100,
+                       date % 100, minutes / 60 % 24, minutes % 60);
+  };
+  std::string note;
+  for (std::size_t i = 0; i < triggers.size(); ++i) {
+    auto& progress = state.triggers[i];
+    const auto policy = triggers[i].catchup ? cron::parse_catchup(*triggers[i].catchup)
+                                            : std::nullopt;
+    if (!policy || progress.next == 0 || progress.next > now)
+      continue;
+    const auto times = ready(workflow_id, triggers[i], state.subscribed);
+    const auto last = times ? cron::last_skipped_time(*times, *policy, now) : std::nullopt;
+    if (!last || *last < progress.next)
+      continue;
+    if (note.size() < note_bytes_max)
+      note += fmt::format("{}Time trigger {} skipped its missed times from {} to {} (catchup: {})",
+                          note.empty() ? "" : "; ", i + 1, utc(progress.next), utc(*last),
+                          *triggers[i].catchup);
+    progress = {.last = *last, .next = next_of(times, *last)};
+  }
+  return note;
+}
+
 void pass_runs(schedule_state& state, const std::vector<due_run>& runs) {
   for (const auto& run : runs) {
     auto& progress = state.triggers.at(static_cast<std::size_t>(run.trigger));
@@ -87,10 +122,12 @@ schedule_state subscribe(const model::workflow& definition, time_ms now) {
 start_scheduled plan_starts(schedule_state& state, const std::string& workflow_id,
                             const std::vector<model::time_trigger>& triggers, time_ms now) {
   invariant(state.triggers.size() == triggers.size(), "each trigger has its progress");
+  auto skipped = skip_missed_times(state, workflow_id, triggers, now);
   start_scheduled out{.trigger_uuid = state.trigger_uuid,
                       .due = state.due,
                       .runs = due_runs(state, workflow_id, triggers, now),
-                      .next_requests = {}};
+                      .next_requests = {},
+                      .skipped = std::move(skipped)};
   if (out.runs.size() < runs_per_look)
     return out;
   auto after = state;

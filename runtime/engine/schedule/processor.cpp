@@ -3,12 +3,18 @@
 #include "runtime/engine/index/update.hpp"
 #include "runtime/engine/rows/rows.hpp"
 
+#include <utility>
+
 namespace tutti::engine {
 
 status schedule_processor::on(const set_schedule& x) {
   auto& state = mem_.state;
-  if (state && x.next && state->trigger_uuid == x.next->trigger_uuid)
+  if (state && x.next && state->trigger_uuid == x.next->trigger_uuid) {
+    // `catchup` is not part of the id.
+    if (std::exchange(state->definitions, x.next->definitions) != x.next->definitions)
+      write_row(rows::schedule(mem_.workflow_id), *state);
     return unit{};
+  }
   if (state && state->due != 0)
     disarm(timer_kind::time_trigger, state->due);
   if (state && !x.next)
@@ -25,7 +31,7 @@ status schedule_processor::on(const timer_fired& x) {
     return unit{};
   auto planned = *mem_.state;
   auto request = plan_starts(planned, mem_.workflow_id, planned.definitions, ctx_.now);
-  // The rules of a time zone have changed.
+  // Missed times were skipped, or the rules of a time zone have changed.
   if (planned.triggers != mem_.state->triggers) {
     mem_.state = std::move(planned);
     write_row(rows::schedule(mem_.workflow_id), *mem_.state);

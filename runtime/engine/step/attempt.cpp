@@ -80,7 +80,7 @@ void step_processor::begin_attempt() {
     end(step_status::skipped);
     return;
   }
-  if (prepare())
+  if (passes_condition() && prepare())
     run_attempt();
 }
 
@@ -108,7 +108,7 @@ bool step_processor::prepare() {
 /// What no breakpoint holds: to WAITING_FOR_PERMITS.
 bool step_processor::pass_gates() {
   move(step_status::waiting_for_signals);
-  if (!has_signals())
+  if (!begin_waiting())
     return false;
   move(step_status::evaluating_params);
   return evaluate_params();
@@ -182,7 +182,9 @@ void step_processor::on(const timer_fired& x) {
   auto status = mem_.state.state.status;
   switch (x.kind) {
     case timer_kind::sleep:
-      if (mem_.state.wake_due == x.due && !defer_late_lease())
+      if (mem_.state.wake_due == x.due && mem_.state.awaits_past)
+        ask_past_instance();
+      else if (mem_.state.wake_due == x.due && !defer_late_lease())
         on_wake();
       break;
     case timer_kind::step_timeout:

@@ -19,6 +19,8 @@ void step_processor::on_timeout() {
   changed_ = true;
   if (is_cancelling())
     return finish_cancel_job("the job timed out");
+  if (mem_.state.state.status == step_status::waiting_for_signals)
+    return fail_for_wait_timeout();
   if (mem_.state.ending)
     return;
   terminate_run how{stop_kind::time_out, "maestro", false, std::string{step_timeout_reason}};
@@ -124,6 +126,7 @@ void step_processor::end(step_status as) {
   leave_breakpoint();
   give_back_permits();
   forget_answers();
+  add_exit_code(as);
   if (model::is_complete(as))
     evaluate_conditions(as != step_status::unsatisfied);
   tell_client();
@@ -201,6 +204,7 @@ void step_processor::tell_instance() {
   if (!model::is_complete(news.status) || news.status == step_status::completed_with_error)
     news.failure = failure_with_cause(mem_.state);
   news.cause = job_error_line(mem_.state);
+  news.failure_log = mem_.state.failure_log;
   news.params = mem_.params;
   news.step_uuid = mem_.state.step_uuid;
   send(run_of(mem_.id), std::move(news));

@@ -220,6 +220,9 @@ void step_processor::fail_for_exit(const job_update& update) {
                : "The process ended with exit code " + std::to_string(update.exit_code);
   auto reported = read_reported_failure(update.outputs_json);
   mem_.state.traceback = std::move(reported.traceback);
+  if (mem_.run->workflow->has_hooks)
+    mem_.state.failure_log = update.failure_log;
+  take_outputs_of_failure(update.outputs_json, update.masked_outputs);
   const auto& cause = reported.cause.empty() || update.signal != 0 ? update.message
                                                                    : reported.cause;
   if (!cause.empty())

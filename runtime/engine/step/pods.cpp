@@ -191,9 +191,14 @@ void step_processor::on(const output_data_told& x) {
   }
   if (pod->succeeded && mem_.state.external_id)
     record_external_id({});
-  if (!pod->succeeded)
+  if (!pod->succeeded) {
+    if (mem_.run->workflow->has_hooks)
+      mem_.state.failure_log = pod->last_lines;
+    take_outputs_of_failure(uploaded, {});
+    take_outputs_of_failure(printed, std::exchange(pod->masked_outputs, {}));
     return fail_by_job(pod->message.empty() ? "The pod failed" : pod->message,
                        {failure_reason::job_failed, 0, pod->message});
+  }
   if (x.what.params && !x.what.params->empty() && !take_outputs(uploaded))
     return;
   if (take_outputs(printed, std::exchange(pod->masked_outputs, {})))

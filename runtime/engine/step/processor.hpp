@@ -51,6 +51,7 @@ public:
   void on(const bypass_signals& x);
   void on(const permits_given& x);
   void on(const worker_report& x);
+  void on(const past_step_checked& response);
 
   status finish();
 
@@ -122,6 +123,21 @@ private:
   bool announce_outputs();
   result<std::vector<model::signal_output>> all_outputs();
   result<model::signal_output> evaluate_output(const model::signal_output_definition& x);
+
+  // -- `if`, `depends_on_past` and `wait_timeout` (start_conditions.cpp) --------------------------
+
+  bool is_automatic_retry() const;
+  bool passes_condition();
+  bool begin_waiting();
+  void ask_past_instance();
+  void stop_waiting();
+  void fail_for_wait_timeout();
+
+  // -- steps whose failure is ignored (ignored_failure.cpp) ---------------------------------------
+
+  void take_outputs_of_failure(const std::string& outputs_json,
+                               const params::masked_outputs& masked);
+  void add_exit_code(model::step_status result);
 
   // -- permits (permits.cpp) ----------------------------------------------------------------------
 

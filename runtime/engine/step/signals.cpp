@@ -213,6 +213,7 @@ void step_processor::on(const signal_came& x) {
 }
 
 void step_processor::go_on_behind_signals() {
+  stop_waiting();
   move(step_status::evaluating_params);
   if (evaluate_params())
     run_attempt();
@@ -228,6 +229,9 @@ void step_processor::on(const bypass_signals& x) {
     return;
   }
   forget_signals();
+  // A step that waits only for the previous instance has none.
+  if (!state.dependencies)
+    state.dependencies.emplace().dependencies.emplace();
   for (auto& dependency : *state.dependencies->dependencies)
     if (!is_done(dependency))
       dependency.status = signal_match_status::skipped;
@@ -404,6 +408,10 @@ bool step_processor::announce_outputs() {
   take_dynamic_outputs();
   if (!mem_.definition().signal_outputs && dynamic_outputs_.empty())
     return false;
+  if (mem_.run->properties().trial) {
+    note(model::log_level::info, "No signals are sent, because this is a trial run.");
+    return false;
+  }
   auto outputs = all_outputs();
   if (broken_)
     return true;

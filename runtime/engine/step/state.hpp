@@ -355,6 +355,8 @@ struct step_state {
   std::int64_t cause_iteration = 0;
   /// Absent where the rest of the row implies it, and in rows of older versions.
   std::optional<failure_info> failure{};
+  bool awaits_past = false;  ///< it is WAITING_FOR_SIGNALS because of `depends_on_past`
+  std::string failure_log{}; ///< the last log lines of a failed job, if its workflow has hooks
 
   bool operator==(const step_state&) const;
 
@@ -385,6 +387,7 @@ struct step_state {
       field(230, "traceback", &self::traceback), field(61, "counted", &self::counted),
       field(70, "hook_params", &self::hook_params), field(62, "worker", &self::worker),
       field(120, "cause_below", &self::cause_below),
+      field(370, "awaits_past", &self::awaits_past), field(371, "failure_log", &self::failure_log),
       field(121, "cause_iteration", &self::cause_iteration), field(180, "failure", &self::failure));
   }
 };

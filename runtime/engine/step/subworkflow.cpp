@@ -81,6 +81,8 @@ child_order order_of(const step_memory& mem, bool explicit_params, bool replacem
   out.run_ts = run.run_ts();
   out.tree_concurrency = run.tree_concurrency();
   out.signals = run.signals();
+  out.schedule = schedule_to_store(run.schedule());
+  out.trial = run.properties().trial;
   if (explicit_params) {
     pass_down_dates(run, out);
     return out;

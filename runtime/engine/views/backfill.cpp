@@ -139,7 +139,9 @@ status add_backfill_times(const shard_reader& from, backfill_plan& plan,
     return in_force.error();
   std::set<std::string> seen;
   std::set<std::int64_t> keys;
+  std::int64_t position = 0;
   for (const auto& trigger : cron::triggers_of(*definition.time_triggers)) {
+    ++position;
     const auto past = schedule_of_the_past(trigger, id, *in_force ? (*in_force)->subscribed : 0);
     if (!past)
       return past.error();
@@ -153,7 +155,8 @@ status add_backfill_times(const shard_reader& from, backfill_plan& plan,
         .time = {.run_ts = *at,
                  .label = backfill_label(cron::wall_time_at(zone, *at / 1000).local_s, true),
                  .timezone = trigger.timezone.value_or(""),
-                 .request_id = cron::request_id(id, trigger, *at)}};
+                 .request_id = cron::request_id(id, trigger, *at),
+                 .time_trigger = position}};
       identify_slot(slot, *past);
       // Different triggers that fire at the same instant have a run each.
       while (!keys.insert(slot.time.key).second)

@@ -135,6 +135,10 @@ status add_step_remedy(json::object& out, const shard_reader& from, const run_na
     return add_permit_remedy(out, from, {id, attempt->attempt});
   if (why.waits_for == "iterations" || why.waits_for == "subworkflow")
     return add_remedy_below(out, from, *attempt);
+  if (why.waits_for == "previous_run") {
+    offer(out, "", "Start without waiting", "PUT", actions + "bypass");
+    return unit{};
+  }
   if (now == model::step_status::waiting_for_signals)
     add_missing_signal(out, *attempt);
   if (why.waits_for == "breakpoint")

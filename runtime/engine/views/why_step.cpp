@@ -65,7 +65,7 @@ public:
     out.step_id = view_.steps()[at].id;
     out.code = wait_reason::not_run;
     if (const auto& when = view_.steps()[at].runs_on; when && attempt.attempt == 0)
-      pending_hook(out, to_string(*when));
+      pending_hook(out, view_.steps()[at]);
     else if (!when && !view_.in_dag[at])
       outside(out);
     else if (attempt.attempt == 0 && will_not_run(at))
@@ -90,9 +90,11 @@ public:
   }
 
 private:
-  static void pending_hook(reason& out, std::string_view condition) {
+  static void pending_hook(reason& out, const model::step& hook) {
     out.code = wait_reason::hook_pending;
-    out.message = "this hook runs after all other steps, on " + std::string{condition};
+    out.message = "this hook runs after "
+                  + (hook.hook_for ? "step [" + *hook.hook_for + "]" : "all other steps") + ", on "
+                  + std::string{to_string(*hook.runs_on)};
   }
 
   /// The code of an attempt that has started and is not being stopped.
@@ -108,8 +110,9 @@ private:
       return wait_reason::pod_pending;
     if (waits_for == "timer")
       return wait_reason::sleeping;
-    for (const auto same : {wait_reason::breakpoint, wait_reason::permit, wait_reason::iterations,
-                            wait_reason::subworkflow, wait_reason::environment})
+    for (const auto same :
+         {wait_reason::breakpoint, wait_reason::permit, wait_reason::iterations,
+          wait_reason::subworkflow, wait_reason::previous_run, wait_reason::environment})
       if (waits_for == same)
         return same;
     return wait_reason::running;
@@ -291,7 +294,14 @@ private:
       out.waits_for = "breakpoint";
       out.message = breakpoint_text(from_, view_, out.step_id);
       out.since = state.pause_time.value_or(0);
+    } else if (attempt.awaits_past) {
+      out.waits_for = "previous_run";
+      out.message = "waiting until instance " + std::to_string(view_.run->spec.past_instance_id)
+                    + " has completed this step (depends_on_past)";
+      out.since = state.wait_signal_time.value_or(0);
+      out.until = attempt.timeout_due;
     } else if (state.status == step_status::waiting_for_signals) {
+      out.until = attempt.timeout_due;
       out.waits_for = "signal";
       out.message = signals_text(attempt, true);
       out.summary = signals_text(attempt, false);

@@ -61,6 +61,7 @@ public:
   status on(const start_scheduled& x);
   status on(const runs_purged& x);
   status on(const ask_parent& x);
+  status on(const check_past_step& request);
   status on(const release_child& x);
   status on(const put_blob_rows& part);
   void on(const signals_dropped& x);
@@ -109,6 +110,9 @@ private:
                     const model::initiator& by);
   void free_tags_above(const run_spec& queued);
   status send_create(run_spec spec, create_run order);
+
+  // past_instances.cpp
+  status link_past_instance(run_spec& spec, const model::workflow& definition);
 
   // strategy.cpp
   model::run_strategy strategy() const;

@@ -13,6 +13,7 @@ start_run scheduled_request(const std::string& trigger_uuid, const due_run& run,
   start_run out;
   out.version = "active";
   out.uuid = run.request_id;
+  out.time_trigger = run.trigger + 1;
   auto& request = out.request;
   request.initiator.type = model::initiator_type::time;
   request.initiator.trigger_uuid = trigger_uuid;
@@ -49,6 +50,8 @@ status workflow_processor::on(const start_scheduled& x) {
 result<scheduled_started> workflow_processor::start_due(const start_scheduled& x) {
   scheduled_started response{
     .trigger_uuid = x.trigger_uuid, .due = x.due, .runs = {}, .held_up = {}};
+  if (!x.skipped.empty())
+    note("maestro", x.skipped);
   if (mem_.state.active_version != 0 && copies_are_going(mem_.state.active_version)) {
     response.held_up = "retention is removing old copies of the active version";
     return response;

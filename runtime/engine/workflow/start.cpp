@@ -7,6 +7,7 @@
 #include "runtime/engine/step/child_run.hpp"
 #include "runtime/engine/step/tags.hpp"
 #include "runtime/engine/workflow/processor.hpp"
+#include "runtime/model/hooks/conditions.hpp"
 
 #include <algorithm>
 
@@ -86,6 +87,8 @@ status workflow_processor::start(const start_run& x, arrival order) {
   spec->workflow_id = state.workflow_id;
   spec->instance_id = state.latest_instance_id + 1;
   spec->run_id = 1;
+  if (auto ok = link_past_instance(*spec, (*definition)->workflow); !ok)
+    return ok;
   if (!good)
     return admit_failed(std::move(*spec), x.request.initiator, good.error());
   return admit(std::move(*spec), x.request.initiator, order);
@@ -241,8 +244,7 @@ status workflow_processor::admit_failed(run_spec spec, const model::initiator& b
   plan_run(summary, spec, mem_.state, (*definition)->workflow);
   create_run order;
   const auto& steps = (*definition)->workflow.steps;
-  if (std::none_of(steps.begin(), steps.end(),
-                   [](const auto& x) { return x.runs_on == model::run_result::failure; })) {
+  if (std::none_of(steps.begin(), steps.end(), model::is_run_failure_hook)) {
     order.ended_as = summary.status = run_status::failed;
     summary.end_time = ctx_.now;
   } else if (summary.backfill_key == 0 && mem_.state.queued_count == 0 && free_slots() > 0) {

@@ -280,6 +280,7 @@ struct workflow_state {
   std::optional<signal_drops> drops;
   /// How many of the newest timeline entries are about signals that started nothing.
   std::int64_t signal_notes = 0;
+  std::int64_t last_regular_instance = 0; ///< the latest one that no backfill created
 
   bool operator==(const workflow_state&) const = default;
 
@@ -308,6 +309,7 @@ struct workflow_state {
       field(41, "step_tags", &self::step_tags), field(42, "paused", &self::paused),
       field(43, "stops", &self::stops), field(44, "last_stop_number", &self::last_stop_number),
       field(125, "backfills", &self::backfills),
+      field(370, "last_regular_instance", &self::last_regular_instance),
       field(45, "has_schedule_entity", &self::has_schedule_entity),
       field(46, "retention", &self::retention), field(135, "drops", &self::drops),
       field(136, "signal_notes", &self::signal_notes));

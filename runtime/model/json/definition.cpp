@@ -1,3 +1,4 @@
+#include "runtime/model/defaults/step_defaults.hpp"
 #include "runtime/model/enum_text.hpp"
 #include "runtime/model/json/codec.hpp"
 #include "runtime/model/names/worker_type.hpp"
@@ -34,6 +35,7 @@ constexpr std::string_view step_order[] = {"id",
                                            "tags",
                                            "timeout",
                                            "runs_on",
+                                           "hook_for",
                                            "secrets",
                                            "signal_dependencies",
                                            "signal_outputs",
@@ -98,9 +100,34 @@ step_type type_of(step_kind kind) {
   return no_step_type;
 }
 
+/// All kinds but templates have these too.
+constexpr std::string_view start_condition_members[] = {"if", "wait_timeout", "depends_on_past"};
+
+bool has_member(step_kind kind, std::string_view name) {
+  return contains(members_of(kind), name)
+         || (kind != step_kind::template_ && contains(start_condition_members, name));
+}
+
+constexpr std::string_view defaults_member = "defaults";
+
+/// Applies the member `defaults` of a workflow or loop, if it has one, to its steps.
+bool read_defaults(json_reader& in, const json_place& at, const json::object& owner,
+                   std::vector<step>& steps) {
+  if (absent(owner, defaults_member))
+    return true;
+  const json_place here{at, defaults_member};
+  step_defaults defaults;
+  if (!read_members(in, here, owner.at(defaults_member), defaults))
+    return false;
+  const auto applied = apply_defaults(defaults, steps);
+  return applied || in.refuse(here, applied.error().message);
+}
+
 bool read_step_member(json_reader& in, const json_place& at, std::string_view name,
                       const json::value& x, step& out) {
-  if (!contains(members_of(out.kind), name))
+  if (name == defaults_member && contains(members_of(out.kind), "steps"))
+    return true;
+  if (!has_member(out.kind, name))
     // Kinds other than `step` take a type and do not care for it.
     return name == "type" || in.unknown(at, list(members_of(out.kind)));
   return read_member(in, at, name, x, out) == member_result::read;
@@ -124,7 +151,7 @@ bool read_step_body(json_reader& in, const json_place& at, const json::value& x,
     out.type = step_type::worker;
     out.sub_type = plain_text(*type);
   }
-  return true;
+  return !out.steps || read_defaults(in, at, *members, *out.steps);
 }
 
 // -- tags -----------------------------------------------------------------------------------------
@@ -309,7 +336,7 @@ void for_each_member(const step& x, const F& write) {
   };
   if (x.kind != step_kind::template_) {
     for_each_field<step>([&](const auto& f) {
-      if (shown(f) && contains(members, f.name))
+      if (shown(f) && has_member(x.kind, f.name))
         write(f);
     });
     return;
@@ -358,6 +385,11 @@ bool read_json(json_reader& in, const json_place& at, const json::value& x, step
 }
 
 bool read_json(json_reader& in, const json_place& at, const json::value& x, workflow& out) {
+  if (const auto* members = x.if_object(); members && members->contains(defaults_member)) {
+    auto others = x;
+    others.get_object().erase(defaults_member);
+    return read_json(in, at, others, out) && read_defaults(in, at, *members, out.steps);
+  }
   return read_members(in, at, x, out)
          && (!out.tags || check_tag_names(in, json_place{at, "tags"}, *out.tags));
 }

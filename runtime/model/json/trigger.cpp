@@ -11,11 +11,11 @@ namespace {
 using names = std::span<const std::string_view>;
 
 constexpr std::string_view cron_members[] = {"cron", "fuzzy_max_delay", "timezone", "type",
-                                             "run_in_gap", "every_minute"};
+                                             "run_in_gap", "every_minute", "catchup", "params"};
 constexpr std::string_view predefined_members[] = {"expression", "fuzzy_max_delay", "timezone",
-                                                   "type", "run_in_gap"};
+                                                   "type", "run_in_gap", "catchup", "params"};
 constexpr std::string_view interval_members[] = {"fuzzy_max_delay", "interval", "start", "timezone",
-                                                 "type", "every_minute"};
+                                                 "type", "every_minute", "catchup", "params"};
 constexpr std::string_view start_name = "start";
 
 names members_of(time_trigger_type type) {

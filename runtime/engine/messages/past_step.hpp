@@ -1,0 +1,46 @@
+#pragma once
+
+#include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/traits.hpp"
+#include "runtime/model/fields.hpp"
+
+#include <cstdint>
+#include <string>
+
+/// The messages of `depends_on_past`. Stored: append members only.
+namespace tutti::engine {
+
+/// A step asks its workflow whether an earlier instance has completed the same step. The workflow
+/// forwards the request to the latest run of that instance if it cannot tell.
+struct check_past_step {
+  static constexpr message_traits traits{.name = "check_past_step", .protocol = 4};
+
+  entity_id step{};
+  std::string step_uuid{};
+  std::int64_t instance_id = 0;
+
+  template <class Self = check_past_step>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "step", &Self::step), field(2, "step_uuid", &Self::step_uuid),
+                      field(3, "instance_id", &Self::instance_id));
+  }
+};
+
+/// With neither `complete` nor `failure`, the instance may still complete the step.
+struct past_step_checked {
+  static constexpr message_traits traits{.name = "past_step_checked", .protocol = 4};
+
+  std::string step_uuid{};
+  bool complete = false;
+  std::string failure{}; ///< continues the sentence "instance N ..."
+
+  template <class Self = past_step_checked>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "step_uuid", &Self::step_uuid),
+                      field(2, "complete", &Self::complete), field(3, "failure", &Self::failure));
+  }
+};
+
+} // namespace tutti::engine

@@ -1,0 +1,22 @@
+#pragma once
+
+#include "runtime/model/definition.hpp"
+
+#include <string_view>
+
+namespace tutti::model {
+
+/// Whether the step is a hook that this result starts.
+inline bool hook_runs_on(const step& hook, run_result result) {
+  return hook.runs_on == result || hook.runs_on == run_result::exit;
+}
+
+/// Whether the step is a hook of the whole run that a failure starts.
+inline bool is_run_failure_hook(const step& hook) {
+  return !hook.hook_for && hook_runs_on(hook, run_result::failure);
+}
+
+/// The param with the last log lines of the failed step. Only hooks that refer to it get it.
+inline constexpr char failure_log_param[] = "failure_log";
+
+} // namespace tutti::model

@@ -1,0 +1,93 @@
+#include "runtime/params/interval_dates.hpp"
+
+#include "runtime/cron/data_interval.hpp"
+#include "runtime/cron/wall_time.hpp"
+#include "runtime/model/int_seq.hpp"
+#include "runtime/params/coerce.hpp"
+#include "runtime/params/iso_dates.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+
+namespace tutti::params {
+
+namespace {
+
+constexpr std::string_view previous_day_name = "TARGET_RUN_DATE_MINUS_1";
+constexpr std::string_view all_interval_names[]
+  = {"DATA_INTERVAL_START",    "DATA_INTERVAL_END",      "DATA_INTERVAL_START_DATE",
+     "DATA_INTERVAL_END_DATE", "DATA_INTERVAL_START_TS", "DATA_INTERVAL_END_TS",
+     previous_day_name};
+constexpr std::int64_t interval_day_s = 86'400;
+
+model::value compact_date(std::int64_t days) {
+  return model::value{std::to_string(model::day_of_number(days))};
+}
+
+std::string hours_and_minutes(std::int64_t seconds) {
+  return std::to_string(10'000 + seconds / 3600 * 100 + seconds / 60 % 60).substr(1).insert(2, ":");
+}
+
+/// `2026-01-05T06:30:00+01:00`
+model::value iso_timestamp(const cron::wall_time& time) {
+  const auto second = time.local_s % interval_day_s;
+  return model::value{
+    to_text(to_iso_date(compact_date(time.local_s / interval_day_s))) + "T"
+    + hours_and_minutes(second) + ":" + std::to_string(100 + second % 60).substr(1)
+    + (time.offset_s < 0 ? "-" : "+") + hours_and_minutes(std::abs(time.offset_s))};
+}
+
+result<model::value> previous_day(const default_lookup& others) {
+  const auto date = others("TARGET_RUN_DATE");
+  if (!date)
+    return date;
+  std::int64_t days = 0;
+  if (const auto number = parse_long(to_text(*date)); !number || !model::day_number(*number, days))
+    return bad_request("TARGET_RUN_DATE must be a date such as 20260105, found [" + to_text(*date)
+                       + "]");
+  return compact_date(days - 1);
+}
+
+} // namespace
+
+std::span<const std::string_view> interval_date_names() {
+  return all_interval_names;
+}
+
+bool is_interval_date(std::string_view name) {
+  return std::ranges::count(all_interval_names, name) > 0;
+}
+
+result<model::value> interval_date(std::string_view name, const instance_facts& instance,
+                                   const default_lookup& others) {
+  if (name == previous_day_name)
+    return previous_day(others);
+  const auto run_ts = others("RUN_TS");
+  const auto zone_name = others("WORKFLOW_CRON_TIMEZONE");
+  if (!run_ts || !zone_name)
+    return run_ts ? zone_name : run_ts;
+  const auto zone = cron::find_zone(to_text(*zone_name));
+  if (!zone)
+    return zone.error();
+  const auto run_ms = parse_long(to_text(*run_ts)).value_or(0);
+  if (run_ms <= 0 || run_ms >= cron::end_of_time_s * 1000)
+    return bad_request("RUN_TS [" + to_text(*run_ts) + "] has no data interval");
+  cron::trigger daily;
+  daily.cron = "0 0 * * *";
+  daily.timezone = to_text(*zone_name);
+  daily.run_in_gap = true;
+  const auto interval = cron::interval_of_run(
+    instance.schedule ? cron::trigger_of(*instance.schedule) : daily, run_ms);
+  if (!interval)
+    return interval.error();
+  const auto ms = name.starts_with("DATA_INTERVAL_START") ? interval->start : interval->end;
+  if (name.ends_with("_TS"))
+    return model::value{ms};
+  const auto time = cron::wall_time_at(*zone, ms / 1000);
+  if (time.local_s < 0)
+    return bad_request("the data interval starts before 1970");
+  return name.ends_with("_DATE") ? compact_date(time.local_s / interval_day_s)
+                                 : iso_timestamp(time);
+}
+
+} // namespace tutti::params

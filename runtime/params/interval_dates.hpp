@@ -1,0 +1,21 @@
+#pragma once
+
+#include "runtime/params/defaults.hpp"
+
+#include <span>
+#include <string_view>
+
+/// The data interval of a run, and the day before its date. Like the ISO dates, these names are
+/// resolved when they are read, and never stored.
+namespace tutti::params {
+
+std::span<const std::string_view> interval_date_names();
+
+bool is_interval_date(std::string_view name);
+
+/// @param others resolves the built-in params that the value is derived from
+/// @pre `is_interval_date(name)`
+result<model::value> interval_date(std::string_view name, const instance_facts& instance,
+                                   const default_lookup& others);
+
+} // namespace tutti::params
