@@ -260,8 +260,6 @@ model::step hook_step(const entry& hook, node keys, const path& where, reading& 
   }
   auto step
     = read_job(model::step_kind::step, {.key = hook.key, .value = std::move(keys)}, where, in).step;
-  step.runs_on = hook.key.text == "on_failure" ? model::run_result::failure
-                                               : model::run_result::success;
   return step;
 }
 
@@ -305,14 +303,28 @@ bool is_hook(const node& x) {
              && std::none_of(x.entries.begin(), x.entries.end(), is_switch));
 }
 
-void read_hooks(const entry& item, const path& where, reading& in,
-                std::vector<model::step>& steps) {
+void read_hooks(const entry& item, const path& where, reading& in, std::vector<model::step>& steps,
+                const std::string& job_id) {
   constexpr std::size_t count_max = 20;
   const auto all = one_or_many(item.value);
   if (all.size() > count_max)
     return in.out.add(item.at(), where, "found more than " + std::to_string(count_max) + " items");
+  // The key gives the default id.
+  entry named{.key = item.key, .value = {}};
+  if (!job_id.empty())
+    named.key.text = job_id + "_" + item.key.text;
+  std::vector<model::step> hooks;
+  // A hook cannot have hooks, like a job inside a loop.
+  ++in.job_depth;
   for (std::size_t i = 0; i < all.size(); ++i)
-    read_hook(item, all[i], item.value.items.empty() ? where : path{where, i}, in, steps);
+    read_hook(named, all[i], item.value.items.empty() ? where : path{where, i}, in, hooks);
+  --in.job_depth;
+  for (auto& hook : hooks) {
+    hook.runs_on = model::parse_run_result(word{item.key.text}.substr(word{"on_"}.size()));
+    if (!job_id.empty())
+      hook.hook_for = job_id;
+    steps.push_back(std::move(hook));
+  }
 }
 
 } // namespace tutti::dsl

@@ -8,6 +8,8 @@ namespace tutti::dsl {
 bool is_hook(const node& x);
 
 /// Appends the steps that such a key stands for. Messages become HTTP and shell steps.
-void read_hooks(const entry& item, const path& where, reading& in, std::vector<model::step>& steps);
+/// @param job_id the job that has the key; empty for the workflow
+void read_hooks(const entry& item, const path& where, reading& in, std::vector<model::step>& steps,
+                const std::string& job_id = {});
 
 } // namespace tutti::dsl

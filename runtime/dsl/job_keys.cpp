@@ -7,6 +7,7 @@
 #include "runtime/dsl/json_members.hpp"
 #include "runtime/dsl/keys.hpp"
 #include "runtime/dsl/near_keys.hpp"
+#include "runtime/dsl/pipelines/start_conditions.hpp"
 #include "runtime/dsl/pod_keys.hpp"
 #include "runtime/dsl/secrets.hpp"
 #include "runtime/model/loops/loop_rows.hpp"
@@ -68,6 +69,7 @@ public:
     if (!seen_id_)
       missing("id", "a string");
     finish();
+    hint_at_wait_timeout();
     for (auto name : maps_of(x_.step.type))
       params_.mean_params(name);
     x_.step.params = std::move(params_).take();
@@ -90,6 +92,15 @@ private:
         type = model::step_types::find(*id);
     }
     return type && type->make_command ? type : nullptr;
+  }
+
+  /// A job that does nothing but wait can only mean its timeout for the wait.
+  void hint_at_wait_timeout() const {
+    const auto* timeout = item_.value.find("timeout");
+    if (timeout && x_.step.type == step_type::noop && waits_before_start(item_.value)
+        && !item_.value.find("wait_timeout") && !in_.exact)
+      in_.out.hint(timeout->key.at, path{where_, "timeout"},
+                   "the timeout starts after the wait; to limit the wait, write wait_timeout");
   }
 
   /// False if the entry is an ordinary param.
@@ -459,7 +470,10 @@ private:
 job read_job(model::step_kind kind, const entry& item, const path& where, reading& in) {
   const auto gathered = kind == step_kind::step ? gather_secrets(item, where, in.out)
                                                 : std::nullopt;
-  return job_reader{kind, gathered ? *gathered : item, where, in}.read();
+  ++in.job_depth;
+  auto made = job_reader{kind, gathered ? *gathered : item, where, in}.read();
+  --in.job_depth;
+  return made;
 }
 
 } // namespace tutti::dsl

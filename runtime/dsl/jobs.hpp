@@ -21,6 +21,9 @@ struct reading {
   std::unordered_set<std::string_view> trigger_signals{};
   /// The document has the root key `properties`: it gets none of the defaults of Maestro's DSL.
   bool exact = false;
+  /// The hooks of jobs, which become steps of the workflow after all others.
+  std::vector<model::step> job_hooks{};
+  std::size_t job_depth = 0; ///< 1 while a top-level job is read, and more inside it
 };
 
 /// Members that stand in more than one kind.

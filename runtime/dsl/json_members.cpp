@@ -2,6 +2,8 @@
 
 #include "runtime/dsl/hooks.hpp"
 #include "runtime/dsl/keys.hpp"
+#include "runtime/dsl/pipelines/defaults.hpp"
+#include "runtime/dsl/pipelines/start_conditions.hpp"
 #include "runtime/dsl/places.hpp"
 #include "runtime/dsl/yaml_json.hpp"
 #include "runtime/model/json.hpp"
@@ -55,9 +57,23 @@ bool is_unreadable(const shaped_key& key, const entry& item, const node& map, co
 
 bool json_members::take(const entry& item, param_collector& params) {
   const auto* key = find_shaped_key(item.key.text, kind_);
-  if (!key || !key->fits(item.value) || names_no_template(item)
-      || (key->home == member_home::none && !uses_timezone(map_)))
+  if (!key || !key->fits(item.value) || names_no_template(item) || !applies_here(*key))
     return false;
+  if (key->home == member_home::hooks && kind_ && in_.job_depth > 1) {
+    in_.out.hint(item.key.at, path{where_, key->name},
+                 "inside a loop or a hook this is an ordinary param; put the hook on a top-level "
+                 "job, such as the loop");
+    params.add(item, where_);
+    return true;
+  }
+  const auto yields = key->yields_to_param || (key->home == member_home::hooks && kind_);
+  if (yields && !in_.exact && in_.mentioned.contains(item.key.text)) {
+    in_.out.hint(item.key.at, path{where_, key->name},
+                 "the document reads a param of this name, so this is only that param, and not the "
+                 "setting; put a type in its key, or rename the param");
+    params.add(item, where_);
+    return true;
+  }
   if (key->home == member_home::params) {
     if (auto all = read_json_params(item.value, path{where_, key->name}, in_.out))
       params.add_ready(*std::move(all), item, where_);
@@ -74,6 +90,23 @@ bool json_members::take(const entry& item, param_collector& params) {
   else
     taken_.emplace_back(key, &item);
   return true;
+}
+
+/// Some keys only modify others.
+bool json_members::applies_here(const shaped_key& key) const {
+  if (key.name == "wait_timeout")
+    return waits_before_start(map_);
+  if (key.name == "hook_for")
+    return map_.find("runs_on") != nullptr;
+  if (key.name == "catchup")
+    return map_.find("schedule") != nullptr || map_.find("time_triggers") != nullptr;
+  return key.home != member_home::none || uses_timezone(map_);
+}
+
+void json_members::apply_defaults(std::vector<model::step>& steps) const {
+  for (const auto& [key, item] : taken_)
+    if (key->home == member_home::defaults)
+      read_defaults(*item, path{where_, key->name}, in_, steps);
 }
 
 /// `sub_type` is a common name of a param, and a template of that name would fail the job.
@@ -138,6 +171,11 @@ void json_members::apply(model::step& x) const {
   patch(x, member_home::self, *params);
   x.params = std::move(params);
   x.steps = std::move(steps);
+  if (x.steps)
+    apply_defaults(*x.steps);
+  for (const auto& [key, item] : taken_)
+    if (key->home == member_home::hooks)
+      read_hooks(*item, path{where_, key->name}, in_, in_.job_hooks, x.id);
 }
 
 void json_members::apply(model::workflow_create_request& x) const {
@@ -150,6 +188,9 @@ void json_members::apply(model::workflow_create_request& x) const {
   for (const auto& [key, item] : taken_)
     if (key->home == member_home::hooks)
       read_hooks(*item, path{where_, key->name}, in_, x.workflow.steps);
+  for (auto& hook : std::exchange(in_.job_hooks, {}))
+    x.workflow.steps.push_back(std::move(hook));
+  apply_defaults(x.workflow.steps);
 }
 
 bool has_json_steps(const node& x) {

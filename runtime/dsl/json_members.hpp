@@ -33,6 +33,8 @@ private:
 
   bool names_no_template(const entry& item) const;
   bool is_param_too(const entry& item) const;
+  bool applies_here(const shaped_key& key) const;
+  void apply_defaults(std::vector<model::step>& steps) const;
 
   const node& map_;
   std::optional<model::step_kind> kind_;

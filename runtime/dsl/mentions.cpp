@@ -18,8 +18,10 @@ void add_mentions(std::string_view text, bool expression, name_set& out) {
     const auto opens = [before = text.substr(0, at)](std::string_view x) {
       return before.ends_with(x);
     };
-    if (expression || std::any_of(std::begin(openers), std::end(openers), opens)) {
-      const auto name = text.substr(at, end - at);
+    const auto name = text.substr(at, end - at);
+    // In an expression, `if` is the keyword.
+    if ((expression && name != "if")
+        || std::any_of(std::begin(openers), std::end(openers), opens)) {
       const auto split = name.find("__");
       out.insert(split == std::string_view::npos ? name : name.substr(split + 2));
     }
@@ -32,7 +34,10 @@ void add_mentions(const node& x, bool expression, name_set& out) {
   for (const auto& item : x.items)
     add_mentions(item, expression, out);
   for (const auto& item : x.entries)
-    add_mentions(item.value, item.key.text.starts_with('!') || item.key.text == "condition", out);
+    add_mentions(item.value,
+                 item.key.text.starts_with('!') || item.key.text == "condition"
+                   || item.key.text == "if",
+                 out);
 }
 
 } // namespace

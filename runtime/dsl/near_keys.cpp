@@ -31,9 +31,10 @@ constexpr foreign_key foreign_everywhere[] = {
    "retry"},
   {" cron crontab cronschedule scheduleinterval schedules trigger triggers timetrigger on every ",
    "schedule"},
-  {" notify notification notifications alert alerts email emailonfailure onerror onexit "
-   "onfailurecallback finally ",
+  {" notify notification notifications alert alerts email emailonfailure onerror "
+   "onfailurecallback ",
    "on_failure"},
+  {" onexit finally ", "on_exit"},
   {" onsuccesscallback ", "on_success"},
   {" signals sensor sensors waitforsignal wait ", "wait_for"},
   {" emit emits publish outlets ", "announce"},
@@ -49,17 +50,14 @@ constexpr foreign_key foreign_in_workflow[]
       "as a field of the JSON form, it belongs next to \"workflow\", without indentation"},
      {" tz ", "timezone"},
      {" sla deadline ", "due"},
-     {" catchup backfill ", "",
-      "runs missed during downtime are always caught up; for past dates, use tutti backfill"},
-     {" defaultargs ", "",
-      "to share keys between jobs, use an anchor and a merge key, <<: *defaults"}};
+     {" backfill ", "", "for past dates, use tutti backfill; for runs missed in downtime, catchup"},
+     {" defaultargs ", "defaults"}};
 constexpr foreign_key foreign_in_job[]
   = {{" dependson depends dependencies needs after requires upstream downstream runafter "
       "successors next ",
       "", "set dependencies with \"transition\" on the upstream job, or with \"dag\""},
-     {" when if unless condition runif onlyif skipif triggerrule ", "",
-      "the job runs regardless of its value; put the condition in \"transition\" of the upstream "
-      "job: [IF condition THEN id]"},
+     {" when unless condition runif onlyif skipif triggerrule ", "",
+      "the job runs regardless of its value; write the condition as if: EXPRESSION"},
      {" continueonerror continueon allowfailure ignoreerrors ignorefailure ", "",
       "write failure_mode: IGNORE_FAILURE"},
      {" withitems withparam withsequence foreach loop matrix parallel concurrency ", "",
@@ -126,7 +124,8 @@ std::string meaning_of(word key, std::optional<step_kind> kind) {
     text = kind ? find_foreign(key, foreign_in_job) + find_foreign(key, foreign_in_process)
                 : find_foreign(key, foreign_in_workflow);
   for (const auto& x : shaped_keys())
-    if (text.empty() && !x.example.empty() && !key.starts_with('!') && is_near(key, x.name))
+    if (text.empty() && !x.example.empty() && !key.starts_with('!') && is_near(key, x.name)
+        && key != "default" && key != "fi")
       text = suggestion(x.name);
   return text;
 }

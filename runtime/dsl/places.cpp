@@ -100,9 +100,9 @@ private:
       if (const auto* inner = job_of(*job, id))
         return inner;
     }
-    for (const word key : {"on_failure", "on_success"})
+    for (const word key : {"on_failure", "on_success", "on_stop", "on_exit"})
       if (const auto* hook = level.find(key);
-          hook && (id.starts_with(key) || text_in(hook->value, id)))
+          hook && (id.find(key) != word::npos || text_in(hook->value, id)))
         return &hook->value;
     return nullptr;
   }

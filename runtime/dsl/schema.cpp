@@ -164,6 +164,22 @@ longParams: &params
     type: object
     required: [type]
     properties: {type: {type: string}, value: {}, expression: {}, validator: {}, mode: {}, tags: {}}
+catchup: &catchup {type: string, examples: [all, latest, none, 6h]}
+defaults:
+  type: object
+  additionalProperties: false
+  properties:
+    shell: {type: string, description: "Runs scripts and commands, such as bash -eo pipefail"}
+    env: {type: object}
+    working_dir: {type: string}
+    secrets: {type: object}
+    retry: {$ref: '#/definitions/retry'}
+    timeout: *time
+    node_labels: {type: [object, array]}
+    job_memory_mb: {type: integer}
+    run_as: {type: string}
+    sandbox: {type: object}
+    container: {type: object}
 schedule:
   type: [string, object]
   additionalProperties: false
@@ -174,6 +190,8 @@ schedule:
       timezone: {type: string}
       start: {type: [string, integer], description: First run of an interval}
       fuzzy_max_delay: *time
+      catchup: *catchup
+      params: {type: object, description: Params of the runs of this trigger}
       run_in_gap: {type: boolean, description: Also run on the day whose clock skips the time}
       every_minute: {type: boolean, description: Allow runs that are one minute apart}
 timeTrigger:

@@ -39,7 +39,8 @@ public:
 
   /// Only follows the keys that lead to jobs: a map among the params is data.
   void visit(node& x, const path& where) {
-    constexpr std::string_view ways = " workflow jobs job foreach while on_failure on_success ";
+    constexpr std::string_view ways
+      = " workflow jobs job foreach while subworkflow on_failure on_success on_stop on_exit ";
     for (std::size_t i = 0; i < x.items.size(); ++i)
       visit(x.items[i], path{where, i});
     for (auto& item : x.entries)

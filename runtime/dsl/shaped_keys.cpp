@@ -1,7 +1,10 @@
 #include "runtime/dsl/shaped_keys.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/cron/catchup.hpp"
 #include "runtime/dsl/hooks.hpp"
+#include "runtime/dsl/pipelines/defaults.hpp"
+#include "runtime/dsl/pipelines/start_conditions.hpp"
 #include "runtime/dsl/secrets.hpp"
 #include "runtime/dsl/yaml_json.hpp"
 
@@ -36,6 +39,10 @@ bool is_run_result(const node& x) {
 bool is_failure_limit(const node& x) {
   return digits_at(x.text, 0) > 0 || x.text.starts_with('$') || x.text.starts_with('-')
          || lower(x.text) == "all";
+}
+
+bool is_catchup(const node& x) {
+  return cron::parse_catchup(x.text).has_value();
 }
 
 bool is_time_of_day(const node& x) {
@@ -122,20 +129,55 @@ constexpr shaped_key all_shaped_keys[] = {
    .help = "Time zone of the schedule and of due. Default: UTC",
    .example = "Europe/Berlin",
    .schema = "{type: string}"},
+  {.name = "catchup",
+   .fits = is_catchup,
+   .home = member_home::none,
+   .help = "Which runs start after they were missed: all, latest, none, or those within a duration",
+   .example = "latest",
+   .schema = "{$ref: '#/definitions/catchup'}",
+   .yields_to_param = true},
+  {.name = "defaults",
+   .scope = key_scope::job_list,
+   .fits = is_defaults,
+   .home = member_home::defaults,
+   .help = "Settings for all jobs that do not set their own",
+   .example = "{shell: bash, retry: {errors: 1}}",
+   .schema = "{$ref: '#/definitions/defaults'}",
+   .yields_to_param = true},
   {.name = "on_failure",
+   .scope = key_scope::anywhere,
    .fits = is_hook,
    .home = member_home::hooks,
-   .help = "Notification or job to run after a run fails",
+   .help = "Notification or job to run after the run or the job fails",
    .example = R"({webhook: "https://example.com/hook"})",
    .schema
    = "{anyOf: [{$ref: '#/definitions/hook'}, {type: array, items: {$ref: '#/definitions/hook'}}]}"},
   {.name = "on_success",
+   .scope = key_scope::anywhere,
    .fits = is_hook,
    .home = member_home::hooks,
-   .help = "Notification or job to run after a run succeeds",
+   .help = "Notification or job to run after the run or the job succeeds",
    .example = "{mail: team@example.com}",
    .schema
    = "{anyOf: [{$ref: '#/definitions/hook'}, {type: array, items: {$ref: '#/definitions/hook'}}]}"},
+  {.name = "on_stop",
+   .scope = key_scope::anywhere,
+   .fits = is_hook,
+   .home = member_home::hooks,
+   .help = "Notification or job to run after the run or the job is stopped",
+   .example = "{mail: team@example.com}",
+   .schema
+   = "{anyOf: [{$ref: '#/definitions/hook'}, {type: array, items: {$ref: '#/definitions/hook'}}]}",
+   .yields_to_param = true},
+  {.name = "on_exit",
+   .scope = key_scope::anywhere,
+   .fits = is_hook,
+   .home = member_home::hooks,
+   .help = "Notification or job to run after the run or the job ends, whatever its result",
+   .example = "{job: {type: shell, script: ./clean-up}}",
+   .schema
+   = "{anyOf: [{$ref: '#/definitions/hook'}, {type: array, items: {$ref: '#/definitions/hook'}}]}",
+   .yields_to_param = true},
   {.name = "due",
    .fits = is_time_of_day,
    .home = member_home::properties,
@@ -235,6 +277,29 @@ constexpr shaped_key all_shaped_keys[] = {
    .example = "{db/orders: {day: $RUN_DATE}}",
    .schema = "{anyOf: [{$ref: '#/definitions/signals'}, {type: array, items: {$ref: "
              "'#/definitions/signals'}}]}"},
+  {.name = "wait_timeout",
+   .scope = key_scope::any_job,
+   .fits = is_wait_timeout,
+   .read = read_wait_timeout,
+   .help = "How long the job may wait for its signals and its previous run before it fails",
+   .example = "6h",
+   .schema = "{$ref: '#/definitions/time'}",
+   .yields_to_param = true},
+  {.name = "depends_on_past",
+   .scope = key_scope::any_job,
+   .fits = is_flag_value,
+   .help = "Runs the job only after the previous instance has completed it",
+   .example = "true",
+   .schema = "{type: boolean}",
+   .yields_to_param = true},
+  {.name = "if",
+   .scope = key_scope::any_job,
+   .fits = is_condition,
+   .read = read_condition,
+   .help = "Expression. If it is false, the job is skipped and downstream jobs still run",
+   .example = "extract__rows > 0",
+   .schema = "{type: [string, boolean]}",
+   .yields_to_param = true},
   {.name = "announce",
    .scope = key_scope::any_job,
    .fits = is_signal_map,
@@ -276,8 +341,14 @@ constexpr shaped_key all_shaped_keys[] = {
   {.name = "runs_on",
    .scope = key_scope::plain_job,
    .fits = is_run_result,
-   .help = "Makes the job an on_failure or on_success hook",
-   .schema = "{enum: [FAILURE, SUCCESS]}"},
+   .help = "Makes the job an on_failure, on_success, on_stop or on_exit hook",
+   .schema = "{enum: [FAILURE, SUCCESS, STOP, EXIT]}"},
+  {.name = "hook_for",
+   .scope = key_scope::plain_job,
+   .fits = is_text_value,
+   .help = "With runs_on: the id of the job after which this hook runs",
+   .schema = "{type: string}",
+   .yields_to_param = true},
   {.name = "max_failures",
    .scope = key_scope::foreach,
    .fits = is_failure_limit,
@@ -311,7 +382,9 @@ constexpr shaped_key all_shaped_keys[] = {
 } // namespace
 
 std::string_view to_string(key_scope x) {
-  constexpr std::string_view names[] = {"the workflow", "a job", "a job with a type", "a foreach"};
+  constexpr std::string_view names[] = {"the workflow",           "a job",
+                                        "a job with a type",      "a foreach",
+                                        "the workflow or a loop", "the workflow or a job"};
   return names[static_cast<std::size_t>(x)];
 }
 
@@ -325,6 +398,10 @@ bool shaped_key::belongs_to(std::optional<model::step_kind> kind) const {
       return kind == model::step_kind::step;
     case key_scope::foreach:
       return kind == model::step_kind::foreach;
+    case key_scope::job_list:
+      return !kind || kind == model::step_kind::foreach || kind == model::step_kind::while_;
+    case key_scope::anywhere:
+      return true;
   }
   return false;
 }

@@ -11,7 +11,9 @@ enum class key_scope : std::uint8_t {
   workflow,
   any_job,
   plain_job,
-  foreach
+  foreach,
+  job_list, ///< the workflow and loops
+  anywhere,
 };
 
 /// `the workflow`, `a job`.
@@ -22,8 +24,9 @@ enum class member_home : std::uint8_t {
   self, ///< a member of the workflow or step
   properties,
   params,
-  hooks, ///< further steps of the workflow
-  none,  ///< other keys read it
+  hooks,    ///< further steps of the workflow
+  none,     ///< other keys read it
+  defaults, ///< members of the steps below
 };
 
 /// A key that Maestro's DSL takes for a param. It is a key only if its value has the right shape,
@@ -44,6 +47,8 @@ struct shaped_key {
   std::string_view example{};
   /// A JSON Schema of the value, in YAML; it may refer to the definitions in `schema.cpp`.
   std::string_view schema{};
+  /// If the document reads the name as a param, it is only that.
+  bool yields_to_param = false;
 
   /// @param kind nothing for the workflow
   bool belongs_to(std::optional<model::step_kind> kind) const;

@@ -1,6 +1,8 @@
 #include "runtime/dsl/short_forms.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/cron/catchup.hpp"
+#include "runtime/cron/dialects.hpp"
 #include "runtime/cron/schedule.hpp"
 #include "runtime/cron/wall_time.hpp"
 #include "runtime/dsl/inference/util_calls.hpp"
@@ -35,6 +37,10 @@ std::string cron_text(std::string text) {
   const auto both_blank = [](char a, char b) { return a == ' ' && b == ' '; };
   text.erase(std::unique(text.begin(), text.end(), both_blank), text.end());
   return std::string{trimmed(text)};
+}
+
+bool is_boolean_node(const node& x) {
+  return x.kind == node_kind::scalar && resolve(x).kind == scalar_kind::boolean;
 }
 
 /// Also true of a cron expression with a mistake, which must not become a param in silence.
@@ -83,6 +89,12 @@ void finish_trigger(json::object& trigger, const node& x, const path& where,
   const auto* zone = x.find("timezone") ? x.find("timezone") : ctx.map.find("timezone");
   if (zone && zone->value.kind == node_kind::scalar && !trigger.contains("timezone"))
     trigger["timezone"] = zone->value.text;
+  if (const auto* own = x.find("catchup"); own && !cron::parse_catchup(own->value.text))
+    member_reader{*own, path{where, "catchup"}, ctx.in.out}.wrong(
+      "all, latest, none or a duration such as 6h");
+  if (const auto* shared = ctx.map.find("catchup");
+      shared && cron::parse_catchup(shared->value.text) && !ctx.in.mentioned.contains("catchup"))
+    trigger.emplace("catchup", shared->value.text);
   const auto* start = x.find("start");
   if (!start || start->value.kind != node_kind::scalar)
     return;
@@ -105,7 +117,7 @@ void check_cron(json::object& trigger, const node& text, const node& x, const pa
                 const form_context& ctx) {
   const auto* zone = x.find("timezone") ? x.find("timezone") : ctx.map.find("timezone");
   cron::trigger asked;
-  asked.cron = cron_text(text.text);
+  asked.cron = cron::with_common_forms(cron_text(text.text));
   if (zone)
     asked.timezone = zone->value.text;
   const auto predefined = asked.cron->starts_with('@');
@@ -138,6 +150,13 @@ json::value schedule_item(const node& x, const path& where, const form_context& 
     trigger = json_of(x, where, out).get_object();
   trigger.erase("every");
   finish_trigger(trigger, x, where, ctx);
+  const path params_path{where, "params"};
+  if (const auto* own = x.find("params");
+      own && member_reader{*own, params_path, out}.is(node_kind::map, "a map of params")) {
+    param_collector params{out};
+    params.add_all(own->value, params_path);
+    trigger["params"] = model::to_json(std::move(params).take());
+  }
   const auto* expression = x.find("cron");
   if (x.kind != node_kind::scalar && (expression != nullptr) == (x.find("every") != nullptr))
     out.add(x.at, where,
@@ -278,6 +297,10 @@ json::value signal_list(const node& x, const path& where, const form_context& ct
 bool is_schedule(const node& x) {
   const auto items = one_or_many(x);
   return std::any_of(items.begin(), items.end(), [&](const node& item) {
+    // Documents with `catchup: false` have never had a schedule, and must not start to run.
+    if (const auto* catchup = item.find("catchup");
+        catchup && x.kind == node_kind::map && is_boolean_node(catchup->value))
+      return false;
     // No param is a list of maps.
     return looks_like_cron(cron_text(item.text))
            || (x.kind == node_kind::list && item.kind == node_kind::map)

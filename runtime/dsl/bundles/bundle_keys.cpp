@@ -42,9 +42,10 @@ bool is_process_job(const node& job) {
 }
 
 void collect_jobs(node& tree, std::string_view key, std::vector<node*>& jobs) {
-  constexpr std::string_view ways = " workflow jobs job foreach while on_failure on_success ";
+  constexpr std::string_view ways
+    = " workflow jobs job foreach while subworkflow on_failure on_success on_stop on_exit ";
   if (key == "job" || (key.starts_with("on_") && tree.find("type")))
-    return jobs.push_back(&tree);
+    jobs.push_back(&tree);
   for (auto& item : tree.items)
     collect_jobs(item, key, jobs);
   for (auto& item : tree.entries)
@@ -109,6 +110,8 @@ bool replace_bundle_keys(node& document, const bundle_packer& pack, report& out)
                                   std::none_of(jobs.begin(), jobs.end(), has_working_dir))
                   : std::nullopt;
   auto changed = shared.has_value();
+  // Hooks first: adding an entry to a job moves the hooks inside it.
+  std::reverse(jobs.begin(), jobs.end());
   for (auto* job : jobs) {
     if (const auto own = replacer.take(*job, is_process_job(*job) && !has_working_dir(job))) {
       *std::find_if(job->entries.begin(), job->entries.end(), is_bundle) = *own;

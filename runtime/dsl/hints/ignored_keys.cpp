@@ -1,6 +1,7 @@
 #include "runtime/dsl/hints/ignored_keys.hpp"
 
 #include "runtime/dsl/near_keys.hpp"
+#include "runtime/dsl/pipelines/defaults.hpp"
 #include "runtime/dsl/secrets.hpp"
 #include "runtime/dsl/short_forms.hpp"
 
@@ -38,6 +39,9 @@ std::string ignored_in_workflow(const entry& item) {
   const auto with_effect = [](const std::string& cause, std::string_view effect) {
     return cause.empty() ? cause : cause + std::string{effect};
   };
+  if (key == "schedule" && item.value.find("catchup") && has_only_keys(item.value, schedule_words))
+    return "catchup must be all, latest, none or a duration; with this value the key is an "
+           "ordinary param, so the workflow has NO schedule";
   if (key == "schedule")
     return with_effect(unknown_field_text(item.value, schedule_words),
                        ", so the workflow has NO schedule");
@@ -55,6 +59,9 @@ std::string ignored_in_workflow(const entry& item) {
 
 std::string ignored_setting_text(const entry& item, std::optional<model::step_kind> kind) {
   const auto& key = item.key.text;
+  if (key == "wait_timeout" && kind)
+    return "this is an ordinary param; next to wait_for or depends_on_past, it takes a duration "
+           "such as 6h";
   if (kind == model::step_kind::step) {
     const auto cause = key == "retry" ? unknown_field_text(item.value, retry_words)
                        : key == "retry_policy"
@@ -62,10 +69,13 @@ std::string ignored_setting_text(const entry& item, std::optional<model::step_ki
                          : std::string{};
     return cause.empty() ? cause : cause + ", so the job has the default retries";
   }
+  if (const auto cause = key == "defaults" ? unknown_field_text(item.value, defaults_words) : "";
+      !cause.empty())
+    return cause + ", so it applies to NO job";
   if (is_process_setting(item) || (key == "secrets" && has_secret_references(item.value)))
     return "at this level the key is an ordinary param and has no effect; write " + quoted(key)
-           + " on each job that needs it (to share keys between jobs, use an anchor and <<: "
-             "*defaults)";
+           + " on each job that needs it, or "
+           + (key == "interpreter" ? "defaults: {shell: bash}" : "under \"defaults\"");
   return kind ? std::string{} : ignored_in_workflow(item);
 }
 

@@ -1,0 +1,54 @@
+#include "runtime/dsl/pipelines/start_conditions.hpp"
+
+#include "runtime/dsl/inference/util_calls.hpp"
+#include "runtime/model/durations.hpp"
+
+#include <boost/json/value.hpp>
+
+namespace tutti::dsl {
+
+bool is_condition(const node& value) {
+  const auto kind = value.kind == node_kind::scalar ? resolve(value).kind : scalar_kind::none;
+  // A path is the input file of dd, and cannot start an expression.
+  return kind == scalar_kind::boolean
+         || (kind == scalar_kind::text && !value.text.starts_with('/'));
+}
+
+boost::json::value read_condition(const node& value, const path& where, const form_context& ctx) {
+  const auto text = plain_text(value);
+  std::string expression;
+  for (std::size_t at = 0; at < text.size();) {
+    const auto brace = text.compare(at, 2, "${") == 0 ? text.find('}', at) : std::string::npos;
+    const auto end = brace == std::string::npos ? expression_token_end(text, at) : brace + 1;
+    const auto token = text.substr(at, end - at);
+    at = end;
+    if (token.starts_with('$'))
+      expression += reference_expression(brace == std::string::npos ? "${" + token.substr(1) + "}"
+                                                                    : token)
+                      .value_or(token);
+    else
+      expression += token;
+    if ((token.starts_with("'$") || token.starts_with("\"$")) && token.size() > 3)
+      ctx.in.out.hint(value.at, where,
+                      "a reference between quotes is not replaced in an expression; write it "
+                      "without the quotes");
+  }
+  return boost::json::value(qualify_util_calls(expression));
+}
+
+bool is_wait_timeout(const node& value) {
+  return value.text.starts_with('$') || model::whole_duration_ms(value.text).has_value();
+}
+
+boost::json::value read_wait_timeout(const node& value, const path& where,
+                                     const form_context& ctx) {
+  return time_member({.key = value, .value = value}, where, ctx.in.out);
+}
+
+bool waits_before_start(const node& job) {
+  const auto* signals = job.find("wait_for");
+  return (signals && is_signal_map(signals->value)) || job.find("signal_dependencies")
+         || job.find("depends_on_past");
+}
+
+} // namespace tutti::dsl

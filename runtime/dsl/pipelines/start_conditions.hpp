@@ -1,0 +1,19 @@
+#pragma once
+
+#include "runtime/dsl/short_forms.hpp"
+
+/// The keys `if` and `wait_timeout` of a job.
+namespace tutti::dsl {
+
+bool is_condition(const node& value);
+
+/// References such as `${rows@extract}` become the variables that they stand for.
+boost::json::value read_condition(const node& value, const path& where, const form_context& ctx);
+
+bool is_wait_timeout(const node& value);
+boost::json::value read_wait_timeout(const node& value, const path& where, const form_context& ctx);
+
+/// Whether the job has a key whose wait `wait_timeout` can limit.
+bool waits_before_start(const node& job);
+
+} // namespace tutti::dsl
