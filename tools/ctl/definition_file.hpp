@@ -39,6 +39,8 @@ struct definition_file {
   bool traced = false;
   std::vector<code_bundle> bundles{};
   std::vector<version_pin> pins{};
+  /// It was rewritten for `tutti run --trial`, and names no owner.
+  bool trial = false;
 
   std::string_view content_type() const;
 

@@ -84,8 +84,8 @@ result<json_value> push_definition(const invocation& call, const server_link& li
     return uploaded.error();
   const auto target = std::string{file.json ? "/api/v3/workflows" : "/api/v3/workflows/yaml"}
                       + (if_changed ? "?if_changed=true" : "");
-  return file.traced ? push_traced(call, link, target, file, earlier)
-                     : link.send("POST", target, file.text, file.content_type());
+  return file.traced || file.trial ? push_traced(call, link, target, file, earlier)
+                                   : link.send("POST", target, file.text, file.content_type());
 }
 
 } // namespace

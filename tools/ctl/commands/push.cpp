@@ -1,5 +1,6 @@
 #include "tools/ctl/actions/push.hpp"
 
+#include "tools/ctl/actions/push_directory.hpp"
 #include "tools/ctl/api/start_run.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
@@ -27,6 +28,8 @@ exit_code push_connection_file(const invocation& call, const definition_file& fi
 }
 
 exit_code handle_push(const invocation& call) {
+  if (is_folder(call.given.words.front()))
+    return push_directory(call, call.given.words.front());
   const auto definitions = load_definitions(call, call.given.words.front());
   if (!definitions)
     return report_load_error(call, definitions.error());
@@ -59,15 +62,18 @@ command push_command() {
     .name = "push",
     .group = command_group::define,
     .summary = "store a definition as a new workflow version",
-    .arguments = {"FILE", 1, 1},
+    .arguments = {"FILE|DIR", 1, 1},
     .help
     = "  FILE is YAML, JSON or Python; - is standard input. FILE.py pushes all its workflows, and\n"
       "  FILE.py:NAME one with its subworkflows. A definition with an error is rejected. Script\n"
       "  files and bundle directories are read relative to FILE, and bundles are uploaded.\n"
       "  Triggers that the new version removes are reported on standard error. A file with the\n"
-      "  root key connection stores a connection.\n",
+      "  root key connection stores a connection.\n"
+      "  A DIR stands for all .yaml, .yml and .json files in it and its subdirectories. All are\n"
+      "  validated before the first is pushed, and unchanged ones create no new version.\n",
     .examples = "  tutti push backfill.yaml\n"
                 "  tutti push flow.py:sweep\n"
+                "  tutti push workflows/\n"
                 "  generate | tutti push -\n",
     .run = handle_push,
   };

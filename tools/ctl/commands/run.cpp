@@ -1,3 +1,4 @@
+#include "runtime/base/error_reasons.hpp"
 #include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/actions/run_files.hpp"
 #include "tools/ctl/actions/step_log.hpp"
@@ -12,6 +13,7 @@
 #include "tools/ctl/output/statuses.hpp"
 #include "tools/ctl/python_export.hpp"
 #include "tools/ctl/run_param.hpp"
+#include "tools/ctl/trial/trial.hpp"
 
 namespace tutti::ctl {
 
@@ -35,6 +37,10 @@ struct run_order {
     return definitions.files.empty() ? nullptr : &definitions.files.back();
   }
 };
+
+bool is_trial(const invocation& call) {
+  return call.given.has("trial") || call.given.has("only");
+}
 
 result<run_order> read_order(const invocation& call) {
   run_order order;
@@ -63,6 +69,10 @@ result<run_order> read_order(const invocation& call) {
   if (call.given.has("download")
       && (call.given.has("detach") || call.given.text("download").empty()))
     return wrong("--download needs a directory, and cannot be combined with --detach");
+  if (call.given.has("only") != call.given.has("from"))
+    return wrong("--only STEP and --from INSTANCE must be specified together");
+  if (is_trial(call) && (!order.file() || call.given.has("version")))
+    return wrong("--trial and --only need a file, and cannot be combined with --version");
   if (call.given.has("watch") + call.given.has("wait") + call.given.has("detach") > 1)
     return wrong("specify only one of --watch, --wait and --detach");
   return order;
@@ -144,9 +154,13 @@ version_name version_to_start(const invocation& call, const run_order& order,
                               const std::vector<json_value>& pushed) {
   if (pushed.empty())
     return {order.workflow_id, order.version.empty() ? "default" : order.version};
+  auto made = pushed_version(pushed.back());
+  if (is_trial(call)) {
+    call.err() << "tutti: this trial runs as the workflow " << one_line(made.workflow_id) << "\n";
+    return made;
+  }
   for (const auto& response : pushed)
     say_activation(call, *order.file(), response);
-  auto made = pushed_version(pushed.back());
   if (!order.version.empty())
     made.version = order.version;
   return made;
@@ -231,6 +245,14 @@ exit_code wait_for_end(const invocation& call, const server_link& link, const ru
 /// Sets `may_have_run` unless it is certain that no run was made.
 exit_code start_and_wait(const invocation& call, run_order& order, const server_link& link,
                          embedded_node* node, bool& may_have_run) {
+  if (const auto ok = is_trial(call) ? make_trial(call, link, order.definitions, order.params)
+                                     : status{unit{}};
+      !ok) {
+    call.around.interrupts.clear();
+    return ok.error().reason == error_reason::invalid_definition
+             ? report_definition_error(call, *order.file(), ok.error())
+             : report(call, ok.error());
+  }
   const auto pushed = push_definitions(call, link, order.definitions, true);
   if (pushed.failure) {
     call.around.interrupts.clear();
@@ -331,6 +353,9 @@ command run_command() {
        {"wait", 0, "", "wait without showing progress"},
        {"detach", 'd', "", "start the run and return immediately"},
        {"version", 0, "V", "start this version: a number, active, latest or default"},
+       {"trial", 0, "", "run FILE as a separate workflow, without triggers, hooks or signals"},
+       {"only", 0, "STEP", "as --trial, but run only this step; needs --from"},
+       {"from", 0, "INSTANCE", "take the inputs of --only from this instance, or from latest"},
        {"data", 0, "DIR", "start a node with this data directory for the run"},
        {"download", 0, "DIR", "save the files of the run's steps here when it has finished"}},
     .help
@@ -338,6 +363,7 @@ command run_command() {
       "  FILE.py[:NAME]; - is standard input. An unchanged FILE creates no new version. An\n"
       "  argument that is not a file is the id of a workflow on the server. On a terminal the\n"
       "  command shows live progress. Ctrl-C stops waiting; the run continues.\n"
+      "  A trial leaves the workflow and its active version unchanged. It runs as ID.trial-USER.\n"
       "  A VALUE takes the type of its param in the definition; write lists and maps as JSON.\n"
       "  For other names, an integer is LONG, a decimal is DOUBLE, and true and false are\n"
       "  BOOLEAN. Everything else is STRING, including 007, 3.10 and values in \"quotes\". $name\n"
@@ -351,6 +377,7 @@ command run_command() {
     .examples = "  tutti run backfill.yaml\n"
                 "  tutti run backfill.yaml -p from=20210101 -p 'tables=[\"a\",\"b\"]'\n"
                 "  tutti run flow.py:sweep --download results\n"
+                "  tutti run orders.yaml --only load --from 41\n"
                 "  tutti run backfill --version active --detach\n",
     .run = handle_run,
   };

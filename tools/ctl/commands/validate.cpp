@@ -6,8 +6,10 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <iterator>
 #include <map>
 #include <system_error>
+#include <utility>
 
 namespace tutti::ctl {
 
@@ -136,6 +138,8 @@ exit_code handle_validate(const invocation& call) {
     if (!checked)
       return report(call, checked.error());
     hint_at_same_id(*checked, first_files);
+    if (call.given.has("strict"))
+      std::ranges::move(std::exchange(checked->hints, {}), std::back_inserter(checked->mistakes));
     valid = valid && checked->mistakes.empty();
     if (call.json)
       all.push_back(as_json(*checked));
@@ -154,14 +158,15 @@ command validate_command() {
     .group = command_group::define,
     .summary = "validate definitions without storing them",
     .arguments = {"FILE|DIR...", 1, SIZE_MAX},
-    .flags = {{"remote", 0, "", "validate on the server"}},
+    .flags = {{"remote", 0, "", "validate on the server"},
+              {"strict", 0, "", "treat warnings as errors"}},
     .help
     = "  FILE is YAML, JSON or FILE.py[:NAME]. A DIR stands for all .yaml, .yml and .json files\n"
       "  in it and its subdirectories. Validation runs locally. With --remote or --server it runs\n"
       "  on the server, which also applies its own limits and job templates. Errors have the form\n"
       "  FILE:LINE:COLUMN: error: MESSAGE. Warnings point out what is valid but probably\n"
       "  unintended, such as a misspelled key that becomes a param.\n",
-    .examples = "  tutti validate workflows/ flow.py\n"
+    .examples = "  tutti validate --strict workflows/ flow.py\n"
                 "  tutti validate --remote backfill.yaml\n",
     .run = handle_validate,
   };

@@ -1,0 +1,120 @@
+#include "tools/ctl/actions/push_directory.hpp"
+
+#include "tools/ctl/actions/push.hpp"
+#include "tools/ctl/api/start_run.hpp"
+
+#include <algorithm>
+#include <map>
+
+namespace tutti::ctl {
+
+namespace {
+
+/// Connections come first, because workflows use them.
+result<std::vector<definition_file>> read_directory(const std::string& directory) {
+  const auto names = definitions_in(directory);
+  if (!names)
+    return names.error();
+  std::vector<definition_file> files;
+  for (const auto& name : *names) {
+    auto file = read_definition(name);
+    if (!file)
+      return file.error();
+    files.push_back(*std::move(file));
+  }
+  std::stable_partition(files.begin(), files.end(),
+                        [](const auto& file) { return file.is_connection(); });
+  return files;
+}
+
+/// The errors of a file; a workflow is checked by the server, which knows its job templates.
+result<std::vector<diagnostic>> errors_before_push(const server_link& link,
+                                                   const definition_file& file) {
+  if (file.is_connection() || file.incomplete)
+    return examine(file).mistakes;
+  const auto route = std::string{"/api/v3/workflows/actions/validate"} + (file.json ? "" : "/yaml");
+  const auto response = link.send("PUT", route, file.text, file.content_type());
+  if (response)
+    return std::vector<diagnostic>{};
+  if (response.error().code != ec::bad_request && response.error().code != ec::unprocessable)
+    return error{response.error().code, file.name + ": " + response.error().message};
+  return mistakes_of(file, response.error());
+}
+
+/// Prints the errors and warnings of all files. @returns whether there is no error
+result<bool> check_directory(const invocation& call, const std::vector<definition_file>& files) {
+  auto valid = true;
+  std::map<std::string, std::string> first_files;
+  for (const auto& file : files) {
+    auto errors = errors_before_push(call.link(), file);
+    if (!errors)
+      return errors.error();
+    const auto id = file.is_connection() ? std::string{} : text_of(workflow_of(file), "id");
+    if (const auto [first, is_new] = first_files.emplace(id, file.name); !is_new && !id.empty())
+      errors->push_back(
+        diagnostics_of({first->second + " also has the workflow id \"" + id + "\""}).front());
+    print_diagnostics(call, file.name, "error", *errors);
+    if (!file.is_connection())
+      print_definition_warnings(call, file);
+    valid = valid && errors->empty();
+  }
+  return valid;
+}
+
+result<boost::json::object> push_directory_file(const invocation& call,
+                                                const definition_file& file) {
+  if (file.is_connection()) {
+    const auto response = call.link().send("POST", "/api/v3/connections", file.text,
+                                           file.content_type());
+    if (!response)
+      return response.error();
+    return boost::json::object{{"file", file.name}, {"connection", member(*response, "name")}};
+  }
+  const auto pushed = push_definitions(call, call.link(), {.files = {file}}, true);
+  if (pushed.failure)
+    return *pushed.failure;
+  const auto& response = pushed.responses.front();
+  const auto& metadata = member(member(response, "workflow_definition"), "metadata");
+  return boost::json::object{{"file", file.name},
+                             {"workflow_id", member(metadata, "workflow_id")},
+                             {"workflow_version_id", member(metadata, "workflow_version_id")},
+                             {"unchanged", member(response, "unchanged") == true}};
+}
+
+std::string directory_push_line(const json_value& pushed) {
+  if (const auto name = text_of(pushed, "connection"); !name.empty())
+    return "pushed connection " + one_line(name) + "\n";
+  return (member(pushed, "unchanged") == true ? "unchanged " : "pushed ")
+         + text_of(pushed, "workflow_id") + " version " + text_of(pushed, "workflow_version_id")
+         + "\n";
+}
+
+} // namespace
+
+exit_code push_directory(const invocation& call, const std::string& directory) {
+  const auto files = read_directory(directory);
+  if (!files)
+    return report_load_error(call, files.error());
+  const auto valid = check_directory(call, *files);
+  if (!valid)
+    return report(call, valid.error());
+  if (!*valid) {
+    call.err() << "tutti: nothing was pushed\n";
+    return exit_code::refused;
+  }
+  std::string page;
+  boost::json::array all;
+  for (const auto& file : *files) {
+    auto pushed = push_directory_file(call, file);
+    if (!pushed) {
+      call.err() << page;
+      return report_definition_error(call, file, pushed.error());
+    }
+    all.emplace_back(*std::move(pushed));
+    page += directory_push_line(all.back());
+  }
+  print(call, all, page);
+  return exit_code::ok;
+}
+
+} // namespace tutti::ctl
