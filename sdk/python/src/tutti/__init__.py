@@ -31,6 +31,7 @@ _EXPORTS = {
     "chat": "steps.messages",
     "copy": "steps.copy",
     "current": "_api.context",
+    "data_interval": "_api.control",
     "dbt": "steps.dbt",
     "each": "_api.control",
     "http": "steps.http",
@@ -58,6 +59,7 @@ if TYPE_CHECKING:
     from tutti import errors as errors
     from tutti._api.context import Context as Context
     from tutti._api.context import current as current
+    from tutti._api.control import data_interval as data_interval
     from tutti._api.control import each as each
     from tutti._api.control import is_none as is_none
     from tutti._api.control import repeat as repeat

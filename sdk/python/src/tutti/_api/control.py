@@ -100,3 +100,16 @@ def run_time() -> dt.datetime:
         return cast(dt.datetime, Placeholder(RUN_TIME))
     milliseconds = _built_in("RUN_TS")
     return dt.datetime.fromtimestamp(int(milliseconds) / 1000, dt.timezone.utc) if milliseconds else dt.datetime.now(dt.timezone.utc)
+
+
+def data_interval() -> tuple[dt.datetime, dt.datetime]:
+    """The start and end of the period that the run covers, in the time zone of its schedule. In a plain call, yesterday."""
+    if active_tracer.get():
+        from tutti._trace.expr import DATA_INTERVAL
+        from tutti._trace.placeholder import Placeholder
+
+        return cast(tuple[dt.datetime, dt.datetime], tuple(map(Placeholder, DATA_INTERVAL)))
+    if current().uuid:
+        raise Fatal("call data_interval() in the workflow function, and pass its values to the step")
+    today = dt.datetime.combine(dt.date.today(), dt.time()).astimezone()
+    return today - dt.timedelta(days=1), today

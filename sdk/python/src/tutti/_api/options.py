@@ -12,7 +12,20 @@ if TYPE_CHECKING:
     from tutti._api.job import Job
     from tutti._api.step import Step
 
+    Hooks = Step[..., Any] | Job[Any] | Sequence[Step[..., Any] | Job[Any]]
+
 Duration = str | float | dt.timedelta
+HOOK_OPTIONS = ("on_failure", "on_success", "on_stop", "on_exit")
+
+
+class Trigger(TypedDict, total=False):
+    """An entry of `schedule` with settings of its own. It has either `cron` or `every`."""
+
+    cron: str
+    every: Duration
+    timezone: str
+    catchup: str | dt.timedelta
+    params: Mapping[str, Any]
 
 
 class StepOptions(TypedDict, total=False):
@@ -34,6 +47,13 @@ class StepOptions(TypedDict, total=False):
     run_as: str
     sandbox: Mapping[str, Any]
     warm: bool
+    working_dir: str
+    depends_on_past: bool
+    wait_timeout: Duration
+    on_failure: Hooks
+    on_success: Hooks
+    on_stop: Hooks
+    on_exit: Hooks
     params: Mapping[str, Any]
     extra: Mapping[str, Any]
 
@@ -44,11 +64,14 @@ class WorkflowOptions(TypedDict, total=False):
     description: str
     owner: str
     tags: Sequence[str]
-    schedule: str | dt.timedelta | Sequence[str | dt.timedelta]
+    schedule: str | dt.timedelta | Trigger | Sequence[str | dt.timedelta | Trigger]
+    catchup: str | dt.timedelta
     timezone: str
     on_signal: str | Sequence[str] | Mapping[str, Sequence[str]]
-    on_failure: Step[..., Any] | Job[Any] | Sequence[Step[..., Any] | Job[Any]]
-    on_success: Step[..., Any] | Job[Any] | Sequence[Step[..., Any] | Job[Any]]
+    on_failure: Hooks
+    on_success: Hooks
+    on_stop: Hooks
+    on_exit: Hooks
     timeout: Duration
     due: str
     run_strategy: Literal["SEQUENTIAL", "STRICT_SEQUENTIAL", "FIRST_ONLY", "LAST_ONLY", "SERIAL_LATEST_ONLY", "PARALLEL"]
@@ -57,6 +80,7 @@ class WorkflowOptions(TypedDict, total=False):
     retention: Mapping[str, Any]
     access_control: Mapping[str, Any]
     step_defaults: StepOptions
+    shell: str
     properties: Mapping[str, Any]
     extra: Mapping[str, Any]
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from tutti._api.options import StepOptions, check_options
+from tutti._api.options import HOOK_OPTIONS, StepOptions, check_options
 from tutti._api.workflow import Workflow
 from tutti._compile.code import CodeReferences
 from tutti._compile.hooks import hook_nodes
@@ -87,6 +87,8 @@ def compile_workflow(workflow: Workflow[..., Any]) -> Compiled:
         raise DefinitionError("a workflow must be a plain function. Call async steps without `await`", location)
     defaults = workflow.settings.get("step_defaults", {})
     check_options(defaults, StepOptions)
+    if per_step := defaults.keys() & {*HOOK_OPTIONS, "depends_on_past", "wait_timeout"}:
+        raise DefinitionError(f"step_defaults cannot have {min(per_step)}; set it on each step", location)
     try:
         schemas = argument_schemas(function)
         properties, fields = workflow_json(function, workflow.settings, schemas)
@@ -97,7 +99,7 @@ def compile_workflow(workflow: Workflow[..., Any]) -> Compiled:
     nodes = merge_paths(trace_paths(function, arguments))
     if not nodes:
         raise DefinitionError(f"the workflow {workflow.id} calls no steps. Decorate the functions that it calls with @tutti.step", location)
-    nodes = lower(nodes + hook_nodes(workflow, arguments))
+    nodes = lower(nodes + hook_nodes(workflow, arguments, nodes))
     code = CodeReferences()
     steps = _write_steps(nodes, list(arguments), defaults, code)
     definition = {"properties": properties, "workflow": {"id": workflow.id, **fields, "steps": steps}}

@@ -1,12 +1,13 @@
-"""The steps of `on_failure` and `on_success`."""
+"""The steps of `on_failure`, `on_success`, `on_stop` and `on_exit`."""
 
 from __future__ import annotations
 
 import inspect
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from tutti._api.job import Job
+from tutti._api.options import HOOK_OPTIONS
 from tutti._api.step import Step
 from tutti._api.worker import Worker
 from tutti._api.workflow import Workflow
@@ -19,7 +20,7 @@ from tutti._values.schema import STR
 from tutti._values.signature import result_schema
 from tutti.errors import DefinitionError
 
-_HOOK_PARAMS = {name: Builtin(name, STR) for name in ("run_status", "failed_step", "failure_message", "run_message")}
+_HOOK_PARAMS = {name: Builtin(name, STR) for name in ("run_status", "failed_step", "failure_message", "failure_log", "run_message")}
 
 
 def _function_node(hook: Step[..., Any], available: Mapping[str, Expr]) -> Node:
@@ -32,12 +33,11 @@ def _function_node(hook: Step[..., Any], available: Mapping[str, Expr]) -> Node:
                 dict(hook._options), args={name: available[name] for name in parameters if name in available})
 
 
-def hook_nodes(workflow: Workflow[..., Any], arguments: Mapping[str, Expr]) -> list[Node]:
-    settings: Mapping[str, Any] = workflow.settings
-    location = function_location(workflow.function)
-    nodes = []
-    for option, result in (("on_failure", "FAILURE"), ("on_success", "SUCCESS")):
-        for hook in one_or_many(settings.get(option, [])):
+def _hooks_in(options: Mapping[str, Any], arguments: Mapping[str, Expr], location: str, watched: Node | None) -> Iterator[Node]:
+    for option in HOOK_OPTIONS:
+        for hook in one_or_many(options.get(option, [])):
+            if watched and watched.parent:
+                raise DefinitionError(f"a step inside a loop cannot have {option}; set it on the workflow", location)
             if isinstance(hook, Step):
                 node = _function_node(hook, {**arguments, **_HOOK_PARAMS})
             elif isinstance(hook, Job):
@@ -45,6 +45,12 @@ def hook_nodes(workflow: Workflow[..., Any], arguments: Mapping[str, Expr]) -> l
                             args={name: capture_ungrouped(value) for name, value in hook.params.items()})
             else:
                 raise DefinitionError(f"{option} takes steps, such as a @tutti.step or tutti.mail(...), found {hook!r}", location)
-            node.options["extra"] = {**node.options.get("extra", {}), "runs_on": result}
-            nodes.append(node)
-    return nodes
+            node.options["extra"] = {**node.options.get("extra", {}), "runs_on": option.removeprefix("on_").upper()}
+            node.hook_for = watched
+            yield node
+
+
+def hook_nodes(workflow: Workflow[..., Any], arguments: Mapping[str, Expr], steps: list[Node]) -> list[Node]:
+    """The hooks of the workflow, and those of its steps."""
+    nodes = list(_hooks_in(workflow.settings, arguments, function_location(workflow.function), None))
+    return nodes + [hook for step in steps for hook in _hooks_in(step.options, arguments, step.location, step)]

@@ -30,6 +30,8 @@ def setting_param(value: Any) -> dict[str, Any]:
 # Options that become a field of the step.
 _FIELDS: dict[str, Callable[[Any], Any]] = {
     "timeout": duration_text,
+    "wait_timeout": duration_text,
+    "depends_on_past": bool,
     "failure_mode": str.upper,
     "tags": tag_list,
     "description": str,
@@ -42,6 +44,7 @@ _PROCESS_PARAMS: dict[str, Callable[[Any], dict[str, Any]]] = {
     "labels": lambda labels: {"node_labels": labels},
     "image": lambda image: {"container": {"image": image}},
     "run_as": lambda account: {"run_as": account},
+    "working_dir": lambda path: {"working_dir": str(path)},
     "sandbox": lambda limits: {"sandbox": limits},
 }
 _WITHOUT_PROCESS = frozenset({"Http", "Worker", "Sleep", "NoOp", "Kubernetes", "subworkflow"})

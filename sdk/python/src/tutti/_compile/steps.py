@@ -11,6 +11,7 @@ from typing import Any
 
 from tutti._api.job import ProjectFile, Reference
 from tutti._compile.code import CodeReferences
+from tutti._compile.durations import duration_text
 from tutti._compile.plan import PlanWriter, plan_text
 from tutti._compile.reads import GATE_PARAM, Reads
 from tutti._compile.sel import Leaf, render
@@ -53,6 +54,8 @@ class StepWriter:
             step: Json = {"id": node.id, **write(node)}
         except (ValueError, TypeError) as error:
             raise DefinitionError(f"step {node.id}: {error}", node.location) from None
+        if node.hook_for:
+            step["hook_for"] = node.hook_for.id
         if node.is_result:  # For clients that do not have the workflow function.
             step["params"]["value_type"] = _text(json.dumps(node.schema.to_json()))
         return {"workflow": "subworkflow", "foreach": "foreach", "while": "while"}.get(node.kind, "step"), step
@@ -189,7 +192,8 @@ class StepWriter:
         params = self._params(node)
         if node.kind == "wait_for":
             match = {name: {"param": param, "operator": "="} for name, param in params.items()}
-            return {"type": "NoOp", "signal_dependencies": [{"name": escape(node.target), "match_params": match}]}
+            limit = {name: duration_text(value) for name, value in node.options.items()}
+            return {"type": "NoOp", "signal_dependencies": [{"name": escape(node.target), "match_params": match}], **limit}
         if node.kind == "announce":
             return {"type": "NoOp", "signal_outputs": [{"name": escape(node.target), "params": params}]}
         if node.kind == "next" and node.parent:

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import datetime as dt
 import inspect
+import math
+import re
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from tutti._api.options import WorkflowOptions
-from tutti._compile.durations import duration_text
+from tutti._api.options import Trigger, WorkflowOptions, check_options
+from tutti._compile.durations import duration_text, seconds
 from tutti._compile.reads import SIGNALED_PARAM
 from tutti._compile.sel import quote, zero
 from tutti._compile.step_options import tag_list
@@ -20,6 +22,7 @@ from tutti.errors import EncodingError
 _RESERVED_ARGUMENTS = frozenset({"params", "scheduler", "util", "maestro", "owner", "workflow_id", "workflow_instance_id", "workflow_run_id",
                                  "step_id", "step_attempt_id", "step_instance_uuid", "loop_params", "loop_index", CONTEXT_PARAM, RUN_PARAM})
 _DEFAULT_CONCURRENCY = 20
+_TWO_MINUTES = 120
 _INITIATOR = "params.getFromInstance('INITIATOR_TYPE')"
 
 # Options that become a field of `workflow`, and those that become a field of `properties`.
@@ -37,11 +40,31 @@ def one_or_many(value: Any) -> list[Any]:
     return list(value) if isinstance(value, (list, tuple)) else [value]
 
 
-def _time_trigger(schedule: str | dt.timedelta, timezone: str) -> dict[str, Any]:
-    if isinstance(schedule, dt.timedelta):
-        return {"type": "INTERVAL", "interval": duration_text(schedule)}
-    when = {"type": "PREDEFINED", "expression": schedule} if schedule.startswith("@") else {"type": "CRON", "cron": schedule}
-    return {**when, "timezone": timezone, "run_in_gap": True}
+def _when(trigger: Trigger) -> dict[str, Any]:
+    """The fields that say when a trigger fires. `every_minute` lifts the minimum distance of two minutes between runs."""
+    if ("cron" in trigger) == ("every" in trigger):
+        raise ValueError("an entry of schedule needs either cron or every")
+    if "every" in trigger:
+        is_frequent = seconds(trigger["every"]) < _TWO_MINUTES
+        return {"type": "INTERVAL", "interval": duration_text(trigger["every"]), **({"every_minute": True} if is_frequent else {})}
+    cron = trigger["cron"]
+    when: dict[str, Any] = {"type": "PREDEFINED", "expression": cron} if cron.startswith("@") else {"type": "CRON", "cron": cron}
+    if len(fields := cron.split()) >= 5 and not re.fullmatch(r"\d+|[*0]/([2-6]|\d\d)", fields[0 if len(fields) == 5 else 1]):
+        when["every_minute"] = True
+    return {**when, "timezone": trigger["timezone"], "run_in_gap": True}
+
+
+def _time_trigger(schedule: str | dt.timedelta | Trigger, options: WorkflowOptions, schemas: Mapping[str, Schema]) -> dict[str, Any]:
+    own: Trigger = {"cron": schedule} if isinstance(schedule, str) else {"every": schedule} if isinstance(schedule, dt.timedelta) else schedule
+    check_options(own, Trigger)
+    trigger = _when({"timezone": options.get("timezone", "UTC"), **own})
+    if (catchup := own.get("catchup", options.get("catchup"))) is not None:
+        trigger["catchup"] = f"{math.ceil(seconds(catchup))}s" if isinstance(catchup, dt.timedelta) else catchup
+    if params := own.get("params"):
+        if unknown := params.keys() - schemas.keys():
+            raise ValueError(f"a trigger sets the parameter {min(unknown)}, but the workflow has no such argument")
+        trigger["params"] = {name: literal_param(value, schemas[name]) for name, value in params.items()}
+    return trigger
 
 
 def _signals(options: WorkflowOptions) -> dict[str, list[str]]:
@@ -109,11 +132,15 @@ def workflow_json(function: Callable[..., Any], options: WorkflowOptions, schema
     properties |= {name: convert(values[name]) for name, convert in _PROPERTIES.items() if name in values}
     workflow = {name: convert(values[name]) for name, convert in _FIELDS.items() if name in values}
     if "schedule" in options:
-        workflow["time_triggers"] = [_time_trigger(schedule, options.get("timezone", "UTC")) for schedule in one_or_many(options["schedule"])]
+        workflow["time_triggers"] = [_time_trigger(schedule, options, schemas) for schedule in one_or_many(options["schedule"])]
+    elif "catchup" in options:
+        raise ValueError("the option catchup needs schedule")
     elif "timezone" in options:
         if "due" not in options:
             raise ValueError("the option timezone needs schedule or due")
         properties["due"] += "" if " " in properties["due"] else f" {options['timezone']}"
+    if "shell" in options:
+        workflow["defaults"] = {"shell": options["shell"]}
     signals = _signals(options)
     sources = signal_sources(options)
     workflow["params"] = _argument_params(function, schemas, sources)

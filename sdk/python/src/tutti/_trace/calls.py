@@ -68,11 +68,11 @@ def call_job(tracer: Tracer, job: Job[Any], inputs: Mapping[str, Any]) -> Placeh
     return None if schema == NONE else _outputs(node)
 
 
-def call_signal(tracer: Tracer, kind: Kind, signal: str, params: Mapping[str, Any]) -> None:
+def call_signal(tracer: Tracer, kind: Kind, signal: str, params: Mapping[str, Any], **options: Any) -> None:
     if not isinstance(signal, str):
         raise error_here("the name of a signal must be a string that is known when the workflow is pushed; put the rest in its parameters")
     args = {name: tracer.capture(value) for name, value in params.items()}
     for name, expr in args.items():
         if expr.schema.kind not in ("int", "str", "date", "datetime"):
             raise error_here(f"the signal parameter {name} is of type {expr.schema}, but must be an int, a str or a date")
-    tracer.add(kind, f"{kind}_{signal}", args, target=signal, ordered=True, after_all=kind == "announce")
+    tracer.add(kind, f"{kind}_{signal}", args, target=signal, options=options, ordered=True, after_all=kind == "announce")

@@ -28,6 +28,7 @@ class Node:
     options: dict[str, Any] = field(default_factory=dict)
     items: list[Schema] = field(default_factory=list)  # Of a loop's parameters.
     is_result: bool = False  # The step that holds the result of the workflow.
+    hook_for: Node | None = None  # The step that this one is a hook of.
 
     # Set when the paths are merged.
     args: dict[str, Expr] = field(default_factory=dict)
