@@ -1,0 +1,33 @@
+#pragma once
+
+#include "runtime/model/artifact.hpp"
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace tutti::model {
+
+/// A table or a file, named as in OpenLineage. Stored.
+struct dataset {
+  std::string name_space{};
+  std::string name{};
+
+  bool operator==(const dataset&) const = default;
+
+  template <class Self = dataset>
+  static constexpr auto fields() {
+    return field_list(field(1, "namespace", &Self::name_space), field(2, "name", &Self::name));
+  }
+};
+
+struct step_datasets {
+  std::vector<dataset> inputs{};
+  std::vector<dataset> outputs{};
+};
+
+/// The `reads` and `writes` of the artifact `tutti_data`: the first 200 of each that have a
+/// namespace and a name of at most 1,024 bytes.
+step_datasets datasets_of(const std::optional<artifact_map>& artifacts);
+
+} // namespace tutti::model
