@@ -86,6 +86,10 @@ private:
   }
 
   void note_trigger_signals() {
+    if (const auto* start_on = root_.value.find("start_on"))
+      for (const auto& trigger : one_or_many(start_on->value))
+        for (const auto& signal : trigger.entries)
+          in_.trigger_signals.insert(signal.key.text);
     const auto* triggers = root_.value.find("signal_triggers");
     if (!triggers)
       return;

@@ -206,6 +206,7 @@ signalTrigger:
     params: *params
     condition: {}
     dedup_expr: {}
+    key_params: {}
 signals: {type: object, additionalProperties: {type: [object, "null"]}}
 signalDependency:
   type: object

@@ -6,6 +6,7 @@
 #include "runtime/dsl/pipelines/defaults.hpp"
 #include "runtime/dsl/pipelines/start_conditions.hpp"
 #include "runtime/dsl/secrets.hpp"
+#include "runtime/dsl/signals/start_on_key.hpp"
 #include "runtime/dsl/yaml_json.hpp"
 
 #include <boost/json/value.hpp>
@@ -204,9 +205,17 @@ constexpr shaped_key all_shaped_keys[] = {
    .help = "Time triggers in the JSON form",
    .example = R"([{type: CRON, cron: "30 6 * * *"}])",
    .schema = "{type: array, items: {$ref: '#/definitions/timeTrigger'}}"},
+  {.name = "start_on",
+   .fits = is_signal_map,
+   .short_for = "signal_triggers",
+   .read = read_start_on,
+   .help = "Signals that start a run, joined by the params that they set",
+   .example = "{db/orders: {day: $RUN_DATE}}",
+   .schema = "{anyOf: [{$ref: '#/definitions/signals'}, {type: array, items: {$ref: "
+             "'#/definitions/signals'}}]}"},
   {.name = "signal_triggers",
    .fits = is_list_of_maps,
-   .help = "Signals that start a run",
+   .help = "Signal triggers in the JSON form",
    .example = "[{definitions: {db/orders: {}}}]",
    .schema = "{type: array, items: {$ref: '#/definitions/signalTrigger'}}"},
   {.name = "instance_step_concurrency",

@@ -122,6 +122,8 @@ struct signal_trigger {
   std::optional<param_map> params;
   std::optional<std::string> condition;
   std::optional<std::string> dedup_expr;
+  /// Marks a trigger of `start_on`: the workflow params that get the values of the `join_keys`.
+  std::optional<std::vector<std::string>> key_params{};
 
   using own_json = void;
 
@@ -132,7 +134,8 @@ struct signal_trigger {
     return field_list(field(1, "definitions", &self::definitions, emit::not_empty),
                       field(2, "params", &self::params, emit::not_empty),
                       field(3, "condition", &self::condition, emit::not_empty),
-                      field(4, "dedup_expr", &self::dedup_expr, emit::not_empty));
+                      field(4, "dedup_expr", &self::dedup_expr, emit::not_empty),
+                      field(330, "key_params", &self::key_params));
   }
 };
 

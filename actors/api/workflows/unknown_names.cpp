@@ -31,6 +31,8 @@ public:
       for (const auto& trigger : *x.signal_triggers) {
         waits_for_signals_ = true;
         add_all(trigger.params.value_or(model::param_map{}));
+        for (const auto& name : trigger.key_params.value_or(std::vector<std::string>{}))
+          add(name);
       }
   }
 

@@ -25,6 +25,8 @@ enum class facet : char {
   retention_grace = 'r', ///< has a shortened retention that is not in force yet
   /// By the result that the hook runs on. The row's value is a `rows::run_reference`.
   failed_hook = 'h',
+  dataset = 'T',       ///< reads or writes a dataset of this name
+  dataset_links = 'L', ///< the row's value lists them
 };
 
 /// Stored: append only.

@@ -1,6 +1,7 @@
 #include "runtime/engine/index/update.hpp"
 
 #include "runtime/cron/due.hpp"
+#include "runtime/engine/index/datasets.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/row_key.hpp"
 
@@ -60,7 +61,7 @@ status index_workflow(const workflow_state& state, const model::workflow* defini
     out.push_back({key, std::nullopt});
   // An unchanged entry is written too: the event stream learns of the change from it.
   out.push_back({rows::catalog(id), after ? std::optional{model::encode(*after)} : std::nullopt});
-  return unit{};
+  return prune_datasets(id, definition, reader, out);
 }
 
 void index_run(workflow_state& state, std::int64_t instance, std::int64_t run,

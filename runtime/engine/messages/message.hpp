@@ -7,6 +7,7 @@
 #include "runtime/engine/messages/backfill.hpp"
 #include "runtime/engine/messages/blob.hpp"
 #include "runtime/engine/messages/breakpoint.hpp"
+#include "runtime/engine/messages/datasets.hpp"
 #include "runtime/engine/messages/dropped_signal.hpp"
 #include "runtime/engine/messages/metrics.hpp"
 #include "runtime/engine/messages/past_step.hpp"
@@ -863,7 +864,8 @@ using message = std::variant<
   scheduled_started, purge_runs, runs_purged, ask_parent, release_child, count_workflow,
   save_samples, open_change_log, append_audit, worker_report, change_records, signal_duplicated,
   signals_dropped, start_backfill, change_backfill, put_blob_rows, record_blob_object,
-  release_blobs, blob_objects_deleted, annotate_run, check_past_step, past_step_checked>;
+  release_blobs, blob_objects_deleted, annotate_run, check_past_step, past_step_checked,
+  continue_join, datasets_used>;
 
 using message_ptr = std::shared_ptr<const message>;
 

@@ -165,6 +165,14 @@ bool needs_pipeline_settings(const model::workflow& definition) {
   return definition.trial || std::ranges::any_of(definition.steps, has_pipeline_settings);
 }
 
+/// An older leader would treat it as a plain signal trigger.
+bool has_start_on(const message& request) {
+  const auto* push = std::get_if<push_definition>(&request);
+  return push && push->request.workflow.signal_triggers
+         && std::ranges::any_of(*push->request.workflow.signal_triggers,
+                                [](const auto& trigger) { return trigger.key_params.has_value(); });
+}
+
 /// The protocol that newer fields of an older message require.
 std::uint64_t protocol_of_content(const message& x) {
   if (const auto* push = std::get_if<push_definition>(&x);
@@ -173,7 +181,7 @@ std::uint64_t protocol_of_content(const message& x) {
   if (const auto* push = std::get_if<push_definition>(&x);
       push && needs_pipeline_settings(push->request.workflow))
     return protocol_4;
-  if (sets_allowed_params(x) || calls_get_from_while(x) || is_newer_action(x))
+  if (sets_allowed_params(x) || calls_get_from_while(x) || is_newer_action(x) || has_start_on(x))
     return protocol_4;
   if (const auto* push = std::get_if<push_definition>(&x);
       push

@@ -56,12 +56,16 @@ struct announce_signal {
   /// Names the request: if it comes twice, the second finds the instance of the first.
   std::string request;
   std::optional<signal_listener> by; ///< a step, which is told in place of a client
+  /// The top-level run of that step. Another run can announce the same event again.
+  std::optional<entity_id> producer{};
+  std::vector<std::string> chain{}; ///< `run_signals::chain` of that run
 
   template <class self = announce_signal>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "what", &self::what), field(2, "request", &self::request),
-                      field(3, "by", &self::by));
+                      field(3, "by", &self::by), field(330, "producer", &self::producer),
+                      field(331, "chain", &self::chain));
   }
 };
 
@@ -72,11 +76,13 @@ struct watch_signal {
 
   signal_listener by;
   signal_conditions conditions;
+  bool wants_repeats = false; ///< a trigger of `start_on`
 
   template <class self = watch_signal>
   static constexpr auto fields() {
     return field_list(model::field(1, "by", &self::by),
-                      model::field(2, "conditions", &self::conditions));
+                      model::field(2, "conditions", &self::conditions),
+                      model::field(330, "wants_repeats", &self::wants_repeats));
   }
 };
 
@@ -131,13 +137,14 @@ struct signal_came {
   std::string name;
   std::int64_t seq_id = 0;
   model::signal_values params;
+  std::vector<std::string> chain{}; ///< `stored_signal::chain`
 
   template <class self = signal_came>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "token", &self::token), field(2, "position", &self::position),
                       field(3, "name", &self::name), field(4, "seq_id", &self::seq_id),
-                      field(5, "params", &self::params));
+                      field(5, "params", &self::params), field(330, "chain", &self::chain));
   }
 };
 
@@ -210,6 +217,20 @@ struct tidy_trigger {
   template <class self = tidy_trigger>
   static constexpr auto fields() {
     return field_list(model::field(1, "uuid", &self::uuid));
+  }
+};
+
+/// Triggers to themselves: an event may complete further keys of a join.
+struct continue_join {
+  static constexpr message_traits traits{.name = "continue_join", .protocol = 4};
+
+  signal_came event{};
+  std::string cursor{};
+
+  template <class Self = continue_join>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "event", &Self::event),
+                      model::field(2, "cursor", &Self::cursor));
   }
 };
 

@@ -13,6 +13,7 @@
 #include "runtime/engine/run/supplied_params.hpp"
 #include "runtime/engine/run/version_change.hpp"
 #include "runtime/engine/step/child_run.hpp"
+#include "runtime/engine/trigger/key_params.hpp"
 #include "runtime/model/hooks/conditions.hpp"
 #include "runtime/params/alerting.hpp"
 #include "runtime/params/evaluate.hpp"
@@ -270,6 +271,8 @@ result<run_spec> outline_run(const start_inputs& in, const surroundings& around)
     return ok.error();
   restrict_unlisted_run_params(spec);
   take_time_trigger(spec, *in.definition, in.request->time_trigger);
+  align_run_date(spec, *in.definition, around.now);
+  restrict_announced_params(spec, *in.definition);
   return spec;
 }
 

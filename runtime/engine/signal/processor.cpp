@@ -8,10 +8,13 @@
 #include "runtime/engine/signal/retention.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/signal/search.hpp"
+#include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
 
 #include <boost/json/object.hpp>
 #include <boost/json/value.hpp>
+
+#include <fmt/format.h>
 
 #include <utility>
 #include <vector>
@@ -49,7 +52,7 @@ public:
 
   status on(const announce_signal& x) {
     auto& name = mem_.name();
-    stored_signal next{x.what, x.request};
+    stored_signal next{x.what, x.request, x.producer};
     next.what.name = name;
     next.what.create_time = ctx_.now;
     if (next.what.request_time == 0)
@@ -60,15 +63,8 @@ public:
     if (!row)
       return row.error();
     if (*row)
-      return tell_known(x, next, **row);
-    next.what.seq_id = ++mem_.state.latest;
-    store(next);
-    if (x.by)
-      answer_step(*x.by, next.what.seq_id, next.what.create_time);
-    else
-      out_.answer = announced{next.what};
-    newest_ = std::move(next);
-    return tell();
+      return x.producer ? announce_again(x, std::move(next), **row) : tell_known(x, next, **row);
+    return publish(x, std::move(next));
   }
 
   status on(const watch_signal& x) {
@@ -80,10 +76,12 @@ public:
 
   status on(const unwatch_signal& x) {
     auto key = rows::signal_listener(mem_.name(), watch_signal{x.by, x.conditions});
-    auto there = ctx_.rows->get(key);
-    if (!there)
-      return there.error();
-    if (*there)
+    const auto listener = read_row<watch_signal>(key);
+    if (!listener)
+      return listener.error();
+    if (*listener && (*listener)->wants_repeats)
+      --mem_.state.repeat_listeners;
+    if (*listener)
       remove(std::move(key));
     return unit{};
   }
@@ -118,6 +116,43 @@ public:
 private:
   // -- instances ----------------------------------------------------------------------------------
 
+  status publish(const announce_signal& request, stored_signal event) {
+    event.what.seq_id = ++mem_.state.latest;
+    store(event);
+    if (request.by)
+      answer_step(*request.by, event.what.seq_id, event.what.create_time);
+    else
+      out_.answer = announced{event.what};
+    newest_ = std::move(event);
+    return tell();
+  }
+
+  /// A step announces an event that exists. Where `start_on` is involved, each run creates one
+  /// repeat. Otherwise it is a duplicate, as in Maestro, and only its time is kept for partitions.
+  status announce_again(const announce_signal& request, stored_signal event, std::int64_t number) {
+    auto known = read_signal(mem_.name(), number, *ctx_.rows);
+    if (!known)
+      return known.error();
+    if (known->producer == request.producer)
+      return tell_known(request, event, number);
+    if (mem_.state.repeat_listeners == 0 && request.chain.empty()) {
+      known->producer = request.producer;
+      known->refresh_time = ctx_.now;
+      write_row(rows::signal_instance(mem_.name(), number), *known);
+      return tell_known(request, event, number);
+    }
+    const auto& run = *request.producer;
+    event.what.instance_id = model::name_uuid(fmt::format(
+      "{}:{}:{}:{}", event.what.instance_id, run.workflow_id, run.instance_id, run.run_id));
+    event.is_repeat = true;
+    event.chain = request.chain;
+    const auto repeat
+      = read_row<std::int64_t>(rows::signal_request(mem_.name(), event.what.instance_id));
+    if (!repeat)
+      return repeat.error();
+    return *repeat ? tell_known(request, event, **repeat) : publish(request, std::move(event));
+  }
+
   /// Such an instance is there already: by this very request, or by another one.
   status tell_known(const announce_signal& x, const stored_signal& next, std::int64_t number) {
     auto known = read_signal(mem_.name(), number, *ctx_.rows);
@@ -139,7 +174,7 @@ private:
     const auto params_bytes = model::encode(params).size();
     slice_budget budget{told_max};
     const auto visit = [&](std::string_view, const watch_signal& listener) {
-      if (!is_step(listener.by) && all_hold(listener.conditions, params))
+      if (!is_step(listener.by) && !listener.wants_repeats && all_hold(listener.conditions, params))
         send(listener.by.who, signal_duplicated{.trigger_uuid = listener.by.token,
                                                 .name = mem_.name(),
                                                 .params = params});
@@ -178,6 +213,8 @@ private:
       return there.error();
     if (!*there)
       ++mem_.state.listeners;
+    if (!*there && x.wants_repeats)
+      ++mem_.state.repeat_listeners;
     write_row(std::move(key), x);
     return unit{};
   }
@@ -194,7 +231,7 @@ private:
     if (page->found) {
       if (is_listener)
         remove(rows::signal_listener(mem_.name(), x));
-      deliver(x.by, page->found->what);
+      deliver(x, *page->found);
       return unit{};
     }
     if (!page->over)
@@ -202,9 +239,15 @@ private:
     return is_listener ? status{unit{}} : add(x);
   }
 
-  void deliver(const signal_listener& to, const model::signal_instance& x) {
-    send(to.who, signal_came{to.token, to.position, mem_.name(), x.seq_id,
-                             x.params.value_or(model::signal_values{})});
+  void deliver(const watch_signal& listener, const stored_signal& event) {
+    const auto& to = listener.by;
+    auto params = event.what.params.value_or(model::signal_values{});
+    if (event.is_repeat && !is_step(to) && !listener.wants_repeats)
+      send(to.who, signal_duplicated{
+                     .trigger_uuid = to.token, .name = mem_.name(), .params = std::move(params)});
+    else
+      send(to.who, signal_came{to.token, to.position, mem_.name(), event.what.seq_id,
+                               std::move(params), event.chain});
   }
 
   // -- telling ------------------------------------------------------------------------------------
@@ -244,7 +287,7 @@ private:
     const auto params_bytes = model::encode(params).size();
     slice_budget budget{told_max};
     for (; state.told_ranges < static_cast<std::int64_t>(ranges.size()); ++state.told_ranges) {
-      if (auto ok = tell_range(ranges[static_cast<std::size_t>(state.told_ranges)], next->what,
+      if (auto ok = tell_range(ranges[static_cast<std::size_t>(state.told_ranges)], *next,
                                params_bytes, budget);
           !ok)
         return ok;
@@ -257,8 +300,8 @@ private:
     return unit{};
   }
 
-  status tell_range(const rows::key_range& range, const model::signal_instance& x,
-                    std::size_t params_bytes, slice_budget& budget) {
+  status tell_range(const rows::key_range& range, const stored_signal& x, std::size_t params_bytes,
+                    slice_budget& budget) {
     auto& behind = mem_.state.told_behind;
     std::vector<std::pair<std::string, std::string>> found;
     auto ok = ctx_.rows->scan(behind.empty() ? range.first : behind + '\0', range.second,
@@ -273,9 +316,9 @@ private:
       if (!listener)
         return listener.error();
       behind = key;
-      if (!all_hold(listener->conditions, x.params.value_or(model::signal_values{})))
+      if (!all_hold(listener->conditions, x.what.params.value_or(model::signal_values{})))
         continue;
-      deliver(listener->by, x);
+      deliver(*listener, x);
       if (is_step(listener->by))
         remove(std::move(key));
     }

@@ -24,6 +24,7 @@ struct signal_state {
   std::int64_t oldest = 1;
   /// When the timer fires that forgets the oldest ones; 0 = there is none.
   std::int64_t forget_due = 0;
+  std::int64_t repeat_listeners = 0; ///< listeners with `wants_repeats`
 
   bool operator==(const signal_state&) const = default;
 
@@ -34,7 +35,8 @@ struct signal_state {
                       field(3, "told_ranges", &self::told_ranges),
                       field(4, "told_behind", &self::told_behind),
                       field(5, "telling", &self::telling), field(6, "listeners", &self::listeners),
-                      field(7, "oldest", &self::oldest), field(8, "forget_due", &self::forget_due));
+                      field(7, "oldest", &self::oldest), field(8, "forget_due", &self::forget_due),
+                      field(330, "repeat_listeners", &self::repeat_listeners));
   }
 };
 
@@ -42,11 +44,23 @@ struct signal_state {
 struct stored_signal {
   model::signal_instance what;
   std::string request; ///< see `announce_signal`
+  /// The top-level run that has announced it most recently.
+  std::optional<entity_id> producer{};
+  /// Another run had announced the same name and params before. Of the triggers, only those of
+  /// `start_on` get such an event.
+  bool is_repeat = false;
+  std::vector<std::string> chain{}; ///< of a repeat: `run_signals::chain` of its producer
+  /// When another run announced it again without creating a repeat; 0 = never.
+  time_ms refresh_time = 0;
 
   template <class self = stored_signal>
   static constexpr auto fields() {
     return field_list(model::field(1, "what", &self::what),
-                      model::field(2, "request", &self::request));
+                      model::field(2, "request", &self::request),
+                      model::field(330, "producer", &self::producer),
+                      model::field(331, "is_repeat", &self::is_repeat),
+                      model::field(332, "chain", &self::chain),
+                      model::field(333, "refresh_time", &self::refresh_time));
   }
 };
 

@@ -33,6 +33,7 @@ void step_processor::on_timeout() {
 
 void step_processor::succeed() {
   move(step_status::finishing);
+  report_datasets();
   if (!announce_outputs())
     end(step_status::succeeded);
 }

@@ -298,12 +298,25 @@ model::signal_output dynamic_output(const model::param& x, const step_memory& me
 }
 
 /// A step in a loop reports to the workflow that has the loop.
-void report_duplicates(outcome& out, const step_memory& mem, duplicate_outputs found) {
+entity_id reporting_run(const step_memory& mem) {
   auto run = mem.id;
   if (is_inline(run.workflow_id))
     for (const auto& above : mem.run->initiator().ancestors)
       if (!is_inline(above.workflow_id))
         run = instance_entity(above.workflow_id, above.instance_id, above.run_id);
+  return run;
+}
+
+entity_id top_level_run(const step_memory& mem) {
+  const auto& ancestors = mem.run->initiator().ancestors;
+  if (ancestors.empty())
+    return instance_entity(mem.id.workflow_id, mem.id.instance_id, mem.id.run_id);
+  const auto& top = ancestors.front();
+  return instance_entity(top.workflow_id, top.instance_id, top.run_id);
+}
+
+void report_duplicates(outcome& out, const step_memory& mem, duplicate_outputs found) {
+  const auto run = reporting_run(mem);
   send(out, workflow_entity(run.workflow_id),
        signals_dropped{.message = std::move(found.message),
                        .count = found.count,
@@ -403,6 +416,18 @@ void step_processor::take_dynamic_outputs() {
     model::append_timeline(mem_.state.timeline, *found->info);
 }
 
+/// Tells the workflow which datasets the job has read and written, for lineage.
+void step_processor::report_datasets() {
+  auto datasets = model::datasets_of(mem_.state.artifacts);
+  if ((datasets.inputs.empty() && datasets.outputs.empty()) || !all_speak(protocol_4, ctx_))
+    return;
+  const auto run = reporting_run(mem_);
+  send(workflow_entity(run.workflow_id), datasets_used{.instance_id = run.instance_id,
+                                                       .step_id = mem_.id.step_id,
+                                                       .inputs = std::move(datasets.inputs),
+                                                       .outputs = std::move(datasets.outputs)});
+}
+
 /// FINISHING: true if signals are announced, which takes a word from each of them.
 bool step_processor::announce_outputs() {
   take_dynamic_outputs();
@@ -428,6 +453,10 @@ bool step_processor::announce_outputs() {
   for (auto& x : *outputs) {
     announce_signal order;
     order.by = signal_listener{mem_.id, mem_.state.step_uuid, position++};
+    if (all_speak(protocol_4, ctx_))
+      order.producer = top_level_run(mem_);
+    if (const auto& signals = mem_.run->signals())
+      order.chain = signals->chain;
     order.what.name = x.name;
     order.what.params = x.params;
     order.what.payload = x.payload;

@@ -6,6 +6,7 @@
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/trigger/entity.hpp"
+#include "runtime/engine/trigger/keyed_join.hpp"
 #include "runtime/engine/trigger/retention.hpp"
 #include "runtime/engine/trigger/start.hpp"
 #include "runtime/engine/trigger/unused_events.hpp"
@@ -25,6 +26,8 @@ constexpr std::size_t tidied_max = 250;
 /// time.
 constexpr std::int64_t held_pause_ms = 5000;
 constexpr std::size_t held_max = 50;
+/// The length of `run_signals::chain`.
+constexpr std::size_t chain_max = 100;
 
 /// One call of `decide`.
 class trigger_processor : public processor {
@@ -78,14 +81,16 @@ public:
     if (!signal || !signal->watched || x.seq_id <= signal->used)
       return unit{};
     auto& trigger = mem_.triggers.at(x.token);
+    if (const auto usable = check_event(trigger, x); !usable) {
+      drop_event(trigger, x, usable.error().message);
+      return unit{};
+    }
+    if (is_keyed_join(trigger))
+      return on_keyed_event(trigger, *signal, x);
     auto* entry = trigger.definition.definitions->find(x.name);
     auto join = join_text(entry->join_keys.value_or(std::vector<std::string>{}), x.params);
     if (!join) {
-      ++trigger.dropped;
-      report_drop(trigger, 1,
-                  "dropped signal " + signal_event_text(x.name, x.params) + " (event "
-                    + std::to_string(x.seq_id) + "), because it lacks one of the join_keys");
-      write(trigger);
+      drop_event(trigger, x, "it lacks one of the join_keys");
       return unit{};
     }
     trigger_match match;
@@ -101,7 +106,13 @@ public:
       }
       match.append(other.name, std::move(**found));
     }
-    return on_match(trigger, match);
+    return on_match(trigger, match, x);
+  }
+
+  status on(const continue_join& request) {
+    const auto& event = request.event;
+    return find(event.token, event.name) ? join_keys(mem_.triggers.at(event.token), request)
+                                         : status{unit{}};
   }
 
   void on(const signal_duplicated& x) {
@@ -157,7 +168,8 @@ private:
     if (definition.definitions)
       for (auto& [name, entry] : *definition.definitions) {
         next.signals.push_back({name});
-        send(signal_entity(name), watch_signal{listener(uuid), conditions_of(definition, name)});
+        send(signal_entity(name), watch_signal{listener(uuid), conditions_of(definition, name),
+                                               definition.key_params.has_value()});
       }
     write(next);
     mem_.triggers.emplace(uuid, std::move(next));
@@ -239,8 +251,8 @@ private:
     return maybe_instance{std::pair{number, std::move((*row)->params)}};
   }
 
-  status on_match(trigger_state& trigger, const trigger_match& match) {
-    unused_events skipped{*ctx_.rows, workflow_id(), trigger.uuid};
+  status on_match(trigger_state& trigger, const trigger_match& match, const signal_came& event) {
+    unused_events skipped{*ctx_.rows, workflow_id(), trigger};
     for (auto& signal : trigger.signals) {
       const auto* instance = match.find(signal.name);
       invariant(instance && instance->first > signal.used, "a match uses no instance twice");
@@ -251,19 +263,64 @@ private:
     report_unused(trigger, skipped,
                   "a later event was joined first. To start the missing run, "
                   "announce the signal again with 'tutti signal' and a new --id");
-    ++trigger.matches;
-    trigger.last_time = ctx_.now;
-    auto order = start_of(workflow_id(), trigger, match, ctx_);
-    if (order) {
-      send(workflow_entity(workflow_id()), std::move(*order));
-    } else {
-      ++trigger.skipped;
-      trigger.why_skipped = order.error().message;
-      if (order.error().code != condition_is_false)
-        tell_workflow(trigger, 1, "could not start a run: " + trigger.why_skipped);
-    }
+    start_match(trigger, match, event);
     write(trigger);
     return trigger.signals.size() > 1 ? tidy(trigger.uuid) : status{unit{}};
+  }
+
+  /// `event` has completed the match. The caller writes the trigger.
+  void start_match(trigger_state& trigger, const trigger_match& match, const signal_came& event) {
+    ++trigger.matches;
+    trigger.last_time = ctx_.now;
+    auto request = start_of(workflow_id(), trigger, match, ctx_);
+    if (!request) {
+      ++trigger.skipped;
+      trigger.why_skipped = request.error().message;
+      if (request.error().code != condition_is_false)
+        tell_workflow(trigger, 1, "could not start a run: " + trigger.why_skipped);
+      return;
+    }
+    if (trigger.definition.key_params) {
+      request->signals->chain = event.chain;
+      request->signals->chain.push_back(workflow_id());
+    }
+    send(workflow_entity(workflow_id()), std::move(*request));
+  }
+
+  // -- start_on -----------------------------------------------------------------------------------
+
+  /// An error says why the event cannot start a run.
+  status check_event(const trigger_state& trigger, const signal_came& event) const {
+    if (!trigger.definition.key_params)
+      return unit{};
+    if (std::ranges::count(event.chain, workflow_id()) > 0)
+      return bad_request("a run of this workflow has caused the repeat, so it would never end");
+    if (event.chain.size() >= chain_max)
+      return bad_request("the repeat has passed through " + std::to_string(chain_max)
+                         + " workflows, which is the limit");
+    const auto key = event_key(trigger.definition, event.name, event.params);
+    return key ? status{unit{}} : status{key.error()};
+  }
+
+  status on_keyed_event(trigger_state& trigger, const trigger_signal& signal,
+                        const signal_came& event) {
+    if (auto joined = join_keys(trigger, {.event = event}); !joined)
+      return joined;
+    return event.seq_id - signal.used > ctx_.options->signals_kept ? expire(trigger, &event)
+                                                                   : status{unit{}};
+  }
+
+  status join_keys(trigger_state& trigger, const continue_join& request) {
+    auto page = join_event(workflow_id(), trigger, request, ctx_, out_);
+    if (!page)
+      return page.error();
+    for (const auto& match : page->matches)
+      start_match(trigger, match, request.event);
+    if (!page->matches.empty())
+      write(trigger);
+    if (!page->cursor.empty())
+      send(mem_.id, continue_join{.event = request.event, .cursor = std::move(page->cursor)});
+    return unit{};
   }
 
   // -- events that start nothing ------------------------------------------------------------------
@@ -285,6 +342,14 @@ private:
     tell_workflow(trigger, count, what, true);
   }
 
+  void drop_event(trigger_state& trigger, const signal_came& event, const std::string& cause) {
+    ++trigger.dropped;
+    report_drop(trigger, 1,
+                "dropped signal " + signal_event_text(event.name, event.params) + " (event "
+                  + std::to_string(event.seq_id) + "), because " + cause);
+    write(trigger);
+  }
+
   void report_unused(trigger_state& trigger, const unused_events& events,
                      const std::string& cause) {
     if (events.count() == 0)
@@ -295,7 +360,7 @@ private:
 
   /// For a trigger that is about to be removed.
   status report_waiting(trigger_state& trigger) {
-    unused_events waiting{*ctx_.rows, workflow_id(), trigger.uuid};
+    unused_events waiting{*ctx_.rows, workflow_id(), trigger};
     for (const auto& signal : trigger.signals)
       if (auto ok = waiting.add(signal, std::numeric_limits<std::int64_t>::max()); !ok)
         return ok;
@@ -318,7 +383,7 @@ private:
     auto found = expire_candidates(workflow_id(), trigger, fresh, ctx_);
     if (!found)
       return found.error();
-    unused_events expired{*ctx_.rows, workflow_id(), trigger.uuid};
+    unused_events expired{*ctx_.rows, workflow_id(), trigger};
     for (std::size_t i = 0; i < before.size(); ++i)
       if (auto ok = expired.add(before[i], trigger.signals[i].used + 1); !ok)
         return ok;
@@ -382,6 +447,9 @@ private:
       }
       if (!x->join.empty())
         erase_row(rows::trigger_join(workflow_id(), uuid, rows::signal_of(key), x->join,
+                                     rows::last_number(key)));
+      if (x->unmatched)
+        erase_row(rows::trigger_join(workflow_id(), uuid, rows::signal_of(key), unmatched_join,
                                      rows::last_number(key)));
       erase_row(std::string{key});
       return left.spend(key.size() + value.size());

@@ -1,5 +1,6 @@
 #include "runtime/engine/trigger/start.hpp"
 
+#include "runtime/engine/trigger/key_params.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/params/evaluate.hpp"
@@ -101,6 +102,8 @@ result<start_run> start_of(const std::string& workflow_id, const trigger_state& 
   by.signal_id_map = std::move(ids);
   if (!known.params.empty())
     by.params = known.params;
+  if (trigger.definition.key_params)
+    out.request.run_params = key_params_of(trigger.definition, match);
   out.request.request_time = around.now;
   out.request.persist_failed_run = true;
   out.signals = std::move(known);

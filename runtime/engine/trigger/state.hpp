@@ -67,12 +67,15 @@ struct trigger_candidate {
   std::string join; ///< its values of the join keys; see `join_text`
   model::signal_values params;
   std::int64_t time = 0; ///< when it came; 0 in rows of older releases
+  /// In a keyed join: it has not started a run yet, and has a row under `unmatched_join`.
+  bool unmatched = false;
 
   template <class self = trigger_candidate>
   static constexpr auto fields() {
     return field_list(model::field(1, "join", &self::join),
                       model::field(2, "params", &self::params),
-                      model::field(3, "time", &self::time));
+                      model::field(3, "time", &self::time),
+                      model::field(330, "unmatched", &self::unmatched));
   }
 };
 

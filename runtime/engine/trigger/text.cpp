@@ -70,11 +70,14 @@ std::string entry_text(const model::signal_trigger_entry& x) {
 std::string trigger_uuid(const model::signal_trigger& x) {
   auto entry = [](auto& y) { return y.first + "=" + entry_text(y.second); };
   auto param = [](auto& y) { return y.first + "=" + param_text(y.second); };
+  const auto keys = x.key_params
+                      ? ", keyParams=" + joined('[', *x.key_params, ']', [](auto& y) { return y; })
+                      : std::string{};
   return model::name_uuid("SignalTrigger(definitions="
                           + (x.definitions ? joined('{', *x.definitions, '}', entry) : "null")
                           + ", params=" + (x.params ? joined('{', *x.params, '}', param) : "null")
                           + ", condition=" + or_null(x.condition)
-                          + ", dedupExpr=" + or_null(x.dedup_expr) + ")");
+                          + ", dedupExpr=" + or_null(x.dedup_expr) + keys + ")");
 }
 
 } // namespace tutti::engine

@@ -3,6 +3,7 @@
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/signal/event_text.hpp"
 #include "runtime/engine/signal/rows.hpp"
+#include "runtime/engine/trigger/keyed_join.hpp"
 
 #include <utility>
 
@@ -16,33 +17,40 @@ constexpr std::int64_t unused_counted_max = 10'000;
 } // namespace
 
 unused_events::unused_events(const row_reader& reader, std::string workflow_id,
-                             std::string trigger_uuid)
+                             const trigger_state& trigger)
   : reader_(reader),
     workflow_id_(std::move(workflow_id)),
-    trigger_uuid_(std::move(trigger_uuid)) {}
+    trigger_uuid_(trigger.uuid),
+    is_keyed_(is_keyed_join(trigger)) {}
 
 status unused_events::add(const trigger_signal& signal, std::int64_t end) {
   if (end <= signal.used + 1 || count_ >= unused_counted_max)
     return unit{};
-  const auto key_of = [&](std::int64_t number) {
+  const auto row_of = [&](std::int64_t number) {
     return rows::trigger_candidate(workflow_id_, trigger_uuid_, signal.name, number);
   };
-  status decoded = unit{};
-  const auto visit = [&](std::string_view key, std::string_view value) {
-    if (++count_ > unused_named_max)
-      return count_ < unused_counted_max;
-    const auto event = model::decode<trigger_candidate>(value);
-    if (!event) {
-      decoded = event.error();
-      return false;
-    }
-    names_ += (names_.empty() ? "signal " : "; signal ")
-              + signal_event_text(signal.name, event->params) + " (event "
-              + std::to_string(rows::last_number(key)) + ")";
-    return true;
+  const auto key_of = [&](std::int64_t number) {
+    return is_keyed_
+             ? rows::trigger_join(workflow_id_, trigger_uuid_, signal.name, unmatched_join, number)
+             : row_of(number);
   };
-  const auto scanned = reader_.scan(key_of(signal.used + 1), key_of(end), visit);
-  return scanned ? decoded : scanned;
+  std::vector<std::int64_t> named;
+  const auto visit = [&](std::string_view key, std::string_view) {
+    if (++count_ <= unused_named_max)
+      named.push_back(rows::last_number(key));
+    return count_ < unused_counted_max;
+  };
+  if (auto scanned = reader_.scan(key_of(signal.used + 1), key_of(end), visit); !scanned)
+    return scanned;
+  for (const auto number : named) {
+    const auto event = read_row<trigger_candidate>(reader_, row_of(number));
+    if (!event)
+      return event.error();
+    names_ += (names_.empty() ? "signal " : "; signal ")
+              + signal_event_text(signal.name, event->value_or(trigger_candidate{}).params)
+              + " (event " + std::to_string(number) + ")";
+  }
+  return unit{};
 }
 
 std::string unused_events::text() const {

@@ -2,9 +2,12 @@
 
 #include "runtime/base/wait_reasons.hpp"
 #include "runtime/engine/signal/event_text.hpp"
+#include "runtime/engine/trigger/keyed_join.hpp"
 #include "runtime/engine/trigger/state.hpp"
 #include "runtime/engine/trigger/unused_events.hpp"
 #include "runtime/engine/views/why.hpp"
+
+#include <fmt/format.h>
 
 #include <limits>
 
@@ -22,12 +25,39 @@ json::object signal_drop_reason(std::string_view subject, const std::string& mes
   return out;
 }
 
+/// One reason for each key of `start_on` that lacks some of its signals.
+status add_incomplete_keys(json::array& out, const row_reader& reader,
+                           const std::string& workflow_id, const trigger_state& trigger) {
+  constexpr std::size_t shown_max = 20;
+  const auto keys = incomplete_keys(workflow_id, trigger, reader, shown_max + 1);
+  if (!keys)
+    return keys.error();
+  for (std::size_t i = 0; i < std::min(keys->size(), shown_max); ++i) {
+    const auto& [key, missing] = (*keys)[i];
+    std::vector<std::string> parts;
+    for (const auto& [name, value] : key)
+      parts.push_back(fmt::format("{}={}", name, value));
+    const auto has_more = i + 1 == shown_max && keys->size() > shown_max;
+    const auto message = fmt::format("{} is waiting for signal [{}]{}", fmt::join(parts, ", "),
+                                     fmt::join(missing, "], ["),
+                                     has_more ? "; further keys are incomplete too" : "");
+    out.push_back(json::object{{"subject", "signal trigger"},
+                               {"waits_for", "signal"},
+                               {"reason", text(wait_reason::signal)},
+                               {"fields", json::object{}},
+                               {"message", text(bounded_signal_report(message))}});
+  }
+  return unit{};
+}
+
 /// Names the events that a join holds until its other signals arrive.
 status add_waiting_events(json::array& out, const row_reader& reader,
                           const std::string& workflow_id, const trigger_state& trigger) {
   if (trigger.signals.size() < 2)
     return unit{};
-  unused_events waiting{reader, workflow_id, trigger.uuid};
+  if (is_keyed_join(trigger))
+    return add_incomplete_keys(out, reader, workflow_id, trigger);
+  unused_events waiting{reader, workflow_id, trigger};
   for (const auto& signal : trigger.signals)
     if (auto ok = waiting.add(signal, std::numeric_limits<std::int64_t>::max()); !ok)
       return ok;

@@ -65,6 +65,7 @@ public:
   status on(const release_child& x);
   status on(const put_blob_rows& part);
   void on(const signals_dropped& x);
+  status on(const datasets_used& report);
   status finish();
 
 private:

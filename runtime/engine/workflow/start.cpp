@@ -49,7 +49,8 @@ status workflow_processor::start(const start_run& x, arrival order) {
   if (*known && x.child)
     return tell_known(x, **known);
   if (*known) {
-    if (by_signal)
+    // A join that continues can find a match of `start_on` twice.
+    if (by_signal && (!x.signals || x.signals->chain.empty()))
       note_signal("Signal trigger [" + x.request.initiator.trigger_uuid.value_or("")
                   + "] started no run: instance [" + std::to_string((*known)->instance_id)
                   + "] has the same value of dedup_expr");

@@ -1,3 +1,4 @@
+#include "runtime/engine/index/datasets.hpp"
 #include "runtime/engine/index/update.hpp"
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/workflow/processor.hpp"
@@ -23,6 +24,12 @@ status workflow_processor::update_catalog() {
                                                                   : state.latest_version);
   return definition ? index_workflow(state, &(*definition)->workflow, *ctx_.rows, out_.rows)
                     : definition.error();
+}
+
+status workflow_processor::on(const datasets_used& report) {
+  if (mem_.state.latest_version == 0)
+    return unit{};
+  return index_datasets(mem_.state.workflow_id, report, ctx_.now, *ctx_.rows, out_.rows);
 }
 
 /// Tells the triggers of the active version, unless there are none and were none.

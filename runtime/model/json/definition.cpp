@@ -2,6 +2,7 @@
 #include "runtime/model/enum_text.hpp"
 #include "runtime/model/json/codec.hpp"
 #include "runtime/model/names/worker_type.hpp"
+#include "runtime/model/signals/start_on.hpp"
 
 #include <algorithm>
 #include <span>
@@ -384,13 +385,34 @@ bool read_json(json_reader& in, const json_place& at, const json::value& x, step
   return read_step_body(in, here, member.value(), out);
 }
 
+namespace {
+
+/// Reads a workflow that has the field `start_on`, and appends that to its `signal_triggers`.
+bool read_with_start_on(json_reader& in, const json_place& at, json::value fields, workflow& out) {
+  const auto start_on = fields.at("start_on");
+  fields.get_object().erase("start_on");
+  if (!read_members(in, at, fields, out))
+    return false;
+  if (start_on.is_null())
+    return true;
+  const auto triggers = parse_start_on(start_on);
+  if (!triggers)
+    return in.refuse(json_place{at, "start_on"}, triggers.error().message);
+  auto& all = out.signal_triggers ? *out.signal_triggers : out.signal_triggers.emplace();
+  all.insert(all.end(), triggers->begin(), triggers->end());
+  return true;
+}
+
+} // namespace
+
 bool read_json(json_reader& in, const json_place& at, const json::value& x, workflow& out) {
   if (const auto* members = x.if_object(); members && members->contains(defaults_member)) {
     auto others = x;
     others.get_object().erase(defaults_member);
     return read_json(in, at, others, out) && read_defaults(in, at, *members, out.steps);
   }
-  return read_members(in, at, x, out)
+  const auto has_start_on = x.is_object() && x.get_object().contains("start_on");
+  return (has_start_on ? read_with_start_on(in, at, x, out) : read_members(in, at, x, out))
          && (!out.tags || check_tag_names(in, json_place{at, "tags"}, *out.tags));
 }
 

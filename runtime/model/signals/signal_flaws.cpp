@@ -1,5 +1,7 @@
 #include "runtime/model/signals/signal_flaws.hpp"
 
+#include "runtime/model/signals/start_on.hpp"
+
 #include <algorithm>
 #include <unordered_set>
 
@@ -91,13 +93,15 @@ std::optional<std::string> trigger_flaw(const signal_trigger& x, std::size_t nam
     return entry.second.join_keys ? entry.second.join_keys->size() : 0;
   };
   for (auto& entry : *x.definitions) {
-    if (keys(entry) != keys(*x.definitions->begin()))
+    if (!x.key_params && keys(entry) != keys(*x.definitions->begin()))
       return "[signal-trigger] the join_keys lengths between signals in the signal triggers must "
              "be "
              "the same";
     if (auto found = entry_flaw(entry.first, entry.second))
       return found;
   }
+  if (const auto problem = x.key_params ? check_key_params(x) : std::nullopt)
+    return "[signal-trigger] " + *problem;
   return std::nullopt;
 }
 

@@ -2,6 +2,7 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/engine/signal/rows.hpp"
+#include "runtime/engine/trigger/keyed_join.hpp"
 #include "runtime/model/json.hpp"
 
 namespace tutti::engine::views::survey {
@@ -112,6 +113,12 @@ void add_started_runs(json::array& events, reader& read, const std::string& name
   const auto state = read.workflow(workflow_id);
   if (!state)
     return;
+  // A join of `start_on` uses events in any order, but starts its runs when they arrive.
+  const auto id = triggers_entity(workflow_id);
+  const auto triggers = read.take(load_triggers(id, read.from.of(id))).value_or(triggers_memory{});
+  const auto is_ordered = std::ranges::none_of(triggers.triggers, [](const auto& trigger) {
+    return is_keyed_join(trigger.second);
+  });
   std::map<std::int64_t, instance_origin> known;
   const auto origin = [&](std::int64_t instance) {
     const auto [at, fresh] = known.try_emplace(instance);
@@ -126,7 +133,7 @@ void add_started_runs(json::array& events, reader& read, const std::string& name
     for (auto high = state->latest_instance_id; low < high;) {
       const auto middle = low + (high - low) / 2;
       const auto x = origin(middle);
-      if (x.seq_id != 0 ? x.seq_id < seq_id : x.time < time)
+      if (is_ordered && x.seq_id != 0 ? x.seq_id < seq_id : x.time < time)
         low = middle + 1;
       else
         high = middle;

@@ -1,0 +1,49 @@
+#pragma once
+
+#include "runtime/engine/index/state.hpp"
+#include "runtime/engine/messages/datasets.hpp"
+
+#include <string>
+#include <vector>
+
+/// Which workflows read and write which datasets, as their steps have reported it.
+namespace tutti::engine {
+
+/// Stored.
+struct dataset_link {
+  model::dataset dataset{};
+  std::string step_id{};
+  bool writes = false;
+  std::int64_t instance_id = 0;
+  time_ms time = 0;
+
+  template <class Self = dataset_link>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "dataset", &Self::dataset), field(2, "step_id", &Self::step_id),
+                      field(3, "writes", &Self::writes),
+                      field(4, "instance_id", &Self::instance_id), field(5, "time", &Self::time));
+  }
+};
+
+/// Stored: the value of `facet::dataset_links`.
+struct dataset_links {
+  std::vector<dataset_link> links{};
+
+  template <class Self = dataset_links>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "links", &Self::links));
+  }
+};
+
+result<dataset_links> read_dataset_links(const std::string& workflow_id, const row_reader& reader);
+
+/// Replaces what the step has reported in other instances. The iterations of one instance add up.
+status index_datasets(const std::string& workflow_id, const datasets_used& report, time_ms now,
+                      const row_reader& reader, std::vector<row_change>& out);
+
+/// Removes the links of steps that `definition` no longer has; all of them if it is null.
+status prune_datasets(const std::string& workflow_id, const model::workflow* definition,
+                      const row_reader& reader, std::vector<row_change>& out);
+
+} // namespace tutti::engine

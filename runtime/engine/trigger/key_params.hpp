@@ -1,0 +1,19 @@
+#pragma once
+
+#include "runtime/engine/trigger/start.hpp"
+
+/// The params and the date that `start_on` gives to a run.
+namespace tutti::engine {
+
+/// The run params of a match. @pre the trigger has `key_params`
+model::param_map key_params_of(const model::signal_trigger& trigger, const trigger_match& match);
+
+/// Restricts key params that a caller with only the role `run` has announced, if the workflow lists
+/// its `allowed_params`.
+void restrict_announced_params(run_spec& spec, const model::workflow& definition);
+
+/// Keeps `RUN_TS` and the date key of `start_on` in agreement: a start that sets one of them gets
+/// the other. So a signal, a backfill and a manual start produce the same run for a date.
+void align_run_date(run_spec& spec, const model::workflow& definition, time_ms now);
+
+} // namespace tutti::engine
