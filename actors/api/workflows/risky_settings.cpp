@@ -1,5 +1,6 @@
 #include "actors/api/workflows/risky_settings.hpp"
 
+#include "actors/api/workflows/trigger_hints.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/cron/schedule.hpp"
 #include "runtime/dsl/dsl.hpp"
@@ -78,6 +79,7 @@ std::vector<std::string> risky_setting_hints(const model::workflow_create_reques
   add_script_hints(request.workflow.steps, out);
   if (request.workflow.time_triggers)
     add_schedule_hints(*request.workflow.time_triggers, out);
+  add_trigger_hints(request.workflow, out);
   return out;
 }
 

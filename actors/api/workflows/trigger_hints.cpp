@@ -1,0 +1,130 @@
+#include "actors/api/workflows/trigger_hints.hpp"
+
+#include "runtime/dsl/dsl.hpp"
+#include "runtime/engine/signal/match.hpp"
+#include "runtime/model/signals/signal_keys.hpp"
+#include "runtime/params/interpolate.hpp"
+
+#include <algorithm>
+#include <map>
+
+namespace tutti::http {
+
+namespace {
+
+/// By the name of a param, the key param of `start_on` whose string it contains.
+using key_taints = std::map<std::string, std::string>;
+
+/// The key param that the value of `param` contains; null if there is none.
+const std::string* pasted_key(const model::param& param, const key_taints& taints) {
+  if (!param.literal)
+    return nullptr;
+  std::vector<std::string> texts;
+  if (const auto* text = param.literal->as<std::string>())
+    texts.push_back(*text);
+  else if (const auto* list = param.literal->as<std::vector<std::string>>())
+    texts = *list;
+  for (const auto& text : texts)
+    for (const auto& name : params::references_in(text))
+      if (const auto found = taints.find(name); found != taints.end())
+        return &found->second;
+  return nullptr;
+}
+
+/// Follows references through a few levels of params.
+void spread_key_taints(const std::optional<model::param_map>& all, key_taints& taints) {
+  constexpr auto levels_max = 4;
+  for (auto level = 0; all && !taints.empty() && level < levels_max; ++level)
+    for (const auto& [name, param] : *all)
+      if (const auto* key = pasted_key(param, taints))
+        taints.emplace(name, *key);
+}
+
+/// The key params that can be any string: no date, no number, and without a validator.
+key_taints unchecked_keys(const model::workflow& definition) {
+  key_taints taints;
+  for (const auto& trigger : *definition.signal_triggers) {
+    const auto* date_key = model::date_key_of(trigger);
+    for (const auto& name : trigger.key_params.value_or(std::vector<std::string>{})) {
+      const auto* declared = definition.params ? definition.params->find(name) : nullptr;
+      if ((!date_key || name != *date_key)
+          && (!declared || (declared->type == model::param_type::text && !declared->validator)))
+        taints.emplace(name, name);
+    }
+  }
+  spread_key_taints(definition.params, taints);
+  return taints;
+}
+
+/// The params of a step that a shell interprets, by their path.
+std::vector<std::pair<std::string, const model::param*>> script_params(const model::step& step) {
+  if (!step.params)
+    return {};
+  if (step.type == model::step_type::shell)
+    return {{"script", step.params->find("script")}, {"command", step.params->find("command")}};
+  const auto* pod = step.params->find("kubernetes");
+  const auto* settings = pod && pod->literal ? pod->literal->as<model::param_map>() : nullptr;
+  return {{"kubernetes", settings ? settings->find("entrypoint") : nullptr}};
+}
+
+/// False only if a fixed value of the output rules out the trigger.
+bool may_trigger(const model::signal_output_definition& output,
+                 const model::signal_trigger_entry& entry) {
+  const auto may_hold = [&](const auto& condition) {
+    const auto* param = output.params ? output.params->find(condition.first) : nullptr;
+    if (!param || !param->literal)
+      return param != nullptr;
+    if (const auto* number = param->literal->template as<std::int64_t>())
+      return engine::holds(condition.second, {*number});
+    const auto* text = param->literal->template as<std::string>();
+    return !text || text->find('$') != std::string::npos
+           || engine::holds(condition.second, {*text});
+  };
+  return !entry.match_params || std::ranges::all_of(*entry.match_params, may_hold);
+}
+
+void add_self_trigger_hints(const model::workflow& definition, const model::step& step,
+                            std::vector<std::string>& hints) {
+  if (!step.signal_outputs)
+    return;
+  for (const auto& output : *step.signal_outputs) {
+    const auto is_triggered = [&](const model::signal_trigger& trigger) {
+      const auto* entry = trigger.definitions ? trigger.definitions->find(output.name) : nullptr;
+      return entry && may_trigger(output, *entry);
+    };
+    if (hints.size() < dsl::hint_limit
+        && std::ranges::any_of(*definition.signal_triggers, is_triggered))
+      hints.push_back("step [" + step.id + "] sends the signal [" + output.name
+                      + "], which triggers this workflow itself; if the signal's params differ in "
+                        "each run, the runs never end. Use another signal name, or a condition");
+  }
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): the depth of a definition is limited
+void add_step_trigger_hints(const model::workflow& definition,
+                            const std::vector<model::step>& steps, const key_taints& outer,
+                            std::vector<std::string>& hints) {
+  for (const auto& step : steps) {
+    auto taints = outer;
+    spread_key_taints(step.params, taints);
+    for (const auto& [name, param] : script_params(step))
+      if (const auto* key = param ? pasted_key(*param, taints) : nullptr;
+          key && hints.size() < dsl::hint_limit)
+        hints.push_back("step [" + step.id + "], param [" + name + "]: $" + *key
+                        + " comes from a signal and is pasted into the script, so a value such as "
+                          "a file name can run commands; pass it with env: {VALUE: $"
+                        + *key + "} and read \"$$VALUE\"");
+    add_self_trigger_hints(definition, step, hints);
+    if (step.steps)
+      add_step_trigger_hints(definition, *step.steps, taints, hints);
+  }
+}
+
+} // namespace
+
+void add_trigger_hints(const model::workflow& definition, std::vector<std::string>& hints) {
+  if (definition.signal_triggers)
+    add_step_trigger_hints(definition, definition.steps, unchecked_keys(definition), hints);
+}
+
+} // namespace tutti::http

@@ -1,0 +1,14 @@
+#pragma once
+
+#include "runtime/model/definition.hpp"
+
+#include <string>
+#include <vector>
+
+namespace tutti::http {
+
+/// Adds hints about a workflow that triggers itself, and about params of `start_on` that are pasted
+/// into scripts.
+void add_trigger_hints(const model::workflow& definition, std::vector<std::string>& hints);
+
+} // namespace tutti::http
