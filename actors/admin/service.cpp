@@ -5,6 +5,7 @@
 #include "actors/api/api.hpp"
 #include "actors/api/events/change_feed.hpp"
 #include "actors/api/services/service_port.hpp"
+#include "actors/api/sources/routes.hpp"
 #include "actors/cluster/reads/batched_view.hpp"
 #include "actors/executors/scheduler/process_language.hpp"
 #include "actors/executors/workers/job_broker.hpp"
@@ -19,6 +20,7 @@
 #include "actors/node/proxy_settings.hpp"
 #include "actors/node/security/credential_part.hpp"
 #include "actors/node/security/login_part.hpp"
+#include "actors/node/sources/source_scheduler.hpp"
 #include "actors/node/threads/call_pool.hpp"
 #include "actors/node/threads/later.hpp"
 #include "actors/node/threads/request_threads.hpp"
@@ -90,6 +92,11 @@ public:
     login_.wire_up(server);
     deps.rights.credential_valid = also_for_services(client_registry{deps.records},
                                                      deps.rights.credential_valid);
+    sources_.emplace(*node_, deps.secrets);
+    deps.more_routes.emplace_back(
+      [this, shared = std::make_shared<const http::api_deps>(deps)](auto& table) {
+        http::add_source_routes(table, shared, *sources_);
+      });
     const http::api api{std::move(deps)};
     if (auto ok = open_service_port(api); !ok)
       return ok;
@@ -123,6 +130,8 @@ public:
     // Threads of the server may wait for other nodes.
     if (node_ && node_->cluster())
       node_->cluster()->stop_reads();
+    if (sources_)
+      sources_->stop();
     // Its calls use `later_`, which ends before it.
     if (waiting_calls_) {
       server_.reset();
@@ -216,7 +225,7 @@ private:
         return metrics::scrape({*node_, options_, request_meter_, started_, !not_ready()});
       });
     });
-    deps.now = wall_ms;
+    deps.now = deps.rows.now = wall_ms;
     deps.make_uuid = [] {
       thread_local uuid_source source;
       return source();
@@ -328,6 +337,7 @@ private:
   http::request_meter request_meter_;
   std::unique_ptr<node> node_;
   std::optional<sample_saver> samples_;
+  std::optional<source_scheduler> sources_;
   std::vector<std::unique_ptr<shard_rows>> rows_;
   /// In a cluster: reads for clients that wait, apart from new requests.
   std::optional<call_pool> waiting_calls_;

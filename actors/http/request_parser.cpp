@@ -116,6 +116,11 @@ private:
   }
 
   void keep_header(beast::string_view name, beast::string_view value) {
+    // The source of a webhook decides which headers matter.
+    if (target.starts_with("/api/v3/hooks/")) {
+      message.headers.emplace_back(lower(plain(name)), header_text(plain(value)));
+      return;
+    }
     for (const auto& kept : kept_headers)
       if (beast::iequals(name, kept))
         message.headers.emplace_back(kept, header_text(plain(value)));

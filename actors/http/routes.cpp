@@ -187,7 +187,16 @@ void route_table::wrap_handlers(const std::function<handler(const route&)>& wrap
 }
 
 std::variant<const route*, response> route_table::find(request& asked) const {
-  if (has_encoded_slash(asked.path))
+  // The name of a source may have slashes. Senders of webhooks need not encode them, because some
+  // proxies would decode them.
+  constexpr std::size_t hook_segments = 4;
+  const auto is_hook = asked.path.starts_with("/api/v3/hooks/");
+  if (is_hook && asked.segments.size() > hook_segments) {
+    for (auto i = hook_segments; i < asked.segments.size(); ++i)
+      asked.segments[hook_segments - 1] += "/" + asked.segments[i];
+    asked.segments.resize(hook_segments);
+  }
+  if (!is_hook && !asked.path.starts_with("/api/v3/sources/") && has_encoded_slash(asked.path))
     return to_response(
       {ec::bad_request, "path '" + asked.path + "': an encoded slash (%2F) is not allowed"});
   if (asked.segments.size() >= by_size_.size())

@@ -20,6 +20,7 @@
 #include "actors/node/proxy_settings.hpp"
 #include "actors/node/remote_dispatch.hpp"
 #include "actors/node/security/credential_part.hpp"
+#include "actors/node/sources/check_jobs.hpp"
 #include "actors/node/threads/scheduler_policy.hpp"
 #include "actors/node/uuid.hpp"
 #include "actors/node/version.hpp"
@@ -223,7 +224,7 @@ status node::open_runner(const data_folder& folder) {
     return isolation.error();
   isolation_ = std::move(*isolation);
   runs.running_max = static_cast<std::size_t>(options_.process_slots) + jobs::hook_slots
-                     + files::environment_builds_max;
+                     + files::environment_builds_max + check_jobs::running_max;
   runs.python = {.interpreter = options_.python,
                  .package = python_files(),
                  .directory = (folder.runs.parent_path() / "python").string(),
@@ -310,11 +311,15 @@ void node::start_executor() {
     return isolation_->plan_may_wait(job, login_required());
   };
   sandboxes.call_aside = std::bind_front(&credential_part::call_aside, credentials_);
+  check_jobs_ = std::make_shared<check_jobs>();
   file_part_ = std::make_shared<file_part>(
     *this, options_,
     file_part::connections{runner_, sandboxes.plan, [this](engine::job_update update) {
-                             caf::anon_send(executor_, wire::job_news{std::move(update)});
+                             if (!check_jobs_->take_update(update))
+                               caf::anon_send(executor_, wire::job_news{std::move(update)});
                            }});
+  check_jobs_->open(file_part_->runner(), sandboxes.plan,
+                    {.open_file_soft_max = options_.job_open_files});
   work.credentials = std::make_shared<credential_runner>(
     file_part_->runner(), credentials_, std::move(sandboxes),
     [this](const std::string& uuid, const worker::job_event& event) {

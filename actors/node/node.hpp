@@ -46,6 +46,7 @@ class blob_client;
 namespace tutti::actors {
 
 class blob_part;
+class check_jobs;
 class cluster_part;
 class job_broker;
 class credential_part;
@@ -138,6 +139,8 @@ public:
 
   std::shared_ptr<engine::blob_client> blobs() const;
 
+  check_jobs& source_jobs() const { return *check_jobs_; }
+
   blob_part& blob_store() const { return *blobs_; }
 
   const std::shared_ptr<record_store>& records() const { return records_; }
@@ -194,6 +197,7 @@ private:
   std::shared_ptr<credential_part> credentials_;
   std::shared_ptr<blob_part> blobs_;
   std::shared_ptr<file_part> file_part_;
+  std::shared_ptr<check_jobs> check_jobs_;
   std::shared_ptr<job_broker> broker_;
   std::shared_ptr<shard_map> map_;
   // Its handlers use the actors: it ends before the system does.

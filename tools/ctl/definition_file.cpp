@@ -6,7 +6,6 @@
 #include "actors/executors/scheduler/process_language.hpp"
 #include "config/options/node_options.hpp"
 #include "runtime/base/error_reasons.hpp"
-#include "runtime/dsl/connections/reader.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/dsl/script_files.hpp"
 #include "runtime/model/json.hpp"
@@ -120,8 +119,8 @@ std::string_view definition_file::content_type() const {
   return json ? "application/json" : "application/yaml";
 }
 
-bool definition_file::is_connection() const {
-  return dsl::is_connection_document(text);
+const document_kind* definition_file::kind() const {
+  return document_kind_of(text);
 }
 
 result<definition_file> read_definition(const std::string& name) {
@@ -142,7 +141,7 @@ result<definition_file> read_definition(const std::string& name) {
   if (file.text.starts_with("\xEF\xBB\xBF"))
     file.text.erase(0, 3);
   file.json = has_ending(name, ".json") || begins_with_brace(file.text);
-  if (file.json || file.is_connection())
+  if (file.json || file.kind())
     return file;
   auto whole = dsl::inline_script_files(file.text, [&](const std::string& script) {
     return read_script(std::filesystem::path{name}.parent_path() / script);
@@ -197,9 +196,9 @@ result<model::workflow_create_request> read_request(const definition_file& file)
 }
 
 findings examine(const definition_file& file) {
-  if (file.is_connection()) {
-    const auto connection = dsl::read_connection(file.text);
-    return {connection ? std::vector<diagnostic>{} : mistakes_of(file, connection.error()), {}};
+  if (const auto* kind = file.kind()) {
+    const auto valid = kind->check(file.text);
+    return {valid ? std::vector<diagnostic>{} : mistakes_of(file, valid.error()), {}};
   }
   std::vector<dsl::mistake> hints;
   const auto request = read(file, &hints);

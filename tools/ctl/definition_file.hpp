@@ -2,6 +2,7 @@
 
 #include "runtime/base/error.hpp"
 #include "runtime/model/definition.hpp"
+#include "tools/ctl/document_kinds.hpp"
 #include "tools/ctl/output/diagnostics.hpp"
 
 #include <boost/json/fwd.hpp>
@@ -44,8 +45,8 @@ struct definition_file {
 
   std::string_view content_type() const;
 
-  /// Whether it defines a connection and no workflow.
-  bool is_connection() const;
+  /// Null if it defines a workflow.
+  const document_kind* kind() const;
 };
 
 /// The definitions of one argument, in the order in which to push them. A Python file can have

@@ -45,6 +45,10 @@ std::uint64_t cluster_part::incarnation() const {
   return links_->incarnation();
 }
 
+bool cluster_part::is_leader_of(engine::shard_no shard) const {
+  return links_->leaders().find(shard).node == links_->self();
+}
+
 bool cluster_part::leads(const engine::entity_id& step, std::uint64_t term) const {
   const auto lead = links_->leaders().find(engine::shard_of(step, shards_));
   return lead.node == links_->self() && lead.term == term;

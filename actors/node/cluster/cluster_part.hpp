@@ -111,6 +111,9 @@ public:
   /// open.
   bool login_required() const { return login_required_; }
 
+  /// As far as this node has heard.
+  bool is_leader_of(engine::shard_no shard) const;
+
   cluster_rows& rows() { return *rows_; }
 
   cluster_logs& logs() { return *logs_; }

@@ -1,5 +1,6 @@
 #include "runtime/dsl/connections/reader.hpp"
 
+#include "runtime/dsl/documents/document.hpp"
 #include "runtime/dsl/scalar.hpp"
 #include "runtime/dsl/yaml_json.hpp"
 #include "runtime/model/json.hpp"
@@ -14,7 +15,6 @@ namespace tutti::dsl {
 
 namespace {
 
-constexpr std::size_t connection_bytes_max = std::size_t{64} << 10U;
 constexpr std::int64_t connection_steps_max = 1'000'000;
 constexpr std::array<std::string_view, 4> connection_keys{"name", "url", "description",
                                                           "max_steps"};
@@ -143,33 +143,13 @@ private:
 
 } // namespace
 
-bool is_connection_document(std::string_view text) {
-  if (text.find("connection") == std::string_view::npos)
-    return false;
-  report ignored;
-  const auto root = load_tree(text, ignored);
-  return root && root->find("connection") && !root->find("workflow") && !root->find("Workflow");
-}
-
 result<model::connection> read_connection(std::string_view text) {
-  if (text.size() > connection_bytes_max)
-    return error{ec::too_large,
-                 "a connection has at most " + std::to_string(connection_bytes_max) + " bytes"};
-  report out;
-  const auto root = load_tree(text, out);
-  if (!root)
-    return out.to_error();
-  const auto* top = root->find("connection");
-  if (!top || top->value.kind != node_kind::map) {
-    out.add(top ? top->at() : root->at, "expected the root key \"connection\" with a map");
-    return out.to_error();
-  }
-  for (const auto& item : root->entries)
-    if (&item != top)
-      out.add(item.key.at, "a connection file has no other root key; is this line indented?");
-  auto connection = connection_reader{out}.read(*top);
-  if (!out.empty())
-    return out.to_error();
+  model::connection connection;
+  const auto valid = read_document(text, "connection", [&](const entry& root, report& out) {
+    connection = connection_reader{out}.read(root);
+  });
+  if (!valid)
+    return valid.error();
   return connection;
 }
 

@@ -8,8 +8,6 @@
 /// Documents with the root key `connection`, in YAML or JSON.
 namespace tutti::dsl {
 
-bool is_connection_document(std::string_view text);
-
 /// Fails like `read_workflow`, with all mistakes and their positions.
 result<model::connection> read_connection(std::string_view text);
 

@@ -350,6 +350,11 @@ inline constexpr std::array all_tables{
              .key = "workflow, version",
              .purge = purge_scope::workflow,
              .history = true},
+  table_info{.id = table_id{"#sr"},
+             .name = "sources",
+             .owner = "signal",
+             .key = "kind (1), signal or due time",
+             .purge = purge_scope::none},
 };
 
 /// The ID of a table. An unknown name does not compile.

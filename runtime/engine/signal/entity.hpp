@@ -6,8 +6,9 @@
 
 namespace tutti::engine {
 
-using signal_inbox = std::variant<announce_signal, watch_signal, unwatch_signal, search_signal,
-                                  tell_signal, timer_fired>;
+using signal_inbox
+  = std::variant<announce_signal, watch_signal, unwatch_signal, search_signal, tell_signal,
+                 timer_fired, put_source, delete_source, commit_source>;
 
 /// Processes a message and folds the consequences into `memory`.
 result<outcome> decide(signal_memory& memory, const message& what, const surroundings& ctx);

@@ -8,6 +8,7 @@
 #include "runtime/engine/signal/retention.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/signal/search.hpp"
+#include "runtime/engine/source/rules.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
 
@@ -100,6 +101,16 @@ public:
   }
 
   status on(const timer_fired& x) { return forget_instances(mem_, x, ctx_, out_); }
+
+  status on(const put_source& request) { return change_source(mem_.name(), request, ctx_, out_); }
+
+  status on(const delete_source& request) {
+    return change_source(mem_.name(), request, ctx_, out_);
+  }
+
+  status on(const commit_source& request) {
+    return change_source(mem_.name(), request, ctx_, out_);
+  }
 
   status finish() {
     if (auto ok = plan_forgetting(mem_, ctx_, out_); !ok)

@@ -5,6 +5,7 @@
 #include "runtime/engine/schedule/state.hpp"
 #include "runtime/engine/views/reason_codes.hpp"
 #include "runtime/engine/views/rows.hpp"
+#include "runtime/engine/views/sources/sources.hpp"
 #include "runtime/engine/views/why_dropped.hpp"
 
 #include <algorithm>
@@ -139,6 +140,8 @@ json_result why_workflow(const shard_reader& from, const std::string& workflow_i
     for (std::size_t i = 0; i < triggers.size(); ++i)
       reasons.push_back(trigger_reason(x, triggers[i], *schedule ? &**schedule : nullptr, i));
   }
+  if (*version)
+    add_source_reasons(reasons, from, (*version)->workflow);
   if (auto ok = views::reasons::add_signal_drops(reasons, from, x); !ok)
     return ok.error();
   return json::value(

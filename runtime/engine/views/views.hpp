@@ -45,6 +45,8 @@ struct shard_reader {
   /// Why no worker takes a job with these labels, which rows do not know. May be absent.
   std::function<std::string(const std::string& type, const std::vector<std::string>& labels)>
     describe_workers{};
+  /// For views that say whether a source is overdue. May be absent.
+  std::function<time_ms()> now{};
 
   const row_reader& of(const entity_id& id) const { return rows(shard_of(id, shards)); }
 };

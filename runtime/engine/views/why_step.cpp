@@ -4,6 +4,7 @@
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/step/retry.hpp"
+#include "runtime/engine/views/sources/sources.hpp"
 #include "runtime/engine/views/why.hpp"
 #include "runtime/engine/views/why_dropped.hpp"
 #include "runtime/engine/views/worker.hpp"
@@ -303,7 +304,7 @@ private:
     } else if (state.status == step_status::waiting_for_signals) {
       out.until = attempt.timeout_due;
       out.waits_for = "signal";
-      out.message = signals_text(attempt, true);
+      out.message = signals_text(attempt, true) + source_problems_text(from_, attempt);
       out.summary = signals_text(attempt, false);
       out.since = state.wait_signal_time.value_or(0);
     } else if (state.status == step_status::waiting_for_permits) {

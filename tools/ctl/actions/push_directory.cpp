@@ -10,7 +10,7 @@ namespace tutti::ctl {
 
 namespace {
 
-/// Connections come first, because workflows use them.
+/// Workflows come after what they use, and before the sources whose first events start them.
 result<std::vector<definition_file>> read_directory(const std::string& directory) {
   const auto names = definitions_in(directory);
   if (!names)
@@ -23,14 +23,18 @@ result<std::vector<definition_file>> read_directory(const std::string& directory
     files.push_back(*std::move(file));
   }
   std::stable_partition(files.begin(), files.end(),
-                        [](const auto& file) { return file.is_connection(); });
+                        [](const auto& file) { return file.kind() != nullptr; });
+  std::stable_partition(files.begin(), files.end(), [](const auto& file) {
+    const auto* kind = file.kind();
+    return !kind || kind->key != "source";
+  });
   return files;
 }
 
 /// The errors of a file; a workflow is checked by the server, which knows its job templates.
 result<std::vector<diagnostic>> errors_before_push(const server_link& link,
                                                    const definition_file& file) {
-  if (file.is_connection() || file.incomplete)
+  if (file.kind() || file.incomplete)
     return examine(file).mistakes;
   const auto route = std::string{"/api/v3/workflows/actions/validate"} + (file.json ? "" : "/yaml");
   const auto response = link.send("PUT", route, file.text, file.content_type());
@@ -49,12 +53,12 @@ result<bool> check_directory(const invocation& call, const std::vector<definitio
     auto errors = errors_before_push(call.link(), file);
     if (!errors)
       return errors.error();
-    const auto id = file.is_connection() ? std::string{} : text_of(workflow_of(file), "id");
+    const auto id = file.kind() ? std::string{} : text_of(workflow_of(file), "id");
     if (const auto [first, is_new] = first_files.emplace(id, file.name); !is_new && !id.empty())
       errors->push_back(
         diagnostics_of({first->second + " also has the workflow id \"" + id + "\""}).front());
     print_diagnostics(call, file.name, "error", *errors);
-    if (!file.is_connection())
+    if (!file.kind())
       print_definition_warnings(call, file);
     valid = valid && errors->empty();
   }
@@ -63,12 +67,13 @@ result<bool> check_directory(const invocation& call, const std::vector<definitio
 
 result<boost::json::object> push_directory_file(const invocation& call,
                                                 const definition_file& file) {
-  if (file.is_connection()) {
-    const auto response = call.link().send("POST", "/api/v3/connections", file.text,
+  if (const auto* kind = file.kind()) {
+    const auto response = call.link().send("POST", std::string{kind->route}, file.text,
                                            file.content_type());
     if (!response)
       return response.error();
-    return boost::json::object{{"file", file.name}, {"connection", member(*response, "name")}};
+    return boost::json::object{{"file", file.name},
+                               {kind->key, member(*response, kind->name_field)}};
   }
   const auto pushed = push_definitions(call, call.link(), {.files = {file}}, true);
   if (pushed.failure)
@@ -82,8 +87,9 @@ result<boost::json::object> push_directory_file(const invocation& call,
 }
 
 std::string directory_push_line(const json_value& pushed) {
-  if (const auto name = text_of(pushed, "connection"); !name.empty())
-    return "pushed connection " + one_line(name) + "\n";
+  for (const std::string kind : {"connection", "source", "sink"})
+    if (const auto name = text_of(pushed, kind); !name.empty())
+      return "pushed " + kind + " " + one_line(name) + "\n";
   return (member(pushed, "unchanged") == true ? "unchanged " : "pushed ")
          + text_of(pushed, "workflow_id") + " version " + text_of(pushed, "workflow_version_id")
          + "\n";

@@ -52,8 +52,9 @@ result<json_value> server_link::get(const std::string& target, patience timeout)
 }
 
 result<json_value> server_link::send(std::string_view method, const std::string& target,
-                                     const std::string& body, std::string_view content_type) const {
-  return answer_of(call({method, target, body, content_type}));
+                                     const std::string& body, std::string_view content_type,
+                                     patience timeout) const {
+  return answer_of(call({method, target, body, content_type, timeout}));
 }
 
 result<json_value> server_link::send_again(std::string_view method, const std::string& target,

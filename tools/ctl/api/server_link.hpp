@@ -40,7 +40,8 @@ public:
   result<json_value> get(const std::string& target, patience timeout = default_timeout) const;
 
   result<json_value> send(std::string_view method, const std::string& target,
-                          const std::string& body = {}, std::string_view content_type = {}) const;
+                          const std::string& body = {}, std::string_view content_type = {},
+                          patience timeout = default_timeout) const;
 
   /// Repeats while nothing answers or the server is busy. Only for requests that are the same
   /// when they come twice.

@@ -1,5 +1,6 @@
 #include "tools/ctl/actions/push.hpp"
 
+#include "runtime/base/shell_word.hpp"
 #include "tools/ctl/actions/push_directory.hpp"
 #include "tools/ctl/api/start_run.hpp"
 #include "tools/ctl/command.hpp"
@@ -15,15 +16,17 @@ std::string pushed_line(const json_value& response) {
   return "pushed " + made.workflow_id + " version " + made.version + (active ? ", active\n" : "\n");
 }
 
-exit_code push_connection_file(const invocation& call, const definition_file& file) {
-  const auto response = call.link().send("POST", "/api/v3/connections", file.text,
+exit_code push_document(const invocation& call, const definition_file& file) {
+  const auto& kind = *file.kind();
+  const std::string key{kind.key};
+  const auto response = call.link().send("POST", std::string{kind.route}, file.text,
                                          file.content_type());
   if (!response)
     return report_definition_error(call, file, response.error());
-  const auto name = one_line(text_of(*response, "name"));
+  const auto name = one_line(text_of(*response, kind.name_field));
   print(call, *response,
-        "pushed connection " + name + " version " + text_of(*response, "version")
-          + "\nNext: tutti connection test " + name + "\n");
+        "pushed " + key + " " + name + " version " + text_of(*response, "version")
+          + "\nNext: tutti " + key + " test " + shell_word(name) + "\n");
   return exit_code::ok;
 }
 
@@ -33,8 +36,8 @@ exit_code handle_push(const invocation& call) {
   const auto definitions = load_definitions(call, call.given.words.front());
   if (!definitions)
     return report_load_error(call, definitions.error());
-  if (definitions->files.size() == 1 && definitions->files.front().is_connection())
-    return push_connection_file(call, definitions->files.front());
+  if (definitions->files.size() == 1 && definitions->files.front().kind())
+    return push_document(call, definitions->files.front());
   for (const auto& file : definitions->files)
     print_definition_warnings(call, file);
   const auto [responses, failure] = push_definitions(call, call.link(), *definitions, false);
@@ -68,7 +71,7 @@ command push_command() {
       "  FILE.py:NAME one with its subworkflows. A definition with an error is rejected. Script\n"
       "  files and bundle directories are read relative to FILE, and bundles are uploaded.\n"
       "  Triggers that the new version removes are reported on standard error. A file with the\n"
-      "  root key connection stores a connection.\n"
+      "  root key connection, source or sink stores such an object.\n"
       "  A DIR stands for all .yaml, .yml and .json files in it and its subdirectories. All are\n"
       "  validated before the first is pushed, and unchanged ones create no new version.\n",
     .examples = "  tutti push backfill.yaml\n"

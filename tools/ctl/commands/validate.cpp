@@ -50,7 +50,7 @@ result<check_result> check_file(const invocation& call, const server_link* serve
     return definitions.error();
   check_result checked{name, {}, {}};
   for (const auto& file : definitions->files) {
-    const auto found = server && !file.is_connection() ? examine_remotely(*server, file) : examine(file);
+    const auto found = server && !file.kind() ? examine_remotely(*server, file) : examine(file);
     if (!found)
       return found.error();
     checked.mistakes.insert(checked.mistakes.end(), found->mistakes.begin(), found->mistakes.end());

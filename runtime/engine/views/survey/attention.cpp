@@ -1,6 +1,8 @@
+#include "runtime/base/shell_word.hpp"
 #include "runtime/base/wait_reasons.hpp"
 #include "runtime/cron/due.hpp"
 #include "runtime/engine/breakpoint/state.hpp"
+#include "runtime/engine/views/sources/sources.hpp"
 #include "runtime/engine/views/survey/failures.hpp"
 #include "runtime/engine/views/survey/reader.hpp"
 #include "runtime/engine/workflow/retention_policy.hpp"
@@ -28,6 +30,7 @@ public:
     for (const auto* result : {"failure", "success"})
       each_workflow(rows::facet_prefix(facet::failed_hook, result),
                     [&](auto& x, auto& at) { add_failed_hook(x, at); });
+    add_sources();
     add_unfinished();
     each_workflow(rows::facet_prefix(facet::expected), [&](auto& x, auto&) { add_missed(x); });
     each_workflow("b", [&](auto& x, auto& at) { add_held(x, at); });
@@ -120,6 +123,33 @@ private:
                {"failed_hooks", *hooks},
                {"count", hooks->as_array().size()},
                {"command", text("tutti why " + id + "/" + std::to_string(last->instance_id))}});
+  }
+
+  /// A source belongs to no workflow, so filters for workflows leave it out.
+  void add_sources() {
+    const auto& filter = asked_.filter;
+    if (!filter.workflow.empty() || !filter.tag.empty())
+      return;
+    const auto sources = all_sources(read_.from);
+    incomplete_ = incomplete_ || !sources;
+    if (!sources)
+      return;
+    for (const auto& source : *sources) {
+      const auto& signal = source.definition.signal;
+      const auto problem = problem_of(source, asked_.now);
+      if (!problem || signal.find(filter.part) == std::string::npos
+          || (!filter.owner.empty() && filter.owner != source.definition.owner))
+        continue;
+      listed_.emplace("source", signal);
+      if (elements_.size() < asked_.first)
+        elements_.push_back(json::object{{"kind", "source"},
+                                         {"workflow_id", ""},
+                                         {"source", signal},
+                                         {"owner", source.definition.owner},
+                                         {"since", problem->since},
+                                         {"message", problem->message},
+                                         {"command", "tutti source show " + shell_word(signal)}});
+    }
   }
 
   bool is_overdue(const run_summary& x) const { return x.due_time != 0 && x.due_time < asked_.now; }

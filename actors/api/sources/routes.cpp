@@ -1,0 +1,235 @@
+#include "actors/api/sources/routes.hpp"
+
+#include "actors/api/security/permissions.hpp"
+#include "actors/api/sources/webhooks.hpp"
+#include "actors/http/errors.hpp"
+#include "actors/http/filters.hpp"
+#include "actors/security/authorization/grants.hpp"
+#include "actors/shard/records/record_store.hpp"
+#include "runtime/dsl/sources/reader.hpp"
+#include "runtime/engine/source/check.hpp"
+#include "runtime/engine/source/decode.hpp"
+#include "runtime/engine/source/rules.hpp"
+#include "runtime/engine/views/sources/sources.hpp"
+#include "runtime/model/names/worker_type.hpp"
+#include "runtime/model/sources/types.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace tutti::http {
+
+namespace {
+
+constexpr std::int64_t source_poll_batch_max = 100;
+
+engine::views::json_result list_sources(const api_deps& deps, const request& asked) {
+  filter_reader read{asked, deps.now()};
+  const auto cursor = read.text("cursor");
+  const auto size = static_cast<std::size_t>(read.number("first", 50, 1, 200));
+  if (auto valid = read.check(); !valid)
+    return valid.error();
+  auto rows = deps.rows;
+  rows.visible = visibility_for(asked.rights);
+  auto sources = engine::views::all_sources(rows, cursor, size + 1);
+  if (!sources)
+    return sources.error();
+  boost::json::object page_info{{"has_next_page", sources->size() > size}};
+  sources->resize(std::min(sources->size(), size));
+  boost::json::array elements;
+  for (const auto& source : *sources) {
+    page_info["end_cursor"] = source.definition.signal;
+    elements.push_back(engine::views::source_json(source, deps.now()));
+  }
+  return boost::json::value(
+    boost::json::object{{"page_info", std::move(page_info)}, {"elements", std::move(elements)}});
+}
+
+/// A source reads with the permissions of its owner, and its events show what it has read.
+status require_source_rights(const api_deps& deps, const request& asked,
+                             const model::source& definition) {
+  using access::resource;
+  using access::role;
+  if (!asked.rights)
+    return unit{};
+  std::vector<access::demand> demands{{{role::edit, resource::signal, definition.signal}, ""}};
+  if (definition.owner != asked.caller.user)
+    demands.push_back({{role::admin, resource::cluster},
+                       fmt::format("run a source as its owner [{}]", definition.owner)});
+  if (!definition.connection.empty())
+    demands.push_back({{role::run, resource::connection, definition.connection}, ""});
+  if (definition.type == model::webhook_source_type)
+    demands.push_back(
+      {{role::run, resource::secret, engine::scalar_at(engine::settings_of(definition), "/secret")},
+       ""});
+  if (!model::is_built_in_source(definition.type)
+      && access::is_restricted_step_type(deps.rights.restricted_step_types, definition.type))
+    demands.push_back({{role::view, resource::step_type, definition.type}, ""});
+  for (auto& demand : demands)
+    if (auto allowed = asked.rights->require(std::move(demand)); !allowed)
+      return allowed;
+  if (definition.owner != asked.caller.user)
+    return unit{};
+  // The owner's groups must be on record before a check acts with them.
+  auto changes = remember_user(*deps.records, asked.caller, true, asked.notes.get());
+  if (changes.empty())
+    return unit{};
+  const auto written = deps.records->write_and_wait(std::move(changes));
+  return written ? status{unit{}} : written.error();
+}
+
+result<model::source> read_source_body(const api_deps& deps, const request& asked) {
+  auto definition = dsl::read_source(asked.body);
+  if (!definition)
+    return definition;
+  definition->modified_by = asked.user.empty() ? "unknown" : asked.user;
+  if (definition->owner.empty())
+    definition->owner = definition->modified_by;
+  if (auto allowed = require_source_rights(deps, asked, *definition); !allowed)
+    return allowed.error();
+  return definition;
+}
+
+void push_source(const api_deps& deps, source_checks& checks, const request& asked,
+                 const responder& to) {
+  auto definition = read_source_body(deps, asked);
+  if (!definition)
+    return to(to_response(definition.error()));
+  const boost::json::object pushed{{"signal", definition->signal},
+                                   {"type", definition->type},
+                                   {"owner", definition->owner}};
+  const auto entity = engine::signal_entity(definition->signal);
+  deps.ask(entity, engine::make_message(engine::put_source{std::move(*definition)}),
+           [to, pushed, wake = checks.waker()](const result<engine::answer>& stored) {
+             if (!stored)
+               return to(to_response(stored.error()));
+             auto body = pushed;
+             if (const auto* acted = std::get_if<engine::workflow_acted>(&*stored))
+               body["version"] = acted->version_id;
+             wake();
+             to(json_response(body));
+           });
+}
+
+void erase_source(const api_deps& deps, const request& asked, const responder& to) {
+  const auto& signal = *find_value(asked.path_vars, "signalName");
+  deps.ask(engine::signal_entity(signal), engine::make_message(engine::delete_source{}),
+           [to, signal](const result<engine::answer>& deleted) {
+             to(deleted ? json_response(boost::json::object{{"signal", signal}, {"deleted", true}})
+                        : to_response(deleted.error()));
+           });
+}
+
+void run_source_test(const api_deps& deps, source_checks& checks, result<model::source> definition,
+                     const responder& to) {
+  if (!definition)
+    return to(to_response(definition.error()));
+  const auto respond = [to](const engine::commit_source& found) {
+    to(json_response(engine::test_json(found)));
+  };
+  if (definition->type == model::webhook_source_type) {
+    const auto secret = webhook_secret(deps, *definition);
+    respond({.error = secret ? "" : secret.error().message});
+  } else if (to.begin_wait()) {
+    checks.test(std::move(*definition), respond);
+  }
+}
+
+result<model::source> stored_source(const api_deps& deps, const request& asked) {
+  const auto& signal = *find_value(asked.path_vars, "signalName");
+  auto source = engine::views::find_source(deps.rows, signal);
+  if (!source || !*source)
+    return source ? engine::source_not_found(signal) : source.error();
+  return std::move((*source)->definition);
+}
+
+struct source_poll {
+  std::size_t take = 1;
+  boost::json::array reports{};
+};
+
+result<source_poll> read_source_poll(const request& asked, const std::string& type) {
+  if (model::is_built_in_source(type))
+    return bad_request(fmt::format("stepType: {} is a built-in source type", type));
+  if (const auto violation = model::worker_type_flaw(type); !violation.empty())
+    return bad_request("stepType: " + violation);
+  auto body = read_json_body(asked, "SourcePoll");
+  if (!body || !body->is_object())
+    return body ? bad_request("expected an object with take and reports") : body.error();
+  source_poll poll;
+  for (auto& field : body->get_object()) {
+    auto& value = field.value();
+    if (field.key() == "take" && value.is_int64() && value.get_int64() >= 0
+        && value.get_int64() <= source_poll_batch_max)
+      poll.take = static_cast<std::size_t>(value.get_int64());
+    else if (field.key() == "reports" && value.is_array()
+             && std::ssize(value.get_array()) <= source_poll_batch_max)
+      poll.reports = std::move(value.get_array());
+    else
+      return bad_request(fmt::format("{0}: expected take, an integer from 0 to {1}, or reports, a "
+                                     "list of at most {1}",
+                                     field.key_c_str(), source_poll_batch_max));
+  }
+  return poll;
+}
+
+void serve_source_poll(const api_deps& deps, source_checks& checks, const request& asked,
+                       const responder& to) {
+  const auto& type = *find_value(asked.path_vars, "stepType");
+  const auto poll = read_source_poll(asked, type);
+  auto taken = poll ? checks.take(deps.rows, type, poll->take) : poll.error();
+  if (!taken)
+    return to(to_response(taken.error()));
+  boost::json::object body;
+  body["checks"] = std::move(*taken);
+  // Responds when the last report is committed.
+  const std::shared_ptr<void> pending{nullptr, [to, response = json_response(body)](void*) {
+                                        to(response);
+                                      }};
+  for (const auto& report : poll->reports)
+    checks.report(type, report, [pending] {});
+}
+
+} // namespace
+
+void add_source_routes(route_table& to, const deps_ptr& deps, source_checks& checks) {
+  const std::string all = "/api/v3/sources";
+  const auto one = all + "/{signalName}";
+  constexpr auto resource = access::resource::signal;
+  constexpr auto edit_named = needs::named(access::role::edit, resource, "signalName");
+  constexpr auto edit_in_body = needs::in_handler(access::role::edit, resource);
+  to.add(needs::filtered(resource),
+         {"GET", all, [deps](const request& asked, const responder& answer) {
+            reply(answer, list_sources(*deps, asked));
+          }});
+  to.add(edit_in_body,
+         {"POST", all, [deps, &checks](const request& asked, const responder& answer) {
+            push_source(*deps, checks, asked, answer);
+          }});
+  to.add(edit_in_body, {"POST", all + "/actions/test",
+                        [deps, &checks](const request& asked, const responder& answer) {
+                          run_source_test(*deps, checks, read_source_body(*deps, asked), answer);
+                        }});
+  add_read(to, needs::named(access::role::view, resource, "signalName"), one,
+           [deps](param_reader& read) {
+             return engine::views::source_details(deps->rows, read.required_text("signalName"),
+                                                  deps->now());
+           });
+  to.add(edit_named, {"DELETE", one, [deps](const request& asked, const responder& answer) {
+                        erase_source(*deps, asked, answer);
+                      }});
+  to.add(edit_named, {"POST", one + "/actions/test",
+                      [deps, &checks](const request& asked, const responder& answer) {
+                        run_source_test(*deps, checks, stored_source(*deps, asked), answer);
+                      }});
+  to.add(needs::named(access::role::run, access::resource::step_type, "stepType").unaudited(),
+         {"POST", "/api/v3/source-workers/{stepType}/poll",
+          [deps, &checks](const request& asked, const responder& answer) {
+            serve_source_poll(*deps, checks, asked, answer);
+          },
+          body_kind::json});
+  add_webhook_routes(to, deps);
+}
+
+} // namespace tutti::http

@@ -1,0 +1,384 @@
+#include "actors/node/sources/source_scheduler.hpp"
+
+#include "actors/node/cluster/cluster_part.hpp"
+#include "actors/node/node.hpp"
+#include "actors/node/sources/check_jobs.hpp"
+#include "actors/security/authentication/crypto.hpp"
+#include "actors/security/authorization/checks.hpp"
+#include "actors/security/connections/connection_store.hpp"
+#include "actors/shard/entity/shard_rows.hpp"
+#include "runtime/engine/source/check.hpp"
+#include "runtime/engine/source/decode.hpp"
+#include "runtime/engine/views/views.hpp"
+#include "runtime/model/json.hpp"
+#include "runtime/model/sources/types.hpp"
+#include "runtime/model/step_types/data_host.hpp"
+
+#include <boost/json.hpp>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace tutti::actors {
+
+namespace {
+
+constexpr std::chrono::milliseconds source_scan_interval{500};
+constexpr std::size_t checks_per_job_max = 100;
+constexpr std::size_t check_job_bytes_max = std::size_t{512} << 10U;
+constexpr std::size_t waiting_source_tests_max = 100;
+constexpr std::size_t checks_at_workers_max = 10'000;
+/// A source whose last check took longer, or failed, shares no process with the others.
+constexpr std::int64_t slow_check_ms = 2000;
+/// Beyond the timeout of the checks, which the process enforces itself.
+constexpr std::int64_t check_job_grace_ms = 30'000;
+constexpr std::int64_t driver_installation_ms = 900'000;
+constexpr std::int64_t test_pickup_ms = 15'000;
+
+std::string worker_type_of(const model::source& definition) {
+  return model::is_built_in_source(definition.type) ? "" : definition.type;
+}
+
+} // namespace
+
+void source_scheduler::shared_state::wake() {
+  const std::scoped_lock guard{mutex};
+  woken = true;
+  changed.notify_one();
+}
+
+bool source_scheduler::shared_state::claim(const std::string& signal) {
+  const std::scoped_lock guard{mutex};
+  return busy.insert(signal).second;
+}
+
+void source_scheduler::shared_state::release(const std::string& signal) {
+  const std::scoped_lock guard{mutex};
+  busy.erase(signal);
+}
+
+source_scheduler::source_scheduler(node& owner, std::shared_ptr<secret_store> secrets)
+  : node_(owner),
+    secrets_(std::move(secrets)) {
+  node_.source_jobs().set_handler([shared = shared_](engine::job_update update) {
+    {
+      const std::scoped_lock guard{shared->mutex};
+      shared->updates.push_back(std::move(update));
+    }
+    shared->wake();
+  });
+  thread_ = std::thread{[this] { run(); }};
+}
+
+source_scheduler::~source_scheduler() {
+  stop();
+}
+
+void source_scheduler::stop() {
+  std::vector<pending_check> tests;
+  std::map<std::string, pending_check> at_workers;
+  {
+    const std::scoped_lock guard{shared_->mutex};
+    shared_->stopping = true;
+    tests.swap(shared_->tests);
+    at_workers.swap(shared_->at_workers);
+  }
+  shared_->wake();
+  if (thread_.joinable())
+    thread_.join();
+  node_.source_jobs().set_handler(nullptr);
+  for (const auto& job : std::exchange(jobs_, {}))
+    node_.source_jobs().terminate(job.first);
+}
+
+std::function<void()> source_scheduler::waker() const {
+  return [shared = shared_] { shared->wake(); };
+}
+
+void source_scheduler::test(model::source definition, result_handler done) {
+  pending_check pending{.check = {.source = {.definition = std::move(definition)}},
+                        .on_tested = std::move(done),
+                        .deadline = wall_ms() + test_pickup_ms};
+  std::unique_lock guard{shared_->mutex};
+  if (shared_->stopping || shared_->tests.size() >= waiting_source_tests_max) {
+    guard.unlock();
+    return finish(pending, engine::failed_check(pending.check, "the node is busy; retry later"));
+  }
+  shared_->tests.push_back(std::move(pending));
+  guard.unlock();
+  shared_->wake();
+}
+
+std::vector<source_scheduler::pending_check>
+source_scheduler::take_tests(const std::string& worker_type, std::size_t count) {
+  const std::scoped_lock guard{shared_->mutex};
+  std::vector<pending_check> taken;
+  for (auto& pending : std::exchange(shared_->tests, {})) {
+    const auto fits = taken.size() < count
+                      && worker_type_of(pending.check.source.definition) == worker_type;
+    (fits ? taken : shared_->tests).push_back(std::move(pending));
+  }
+  return taken;
+}
+
+void source_scheduler::finish(const pending_check& pending, engine::commit_source found,
+                              std::function<void()> done) const {
+  if (pending.on_tested) {
+    pending.on_tested(found);
+    return done ? done() : void();
+  }
+  const auto& signal = pending.check.source.definition.signal;
+  const auto more = found.more;
+  node_.ask(engine::signal_entity(signal), engine::make_message(std::move(found)),
+            [shared = shared_, signal, more,
+             done = std::move(done)](const result<engine::answer>& committed) {
+              shared->release(signal);
+              if (committed && more)
+                shared->wake();
+              if (done)
+                done();
+            });
+}
+
+// -- workers --------------------------------------------------------------------------------------
+
+result<boost::json::array> source_scheduler::take(const engine::shard_reader& rows,
+                                                  const std::string& type, std::size_t count) {
+  auto taken = take_tests(type, count);
+  const auto now = wall_ms();
+  // The first shard varies, so that a busy worker starves none.
+  for (engine::shard_no i = 0; i < rows.shards && taken.size() < count; ++i) {
+    const auto& reader = rows.rows(static_cast<engine::shard_no>((now + i) % rows.shards));
+    const auto due = engine::due_sources(reader, type, now);
+    for (const auto& signal : due ? *due : std::vector<std::string>{}) {
+      if (taken.size() == count || !shared_->claim(signal))
+        continue;
+      auto check = engine::read_due_check(reader, signal, now);
+      if (check && *check && (*check)->source.definition.type == type)
+        taken.push_back({.check = std::move(**check)});
+      else
+        shared_->release(signal);
+    }
+  }
+  boost::json::array checks;
+  const std::scoped_lock guard{shared_->mutex};
+  for (auto& pending : taken) {
+    if (shared_->stopping || shared_->at_workers.size() >= checks_at_workers_max) {
+      shared_->busy.erase(pending.check.source.definition.signal);
+      continue;
+    }
+    auto check = engine::check_json(pending.check, pending.on_tested != nullptr);
+    const auto id = auth::random_hex(16);
+    check["check"] = id;
+    checks.push_back(std::move(check));
+    pending.deadline = now + pending.check.source.definition.timeout_ms;
+    shared_->at_workers.emplace(id, std::move(pending));
+  }
+  return checks;
+}
+
+void source_scheduler::report(const std::string& type, const boost::json::value& outcome,
+                              std::function<void()> done) {
+  std::unique_lock guard{shared_->mutex};
+  const auto found = shared_->at_workers.find(engine::scalar_at(outcome, "/check"));
+  if (found == shared_->at_workers.end() || found->second.check.source.definition.type != type) {
+    guard.unlock();
+    return done();
+  }
+  const auto entry = shared_->at_workers.extract(found);
+  guard.unlock();
+  const auto& pending = entry.mapped();
+  finish(pending, engine::read_check_report(pending.check, outcome, node_.login_required()),
+         std::move(done));
+}
+
+// -- the thread -----------------------------------------------------------------------------------
+
+void source_scheduler::run() {
+  for (;;) {
+    std::vector<engine::job_update> updates;
+    {
+      std::unique_lock guard{shared_->mutex};
+      shared_->changed.wait_for(guard, source_scan_interval, [&] { return shared_->woken; });
+      if (shared_->stopping)
+        return;
+      shared_->woken = false;
+      updates.swap(shared_->updates);
+    }
+    for (const auto& update : updates)
+      handle_update(update);
+    expire();
+    for (auto& pending : take_tests("", check_jobs::running_max - jobs_.size())) {
+      batch alone{.timeout_ms = pending.check.source.definition.timeout_ms};
+      alone.checks.push_back(std::move(pending));
+      launch(std::move(alone));
+    }
+    if (!node_.trouble())
+      start_due_checks();
+  }
+}
+
+void source_scheduler::expire() {
+  const auto now = wall_ms();
+  for (auto& [uuid, job] : jobs_)
+    if (now > job.deadline && !std::exchange(job.timed_out, true))
+      node_.source_jobs().terminate(uuid);
+  std::vector<pending_check> waiting;
+  std::vector<pending_check> silent;
+  {
+    const std::scoped_lock guard{shared_->mutex};
+    for (auto& pending : std::exchange(shared_->tests, {}))
+      (now > pending.deadline ? waiting : shared_->tests).push_back(std::move(pending));
+    for (auto at = shared_->at_workers.begin(); at != shared_->at_workers.end();)
+      if (const auto current = at++; now > current->second.deadline)
+        silent.push_back(std::move(shared_->at_workers.extract(current).mapped()));
+  }
+  for (const auto& pending : waiting) {
+    const auto type = worker_type_of(pending.check.source.definition);
+    finish(pending,
+           engine::failed_check(pending.check,
+                                type.empty() ? "the node is busy with other checks; retry later"
+                                             : "no worker of type " + type + " polls this node"));
+  }
+  for (const auto& pending : silent)
+    finish(pending,
+           engine::failed_check(pending.check, "the worker reported no result within the timeout"));
+}
+
+std::vector<source_scheduler::batch> source_scheduler::due_batches() const {
+  std::vector<engine::source_check> due;
+  const auto now = wall_ms();
+  for (engine::shard_no shard = 0; shard < node_.shards(); ++shard) {
+    if (node_.cluster() && !node_.cluster()->is_leader_of(shard))
+      continue;
+    // After a failed read, the next scan tries again.
+    const shard_rows reader{node_.rows(), shard};
+    const auto signals = engine::due_sources(reader, "", now);
+    for (const auto& signal : signals ? *signals : std::vector<std::string>{}) {
+      if (!shared_->claim(signal))
+        continue;
+      auto check = engine::read_due_check(reader, signal, now);
+      if (check && *check && model::is_built_in_source((*check)->source.definition.type))
+        due.push_back(std::move(**check));
+      else
+        shared_->release(signal);
+    }
+  }
+  std::sort(due.begin(), due.end(), [](const auto& left, const auto& right) {
+    return left.source.status.next_check < right.source.status.next_check;
+  });
+  std::vector<batch> batches;
+  std::map<std::tuple<std::string, std::string, std::string, bool, std::int64_t>, std::size_t> open;
+  for (auto& check : due) {
+    const auto& [definition, progress] = check.source;
+    const auto is_slow = progress.failure_count > 0 || progress.duration_ms > slow_check_ms;
+    auto [at, is_new] = open.try_emplace(
+      {definition.owner, definition.type, definition.connection, is_slow, definition.timeout_ms});
+    if (is_new || batches[at->second].checks.size() == checks_per_job_max
+        || batches[at->second].bytes > check_job_bytes_max) {
+      at->second = batches.size();
+      batches.push_back({.is_slow = is_slow, .timeout_ms = definition.timeout_ms});
+    }
+    batches[at->second].bytes += check.cursor.size() + definition.settings.size();
+    batches[at->second].checks.push_back({.check = std::move(check)});
+  }
+  return batches;
+}
+
+void source_scheduler::start_due_checks() {
+  if (jobs_.size() == check_jobs::running_max)
+    return;
+  for (auto& next : due_batches()) {
+    const auto slow_jobs
+      = std::ranges::count_if(jobs_, [](const auto& job) { return job.second.is_slow; });
+    // Sources that hang cannot take all processes.
+    if (jobs_.size() < check_jobs::running_max
+        && (!next.is_slow || static_cast<std::size_t>(slow_jobs) < check_jobs::running_max / 2))
+      launch(std::move(next));
+    else
+      for (const auto& pending : next.checks)
+        shared_->release(pending.check.source.definition.signal);
+  }
+}
+
+void source_scheduler::launch(batch next) {
+  const auto uuid = std::string{check_jobs::uuid_prefix} + auth::random_hex(16);
+  if (const auto started = start_job(uuid, next); !started) {
+    for (const auto& pending : next.checks)
+      finish(pending, engine::failed_check(pending.check, started.error().message));
+    return;
+  }
+  next.deadline = wall_ms() + next.timeout_ms + check_job_grace_ms;
+  jobs_.emplace(uuid, std::move(next));
+}
+
+status source_scheduler::start_job(const std::string& uuid, batch& next) const {
+  const auto& definition = next.checks.front().check.source.definition;
+  worker::job_spec spec;
+  if (const auto& name = definition.connection; !name.empty()) {
+    const auto allowed
+      = node_.login_required()
+          ? http::require_of_user(*node_.records(), definition.owner,
+                                  {access::role::run, access::resource::connection, name})
+          : status{unit{}};
+    auto resolved = allowed ? resolve_connection(*node_.records(), *secrets_, name)
+                            : allowed.error();
+    if (!resolved)
+      return resolved.error();
+    // Only errors are masked. The runner would also mask cursors, and so corrupt them.
+    next.secrets = masker{resolved->masked};
+    spec.secrets.files.emplace_back("TUTTI_CONNECTION", std::move(resolved->json));
+  }
+  boost::json::object params;
+  auto& checks = params["checks"].emplace_array();
+  for (const auto& pending : next.checks)
+    checks.push_back(engine::check_json(pending.check, pending.on_tested != nullptr));
+  spec.step_uuid = uuid;
+  spec.params_json = model::to_text(boost::json::value(std::move(params)));
+  spec.env.emplace_back(model::step_types::drivers_variable,
+                        fmt::format("{},{}", model::step_types::drivers_of_connections,
+                                    definition.type));
+  spec.python = worker::python_job{.entry = "tutti._data.sources.host:main",
+                                   .allows_warm_start = true,
+                                   .warm = {.scope = definition.owner + "\nsources"}};
+  return node_.source_jobs().launch(std::move(spec), definition.owner);
+}
+
+void source_scheduler::handle_update(const engine::job_update& update) {
+  using phase = engine::job_update::phase_type;
+  const auto found = jobs_.find(update.step_uuid);
+  if (found == jobs_.end())
+    return;
+  auto& job = found->second;
+  if (update.phase == phase::preparing || update.phase == phase::started) {
+    job.deadline = wall_ms() + job.timeout_ms
+                   + (update.phase == phase::started ? check_job_grace_ms : driver_installation_ms);
+    return;
+  }
+  const auto outputs = model::parse_text(update.outputs_json.empty() ? "{}" : update.outputs_json);
+  const auto* reports
+    = outputs && outputs->is_object() ? outputs->get_object().if_contains("reports") : nullptr;
+  const auto cause = job.timed_out ? "the process of the check exceeded the timeout"
+                                   : "the process of the check failed: "
+                                       + job.secrets.mask(update.message + update.outputs_error);
+  const auto is_complete = reports && reports->is_array()
+                           && reports->get_array().size() == job.checks.size();
+  for (std::size_t i = 0; i < job.checks.size(); ++i) {
+    const auto& pending = job.checks[i];
+    if (!is_complete)
+      finish(pending, engine::failed_check(pending.check, cause));
+    else if (const auto& report = reports->get_array()[i]; report.is_null() && !pending.on_tested)
+      // The process had no time or space left for it, so it is still due.
+      shared_->release(pending.check.source.definition.signal);
+    else
+      finish(pending,
+             engine::read_check_report(pending.check, report, node_.login_required(), job.secrets));
+  }
+  jobs_.erase(found);
+  // The cleaner removes a directory that stays.
+  (void)node_.runner().erase(update.step_uuid);
+}
+
+} // namespace tutti::actors

@@ -1,0 +1,94 @@
+#pragma once
+
+#include "actors/api/sources/source_checks.hpp"
+#include "runtime/base/masker.hpp"
+#include "runtime/engine/messages/message.hpp"
+
+#include <condition_variable>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <string>
+#include <thread>
+#include <vector>
+
+namespace tutti::actors {
+
+class node;
+class secret_store;
+
+/// Starts the due checks of built-in sources in the shards that this node leads, and hands the
+/// others to workers. It keeps nothing that matters: a check that is lost is still due, and the
+/// fence of the source rejects one that ran twice.
+class source_scheduler final : public http::source_checks {
+public:
+  /// @pre `owner` outlives this object
+  source_scheduler(node& owner, std::shared_ptr<secret_store> secrets);
+  source_scheduler(const source_scheduler&) = delete;
+  source_scheduler& operator=(const source_scheduler&) = delete;
+  ~source_scheduler() override;
+
+  /// Starts no more checks, and drops the tests that wait.
+  void stop();
+
+  std::function<void()> waker() const override;
+  void test(model::source definition, result_handler done) override;
+  result<boost::json::array> take(const engine::shard_reader& rows, const std::string& type,
+                                  std::size_t count) override;
+  void report(const std::string& type, const boost::json::value& outcome,
+              std::function<void()> done) override;
+
+private:
+  struct pending_check {
+    engine::source_check check{};
+    result_handler on_tested{}; ///< null unless it is a test
+    engine::time_ms deadline = 0;
+  };
+
+  /// Checks of one owner, type and connection, which share a process.
+  struct batch {
+    std::vector<pending_check> checks{};
+    bool is_slow = false;
+    std::size_t bytes = 0;
+    std::int64_t timeout_ms = 0;
+    engine::time_ms deadline = 0;
+    bool timed_out = false;
+    masker secrets{};
+  };
+
+  /// Shared with callbacks, which may outlive the scheduler.
+  struct shared_state {
+    std::mutex mutex;
+    std::condition_variable changed;
+    bool woken = false;
+    bool stopping = false;
+    std::vector<engine::job_update> updates;
+    std::set<std::string> busy; ///< signals whose check runs or is being committed
+    std::vector<pending_check> tests;
+    std::map<std::string, pending_check> at_workers; ///< by the ID of the check
+
+    void wake();
+    bool claim(const std::string& signal);
+    void release(const std::string& signal);
+  };
+
+  void run();
+  void handle_update(const engine::job_update& update);
+  void expire();
+  std::vector<pending_check> take_tests(const std::string& worker_type, std::size_t count);
+  void start_due_checks();
+  std::vector<batch> due_batches() const;
+  void launch(batch next);
+  status start_job(const std::string& uuid, batch& next) const;
+  void finish(const pending_check& pending, engine::commit_source found,
+              std::function<void()> done = {}) const;
+
+  node& node_;
+  std::shared_ptr<secret_store> secrets_;
+  std::shared_ptr<shared_state> shared_ = std::make_shared<shared_state>();
+  std::map<std::string, batch> jobs_; ///< by uuid; only for the thread
+  std::thread thread_;
+};
+
+} // namespace tutti::actors

@@ -1,0 +1,94 @@
+#include "runtime/engine/source/state.hpp"
+
+#include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/rows/row_key.hpp"
+#include "runtime/engine/rows/tables.hpp"
+#include "runtime/model/sources/types.hpp"
+
+namespace tutti::engine {
+
+namespace {
+
+rows::key_builder source_key(char kind) {
+  rows::key_builder builder{rows::table_named("sources")};
+  builder.key += kind;
+  return builder;
+}
+
+} // namespace
+
+std::string_view health_of(const model::source& definition, const source_status& progress,
+                           time_ms now) {
+  if (progress.failure_count > 0)
+    return "failing";
+  if (progress.next_check != 0 && now > progress.next_check + definition.timeout_ms)
+    return "overdue";
+  if (progress.behind_since != 0
+      && progress.last_success - progress.behind_since >= definition.every_ms)
+    return "behind";
+  return progress.last_success == 0 ? "new" : "ok";
+}
+
+std::string rows::source(std::string_view signal) {
+  return source_key('s').text(signal).key;
+}
+
+std::string rows::source_cursor(std::string_view signal) {
+  return source_key('c').text(signal).key;
+}
+
+std::string rows::source_unreadable(std::string_view signal, std::int64_t number) {
+  return source_key('u').text(signal).number(number % unreadable_messages_kept).key;
+}
+
+std::string rows::source_due(const source_state& source) {
+  const auto& type = source.definition.type;
+  return source_key('d')
+           .text(model::is_built_in_source(type) ? "" : type)
+           .number(source.status.next_check)
+           .key
+         + source.definition.signal;
+}
+
+result<std::optional<source_state>> read_source_state(const row_reader& reader,
+                                                      std::string_view signal) {
+  return read_row<source_state>(reader, rows::source(signal));
+}
+
+status scan_sources(const row_reader& reader, std::string_view after,
+                    const std::function<bool(source_state)>& visit) {
+  return scan_rows<source_state>(reader, rows::source(after) + '\0', source_key('t').key,
+                                 [&](std::string_view, source_state source) {
+                                   return visit(std::move(source));
+                                 });
+}
+
+result<std::vector<std::string>> due_sources(const row_reader& reader, std::string_view worker_type,
+                                             time_ms now) {
+  const auto end = source_key('d').text(worker_type).number(now + 1).key;
+  std::vector<std::string> signals;
+  const auto scanned = reader.scan(source_key('d').text(worker_type).key, end,
+                                   [&](std::string_view key, std::string_view) {
+                                     signals.emplace_back(key.substr(end.size()));
+                                     return true;
+                                   });
+  if (!scanned)
+    return scanned.error();
+  return signals;
+}
+
+result<std::optional<source_check>> read_due_check(const row_reader& reader,
+                                                   std::string_view signal, time_ms now) {
+  auto source = read_source_state(reader, signal);
+  if (!source)
+    return source.error();
+  if (!*source || (*source)->status.next_check == 0 || (*source)->status.next_check > now)
+    return std::optional<source_check>{};
+  // Read second: if a commit comes in between, the older fence rejects the check.
+  auto cursor = reader.get(rows::source_cursor(signal));
+  if (!cursor)
+    return cursor.error();
+  return std::optional{source_check{std::move(**source), std::move(*cursor).value_or("")}};
+}
+
+} // namespace tutti::engine

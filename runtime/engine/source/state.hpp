@@ -1,0 +1,100 @@
+#pragma once
+
+#include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/source.hpp"
+#include "runtime/engine/rows/row_reader.hpp"
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+/// The rows of sources. The entity of a signal owns those of its source.
+namespace tutti::engine {
+
+inline constexpr std::int64_t unreadable_messages_kept = 20;
+
+/// Stored.
+struct source_status {
+  /// Changes with each commit and push, so that only one check from each cursor can commit.
+  std::int64_t fence = 0;
+  time_ms next_check = 0; ///< 0 for a webhook
+  time_ms last_success = 0;
+  time_ms last_event = 0;
+  std::string error{};
+  std::int64_t failure_count = 0; ///< in a row
+  time_ms failing_since = 0;
+  std::int64_t lag = 0;
+  time_ms behind_since = 0;
+  std::int64_t duration_ms = 0; ///< of the last check
+  std::int64_t unreadable_count = 0;
+  time_ms last_unreadable = 0;
+  std::string dataset_namespace{};
+  std::string dataset_name{};
+
+  template <class Self = source_status>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "fence", &Self::fence), field(2, "next_check", &Self::next_check),
+                      field(3, "last_success", &Self::last_success),
+                      field(4, "last_event", &Self::last_event), field(5, "error", &Self::error),
+                      field(6, "failure_count", &Self::failure_count),
+                      field(7, "failing_since", &Self::failing_since), field(8, "lag", &Self::lag),
+                      field(9, "behind_since", &Self::behind_since),
+                      field(10, "duration_ms", &Self::duration_ms),
+                      field(11, "unreadable_count", &Self::unreadable_count),
+                      field(12, "last_unreadable", &Self::last_unreadable),
+                      field(13, "dataset_namespace", &Self::dataset_namespace),
+                      field(14, "dataset_name", &Self::dataset_name));
+  }
+};
+
+/// The row of a source. Stored.
+struct source_state {
+  model::source definition{};
+  source_status status{};
+
+  template <class Self = source_state>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "definition", &Self::definition),
+                      model::field(2, "status", &Self::status));
+  }
+};
+
+/// What a check starts from.
+struct source_check {
+  source_state source{};
+  std::string cursor{}; ///< JSON; empty before the first successful check
+};
+
+/// `new`, `ok`, `failing`, `behind` or `overdue`.
+std::string_view health_of(const model::source& definition, const source_status& progress,
+                           time_ms now);
+
+namespace rows {
+
+std::string source(std::string_view signal);                                 ///< source_state
+std::string source_cursor(std::string_view signal);                          ///< JSON
+std::string source_unreadable(std::string_view signal, std::int64_t number); ///< a ring
+/// Empty. Orders the sources of a worker type, or all built-in ones, by their next check.
+std::string source_due(const source_state& source);
+
+} // namespace rows
+
+result<std::optional<source_state>> read_source_state(const row_reader& reader,
+                                                      std::string_view signal);
+
+/// Visits the sources of a shard in the order of their names, after `after`, while `visit` is true.
+status scan_sources(const row_reader& reader, std::string_view after,
+                    const std::function<bool(source_state)>& visit);
+
+/// The signals whose source is due, longest due first. `worker_type` is empty for built-in types.
+result<std::vector<std::string>> due_sources(const row_reader& reader, std::string_view worker_type,
+                                             time_ms now);
+
+/// Nothing if the source is gone or no longer due.
+result<std::optional<source_check>> read_due_check(const row_reader& reader,
+                                                   std::string_view signal, time_ms now);
+
+} // namespace tutti::engine

@@ -1,0 +1,45 @@
+#pragma once
+
+#include "runtime/engine/source/state.hpp"
+#include "runtime/engine/step/state.hpp"
+#include "runtime/engine/views/views.hpp"
+
+#include <boost/json/fwd.hpp>
+
+#include <limits>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace tutti::engine::views {
+
+using source_view = source_state;
+
+result<std::optional<source_view>> find_source(const shard_reader& from, const std::string& signal);
+
+/// The first `count` sources after `after` that the caller may view, sorted by signal.
+result<std::vector<source_view>>
+all_sources(const shard_reader& from, const std::string& after = {},
+            std::size_t count = std::numeric_limits<std::size_t>::max());
+
+boost::json::object source_json(const source_view& source, time_ms now);
+
+/// With the cursor and the unreadable messages.
+json_result source_details(const shard_reader& from, const std::string& signal, time_ms now);
+
+struct source_problem {
+  std::string message{};
+  time_ms since = 0;
+};
+
+/// Nothing for a healthy source.
+std::optional<source_problem> problem_of(const source_view& source, time_ms now);
+
+/// `; source [x] is failing: ...` for the first signals that the attempt waits for.
+std::string source_problems_text(const shard_reader& from, const step_state& attempt);
+
+/// Adds a reason for each unhealthy source of the signals that start the workflow.
+void add_source_reasons(boost::json::array& out, const shard_reader& from,
+                        const model::workflow& definition);
+
+} // namespace tutti::engine::views

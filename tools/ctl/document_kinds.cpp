@@ -1,0 +1,40 @@
+#include "tools/ctl/document_kinds.hpp"
+
+#include "runtime/dsl/connections/reader.hpp"
+#include "runtime/dsl/documents/document.hpp"
+#include "runtime/dsl/sources/reader.hpp"
+
+#include <array>
+
+namespace tutti::ctl {
+
+namespace {
+
+template <auto Read>
+status check_with(std::string_view text) {
+  const auto document = Read(text);
+  return document ? status{unit{}} : document.error();
+}
+
+constexpr std::array document_kinds{
+  document_kind{.key = "connection",
+                .route = "/api/v3/connections",
+                .name_field = "name",
+                .check = check_with<dsl::read_connection>},
+  document_kind{.key = "source",
+                .route = "/api/v3/sources",
+                .name_field = "signal",
+                .check = check_with<dsl::read_source>},
+};
+
+} // namespace
+
+const document_kind* document_kind_of(std::string_view text) {
+  // Last first: a source whose key `connection` has lost its indentation is still a source.
+  for (auto kind = document_kinds.rbegin(); kind != document_kinds.rend(); ++kind)
+    if (dsl::has_root_key(text, kind->key))
+      return &*kind;
+  return nullptr;
+}
+
+} // namespace tutti::ctl

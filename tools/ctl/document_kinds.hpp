@@ -1,0 +1,20 @@
+#pragma once
+
+#include "runtime/base/error.hpp"
+
+#include <string_view>
+
+namespace tutti::ctl {
+
+/// Something other than a workflow that `tutti push` stores.
+struct document_kind {
+  std::string_view key;        ///< the root key, and the name of its command
+  std::string_view route;      ///< takes the document by POST
+  std::string_view name_field; ///< of the response
+  status (*check)(std::string_view text);
+};
+
+/// Null for a workflow.
+const document_kind* document_kind_of(std::string_view text);
+
+} // namespace tutti::ctl
