@@ -20,6 +20,9 @@ _EXPORTS = {
     "Job": "_api.job",
     "Run": "client.sync_client",
     "RunFailed": "errors",
+    "Source": "_api.source",
+    "SourceCheck": "_api.source",
+    "SourceEvent": "_api.source",
     "SparkResult": "steps.spark",
     "Step": "_api.step",
     "StepOptions": "_api.options",
@@ -45,6 +48,7 @@ _EXPORTS = {
     "run_time": "_api.control",
     "serve": "workers.serve",
     "shell": "steps.shell",
+    "source": "_api.source",
     "sql": "steps.sql",
     "spark": "steps.spark",
     "step": "_api.step",
@@ -69,6 +73,10 @@ if TYPE_CHECKING:
     from tutti._api.options import StepOptions as StepOptions
     from tutti._api.signals import announce as announce
     from tutti._api.signals import wait_for as wait_for
+    from tutti._api.source import Source as Source
+    from tutti._api.source import SourceCheck as SourceCheck
+    from tutti._api.source import SourceEvent as SourceEvent
+    from tutti._api.source import source as source
     from tutti._api.step import Step as Step
     from tutti._api.step import step as step
     from tutti._api.worker import Worker as Worker

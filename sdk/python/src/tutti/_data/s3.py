@@ -14,9 +14,13 @@ _RETRYABLE_STATUSES = (408, 409, 412, 429)
 
 
 def client(connection: Connection) -> Any:
-    """A boto3 client. It uses the node's own credentials only if the connection says so."""
     if connection.kind != "s3":
         raise connection.error(f"the step needs an s3 connection, but the kind of this one is {connection.kind}")
+    return aws_client(connection, "s3")
+
+
+def aws_client(connection: Connection, service: str) -> Any:
+    """A boto3 client. It uses the node's own credentials only if the connection says so."""
     connection.check_options("endpoint", "region", "access_key", "secret_key", "session_token", "instance_credentials", "anonymous")
     options = connection.options
     has_keys = bool(options.get("access_key") and options.get("secret_key"))
@@ -31,7 +35,7 @@ def client(connection: Connection) -> Any:
     keys = {"aws_access_key_id": str(options["access_key"]), "aws_secret_access_key": str(options["secret_key"]),
             "aws_session_token": options.get("session_token")} if has_keys else {}
     try:
-        return boto3.session.Session().client("s3", endpoint_url=options.get("endpoint"), region_name=options.get("region", "us-east-1"),
+        return boto3.session.Session().client(service, endpoint_url=options.get("endpoint"), region_name=options.get("region", "us-east-1"),
                                               config=settings, **keys)
     except ValueError as error:
         raise connection.error(str(error)) from None
@@ -57,6 +61,12 @@ def locate(connection: Connection, path: str) -> tuple[str, str]:
     if not bucket or key.endswith("/") or not key or ".." in key.split("/"):
         raise connection.error(f"{path} does not name a file in a bucket")
     return bucket, key
+
+
+def locate_directory(connection: Connection, path: str) -> tuple[str, str]:
+    """As `locate`, for a prefix, which is empty or ends with a slash."""
+    bucket, key = locate(connection, f"{path.rstrip('/')}/file")
+    return bucket, key.removesuffix("file")
 
 
 def status_of(error: Exception) -> int:

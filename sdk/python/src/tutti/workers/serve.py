@@ -9,10 +9,12 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from tutti._api.source import Source
 from tutti._api.worker import Worker
 from tutti._http.settings import load_settings
 from tutti.workers._executors import ProcessExecutor, ThreadExecutor
 from tutti.workers._poller import Poller
+from tutti.workers._source_poller import SourcePoller
 
 _RELEASE_SECONDS = 5
 
@@ -41,7 +43,7 @@ def _stopping_on_signals(stop: threading.Event) -> Iterator[None]:
         restore()
 
 
-def _shut_down(pollers: list[Poller], grace: float) -> None:
+def _shut_down(pollers: list[Poller | SourcePoller], grace: float) -> None:
     deadline = time.monotonic() + grace
     for poller in pollers:
         poller.drain()
@@ -52,21 +54,24 @@ def _shut_down(pollers: list[Poller], grace: float) -> None:
         poller.wait_until_idle(_RELEASE_SECONDS)
 
 
-def serve(*workers: Worker[..., Any], server: str | Sequence[str] | None = None, context: str | None = None, token: str | None = None,
+def serve(*workers: Worker[..., Any] | Source, server: str | Sequence[str] | None = None, context: str | None = None, token: str | None = None,
           labels: Sequence[str] = (), processes: int = 0, lease: float = 30, grace: float = 30, stop: threading.Event | None = None) -> None:
     """Runs jobs until SIGINT, SIGTERM or `stop`. Running jobs then get `grace` seconds to finish, and are handed back after that.
 
     With `processes`, jobs run in that many processes instead of threads. Use this for code that holds the interpreter lock for longer than
     the `lease`, which would keep the worker from sending heartbeats."""
-    if not workers or not all(isinstance(worker, Worker) for worker in workers):
-        raise TypeError("tutti.serve takes one or more functions that are decorated with @tutti.worker")
+    if not workers or not all(isinstance(worker, Worker | Source) for worker in workers):
+        raise TypeError("tutti.serve takes one or more functions that are decorated with @tutti.worker or @tutti.source")
     settings = load_settings(server, context=context, token=token)
     stop = stop or threading.Event()
-    executor = ProcessExecutor(settings, processes, list(workers)) if processes else ThreadExecutor(settings)
+    step_workers = [worker for worker in workers if isinstance(worker, Worker)]
+    executor = ProcessExecutor(settings, processes, step_workers) if processes and step_workers else ThreadExecutor(settings)
     with contextlib.closing(executor), contextlib.ExitStack() as stack, _stopping_on_signals(stop):
-        pollers = [stack.enter_context(contextlib.closing(Poller(worker, processes or worker.capacity, settings, executor.run, labels, lease)))
-                   for worker in workers]
+        pollers: list[Poller | SourcePoller] = [
+            SourcePoller(worker, settings) if isinstance(worker, Source)
+            else Poller(worker, processes or worker.capacity, settings, executor.run, labels, lease) for worker in workers]
         for poller in pollers:
+            stack.callback(poller.close)
             poller.start()
         while not any(poller.failure for poller in pollers) and not stop.wait(0.2):
             pass

@@ -1,0 +1,137 @@
+"""Changed partitions of a Delta table. A check that finds no new commit only reads the log, without loading the table."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import os
+from typing import Any
+
+from tutti._data import database_file, s3
+from tutti._data.drivers import require
+from tutti._data.errors import DataError
+from tutti._data.sources.check import Check, Findings, digest
+from tutti._data.sources.tables import Partition, Position, report_change
+
+_COMMITS_PER_CHECK_MAX = 200
+
+
+class _Log:
+    def __init__(self, check: Check) -> None:
+        self._connection = check.connection and check.connection_of_kind("s3")
+        if self._connection:
+            self._bucket, self._root = s3.locate_directory(self._connection, check.settings.get("path", ""))
+            self._client = s3.client(self._connection)
+            self.dataset = f"s3://{self._bucket}", self._root.rstrip("/") or "/"
+            self._uri = f"s3://{self._bucket}/{self._root}"
+        else:
+            self._uri = os.path.normpath(check.settings["path"])
+            self._root = f"{self._uri}/"
+            self.dataset = "file", self._uri
+            database_file.check_persistent(f"{self._root}_delta_log", "path")
+
+    def commit(self, version: int) -> str | None:
+        """None if there is no such commit."""
+        name = f"{self._root}_delta_log/{version:020}.json"
+        if self._connection:
+            with s3.translated_errors(self._connection, f"read s3://{self._bucket}/{name}"):
+                try:
+                    return str(self._client.get_object(Bucket=self._bucket, Key=name)["Body"].read(), "utf-8")
+                except self._client.exceptions.NoSuchKey:
+                    return None
+        try:
+            with open(name, encoding="utf-8") as file:
+                return file.read()
+        except FileNotFoundError:
+            return None
+
+    def mark(self, version: int) -> str:
+        return digest([self.commit(version) or ""])
+
+    def table(self, version: int | None = None) -> Any:
+        try:
+            return require("deltalake", "delta").DeltaTable(self._uri, version=version, storage_options=self._storage_options())
+        except require("deltalake.exceptions", "delta").TableNotFoundError:
+            raise DataError(f"there is no Delta table at {self._uri}") from None
+
+    def _storage_options(self) -> dict[str, str] | None:
+        if not self._connection:
+            return None
+        options = {"region": "us-east-1"} | self._connection.options
+        names = {"endpoint": "aws_endpoint_url", "region": "aws_region", "access_key": "aws_access_key_id",
+                 "secret_key": "aws_secret_access_key", "session_token": "aws_session_token"}
+        flags = {"aws_allow_http": str(options.get("endpoint")).startswith("http:"), "aws_skip_signature": options.get("anonymous")}
+        return ({name: str(options[key]) for key, name in names.items() if key in options}
+                | {name: "true" for name, is_set in flags.items() if is_set})
+
+
+def run(check: Check) -> Findings:
+    log = _Log(check)
+    findings = Findings(check, *log.dataset)
+    position = Position(**check.cursor) if check.cursor else _first_position(check, log)
+    findings.cursor = dataclasses.asdict(position)
+    changed: list[dict[str, Any] | None] = [None]
+    target = position.target
+    # The commit is gone or different if the log was cleaned up or the table was replaced.
+    if position.snapshot is not None and log.mark(position.snapshot) == position.mark:
+        target, changed = _read_commits(log, position.snapshot, position.target)
+        if target == position.snapshot:
+            return findings
+    table = log.table(target)
+    is_complete = None not in changed
+    columns = _partition_columns(table)
+    partitions = [_partition(values or {}, columns) for values in (changed if is_complete else _all_partitions(table))]
+    report_change(check, findings, position, target=table.version(), mark=log.mark(table.version()), partitions=partitions,
+                  is_reset=not is_complete and position.snapshot is not None)
+    findings.more = True
+    if not findings.lag:
+        findings.cursor["table"] = table.metadata().id
+    return findings
+
+
+def _actions(commit: str) -> list[dict[str, Any]]:
+    return [json.loads(line) for line in commit.split("\n") if line.strip()]
+
+
+def _first_position(check: Check, log: _Log) -> Position:
+    table = log.table()
+    version = -1 if check.from_beginning else table.version()
+    while version >= 0 and (commit := log.commit(version)):
+        if all(action.get("commitInfo", {}).get("timestamp", 0) <= check.create_time for action in _actions(commit)):
+            return Position(table.metadata().id, version, digest([commit]))
+        version -= 1
+    return Position(table.metadata().id)
+
+
+def _read_commits(log: _Log, version: int, last: int | None) -> tuple[int, list[dict[str, Any] | None]]:
+    """The last version that was read, and the partition values of each changed file. Old writers omit them for a removal."""
+    changed = []
+    last = version + _COMMITS_PER_CHECK_MAX if last is None else last
+    while version < last and (commit := log.commit(version + 1)):
+        version += 1
+        files = (action.get("add") or action.get("remove") for action in _actions(commit))
+        changed += [file.get("partitionValues") for file in files if file and file.get("dataChange")]
+    return version, changed
+
+
+def _all_partitions(table: Any) -> list[dict[str, Any] | None]:
+    return list(table.partitions()) or ([{}] if table.file_uris() else [])
+
+
+def _partition_columns(table: Any) -> list[dict[str, Any]]:
+    names = table.metadata().partition_columns
+    return [field for field in json.loads(table.schema().to_json())["fields"] if field["name"] in names]
+
+
+def _partition(values: dict[str, Any], columns: list[dict[str, Any]]) -> Partition:
+    partition: Partition = {}
+    for column in columns:
+        # With column mapping, the log has physical names.
+        text = values.get(column["metadata"].get("delta.columnMapping.physicalName"), values.get(column["name"]))
+        if text in (None, "", "__HIVE_DEFAULT_PARTITION__"):
+            continue
+        if column["type"] in ("byte", "short", "integer", "long"):
+            partition[column["name"]] = int(text)
+        else:
+            partition[column["name"]] = text.replace("-", "") if column["type"] == "date" else text
+    return partition

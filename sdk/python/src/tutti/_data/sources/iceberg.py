@@ -1,0 +1,103 @@
+"""Changed partitions of an Iceberg table, from its manifests."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import urllib.parse
+from collections.abc import Iterator
+from typing import Any
+
+from tutti._data.drivers import require
+from tutti._data.errors import DataError
+from tutti._data.sources.check import Check, Findings
+from tutti._data.sources.tables import Partition, Position, report_change
+
+_catalog = require("pyiceberg.catalog", "iceberg")
+_errors = require("pyiceberg.exceptions", "iceberg")
+_snapshots = require("pyiceberg.table.snapshots", "iceberg")
+
+_EXISTING = 0  # the status of a manifest entry that was only carried over
+
+
+def run(check: Check) -> Findings:
+    table = _load_table(check)
+    location = urllib.parse.urlsplit(table.location())
+    is_remote = bool(location.netloc)
+    findings = Findings(check, f"{location.scheme}://{location.netloc}" if is_remote else "file",
+                        location.path.lstrip("/") if is_remote else location.path)
+    position = Position(**check.cursor) if check.cursor else _first_position(check, table)
+    findings.cursor = dataclasses.asdict(position)
+    target = table.snapshot_by_id(position.target) or table.current_snapshot()
+    if target is None or target.snapshot_id == position.snapshot:
+        return findings
+    uuid = str(table.metadata.table_uuid)
+    changes = _snapshots_since(table, target, position) if uuid == position.table else None
+    if changes is None:
+        partitions = _partitions(table, target, only_changed=False)
+    else:
+        # A `replace` compacts files and changes no data.
+        partitions = (partition for snapshot in changes if not snapshot.summary or snapshot.summary.operation.value != "replace"
+                      for partition in _partitions(table, snapshot, only_changed=True))
+    report_change(check, findings, position, target=target.snapshot_id, mark=target.sequence_number, partitions=partitions,
+                  is_reset=changes is None and position.snapshot is not None)
+    if not findings.lag:
+        findings.cursor["table"] = uuid
+    return findings
+
+
+def _load_table(check: Check) -> Any:
+    connection = check.connection_of_kind("iceberg")
+    properties = {name: value if isinstance(value, str | dict) else json.dumps(value) for name, value in connection.options.items()}
+    catalog = _catalog.load_catalog(connection.url.partition("://")[2].strip("/") or "default", **properties)
+    try:
+        return catalog.load_table(check.settings["table"])
+    except (_errors.NoSuchTableError, _errors.NoSuchNamespaceError):
+        raise DataError(f"the catalog of connection {connection.name} has no table {check.settings['table']}") from None
+    finally:
+        catalog.close()
+
+
+def _first_position(check: Check, table: Any) -> Position:
+    uuid = str(table.metadata.table_uuid)
+    history = () if check.from_beginning else _snapshots.ancestors_of(table.current_snapshot(), table.metadata)
+    for snapshot in history:
+        if snapshot.timestamp_ms <= check.create_time:
+            return Position(uuid, snapshot.snapshot_id, snapshot.sequence_number)
+    return Position(uuid)
+
+
+def _snapshots_since(table: Any, target: Any, position: Position) -> list[Any] | None:
+    """None if the history does not lead back to the position."""
+    if position.snapshot is None:
+        return None
+    snapshots = []
+    for snapshot in _snapshots.ancestors_of(target, table.metadata):
+        snapshots.append(snapshot)
+        # An expiry clears the parent ID, but the sequence number still shows that nothing is missing.
+        follows_expired = snapshot.parent_snapshot_id is None and position.mark and snapshot.sequence_number == position.mark + 1
+        if snapshot.parent_snapshot_id == position.snapshot or follows_expired:
+            return snapshots
+    return None
+
+
+def _partitions(table: Any, snapshot: Any, *, only_changed: bool) -> Iterator[Partition]:
+    source_types = {field_id: schema.find_type(field_id) for schema in table.schemas().values() for field_id in schema.field_ids}
+    for manifest in snapshot.manifests(table.io):
+        if only_changed and manifest.added_snapshot_id != snapshot.snapshot_id:
+            continue
+        fields = table.specs()[manifest.partition_spec_id].fields
+        for entry in manifest.fetch_manifest_entry(table.io, discard_deleted=not only_changed):
+            if not only_changed or (entry.status != _EXISTING and entry.snapshot_id == snapshot.snapshot_id):
+                values = entry.data_file.partition
+                yield {field.name: _param(field, source_types[field.source_id], values[index])
+                       for index, field in enumerate(fields) if values[index] is not None}
+
+
+def _param(field: Any, source_type: Any, value: Any) -> int | str:
+    transform = str(field.transform)
+    text: str = field.transform.to_human_string(source_type, value)
+    if transform == "day" or (transform == "identity" and str(source_type) == "date"):
+        return text.replace("-", "")
+    is_integer = transform.startswith("bucket") or str(source_type) in ("int", "long")
+    return int(value) if is_integer else text
