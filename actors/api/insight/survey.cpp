@@ -6,7 +6,9 @@
 #include "runtime/base/text.hpp"
 #include "runtime/engine/index/state.hpp"
 #include "runtime/engine/run/run_date.hpp"
+#include "runtime/engine/views/partitions/partitions.hpp"
 #include "runtime/engine/views/survey/history.hpp"
+#include "runtime/model/signals/signal_keys.hpp"
 
 #include <fmt/format.h>
 
@@ -160,13 +162,58 @@ json_result survey_grid(survey_call& call) {
 }
 
 json_result survey_lineage(survey_call& call) {
-  const auto focus = call.filters.text("focus");
-  if (focus.empty())
-    call.filters.refuse("focus", focus, "the name of a signal or workflow");
-  const auto hops = call.filters.number("hops", 2, 1, 6);
-  const auto event = call.filters.number("event", 0, 1, survey_number_max);
-  const auto ok = call.filters.check();
-  return ok ? survey::lineage(call.rows, focus, hops, event) : ok.error();
+  auto& filters = call.filters;
+  const survey::lineage_query query{.focus = filters.text("focus"),
+                                    .hops = filters.number("hops", 2, 1, 6),
+                                    .event = filters.number("event", 0, 1, survey_number_max),
+                                    .datasets = filters.flag("datasets"),
+                                    .affected = filters.flag("affected")};
+  if (query.focus.empty())
+    filters.refuse("focus", query.focus, "the name of a signal, workflow or dataset");
+  const auto ok = filters.check();
+  return ok ? survey::lineage(call.rows, query) : ok.error();
+}
+
+survey::key_range read_key_range(filter_reader& filters) {
+  const auto bound = [&](std::string_view name) {
+    const auto value = filters.text(name);
+    const auto looks_like_date = value.size() == 10 && digits_at(value, 0) == 4 && value[4] == '-'
+                                 && value[7] == '-';
+    if (looks_like_date && !model::day_of_key(value))
+      filters.refuse(name, value, "a date from 1980 to 2199");
+    return model::key_text({value});
+  };
+  survey::key_range range{.from = bound("from"), .to = bound("to")};
+  if (!range.from.empty() && !range.contains(range.from))
+    filters.refuse("to", filters.text("to"), "a value that is not before from");
+  return range;
+}
+
+json_result survey_partitions(survey_call& call) {
+  auto& filters = call.filters;
+  const survey::partition_query query{.signal = filters.text("signal"),
+                                      .key = filters.text("key"),
+                                      .range = read_key_range(filters),
+                                      .first = static_cast<std::size_t>(
+                                        filters.number("first", 100, 1, 1000)),
+                                      .now = call.deps.now()};
+  if (query.signal.empty())
+    filters.refuse("signal", query.signal, "the name of a signal");
+  const auto ok = filters.check();
+  return ok ? survey::partitions(call.rows, query) : ok.error();
+}
+
+json_result survey_stale_runs(survey_call& call) {
+  auto& filters = call.filters;
+  const survey::stale_run_query query{.focus = filters.text("focus"),
+                                      .range = read_key_range(filters),
+                                      .downstream = filters.text("downstream").empty()
+                                                    || filters.flag("downstream"),
+                                      .now = call.deps.now()};
+  if (!query.focus.starts_with("signal:") && !query.focus.starts_with("workflow:"))
+    filters.refuse("focus", query.focus, "signal:NAME or workflow:ID");
+  const auto ok = filters.check();
+  return ok ? survey::stale_runs(call.rows, query) : ok.error();
 }
 
 json_result survey_signals(survey_call& call) {
@@ -266,6 +313,8 @@ void add_survey_routes(route_table& to, const deps_ptr& deps) {
   add_list(each, "/api/v3/starts", survey_starts);
   add_list(each, "/api/v3/lineage", survey_lineage);
   add_list(needs::filtered(access::resource::signal), "/api/v3/signal-names", survey_signals);
+  add(each, "/api/v3/stale-runs", survey_stale_runs);
+  add(needs::filtered(access::resource::signal), "/api/v3/partitions", survey_partitions);
   add(needs::view_metrics, "/api/v3/metrics/history", survey_history);
   add_list(each, workflows_path, survey_workflows);
   add(needs::view_workflow, workflow_path + "/instances", survey_instances);

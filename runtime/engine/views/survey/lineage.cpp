@@ -1,6 +1,10 @@
 #include "runtime/engine/signal/rows.hpp"
+#include "runtime/engine/trigger/keyed_join.hpp"
 #include "runtime/engine/trigger/state.hpp"
+#include "runtime/engine/views/survey/data_lineage.hpp"
 #include "runtime/engine/views/survey/signals.hpp"
+
+#include <fmt/format.h>
 
 #include <deque>
 #include <set>
@@ -17,13 +21,6 @@ constexpr std::size_t events_max = 10;
 /// Listeners whose runs are matched with the events.
 constexpr std::size_t listeners_max = 50;
 
-struct lineage_node {
-  bool is_signal = false;
-  std::string name;
-
-  std::string id() const { return (is_signal ? "signal:" : "workflow:") + name; }
-};
-
 struct lineage_edge {
   std::string workflow_id;
   signal_link link;
@@ -36,7 +33,8 @@ struct signal_facts {
 
 class lineage_graph {
 public:
-  explicit lineage_graph(reader& read) : read_(read) {}
+  /// Without `data`, the graph has only signals and workflows.
+  lineage_graph(reader& read, data_lineage* data) : read_(read), data_(data) {}
 
   /// Definitions name most edges. Events and waiting steps add those with computed names.
   std::vector<lineage_edge> edges_of(const lineage_node& node) {
@@ -44,10 +42,10 @@ public:
     const auto add_links = [&](const std::string& id) {
       if (const auto* entry = read_.entry(id))
         for (const auto& link : entry->links)
-          if (!node.is_signal || link.signal == node.name)
+          if (!node.is_signal() || link.signal == node.name)
             out.push_back({id, link});
     };
-    if (!node.is_signal) {
+    if (!node.is_signal()) {
       add_links(node.name);
       return out;
     }
@@ -69,34 +67,39 @@ public:
     return out;
   }
 
-  /// Goes outwards level by level. A hop is from a signal to the next signal, or likewise from a
-  /// workflow to the next workflow.
-  void walk(const lineage_node& focus, std::int64_t hops) {
+  /// Goes outwards level by level. A hop is two edges, such as from a signal to the next signal.
+  void walk(const lineage_node& focus, std::int64_t hops, bool upstream = true) {
     add_node(focus, 0);
-    std::deque<std::pair<lineage_node, std::int64_t>> open{{focus, -1}, {focus, 1}};
-    for (; !open.empty() && !read_.failed(); open.pop_front()) {
-      const auto& [node, depth] = open.front();
+    if (upstream)
+      open_.emplace_back(focus, -1);
+    open_.emplace_back(focus, 1);
+    for (; !open_.empty() && !read_.failed(); open_.pop_front()) {
+      const auto& [node, depth] = open_.front();
       if (std::abs(depth) > 2 * hops)
         break;
-      for (const auto& edge : edges_of(node)) {
-        const auto downstream = node.is_signal != (edge.link.role == signal_role::announces);
-        if (downstream != (depth > 0))
-          continue;
-        const lineage_node next{!node.is_signal,
-                                node.is_signal ? edge.workflow_id : edge.link.signal};
-        if (add_node(next, depth))
-          open.emplace_back(next, depth + (downstream ? 1 : -1));
-        if (node_ids_.contains(next.id()))
-          add_edge(edge);
-      }
+      if (node.is_signal() || node.kind == node_kind::workflow)
+        follow_signals(node, depth);
+      if (data_)
+        follow_data(node, depth);
     }
   }
+
+  /// The workflows downstream of the focus, nearest first.
+  json::array downstream_workflows() const {
+    json::array workflows;
+    for (const auto& node : nodes_)
+      if (node.at("kind") == "workflow" && number_in(node.as_object(), "depth") > 0)
+        workflows.push_back(node);
+    return workflows;
+  }
+
+  bool incomplete() const { return incomplete_ || (data_ && data_->incomplete()); }
 
   json::object answer(const lineage_node& focus, std::int64_t event) {
     json::object out{{"focus", text(focus.id())},
                      {"nodes", std::move(nodes_)},
                      {"edges", std::move(edges_)}};
-    if (focus.is_signal) {
+    if (focus.is_signal()) {
       auto events = signal_events(read_, focus.name, event, events_max);
       for (auto& x : events)
         x.as_object()["started"].emplace_array();
@@ -108,11 +111,56 @@ public:
       out["events"] = std::move(events);
       out["waiting"] = facts(focus.name).waiters;
     }
-    out["incomplete"] = incomplete_;
+    out["incomplete"] = incomplete();
     return out;
   }
 
 private:
+  /// Whether the graph has the node afterwards.
+  bool visit(const lineage_node& node, std::int64_t depth) {
+    if (add_node(node, depth))
+      open_.emplace_back(node, depth + (depth > 0 ? 1 : -1));
+    return node_ids_.contains(node.id());
+  }
+
+  void follow_signals(const lineage_node& node, std::int64_t depth) {
+    for (const auto& edge : edges_of(node)) {
+      const auto downstream = node.is_signal() != (edge.link.role == signal_role::announces);
+      const auto next = node.is_signal()
+                          ? lineage_node{.kind = node_kind::workflow, .name = edge.workflow_id}
+                          : lineage_node{.kind = node_kind::signal, .name = edge.link.signal};
+      if (downstream == (depth > 0) && visit(next, depth))
+        add_edge(edge);
+    }
+  }
+
+  void follow_data(const lineage_node& node, std::int64_t depth) {
+    for (const auto& edge : data_->edges_of(node))
+      if ((depth > 0 ? edge.from : edge.to).id() == node.id()
+          && visit(depth > 0 ? edge.to : edge.from, depth))
+        add_data_edge(edge);
+  }
+
+  void add_data_edge(const data_edge& edge) {
+    incomplete_ = incomplete_ || edges_.size() == edges_max;
+    if (edges_.size() == edges_max
+        || !data_edge_ids_.emplace(edge.from.id(), edge.to.id(), edge.step_id).second)
+      return;
+    json::object out{{"from", text(edge.from.id())},
+                     {"to", text(edge.to.id())},
+                     {"kind", text(edge.kind)}};
+    if (!edge.step_id.empty())
+      out["step_id"] = text(edge.step_id);
+    put_time(out, "last_time", edge.time);
+    edges_.push_back(std::move(out));
+  }
+
+  json::object node_json(const lineage_node& node) {
+    if (node.is_signal())
+      return signal_json(read_, node.name);
+    return node.kind == node_kind::workflow ? workflow_json(node.name) : data_->describe(node);
+  }
+
   const signal_facts& facts(const std::string& name) {
     const auto [at, fresh] = facts_.try_emplace(name);
     if (fresh)
@@ -135,16 +183,16 @@ private:
   }
 
   bool add_node(const lineage_node& node, std::int64_t depth) {
-    if (node_ids_.contains(node.id()) || (node.is_signal && !read_.from.shows_signal(node.name)))
+    if (node_ids_.contains(node.id()) || (node.is_signal() && !read_.from.shows_signal(node.name)))
       return false;
     if (nodes_.size() == nodes_max) {
       incomplete_ = true;
       return false;
     }
     node_ids_.insert(node.id());
-    auto out = node.is_signal ? signal_json(read_, node.name) : workflow_json(node.name);
+    auto out = node_json(node);
     out["id"] = text(node.id());
-    out["kind"] = node.is_signal ? "signal" : "workflow";
+    out["kind"] = text(to_string(node.kind));
     out["depth"] = depth;
     nodes_.push_back(std::move(out));
     return true;
@@ -203,6 +251,18 @@ private:
     return found;
   }
 
+  void describe_incomplete_key(json::object& out, const lineage_edge& edge,
+                               const trigger_state& trigger) {
+    constexpr std::size_t keys_max = 10;
+    const auto& rows = read_.from.of(triggers_entity(edge.workflow_id));
+    for (const auto& [key, missing] :
+         read_.take(incomplete_keys(edge.workflow_id, trigger, rows, keys_max))
+           .value_or(std::vector<incomplete_key>{}))
+      if (!out.contains("missing") && std::ranges::count(missing, edge.link.signal) > 0)
+        mark_missing(out, fmt::format("{}={} is waiting for this signal", key.begin()->first,
+                                      key.begin()->second));
+  }
+
   void describe_trigger(json::object& out, const lineage_edge& edge) {
     out["kind"] = "triggers";
     out["disabled"] = true;
@@ -214,6 +274,10 @@ private:
         continue;
       out.erase("disabled");
       put_time(out, "last_time", std::max(number_in(out, "last_time"), trigger.last_time));
+      if (is_keyed_join(trigger)) {
+        describe_incomplete_key(out, edge, trigger);
+        continue;
+      }
       if (trigger.signals.size() == 1 || has_candidate(edge.workflow_id, uuid, *own))
         continue;
       for (const auto& other : trigger.signals)
@@ -239,6 +303,9 @@ private:
   }
 
   reader& read_;
+  data_lineage* data_;
+  std::deque<std::pair<lineage_node, std::int64_t>> open_;
+  std::set<std::tuple<std::string, std::string, std::string>> data_edge_ids_;
   std::map<std::string, signal_facts> facts_;
   std::set<std::string> node_ids_;
   std::set<std::tuple<std::string, std::string, signal_role>> edge_ids_;
@@ -247,29 +314,59 @@ private:
   bool incomplete_ = false;
 };
 
+bool signal_exists(reader& read, data_lineage& data, const std::string& name) {
+  return read.from.shows_signal(name)
+         && (read.row<signal_state>(signal_entity(name), rows::signal(name))
+             || !lineage_graph{read, nullptr}.edges_of({.name = name}).empty()
+             || data.source(name));
+}
+
+/// A name without a kind is tried as a signal, a workflow and a dataset, in this order.
+result<lineage_node> find_focus(reader& read, data_lineage& data, const std::string& focus) {
+  std::optional<node_kind> kind;
+  for (const auto known :
+       {node_kind::signal, node_kind::workflow, node_kind::dataset, node_kind::source})
+    if (focus.starts_with(fmt::format("{}:", to_string(known))))
+      kind = known;
+  const auto name = kind ? focus.substr(focus.find(':') + 1) : focus;
+  const auto may_be = [&](node_kind other) { return kind.value_or(other) == other; };
+  if (may_be(node_kind::signal) && signal_exists(read, data, name))
+    return lineage_node{.kind = node_kind::signal, .name = name};
+  if (may_be(node_kind::workflow) && read.entry(name))
+    return lineage_node{.kind = node_kind::workflow, .name = name};
+  if (kind == node_kind::source && data.source(name))
+    return lineage_node{.kind = node_kind::source, .name = name};
+  const auto datasets = may_be(node_kind::dataset) ? data.find_datasets(name)
+                                                   : std::vector<lineage_node>{};
+  if (datasets.empty())
+    return error{ec::not_found, "no signal, workflow or dataset is named [" + focus + "]"};
+  if (datasets.size() > 1)
+    return bad_request(fmt::format("several datasets are named [{}], such as [{}] and [{}]", name,
+                                   datasets[0].id(), datasets[1].id()));
+  return datasets.front();
+}
+
 } // namespace
 
-json_result lineage(const shard_reader& from, const std::string& focus, std::int64_t hops,
-                    std::int64_t event) {
+json_result lineage(const shard_reader& from, const lineage_query& request) {
   reader read{from};
-  lineage_graph graph{read};
-  const auto exists = [&](const lineage_node& x) {
-    if (!x.is_signal)
-      return read.entry(x.name) != nullptr;
-    if (!from.shows_signal(x.name))
-      return false;
-    return read.row<signal_state>(signal_entity(x.name), rows::signal(x.name))
-           || !graph.edges_of(x).empty();
-  };
-  lineage_node node{true, focus};
-  if (focus.starts_with("signal:") || focus.starts_with("workflow:"))
-    node = {focus.starts_with("signal:"), focus.substr(focus.find(':') + 1)};
-  else
-    node.is_signal = exists(node);
-  if (!exists(node) && !read.failed())
-    return error{ec::not_found, "no signal or workflow is named [" + focus + "]"};
-  graph.walk(node, hops);
-  return read.finish(graph.answer(node, event));
+  data_lineage data{read};
+  const auto focus = find_focus(read, data, request.focus);
+  if (read.failed())
+    return read.finish(json::object{});
+  if (!focus)
+    return focus.error();
+  const auto is_data = focus->kind == node_kind::dataset || focus->kind == node_kind::source;
+  lineage_graph graph{read, request.datasets || is_data ? &data : nullptr};
+  graph.walk(*focus, request.hops);
+  auto response = graph.answer(*focus, request.event);
+  if (request.affected) {
+    lineage_graph downstream{read, &data};
+    downstream.walk(*focus, nodes_max, false);
+    response["affected"] = downstream.downstream_workflows();
+    response["incomplete"] = graph.incomplete() || downstream.incomplete();
+  }
+  return read.finish(std::move(response));
 }
 
 } // namespace tutti::engine::views::survey

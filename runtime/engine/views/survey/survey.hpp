@@ -88,9 +88,16 @@ json_result starts(const shard_reader& from, const query& asked);
 json_result grid(const shard_reader& from, const std::string& workflow_id, std::size_t run_count,
                  std::int64_t before);
 
-/// Workflows and signals around `focus`. `event` is the newest event to tell; 0 = the latest.
-json_result lineage(const shard_reader& from, const std::string& focus, std::int64_t hops,
-                    std::int64_t event);
+struct lineage_query {
+  std::string focus{};
+  std::int64_t hops = 2;
+  std::int64_t event = 0; ///< the newest event to list; 0 = the latest
+  bool datasets = false;  ///< add datasets and sources to the graph
+  bool affected = false;  ///< list all workflows downstream of the focus
+};
+
+/// Workflows and signals around the focus.
+json_result lineage(const shard_reader& from, const lineage_query& request);
 
 /// A page of the signals that were announced or that a workflow names.
 json_result signal_names(const shard_reader& from, const query& asked);
