@@ -1,0 +1,21 @@
+#pragma once
+
+#include "tools/ctl/invocation.hpp"
+
+#include <string>
+
+/// Runs whose input partitions were replaced. `target` is the route `stale-runs` with its query.
+namespace tutti::ctl {
+
+exit_code show_stale_runs(const invocation& call, const std::string& target);
+
+/// Restarts each stale run once, after its stale producers, and waits until none is running.
+exit_code rerun_stale_runs(const invocation& call, const std::string& target);
+
+/// The `causes` of a run or a partition, on one line.
+std::string stale_causes_text(const json_value& item);
+
+/// A line if the response is `incomplete`.
+std::string stale_limit_note(const json_value& response);
+
+} // namespace tutti::ctl
