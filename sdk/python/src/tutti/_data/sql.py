@@ -5,7 +5,7 @@ from __future__ import annotations
 import importlib
 from typing import Any
 
-from tutti._data import connection, drivers, external_id, results, scanner, stop, transaction
+from tutti._data import connection, datasets, drivers, external_id, results, scanner, stop, transaction
 from tutti._data.binding import Bindings
 from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
@@ -80,5 +80,6 @@ def _run(database: Database, statements: list[Statement], bindings: Bindings, pa
                 error.args = (f"{place}: {error}",)
             raise
         print(f"{place}: {statement.keyword.upper()}, {count:,} {'row' if count == 1 else 'rows'}", flush=True)
-    report.data["connection"] = database.connection.name
+    reads, writes = datasets.of_statements(database, statements, bindings)
+    report.data |= {"connection": database.connection.name, "reads": datasets.to_json(reads), "writes": datasets.to_json(writes)}
     return report

@@ -14,7 +14,8 @@ from tutti._data.copy.formats import csv_file, jsonl_file, parquet_file, xlsx_fi
 from tutti._data.copy.key_index import Cells, KeyIndex, keyed_records
 from tutti._data.copy.rows import Batch, Column, Rows, batches_of, find_name, padded, records_of, spool, with_typed_cells
 from tutti._data.copy.settings import Location, Settings
-from tutti._data.copy.tally import Dataset, Tally
+from tutti._data.copy.tally import Tally
+from tutti._data.datasets import Dataset
 from tutti._data.errors import DataError
 from tutti._data.report import Report
 

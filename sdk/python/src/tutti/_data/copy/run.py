@@ -10,7 +10,8 @@ from tutti._data.copy.databases import source as database_source
 from tutti._data.copy.databases import target as database_target
 from tutti._data.copy.rows import Rows
 from tutti._data.copy.settings import Location, Settings
-from tutti._data.copy.tally import Dataset, Tally
+from tutti._data.copy.tally import Tally
+from tutti._data.datasets import Dataset
 from tutti._data.errors import DataError
 
 # A preview reads more rows than it shows, to infer the types.
@@ -27,21 +28,22 @@ def run(settings: Settings, params: dict[str, Any]) -> None:
         module.cancel(target)
     # The source may be gone by now, so an earlier commit is looked up before the source is opened.
     elif not (external_id.current() and module.finish_earlier_attempt(target)):
-        rows, source = _read(settings.source, params, None)
+        rows, sources = _read(settings.source, params, None)
         if not settings.allow_empty and not any(map(len, rows.batches())):
             raise DataError(f"{rows.name} has no rows, so the target is unchanged. Set copy.allow_empty if that is expected")
-        module.write(conversion.select(rows, settings), target, settings, Tally(source))
+        module.write(conversion.select(rows, settings), target, settings, Tally(sources))
 
 
-def _read(location: Location, params: dict[str, Any], limit: int | None) -> tuple[Rows, Dataset | None]:
-    if location.path:
-        return files.read(location, limit)
-    return sheets.read(location, limit) if location.spreadsheet else database_source.read(location, params, limit)
+def _read(location: Location, params: dict[str, Any], limit: int | None) -> tuple[Rows, list[Dataset]]:
+    if not location.path and not location.spreadsheet:
+        return database_source.read(location, params, limit)
+    rows, source = (files if location.path else sheets).read(location, limit)
+    return rows, [source]
 
 
 def _preview(settings: Settings, params: dict[str, Any]) -> None:
-    rows, source = _read(settings.source, params, _PREVIEW_SAMPLE_ROWS)
-    tally = Tally(source)
+    rows, sources = _read(settings.source, params, _PREVIEW_SAMPLE_ROWS)
+    tally = Tally(sources)
     for _ in tally.count(conversion.convert(conversion.select(rows, settings))).batches():
         pass
     report = tally.report("", None)

@@ -20,7 +20,8 @@ from tutti._data.copy.rows import Column, Rows, python_records, with_typed_cells
 from tutti._data.copy.settings import Location, Settings
 from tutti._data.copy.sheet_cells import NUMBER_FORMATS, sheet_value
 from tutti._data.copy.spreadsheet import Spreadsheet, Tab
-from tutti._data.copy.tally import Dataset, Tally
+from tutti._data.copy.tally import Tally
+from tutti._data.datasets import Dataset
 from tutti._data.errors import DataError
 from tutti._data.report import Report
 

@@ -12,7 +12,7 @@ from typing import Any
 
 from tutti._data import connection, database_file, s3, stop
 from tutti._data.copy.settings import Location
-from tutti._data.copy.tally import Dataset
+from tutti._data.datasets import Dataset
 from tutti._data.errors import DataError
 
 _PART_BYTES = 16 << 20

@@ -4,24 +4,18 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Iterator
-from typing import Any, NamedTuple
+from typing import Any
 
-from tutti._data import results
+from tutti._data import datasets, results
 from tutti._data.copy.rows import Batch, Rows, limited, records_of
+from tutti._data.datasets import Dataset
 from tutti._data.report import Report
 
 
-class Dataset(NamedTuple):
-    """As OpenLineage names it."""
-
-    namespace: str
-    name: str
-
-
 class Tally:
-    def __init__(self, source: Dataset | None) -> None:
+    def __init__(self, sources: list[Dataset]) -> None:
         self.row_count = 0
-        self._source = source
+        self._sources = sources
         self._columns: list[results.Column] = []
         self._first_rows: list[Any] = []
 
@@ -44,7 +38,7 @@ class Tally:
     def report(self, location: str, target: Dataset | None) -> Report:
         # The artifact has the type names of a `Sql` step.
         columns = [column._replace(type="string") if column.type == "text" else column for column in self._columns]
-        data = {"row_count": self.row_count, "reads": [self._source._asdict()] if self._source else [],
+        data = {"row_count": self.row_count, "reads": datasets.to_json(self._sources),
                 "writes": [target._asdict()] if target else [],
                 "preview": results.preview(columns, self._first_rows, truncated=self.row_count > len(self._first_rows))}
         if target:

@@ -32,6 +32,14 @@ def write_profile(connection: Connection, schema: str | None, directory: str) ->
     return variables
 
 
+def namespace_of(connection: Connection) -> str:
+    """The namespace of its datasets, as the drivers name it."""
+    if connection.kind == "duckdb":
+        return f"duckdb://{database_file.path_of(connection)}"
+    output = _postgresql(connection)
+    return f"postgres://{output['host']}:{output['port']}"
+
+
 def _with_variables(name: str, value: Any, variables: dict[str, str]) -> Any:
     """Strings go through variables: dbt would render them as Jinja, and they may be secrets."""
     if isinstance(value, dict):

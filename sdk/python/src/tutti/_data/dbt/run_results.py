@@ -40,6 +40,11 @@ def read_results(path: str) -> list[NodeResult] | None:
     return sorted(map(_node_result, results), key=lambda node: not node.has_failed)
 
 
+def succeeded_ids(path: str) -> list[str]:
+    with open(path, encoding="utf-8") as file:
+        return [result["unique_id"] for result in json.load(file)["results"] if result["status"] in ("success", "pass", "warn")]
+
+
 def _node_result(result: dict[str, Any]) -> NodeResult:
     # The id is TYPE.PACKAGE.NAME, followed by the version of a model or the hash of a test.
     node_type, _, name = result["unique_id"].split(".", 2)

@@ -14,7 +14,8 @@ from typing import Any
 
 from tutti._data import connection, stop
 from tutti._data.dbt import run_results
-from tutti._data.dbt.profile import PROFILE_NAME, write_profile
+from tutti._data.dbt.lineage import read_lineage
+from tutti._data.dbt.profile import PROFILE_NAME, namespace_of, write_profile
 from tutti._data.dbt.project import is_inside, needs_packages, prepare_project
 from tutti._data.errors import DataError
 from tutti._data.programs import attach, exit_text, find_program, run_program
@@ -106,6 +107,9 @@ def _publish_results(settings: Mapping[str, Any], path: str) -> list[run_results
     report = run_results.step_report(nodes)
     if "connection" in settings:
         report.data["connection"] = settings["connection"]
+    if nodes:
+        namespace = namespace_of(connection.load()) if "connection" in settings else None
+        report.data |= read_lineage(os.path.join(os.path.dirname(path), "manifest.json"), run_results.succeeded_ids(path), namespace)
     report.write()
     if nodes:
         attach("dbt results.md", run_results.markdown_table(nodes))

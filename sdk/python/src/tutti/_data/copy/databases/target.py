@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tutti._data import connection, drivers, transaction
+from tutti._data import connection, datasets, drivers, transaction
 from tutti._data.copy import conversion
 from tutti._data.copy.databases.embedded import DuckTable, SqliteTable
 from tutti._data.copy.databases.generic import GenericTable
@@ -10,7 +10,7 @@ from tutti._data.copy.databases.postgresql import PostgresTable
 from tutti._data.copy.databases.table import Table
 from tutti._data.copy.rows import Column, Rows
 from tutti._data.copy.settings import Location, Settings
-from tutti._data.copy.tally import Dataset, Tally
+from tutti._data.copy.tally import Tally
 from tutti._data.errors import DataError
 from tutti._data.report import Report
 
@@ -23,7 +23,7 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> N
 
         def work() -> Report:
             _load(table, rows, settings, tally)
-            report = tally.report(location.table, Dataset(database.namespace, location.table))
+            report = tally.report(location.table, datasets.table(database, location.table))
             report.data["connection"] = database.connection.name
             return report
 
