@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     Hooks = Step[..., Any] | Job[Any] | Sequence[Step[..., Any] | Job[Any]]
 
 Duration = str | float | dt.timedelta
+SignalKeys = Mapping[str, Mapping[str, Any] | Sequence[str]]
 HOOK_OPTIONS = ("on_failure", "on_success", "on_stop", "on_exit")
 
 
@@ -67,6 +68,7 @@ class WorkflowOptions(TypedDict, total=False):
     schedule: str | dt.timedelta | Trigger | Sequence[str | dt.timedelta | Trigger]
     catchup: str | dt.timedelta
     timezone: str
+    start_on: SignalKeys | Sequence[SignalKeys]
     on_signal: str | Sequence[str] | Mapping[str, Sequence[str]]
     on_failure: Hooks
     on_success: Hooks

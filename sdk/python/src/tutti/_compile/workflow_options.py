@@ -13,6 +13,7 @@ from tutti._api.options import Trigger, WorkflowOptions, check_options
 from tutti._compile.durations import duration_text, seconds
 from tutti._compile.reads import SIGNALED_PARAM
 from tutti._compile.sel import quote, zero
+from tutti._compile.start_on import key_arguments, start_on_triggers
 from tutti._compile.step_options import tag_list
 from tutti._runtime.context import CONTEXT_PARAM, RUN_PARAM
 from tutti._values.params import literal_param
@@ -123,6 +124,18 @@ def _argument_params(function: Callable[..., Any], schemas: Mapping[str, Schema]
     return params
 
 
+def _add_start_on(workflow: dict[str, Any], option: Any, schemas: Mapping[str, Schema]) -> None:
+    workflow["start_on"] = start_on_triggers(option)
+    for name in sorted(key_arguments(workflow["start_on"])):
+        if name not in schemas:
+            raise ValueError(f"start_on sets ${name}, but the workflow has no such argument")
+        if schemas[name].kind not in ("int", "str", "date", "datetime"):
+            raise ValueError(f"the argument {name} comes from a signal, so it must be an int, a str or a date")
+        # A date without a default is that of the run, so the workflow can be backfilled.
+        if schemas[name].kind == "date" and "expression" in workflow["params"][name]:
+            workflow["params"][name] = {"type": "STRING", "value": "${RUN_DATE_ISO}"}
+
+
 def workflow_json(function: Callable[..., Any], options: WorkflowOptions, schemas: Mapping[str, Schema]) -> tuple[dict[str, Any], dict[str, Any]]:
     """The properties, and the workflow without its ID and steps. Raises ValueError for an invalid option."""
     values: dict[str, Any] = dict(options)
@@ -148,4 +161,6 @@ def workflow_json(function: Callable[..., Any], options: WorkflowOptions, schema
         workflow["params"][SIGNALED_PARAM] = {"type": "BOOLEAN", "expression": f"{_INITIATOR} == 'SIGNAL'"}
     if signals:
         workflow["signal_triggers"] = [_signal_trigger(signals)]
+    if "start_on" in options:
+        _add_start_on(workflow, options["start_on"], schemas)
     return properties | dict(options.get("properties", {})), workflow | dict(options.get("extra", {}))

@@ -8,6 +8,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 
 /** A workflow definition under construction. Not thread-safe. */
 public final class Workflow extends Scope {
@@ -73,6 +74,31 @@ public final class Workflow extends Scope {
     fields.getAsJsonArray("time_triggers").add(Json.object("type", predefined ? "PREDEFINED" : "CRON", predefined ? "expression" : "cron", cron,
         "timezone", zone.getId().equals("Z") ? "UTC" : zone.getId(), "run_in_gap", true));
     return this;
+  }
+
+  /**
+   * Adds a trigger that starts a run when each of these signals has an event for the same key. For each signal, a map gives its parameters: a
+   * {@link Param} of this workflow receives the value and joins the signals, and a string or an integer is a condition.
+   */
+  public Workflow startOn(Map<String, ? extends Map<String, ?>> signals) {
+    var trigger = new JsonObject();
+    // The order of Map.of changes between programs, and another order would be another trigger.
+    new TreeMap<>(signals).forEach((signal, params) -> {
+      JsonObject entry = Json.child(trigger, signal);
+      new TreeMap<String, Object>(params).forEach((name, value) -> entry.add(name, Json.GSON.toJsonTree(triggerValue(value))));
+    });
+    if (!(fields.get("start_on") instanceof JsonArray)) {
+      fields.add("start_on", new JsonArray());
+    }
+    fields.getAsJsonArray("start_on").add(trigger);
+    return this;
+  }
+
+  private static Object triggerValue(Object value) {
+    if (value instanceof Param<?> param) {
+      return "$" + param.name;
+    }
+    return value instanceof String text ? text.replace("$", "$$") : value;
   }
 
   /** Sets how many runs may be in progress at the same time. The default is 20, or 1 with a schedule. */
