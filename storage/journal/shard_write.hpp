@@ -67,6 +67,13 @@ struct hard_state {
   bool operator==(const hard_state&) const = default;
 };
 
+/// A log entry whose rows are among those of a `shard_write`.
+struct applied_entry {
+  log_index index = 0;
+  term_no term = 0;
+  std::size_t rows_end = 0; ///< its rows are those after the previous entry's, up to this position
+};
+
 /// What one shard wants in one atomic batch. The parts take effect in the order of the
 /// members; absent parts change nothing.
 struct shard_write {
@@ -84,6 +91,8 @@ struct shard_write {
   /// Removes the entries up to this one, which must be applied. On a shard without entries it
   /// may name the applied index: the log then begins behind it, which is how a shard starts.
   std::optional<log_index> truncate_prefix_to{};
+  /// Divides `apply` by entry, for observers of the store. Not stored.
+  std::vector<applied_entry> applied_entries{};
 };
 
 /// About how many bytes `parts` put on the disk.

@@ -179,6 +179,7 @@ status shard_group::apply_rows(const raftc_entry& entry, storage::shard_write& p
   else
     part.apply.insert(part.apply.end(), std::move_iterator{rows.begin()},
                       std::move_iterator{rows.end()});
+  part.applied_entries.push_back({entry.index, entry.term, part.apply.size()});
   applied_ = {entry.index, entry.term};
   return unit{};
 }
@@ -200,6 +201,7 @@ status shard_group::apply_members(const raftc_entry& entry, storage::shard_write
     if (!member(x.id))
       retention_.forget(x.id);
   part.conf_state = std::move(*conf);
+  part.applied_entries.push_back({entry.index, entry.term, part.apply.size()});
   applied_ = {entry.index, entry.term};
   members_since_ = entry.index;
   return unit{};
