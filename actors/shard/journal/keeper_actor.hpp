@@ -184,6 +184,8 @@ private:
 
   // -- admission ---------------------------------------------------------------------------------
 
+  status load_pause();
+  void end_pause_if_resumed();
   std::optional<error> refusal_of(const engine::message& request) const;
   void on_progress();
   void publish_load();
@@ -282,6 +284,9 @@ private:
   boost::unordered_map<std::uint64_t, tracked> underway_;
   std::vector<std::uint64_t> fresh_; ///< letters delivered since the last batch closed
   std::uint64_t last_number_ = 0;
+
+  bool paused_ = false; ///< see `engine::pause_key`
+  batch held_;          ///< the effects that were committed during the pause
 
   recovery_queue recovery_;
   std::size_t admitted_at_work_ = 0; ///< due work with entities that are not held up

@@ -1,6 +1,7 @@
 #include "actors/shard/journal/keeper_actor.hpp"
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"
+#include "runtime/engine/census/pause.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -66,11 +67,33 @@ void shard_keeper::on_request(wire::request& x) {
     refuse(x.client, std::move(*why));
 }
 
+status shard_keeper::load_pause() {
+  const auto row = deps_.entity.rows->get(engine::pause_key);
+  if (!row)
+    return row.error();
+  paused_ = row->has_value();
+  return unit{};
+}
+
+void shard_keeper::end_pause_if_resumed() {
+  if (!paused_)
+    return;
+  if (const auto ok = load_pause(); !ok)
+    return resign(ok.error());
+  if (paused_)
+    return;
+  release_words(held_);
+  due_work_waits_ = true;
+}
+
 std::optional<error> shard_keeper::refusal_of(const engine::message& request) const {
   // A report belongs to work that has started, and a worker whose heartbeats are rejected loses its
   // job. The gateway limits their number.
   if (std::holds_alternative<engine::worker_report>(request))
     return std::nullopt;
+  if (paused_ && brings_new_work(request))
+    return error{ec::precondition_failed,
+                 "the cluster is paused after a restore; resume it with 'tutti cluster resume'"};
   if (underway_.size() >= deps_.limits.underway_max)
     return error{ec::overloaded, "shard " + std::to_string(deps_.shard) + " has "
                                    + std::to_string(underway_.size())
@@ -127,6 +150,8 @@ bool shard_keeper::has_room(engine::time_ms now) {
 }
 
 void shard_keeper::admit_due() {
+  if (paused_)
+    return publish_load();
   const auto now = deps_.entity.now();
   const auto is_due = [&] {
     const auto next = clock_.next_due();

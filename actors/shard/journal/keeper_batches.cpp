@@ -350,6 +350,10 @@ void shard_keeper::release_words(batch& gone) {
 }
 
 void shard_keeper::release(batch& gone) {
+  end_pause_if_resumed();
+  if (paused_)
+    for (auto& effect : std::exchange(gone.work, {}))
+      held_.work.push_back(std::move(effect));
   release_words(gone);
   std::sort(gone.letters.begin(), gone.letters.end());
   for (auto i = gone.letters.begin(); i != gone.letters.end(); ++i)

@@ -30,7 +30,8 @@ void shard_keeper::recover() {
   auto waiting = recovery_.load(disk);
   auto changes = change_log_.load(disk);
   auto counts = tally_.load(disk);
-  for (auto* ok : {&counts, &letters, &timers, &waiting, &changes})
+  auto pause = load_pause();
+  for (auto* ok : {&counts, &letters, &timers, &waiting, &changes, &pause})
     if (!*ok) {
       log::error("shard-not-readable",
                  {{"shard", std::to_string(deps_.shard)}, {"why", ok->error().message}});
@@ -90,6 +91,7 @@ void shard_keeper::stop_serving(const error& why) {
   proposed_ = 0;
   deps_.counters->backlog_bytes -= std::exchange(backlog_bytes_, 0);
   open_ = {};
+  held_ = {};
   flush_sent_ = false;
   letters_at_work_ = 0;
   lingers_ = false;

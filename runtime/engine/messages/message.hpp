@@ -848,6 +848,18 @@ struct open_change_log {
   }
 };
 
+/// Tells the census of a restored shard to end its pause.
+struct resume_shard {
+  static constexpr message_traits traits{.name = "resume_shard", .protocol = 4, .idempotent = true};
+
+  std::uint64_t unused = 0;
+
+  template <class Self = resume_shard>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "unused", &Self::unused));
+  }
+};
+
 // Stored: append alternatives only.
 using message = std::variant<
   push_definition, start_run, restart_instance, admit_restart, change_activation, stop_workflow,
@@ -866,7 +878,7 @@ using message = std::variant<
   save_samples, open_change_log, append_audit, worker_report, change_records, signal_duplicated,
   signals_dropped, start_backfill, change_backfill, put_blob_rows, record_blob_object,
   release_blobs, blob_objects_deleted, annotate_run, check_past_step, past_step_checked,
-  continue_join, datasets_used, put_source, delete_source, commit_source>;
+  continue_join, datasets_used, put_source, delete_source, commit_source, resume_shard>;
 
 using message_ptr = std::shared_ptr<const message>;
 

@@ -355,6 +355,11 @@ inline constexpr std::array all_tables{
              .owner = "signal",
              .key = "kind (1), signal or due time",
              .purge = purge_scope::none},
+  table_info{.id = table_id{"#ps"},
+             .name = "pause",
+             .owner = "census",
+             .key = "",
+             .purge = purge_scope::none},
 };
 
 /// The ID of a table. An unknown name does not compile.
