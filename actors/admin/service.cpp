@@ -1,5 +1,7 @@
 #include "actors/admin/service.hpp"
 
+#include "actors/admin/backup/backup_service.hpp"
+#include "actors/admin/backup/routes.hpp"
 #include "actors/admin/shell/admin_shell.hpp"
 #include "actors/admin/shell/admin_socket.hpp"
 #include "actors/api/api.hpp"
@@ -55,12 +57,8 @@ public:
       return ok;
     if (auto ok = check_port(); !ok)
       return ok;
-    auto made = node::start(options_, [feed = changes_](storage::rocks_options& store) {
-      store.after_write = [feed](const auto& parts) { feed->observe(parts); };
-    });
-    if (!made)
-      return made.error();
-    node_ = std::move(*made);
+    if (auto ok = start_node(); !ok)
+      return ok;
     samples_.emplace(*node_);
     if (auto* cluster = node_->cluster()) {
       changes_->unseen_shards = [this] { return shards_without_replica(); };
@@ -132,6 +130,8 @@ public:
       node_->cluster()->stop_reads();
     if (sources_)
       sources_->stop();
+    if (backups_)
+      backups_->stop();
     // Its calls use `later_`, which ends before it.
     if (waiting_calls_) {
       server_.reset();
@@ -157,6 +157,33 @@ public:
   }
 
 private:
+  status start_node() {
+    // Before the node founds or joins a cluster, which cannot be undone.
+    if (!options_.backup_to.empty())
+      if (const auto target = backup::backup_service::open_location(options_, {}); !target)
+        return bad_request("backup-to: " + target.error().message);
+    const auto buffer = std::make_shared<backup::change_buffer>();
+    auto made = node::start(options_, [feed = changes_, buffer](storage::rocks_options& store) {
+      store.after_write = [feed, buffer](const auto& parts) {
+        buffer->observe(parts);
+        feed->observe(parts);
+      };
+    });
+    if (!made)
+      return made.error();
+    node_ = std::move(*made);
+    return backups_.emplace(*node_, options_, buffer).start();
+  }
+
+  std::string scrape() {
+    metrics::sources from{*node_, options_, request_meter_, started_, !not_ready()};
+    if (const auto health = backups_->health()) {
+      from.backup_age_ms = health->age_ms;
+      from.backup_failures = health->failures;
+    }
+    return metrics::scrape(from);
+  }
+
   /// Whoever joins uses up a token and becomes a member, also if he cannot serve then.
   status check_port() const {
     if (options_.join.empty())
@@ -221,9 +248,8 @@ private:
     deps.activity = node_->counters().keepers->activity;
     deps.requests = &request_meter_;
     deps.more_routes.emplace_back([this](http::route_table& to) {
-      http::add_metrics_route(to, [this] {
-        return metrics::scrape({*node_, options_, request_meter_, started_, !not_ready()});
-      });
+      http::add_metrics_route(to, [this] { return scrape(); });
+      backup::add_backup_routes(to, *backups_);
     });
     deps.now = deps.rows.now = wall_ms;
     deps.make_uuid = [] {
@@ -336,6 +362,7 @@ private:
   std::shared_ptr<http::change_feed> changes_ = std::make_shared<http::change_feed>();
   http::request_meter request_meter_;
   std::unique_ptr<node> node_;
+  std::optional<backup::backup_service> backups_;
   std::optional<sample_saver> samples_;
   std::optional<source_scheduler> sources_;
   std::vector<std::unique_ptr<shard_rows>> rows_;

@@ -47,6 +47,8 @@ enum class shard_word : link::frame_kind {
   applied_report = 73, ///< shards_led
   shell_call = 80,     ///< see actors/admin/shell/relay.cpp
   shell_answer = 81,
+  backup_request = 90, ///< see actors/admin/backup/replica_access.cpp
+  backup_response = 91,
 };
 
 constexpr link::frame_kind kind_of(shard_word x) {

@@ -73,7 +73,9 @@ struct iso_fields {
   }
 };
 
-std::optional<engine::time_ms> filter_instant(std::string_view text) {
+} // namespace
+
+std::optional<engine::time_ms> parse_instant(std::string_view text) {
   // Eight digits are a date; ten are seconds, as `date +%s` prints them.
   if (const auto n = filter_number(text); n && text.size() != 8)
     return *n < 0 ? std::nullopt : std::optional{text.size() == 10 ? *n * 1000 : *n};
@@ -87,8 +89,6 @@ std::optional<engine::time_ms> filter_instant(std::string_view text) {
     return std::nullopt;
   return std::chrono::milliseconds{std::chrono::sys_days{day}.time_since_epoch()}.count() + ms;
 }
-
-} // namespace
 
 void filter_reader::refuse(std::string_view name, std::string_view value,
                            std::string_view expected) {
@@ -155,7 +155,7 @@ engine::time_ms filter_reader::time(std::string_view name, engine::time_ms fallb
   const auto value = text(name);
   if (filter_number(value).value_or(0) > 0 && value.size() < 10 && value.size() != 8)
     refuse(name, value, "a unit, as in 12h or 12d, or a date: a small number alone is ambiguous");
-  auto instant = value.empty() ? fallback : filter_instant(value);
+  auto instant = value.empty() ? fallback : parse_instant(value);
   if (const auto span = instant ? std::nullopt : filter_duration(value))
     instant = ahead ? now_ + *span : now_ - *span;
   if (!instant)

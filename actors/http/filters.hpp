@@ -11,6 +11,9 @@
 
 namespace tutti::http {
 
+/// Epoch ms or seconds, or an ISO 8601 date or time, which is in UTC unless it has an offset.
+std::optional<engine::time_ms> parse_instant(std::string_view text);
+
 /// Reads the filters of a list from a query. An empty value is the same as none. The first mistake
 /// is kept for `check`; values that were read have no meaning then.
 class filter_reader {

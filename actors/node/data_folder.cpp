@@ -181,6 +181,10 @@ result<data_folder> open_data_folder(const std::filesystem::path& folder, std::i
   return found;
 }
 
+status write_new_format(const std::filesystem::path& folder, folder_numbers numbers) {
+  return save_format(folder / "format", {layout_version, numbers.shards, numbers.node_id});
+}
+
 status raise_layout_version(const std::filesystem::path& folder) {
   auto found = read_format(folder / "format");
   if (!found)

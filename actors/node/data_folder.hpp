@@ -49,6 +49,9 @@ result<std::optional<folder_numbers>> numbers_in_store(const storage::node_store
 result<data_folder> open_data_folder(const std::filesystem::path& folder, std::int64_t shards,
                                      std::int64_t node_id, const numbers_source& recover = {});
 
+/// Writes the file `format` of a directory that was restored, with the current layout version.
+status write_new_format(const std::filesystem::path& folder, folder_numbers numbers);
+
 /// Makes earlier releases refuse the folder. Call it before anything is written that they would
 /// misread.
 status raise_layout_version(const std::filesystem::path& folder);

@@ -18,7 +18,7 @@ struct blob_options {
 
 bool is_s3_url(const std::string& location);
 
-/// Checks the values, and that the options fit together.
-status validate_blobs(const blob_options& options);
+/// Checks the values, and that the options fit together. Backups use the S3 options too.
+status validate_blobs(const blob_options& options, bool backs_up_to_s3 = false);
 
 } // namespace tutti::config

@@ -396,6 +396,20 @@ lines cluster_lines() {
   };
 }
 
+lines backup_lines() {
+  return {
+    text<self>("backup-to", &self::backup_to, 4096,
+               "Location for continuous backup: an absolute path, or 's3://BUCKET/PREFIX'. Of the "
+               "reachable nodes that have this option, the one with the lowest number takes the "
+               "backups. Empty: no continuous backup."),
+    duration<self>("backup-interval", &self::backup_interval_ms, {second, day},
+                   "Time between two backups."),
+    duration<self>("backup-retention", &self::backup_retention_ms, {second, 3650 * day},
+                   "Minimum time for which backups are kept. They are deleted after about twice "
+                   "this time."),
+  };
+}
+
 lines storage_lines() {
   return {
     bytes("write-buffer-bytes", &self::write_buffer_bytes, {mb, 64 * gb},
@@ -536,6 +550,7 @@ const std::vector<option<node_options>>& node_table() {
     add_section(all, "kubernetes", kubernetes_lines());
     add_section(all, "cluster", cluster_lines());
     add_section(all, "storage", storage_lines());
+    add_section(all, "backup", backup_lines());
     return all;
   }();
   return table;
@@ -545,7 +560,8 @@ status validate(const node_options& options) {
   if (options.data.empty())
     return error{ec::bad_request, "data is not set: set the data directory with --data DIR, "
                                   "TUTTI_DATA=DIR or 'data' in the file of --config"};
-  for (auto ok : {validate_login(options), validate_mail(options), validate_blobs(options),
+  for (auto ok : {validate_login(options), validate_mail(options), validate_backup(options),
+                  validate_blobs(options, is_s3_url(options.backup_to)),
                   validate_cluster(options)})
     if (!ok)
       return ok;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "config/options/backup_options.hpp"
 #include "config/options/blob_options.hpp"
 #include "config/options/isolation_options.hpp"
 #include "config/options/login_options.hpp"
@@ -25,7 +26,8 @@ struct node_options : workflow_limits,
                       isolation_options,
                       login_options,
                       mail_options,
-                      blob_options {
+                      blob_options,
+                      backup_options {
   std::string data;
   endpoint http{"127.0.0.1", 8080};
   std::string config;

@@ -127,6 +127,9 @@ public:
   /// Gets the frames of the admin shell, and must not wait. The one before is not called any more.
   void set_shell_listener(shell_listener listener);
 
+  /// The same for the frames of backups.
+  void set_backup_listener(shell_listener listener);
+
   /// Members, leaders and replicas as they are now; asks the other nodes.
   void describe(std::function<void(boost::json::object)> done);
 
@@ -195,6 +198,7 @@ private:
   std::shared_ptr<picture_carrier> courier() const;
   bool is_open(cluster::node_no node) const;
   void on_shell_frame(cluster::node_no from, shard_word kind, std::string_view payload);
+  void on_backup_frame(cluster::node_no from, shard_word kind, std::string_view payload);
   void on_job_frame(cluster::node_no from, shard_word kind, std::string_view payload);
   void ask(cluster::membership_command what, std::function<void(result<engine::answer>)> done);
   void on_members(const engine::cluster_changed& members, bool first_hand);
@@ -223,6 +227,7 @@ private:
 
   std::mutex shell_lock_;
   shell_listener shell_listener_; ///< guarded by `shell_lock_`, also while it is called
+  shell_listener backup_listener_; ///< likewise
 
   mutable std::mutex lock_; ///< guards what follows
   cluster_seat seat_;

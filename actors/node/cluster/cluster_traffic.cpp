@@ -114,6 +114,8 @@ void cluster_part::on_other(cluster::node_no from, link::frame_kind kind,
     on_job_frame(from, word, payload);
   else if (word == shard_word::shell_call || word == shard_word::shell_answer)
     on_shell_frame(from, word, payload);
+  else if (word == shard_word::backup_request || word == shard_word::backup_response)
+    on_backup_frame(from, word, payload);
   else if (word == shard_word::watch_applied || word == shard_word::applied_report)
     applied_->on_frame(from, word, payload);
   else if (kind == broker_frame_kind && broker_)
@@ -132,6 +134,18 @@ void cluster_part::on_shell_frame(cluster::node_no from, shard_word kind,
   const std::lock_guard guard{shell_lock_};
   if (shell_listener_)
     shell_listener_(from, kind, payload);
+}
+
+void cluster_part::set_backup_listener(shell_listener listener) {
+  const std::lock_guard guard{shell_lock_};
+  backup_listener_ = std::move(listener);
+}
+
+void cluster_part::on_backup_frame(cluster::node_no from, shard_word kind,
+                                   std::string_view payload) {
+  const std::lock_guard guard{shell_lock_};
+  if (backup_listener_)
+    backup_listener_(from, kind, payload);
 }
 
 void cluster_part::on_applied(engine::shard_no shard, std::uint64_t applied,

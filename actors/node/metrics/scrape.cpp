@@ -122,6 +122,15 @@ void add_blobs(exposition& out, const blob_part& part) {
   failures.add(counters.lost_blobs.load(), {{"reason", "blob_data_lost"}});
 }
 
+void add_backup_health(exposition& out, const sources& from) {
+  if (!from.backup_age_ms)
+    return;
+  out.gauge("tutti_backup_age_seconds", "Age of the newest continuous backup.")
+    .add(to_seconds(*from.backup_age_ms));
+  out.counter("tutti_backup_failures_total", "Failed attempts of continuous backup.")
+    .add(from.backup_failures);
+}
+
 void add_resources(exposition& out, const sources& from) {
   const auto now = from.of.gauges();
   out.counter("process_cpu_seconds_total", "Processor time, without steps.")
@@ -165,6 +174,7 @@ std::string scrape(const sources& from) {
   add_http(out, from);
   add_audit_counters(out, from.of.credentials()->audit());
   add_blobs(out, from.of.blob_store());
+  add_backup_health(out, from);
   add_resources(out, from);
   return out.text();
 }

@@ -13,6 +13,9 @@ struct sources {
   http::request_meter& requests;
   engine::time_ms start_time = 0;
   bool ready = false;
+  /// Only on the node that takes the continuous backups.
+  std::optional<engine::time_ms> backup_age_ms{};
+  std::int64_t backup_failures = 0;
 };
 
 /// The text for `GET /metrics`. It asks no other node, and counts work only in the shards that this

@@ -1,0 +1,261 @@
+#include "actors/admin/backup/archive.hpp"
+
+#include "actors/executors/blobs/file_io.hpp"
+#include "actors/executors/blobs/s3_client.hpp"
+#include "actors/executors/blobs/sha256.hpp"
+#include "actors/executors/process/unique_fd.hpp"
+#include "actors/transport/peer/durable_file.hpp"
+#include "config/load/environment.hpp"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <cstdlib>
+
+namespace tutti::backup {
+
+namespace {
+
+constexpr std::int64_t archive_piece_bytes = std::int64_t{4} << 20U;
+constexpr std::int64_t memory_spool_max_bytes = std::int64_t{32} << 20U;
+
+error archive_file_error(std::string_view action, const std::filesystem::path& path, int code) {
+  return {code == ENOENT ? ec::not_found : ec::io,
+          fmt::format("cannot {} {}: {}", action, path.native(),
+                      std::generic_category().message(code))};
+}
+
+class directory_archive final : public archive {
+public:
+  explicit directory_archive(std::filesystem::path root) : root_(std::move(root)) {}
+
+  std::string describe(const std::string& key) const override {
+    return key.empty() ? root_.string() : (root_ / key).string();
+  }
+
+  status put(const std::string& key, std::int64_t size, const piece_reader& source) override {
+    const auto target = root_ / key;
+    if (auto ok = actors::make_durable_folder(target.parent_path()); !ok)
+      return error{ec::io, "cannot create " + ok.error().message};
+    auto temporary = (target.parent_path() / ".partial-XXXXXX").string();
+    const worker::unique_fd file{::mkostemp(temporary.data(), O_CLOEXEC)};
+    if (!file)
+      return archive_file_error("create", target, errno);
+    auto ok = for_each_piece(size, source, [&](std::string_view piece) {
+      return blobs::write_fully(file.get(), target.native(), piece);
+    });
+    if (ok && (::fsync(file.get()) != 0 || ::rename(temporary.c_str(), target.c_str()) != 0))
+      ok = archive_file_error("write", target, errno);
+    if (!ok) {
+      ::unlink(temporary.c_str());
+      return ok;
+    }
+    const worker::unique_fd parent{::open(target.parent_path().c_str(), O_RDONLY | O_CLOEXEC)};
+    // Some file systems cannot sync a directory.
+    if (!parent || (::fsync(parent.get()) != 0 && errno != EINVAL))
+      return archive_file_error("sync", target.parent_path(), errno);
+    return unit{};
+  }
+
+  result<std::int64_t> size_of(const std::string& key) override {
+    std::error_code failure;
+    const auto size = std::filesystem::file_size(root_ / key, failure);
+    if (failure)
+      return archive_file_error("read", root_ / key, failure.value());
+    return static_cast<std::int64_t>(size);
+  }
+
+  result<std::string> read(const std::string& key, std::int64_t offset,
+                           std::int64_t length) override {
+    const auto path = root_ / key;
+    const worker::unique_fd file{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
+    if (!file)
+      return archive_file_error("read", path, errno);
+    return blobs::read_at(file.get(), path.native(), offset, length);
+  }
+
+  result<std::vector<std::string>> list(const std::string& directory,
+                                        const std::string& after) override {
+    std::vector<std::string> names;
+    std::error_code failure;
+    for (std::filesystem::directory_iterator entry{root_ / directory, failure}, end; entry != end;
+         entry.increment(failure))
+      if (auto name = entry->path().filename().string(); name > after)
+        names.push_back(std::move(name));
+    if (failure && failure != std::errc::no_such_file_or_directory)
+      return archive_file_error("list", root_ / directory, failure.value());
+    std::sort(names.begin(), names.end());
+    return names;
+  }
+
+  status erase(const std::vector<std::string>& keys) override {
+    for (const auto& key : keys)
+      if (const auto path = root_ / key; ::unlink(path.c_str()) != 0 && errno != ENOENT)
+        return archive_file_error("delete", path, errno);
+    return unit{};
+  }
+
+  status erase_directory(const std::string& directory) override {
+    std::error_code failure;
+    std::filesystem::remove_all(root_ / directory, failure);
+    if (failure)
+      return archive_file_error("delete", root_ / directory, failure.value());
+    return unit{};
+  }
+
+private:
+  std::filesystem::path root_;
+};
+
+class s3_archive final : public archive {
+public:
+  s3_archive(blobs::s3_settings settings, blobs::s3_location location, std::filesystem::path spool)
+    : client_(std::move(settings)),
+      location_(std::move(location)),
+      spool_directory_(std::move(spool)) {}
+
+  std::string describe(const std::string& key) const override {
+    return fmt::format("s3://{}/{}{}", location_.bucket, location_.prefix, key);
+  }
+
+  /// A request is signed with the digest of its body, so the body is assembled first.
+  status put(const std::string& key, std::int64_t size, const piece_reader& source) override {
+    const auto spool = open_spool(size);
+    if (!spool)
+      return archive_file_error("create a temporary file in", spool_directory_, errno);
+    blobs::sha256_hasher hasher;
+    auto ok = for_each_piece(size, source, [&](std::string_view piece) {
+      hasher.add(piece);
+      return blobs::write_fully(spool.get(), spool_directory_.native(), piece);
+    });
+    return ok ? client_.put(location_.prefix + key, spool.get(), size, hasher.finish()) : ok;
+  }
+
+  result<std::int64_t> size_of(const std::string& key) override {
+    return client_.size_of(location_.prefix + key);
+  }
+
+  result<std::string> read(const std::string& key, std::int64_t offset,
+                           std::int64_t length) override {
+    return client_.read(location_.prefix + key, offset, length);
+  }
+
+  result<std::vector<std::string>> list(const std::string& directory,
+                                        const std::string& after) override {
+    const auto prefix = location_.prefix + directory + '/';
+    std::vector<std::string> names;
+    for (auto last = after.empty() ? after : prefix + after;; last = prefix + names.back()) {
+      const auto page = client_.list(prefix, last);
+      if (!page)
+        return page.error();
+      for (const auto& key : page->keys)
+        names.push_back(key.substr(std::min(prefix.size(), key.size())));
+      if (!page->is_truncated || page->keys.empty())
+        return names;
+    }
+  }
+
+  status erase(const std::vector<std::string>& keys) override {
+    constexpr std::size_t batch_max = 1000;
+    std::vector<std::string> batch;
+    for (const auto& key : keys) {
+      batch.push_back(location_.prefix + key);
+      if (batch.size() == batch_max)
+        if (auto ok = client_.erase(std::exchange(batch, {})); !ok)
+          return ok;
+    }
+    return client_.erase(batch);
+  }
+
+  status erase_directory(const std::string& directory) override {
+    while (true) {
+      const auto page = client_.list(location_.prefix + directory + '/');
+      if (!page)
+        return page.error();
+      if (auto ok = client_.erase(page->keys); !ok || !page->is_truncated)
+        return ok;
+    }
+  }
+
+  void stop() override { client_.stop(); }
+
+private:
+  worker::unique_fd open_spool(std::int64_t size) const {
+    if (size <= memory_spool_max_bytes)
+      return worker::unique_fd{::memfd_create("backup", MFD_CLOEXEC)};
+    auto name = (spool_directory_ / ".spool-XXXXXX").string();
+    worker::unique_fd file{::mkostemp(name.data(), O_CLOEXEC)};
+    if (file)
+      ::unlink(name.c_str());
+    return file;
+  }
+
+  blobs::s3_client client_;
+  blobs::s3_location location_;
+  std::filesystem::path spool_directory_;
+};
+
+} // namespace
+
+result<std::shared_ptr<archive>> open_archive(const std::string& location,
+                                              const s3_access& access) {
+  if (!config::is_s3_url(location)) {
+    if (location.empty() || location.find(":/") != std::string::npos
+        || location.find('\0') != std::string::npos)
+      return bad_request(
+        fmt::format("\"{}\" is not a directory or s3://BUCKET/PREFIX", location.c_str()));
+    return std::shared_ptr<archive>{std::make_shared<directory_archive>(location)};
+  }
+  auto parsed = blobs::parse_s3_url(location);
+  if (!parsed)
+    return parsed.error();
+  auto settings = blobs::s3_settings_of(access.options, parsed->bucket,
+                                        config::process_environment());
+  if (!settings)
+    return settings.error();
+  settings->proxy = access.proxy;
+  return std::shared_ptr<archive>{
+    std::make_shared<s3_archive>(std::move(*settings), std::move(*parsed), access.spool_directory)};
+}
+
+status put_bytes(archive& target, const std::string& key, std::string_view bytes) {
+  return target.put(key, std::ssize(bytes),
+                    [&](std::int64_t offset, std::int64_t length) -> result<std::string> {
+                      return std::string{bytes.substr(static_cast<std::size_t>(offset),
+                                                      static_cast<std::size_t>(length))};
+                    });
+}
+
+status for_each_piece(std::int64_t size, const piece_reader& source,
+                      const std::function<status(std::string_view)>& visit) {
+  for (std::int64_t offset = 0; offset < size; offset += archive_piece_bytes) {
+    const auto piece = source(offset, std::min(archive_piece_bytes, size - offset));
+    if (!piece)
+      return piece.error();
+    if (auto ok = visit(*piece); !ok)
+      return ok;
+  }
+  return unit{};
+}
+
+piece_reader with_digest_check(piece_reader source, std::int64_t size, std::string sha256,
+                               error mismatch) {
+  return [source = std::move(source), size, sha256 = std::move(sha256),
+          mismatch = std::move(mismatch), hasher = std::make_shared<blobs::sha256_hasher>()](
+           std::int64_t offset, std::int64_t length) -> result<std::string> {
+    auto piece = source(offset, length);
+    if (!piece)
+      return piece;
+    hasher->add(*piece);
+    if (std::ssize(*piece) != length || (offset + length == size && hasher->finish() != sha256))
+      return mismatch;
+    return piece;
+  };
+}
+
+} // namespace tutti::backup

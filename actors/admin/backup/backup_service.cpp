@@ -1,0 +1,262 @@
+#include "actors/admin/backup/backup_service.hpp"
+
+#include "actors/admin/backup/replica_check.hpp"
+#include "actors/node/node.hpp"
+#include "actors/node/proxy_settings.hpp"
+#include "actors/node/uuid.hpp"
+#include "runtime/base/log.hpp"
+#include "runtime/engine/census/pause.hpp"
+
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+
+#include <fmt/format.h>
+
+namespace tutti::backup {
+
+namespace {
+
+bool is_inside_directory(const std::filesystem::path& path,
+                         const std::filesystem::path& directory) {
+  std::error_code failure;
+  const auto relative = std::filesystem::relative(path, std::filesystem::absolute(directory),
+                                                  failure);
+  return !relative.empty() && *relative.begin() != "..";
+}
+
+/// Shard 0 comes last, so that the cluster counts as paused until all shards are resumed.
+void resume_shards(actors::node& owner, shard_no count,
+                   const std::function<void(result<bool>)>& done) {
+  if (count == 0) {
+    log::info("cluster-resumed");
+    return done(true);
+  }
+  const auto shard = static_cast<shard_no>(count - 1);
+  owner.ask(engine::census_entity(shard), engine::make_message(engine::resume_shard{}),
+            [&owner, shard, done](const result<engine::answer>& response) {
+              if (response)
+                resume_shards(owner, shard, done);
+              else
+                done(response.error());
+            });
+}
+
+} // namespace
+
+boost::json::object describe_backup(const manifest& content) {
+  return {{"name", content.name},
+          {"time", time_of(content)},
+          {"incremental", !content.parent.empty()},
+          {"written_bytes", content.written_bytes},
+          {"missing_blobs", content.missing_blobs.size()}};
+}
+
+backup_service::backup_service(actors::node& owner, const config::node_options& options,
+                               std::shared_ptr<change_buffer> buffer)
+  : node_(owner),
+    options_(options),
+    replicas_(owner, std::move(buffer), [this] { return describe_continuous(); }) {}
+
+backup_service::~backup_service() {
+  stop();
+}
+
+result<std::shared_ptr<archive>> backup_service::open_location(const config::node_options& options,
+                                                               const std::string& location) {
+  const auto& chosen = location.empty() ? options.backup_to : location;
+  if (chosen.empty())
+    return bad_request("no backup location is named, and the node has no option backup-to");
+  if (chosen == options.blob_store)
+    return bad_request(fmt::format("{} is the blob store; choose another backup location", chosen));
+  const auto is_path = chosen.find(":/") == std::string::npos;
+  if (is_path && !chosen.starts_with('/'))
+    return bad_request(fmt::format("the backup location {} must be an absolute path", chosen));
+  if (is_path && is_inside_directory(chosen, options.data))
+    return bad_request(
+      fmt::format("the backup location {} is inside the data directory; choose another", chosen));
+  return open_archive(chosen, {options, actors::proxy_of(options), options.data});
+}
+
+status backup_service::start() {
+  if (const auto row = node_.store().get(0, engine::pause_key); row && *row)
+    log::warning("cluster-paused",
+                 {{"why", "the data was restored; no work runs until 'tutti cluster resume'"}});
+  if (!options_.backup_to.empty()) {
+    const auto target = open_location(options_, {});
+    if (!target)
+      return target.error();
+    const std::lock_guard guard{lock_};
+    continuous_target_ = *target;
+    continuous_ = std::make_unique<continuous_backup>(node_, replicas_, options_, *target,
+                                                      stopping_);
+  }
+  if (continuous_ || node_.cluster())
+    maintenance_thread_ = std::thread{[this] { maintain(); }};
+  return unit{};
+}
+
+void backup_service::maintain() {
+  const std::chrono::milliseconds interval{continuous_ ? 250 : 60'000};
+  std::unique_lock guard{lock_};
+  while (!stopped_.wait_for(guard, interval, [this] { return stopping_.load(); })) {
+    guard.unlock();
+    replicas_.close_abandoned_snapshots();
+    if (continuous_)
+      continuous_->poll();
+    guard.lock();
+  }
+}
+
+void backup_service::stop() {
+  {
+    const std::lock_guard guard{lock_};
+    stopping_ = true;
+    for (const auto& target : {continuous_target_, task_target_})
+      if (target)
+        target->stop();
+  }
+  stopped_.notify_all();
+  replicas_.stop();
+  for (auto* thread : {&task_thread_, &maintenance_thread_})
+    if (thread->joinable())
+      thread->join();
+}
+
+// -- tasks ----------------------------------------------------------------------------------------
+
+result<boost::json::object> backup_service::start_backup(const std::string& location,
+                                                         time_ms retention_ms) {
+  const auto target = open_location(options_, location);
+  if (!target)
+    return target.error();
+  const auto check_cancelled = [this]() -> status {
+    if (stopping_)
+      return error{ec::unavailable, "this node is shutting down"};
+    return unit{};
+  };
+  return start_task(
+    {{"kind", "backup"}, {"to", (*target)->describe({})}}, *target,
+    [this, target = *target, retention_ms, check_cancelled]() -> result<boost::json::object> {
+      node_source source{node_, replicas_, stopping_};
+      const auto chain = start_chain(node_, source, target, retention_ms, check_cancelled);
+      if (!chain)
+        return chain.error();
+      boost::json::object fields;
+      fields["backup"] = describe_backup(chain->first);
+      return fields;
+    });
+}
+
+result<boost::json::object> backup_service::start_replica_check() {
+  boost::json::object task;
+  task["kind"] = "verify";
+  return start_task(std::move(task), nullptr, [this]() -> result<boost::json::object> {
+    const auto findings = check_replicas(node_, replicas_, stopping_);
+    if (!findings)
+      return findings.error();
+    boost::json::object fields;
+    fields["replicas"] = findings->replicas;
+    fields["problems"] = boost::json::array(findings->problems.begin(), findings->problems.end());
+    if (!findings->problems.empty())
+      fields["error"] = "some replicas are damaged, different or unreachable";
+    return fields;
+  });
+}
+
+result<boost::json::object> backup_service::start_task(boost::json::object task,
+                                                       std::shared_ptr<archive> target,
+                                                       task_body body) {
+  const std::lock_guard guard{lock_};
+  if (stopping_)
+    return error{ec::unavailable, "this node is shutting down"};
+  if (is_task_running_)
+    return error{ec::conflict, "a backup or verification is already running on this node; see "
+                               "'tutti backup status'"};
+  if (task_thread_.joinable())
+    task_thread_.join();
+  task["id"] = actors::uuid_source{}();
+  task["state"] = "running";
+  task["start_time"] = actors::wall_ms();
+  task_ = std::move(task);
+  task_target_ = std::move(target);
+  is_task_running_ = true;
+  task_thread_ = std::thread{[this, body = std::move(body)] { finish_task(body()); }};
+  return task_;
+}
+
+void backup_service::finish_task(const result<boost::json::object>& outcome) {
+  const std::lock_guard guard{lock_};
+  if (outcome)
+    task_.insert(outcome->begin(), outcome->end());
+  else
+    task_["error"] = outcome.error().message;
+  task_["state"] = task_.contains("error") ? "failed" : "succeeded";
+  if (task_.contains("error"))
+    log::error("backup-task-failed", {{"task", boost::json::serialize(task_)}});
+  task_target_.reset();
+  is_task_running_ = false;
+}
+
+// -- state ----------------------------------------------------------------------------------------
+
+result<boost::json::object> backup_service::list(const std::string& location,
+                                                 std::size_t count) const {
+  constexpr time_ms recent_ms = 3'600'000;
+  const auto source = open_location(options_, location);
+  if (!source)
+    return source.error();
+  // With continuous backup, a complete listing takes many requests to S3.
+  auto names = list_backups(**source, actors::wall_ms() - recent_ms);
+  if (names && names->size() < count)
+    names = list_backups(**source);
+  if (!names)
+    return names.error();
+  boost::json::array elements;
+  for (auto name = names->rbegin(); name != names->rend() && elements.size() < count; ++name) {
+    const auto content = read_manifest(**source, to_string(*name));
+    if (!content)
+      return content.error();
+    elements.push_back(describe_backup(*content));
+  }
+  return boost::json::object{{"from", (*source)->describe({})}, {"elements", std::move(elements)}};
+}
+
+std::string backup_service::describe_continuous() const {
+  const std::lock_guard guard{lock_};
+  return continuous_ ? boost::json::serialize(continuous_->describe()) : std::string{};
+}
+
+result<boost::json::object> backup_service::describe() {
+  boost::json::object state;
+  const auto paused = is_paused(node_);
+  if (!paused)
+    return paused.error();
+  state["paused"] = *paused;
+  for (const auto node : replicas_.reachable_nodes()) {
+    const auto text = replicas_.describe(node);
+    boost::json::error_code failure;
+    if (auto parsed = boost::json::parse(text ? *text : std::string{}, failure); !failure) {
+      state["continuous"] = std::move(parsed);
+      break;
+    }
+  }
+  const std::lock_guard guard{lock_};
+  if (!task_.empty())
+    state["task"] = task_;
+  return state;
+}
+
+void backup_service::resume(const std::function<void(result<bool>)>& done) {
+  const auto paused = is_paused(node_);
+  if (paused && *paused)
+    resume_shards(node_, node_.shards(), done);
+  else
+    done(paused);
+}
+
+std::optional<backup_health> backup_service::health() const {
+  const std::lock_guard guard{lock_};
+  return continuous_ ? continuous_->health() : std::nullopt;
+}
+
+} // namespace tutti::backup

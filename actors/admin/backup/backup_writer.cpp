@@ -1,0 +1,355 @@
+#include "actors/admin/backup/backup_writer.hpp"
+
+#include "actors/executors/blobs/sha256.hpp"
+#include "runtime/base/invariant.hpp"
+#include "runtime/cluster/protocol.hpp"
+#include "storage/journal/checksum.hpp"
+#include "storage/journal/row_batch.hpp"
+#include "storage/journal/snapshot_chunk.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace tutti::backup {
+
+namespace {
+
+constexpr std::size_t base_file_average_bytes = std::size_t{1} << 20U;
+constexpr std::size_t base_file_max_bytes = std::size_t{8} << 20U;
+constexpr std::size_t segment_bytes = std::size_t{4} << 20U;
+constexpr time_ms follow_interval_ms = 500;
+constexpr std::size_t chain_length_max = 2000;
+constexpr std::size_t chain_change_bytes_min = std::size_t{256} << 20U;
+constexpr int mark_attempts_max = 8;
+constexpr int pages_per_fetch_max = 64;
+
+/// The content decides where a file ends, so that a changed row does not shift the later files and
+/// an unchanged range of rows gives a file that the set already has.
+bool ends_base_file(const storage::row_op& row, std::size_t file_bytes) {
+  return storage::crc32c(row.key) % base_file_average_bytes < row.key.size() + row.value.size()
+         || file_bytes >= base_file_max_bytes;
+}
+
+error changes_too_fast() {
+  return {ec::overloaded, "the data changes faster than the backup can copy it; try again, or use "
+                          "a faster backup location"};
+}
+
+} // namespace
+
+backup_writer::backup_writer(std::shared_ptr<archive> target, backup_source& source,
+                             writer_settings settings)
+  : target_(std::move(target)),
+    source_(source),
+    settings_(std::move(settings)),
+    shards_(settings_.shards),
+    counters_(settings_.shards, message_counters{settings_.shards}) {}
+
+result<manifest> backup_writer::write_backup() {
+  if (closed_)
+    if (auto ok = publish(*closed_); !ok)
+      return ok.error();
+  // The chain is useless if somebody has emptied the location.
+  if (!latest_.name.empty())
+    if (const auto size = required_size(*target_, manifest_key(latest_.name)); !size)
+      return size.error();
+  const auto time = reach_marks();
+  if (!time)
+    return time.error();
+  auto& content = open_.content;
+  if (content.bases.empty() && content.segments.empty() && open_.entries.empty())
+    return latest_;
+  settings_.latest_time = std::max(*time, settings_.latest_time + 1);
+  content.name = to_string({settings_.latest_time, settings_.set});
+  content.parent = latest_.name;
+  content.source = settings_.source_id;
+  content.protocol = cluster::spoken.max;
+  content.login_required = settings_.login_required;
+  for (const auto& shard : shards_)
+    content.marks.push_back(shard.position);
+  closed_ = std::exchange(open_, {});
+  if (auto ok = publish(*closed_); !ok)
+    return ok.error();
+  return latest_;
+}
+
+status backup_writer::follow() {
+  // Writing first bounds the memory while the location cannot be reached.
+  auto ok = write_segments(open_, false);
+  if (ok)
+    ok = fetch(false);
+  last_follow_ = source_.now();
+  return ok ? include_queued() : ok;
+}
+
+bool backup_writer::is_chain_long() const {
+  return chain_length_ >= chain_length_max
+         || change_bytes_ > std::max(base_bytes_, chain_change_bytes_min);
+}
+
+// -- bases ----------------------------------------------------------------------------------------
+
+bool backup_writer::has_all_bases() const {
+  return std::all_of(shards_.begin(), shards_.end(),
+                     [](const shard_progress& shard) { return shard.has_base; });
+}
+
+status backup_writer::copy_missing_bases() {
+  for (shard_no shard = 0; shard < settings_.shards; ++shard) {
+    if (shards_[shard].has_base)
+      continue;
+    if (auto ok = copy_base(shard); !ok) {
+      shards_[shard] = {};
+      return ok;
+    }
+  }
+  return unit{};
+}
+
+status backup_writer::copy_base(shard_no shard) {
+  const auto snapshot = source_.snapshot(shard);
+  if (!snapshot)
+    return snapshot.error();
+  const auto header = (*snapshot)->header();
+  // The changes of this shard are collected from now on, also while its base is being copied.
+  shards_[shard] = {.has_base = true, .position = {header.applied, header.applied_term}};
+  shard_base base{.shard = shard, .index = header.applied};
+  message_counters counters{settings_.shards};
+  std::vector<storage::row_op> rows;
+  std::size_t file_bytes = 0;
+  const auto end_file = [&]() -> status {
+    base_bytes_ += std::exchange(file_bytes, 0);
+    const auto digest = write_rows_file(open_.content,
+                                        storage::encode_rows(std::exchange(rows, {})));
+    if (!digest)
+      return digest.error();
+    base.files.push_back(*digest);
+    const auto ok = report_progress();
+    return ok ? copy_blobs(open_) : ok;
+  };
+  auto ok = storage::read_snapshot(
+    **snapshot, [&](std::string_view key, std::string_view value) -> status {
+      if (is_membership_row(key))
+        return unit{};
+      const auto& row = rows.emplace_back(storage::put_row(std::string{key}, std::string{value}));
+      counters.observe(row);
+      if (auto blob = object_of_row(row))
+        open_.blobs.push_back(std::move(*blob));
+      file_bytes += key.size() + value.size();
+      return ends_base_file(row, file_bytes) ? end_file() : unit{};
+    });
+  if (ok && !rows.empty())
+    ok = end_file();
+  if (!ok)
+    return ok;
+  counters_[shard].merge(counters);
+  open_.content.bases.push_back(std::move(base));
+  return unit{};
+}
+
+// -- marks ----------------------------------------------------------------------------------------
+
+/// Returns a time before which everything that was committed is included.
+result<time_ms> backup_writer::reach_marks() {
+  for (auto attempt = 0; attempt < mark_attempts_max; ++attempt) {
+    auto ok = copy_missing_bases();
+    if (ok)
+      ok = write_segments(open_, false);
+    const auto time = source_.now();
+    if (ok)
+      ok = fetch(true);
+    if (ok)
+      ok = include_queued();
+    if (ok && !settings_.skips_marks)
+      ok = advance_to_consistency();
+    if (!ok)
+      return ok.error();
+    if (has_all_bases())
+      return time;
+  }
+  return changes_too_fast();
+}
+
+/// This ends under any load: what was committed at one instant is consistent, and no shard is
+/// advanced beyond the instant at which the last of the included entries was fetched.
+status backup_writer::advance_to_consistency() {
+  for (auto fetches = 0; has_all_bases();) {
+    const auto has_advanced = advance_lagging_shards();
+    if (!has_advanced)
+      return has_advanced.error();
+    if (*has_advanced)
+      continue;
+    const auto inconsistency = describe_inconsistency(counters_);
+    if (inconsistency.empty())
+      break;
+    if (++fetches > mark_attempts_max)
+      return error{ec::corrupt, "the shards have no consistent state: " + inconsistency};
+    if (auto ok = fetch(true); !ok)
+      return ok;
+  }
+  return unit{};
+}
+
+result<bool> backup_writer::advance_lagging_shards() {
+  auto has_advanced = false;
+  for (shard_no shard = 0; shard < settings_.shards; ++shard)
+    while (!shards_[shard].queued.empty() && find_later_peer(counters_, shard)) {
+      if (auto ok = include_next(shard); !ok)
+        return ok.error();
+      has_advanced = true;
+    }
+  return has_advanced;
+}
+
+// -- changes --------------------------------------------------------------------------------------
+
+status backup_writer::fetch(bool is_current) {
+  for (auto pages = 0; pages < pages_per_fetch_max; ++pages) {
+    std::vector<change_cursor> cursors;
+    for (shard_no shard = 0; shard < settings_.shards; ++shard)
+      if (const auto& progress = shards_[shard]; progress.has_base)
+        cursors.push_back({shard, progress.position.index + progress.queued.size()});
+    auto page = source_.changes(cursors, is_current);
+    if (!page)
+      return page.error();
+    for (auto& entry : page->entries)
+      shards_.at(entry.shard).queued.push_back(std::move(entry));
+    for (const auto shard : page->gaps)
+      shards_.at(shard) = {};
+    if (!page->has_more)
+      return unit{};
+  }
+  const auto ok = include_queued();
+  return ok ? changes_too_fast() : ok;
+}
+
+status backup_writer::include_next(shard_no shard) {
+  auto& progress = shards_[shard];
+  auto& entry = progress.queued.front();
+  invariant(entry.position.index == progress.position.index + 1, "a backup skips no log entry");
+  auto rows = storage::decode_rows(entry.rows);
+  if (!rows)
+    return rows.error();
+  if (std::erase_if(*rows, [](const auto& row) { return is_membership_row(row.key); }) > 0)
+    entry.rows = storage::encode_rows(*rows);
+  for (const auto& row : *rows) {
+    counters_[shard].observe(row);
+    if (auto blob = object_of_row(row))
+      open_.blobs.push_back(std::move(*blob));
+  }
+  progress.position = entry.position;
+  change_bytes_ += entry.rows.size();
+  open_.entries.push_back(std::move(entry));
+  progress.queued.pop_front();
+  return unit{};
+}
+
+status backup_writer::include_queued() {
+  for (shard_no shard = 0; shard < settings_.shards; ++shard)
+    while (!shards_[shard].queued.empty())
+      if (auto ok = include_next(shard); !ok)
+        return ok;
+  return unit{};
+}
+
+status backup_writer::report_progress() {
+  // A failure that lasts is reported when the marks are set.
+  if (source_.now() - last_follow_ >= follow_interval_ms)
+    static_cast<void>(follow());
+  return settings_.on_progress ? settings_.on_progress() : unit{};
+}
+
+// -- files ----------------------------------------------------------------------------------------
+
+status backup_writer::publish(draft& backup) {
+  auto ok = write_segments(backup, true);
+  if (ok)
+    ok = copy_blobs(backup);
+  if (ok)
+    ok = write_manifest(*target_, backup.content);
+  if (!ok)
+    return ok;
+  latest_ = std::move(backup.content);
+  closed_.reset();
+  ++chain_length_;
+  return unit{};
+}
+
+status backup_writer::write_segments(draft& backup, bool also_partial) {
+  auto& entries = backup.entries;
+  while (!entries.empty()) {
+    auto end = entries.begin();
+    std::size_t bytes = 0;
+    for (; end != entries.end() && bytes < segment_bytes; ++end)
+      bytes += end->rows.size();
+    if (bytes < segment_bytes && !also_partial)
+      break;
+    const auto digest = write_rows_file(
+      backup.content, encode_segment(std::vector<shard_entry>(entries.begin(), end)));
+    if (!digest)
+      return digest.error();
+    backup.content.segments.push_back(*digest);
+    entries.erase(entries.begin(), end);
+  }
+  return unit{};
+}
+
+/// Returns the digest. A file that the set already has is read back, and replaced if it is damaged.
+result<std::string> backup_writer::write_rows_file(manifest& content, std::string_view bytes) {
+  auto digest = blobs::sha256_hex(bytes);
+  const auto existing = read_rows_file(*target_, settings_.set, digest);
+  if (existing)
+    return digest;
+  if (existing.error().code != ec::corrupt)
+    return existing.error();
+  const auto packed = pack_rows_file(bytes);
+  if (auto ok = packed ? put_bytes(*target_, rows_key(settings_.set, digest), *packed)
+                       : packed.error();
+      !ok)
+    return ok.error();
+  content.written_bytes += std::ssize(*packed);
+  return digest;
+}
+
+status backup_writer::copy_blobs(draft& backup) {
+  // Not those that arrive meanwhile, or this might never end.
+  for (auto left = backup.blobs.size(); left > 0; --left) {
+    auto ok = copy_blob(backup.content, backup.blobs.front());
+    if (ok) {
+      backup.blobs.pop_front();
+      ok = report_progress();
+    }
+    if (!ok)
+      return ok;
+  }
+  return unit{};
+}
+
+status backup_writer::copy_blob(manifest& content, const model::blob_ref& blob) {
+  const auto key = blob_key(settings_.set, blob.sha256);
+  const auto existing = target_->size_of(key);
+  if (existing && *existing == blob.size)
+    return unit{};
+  if (!existing && existing.error().code != ec::not_found)
+    return existing.error();
+  const auto checked = with_digest_check(std::bind_front(&backup_source::read_blob, &source_, blob),
+                                         blob.size, blob.sha256,
+                                         {ec::corrupt, "the blob does not match its digest"});
+  auto is_gone = false;
+  auto ok = target_->put(
+    key, blob.size, [&](std::int64_t offset, std::int64_t length) -> result<std::string> {
+      if (auto proceeds = report_progress(); !proceeds)
+        return proceeds.error();
+      auto piece = checked(offset, length);
+      is_gone = !piece
+                && (piece.error().code == ec::not_found || piece.error().code == ec::corrupt);
+      return piece;
+    });
+  if (ok)
+    content.written_bytes += blob.size;
+  else if (is_gone)
+    content.missing_blobs.push_back(blob.sha256);
+  return is_gone ? unit{} : ok;
+}
+
+} // namespace tutti::backup

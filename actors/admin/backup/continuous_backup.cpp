@@ -1,0 +1,192 @@
+#include "actors/admin/backup/continuous_backup.hpp"
+
+#include "actors/node/cluster/cluster_part.hpp"
+#include "actors/node/node.hpp"
+#include "runtime/base/log.hpp"
+#include "runtime/engine/census/pause.hpp"
+
+namespace tutti::backup {
+
+namespace {
+
+constexpr std::chrono::seconds role_check_interval{2};
+constexpr std::chrono::milliseconds chain_follow_interval{500};
+/// After a failure to replace a chain that still works.
+constexpr std::chrono::minutes chain_backoff{5};
+
+/// Whether the time has come; if so, it is moved on by the interval.
+bool take_turn(std::chrono::steady_clock::time_point& due, std::chrono::milliseconds interval) {
+  const auto now = std::chrono::steady_clock::now();
+  if (now < due)
+    return false;
+  due = now < due + interval ? due + interval : now + interval;
+  return true;
+}
+
+} // namespace
+
+result<started_chain> start_chain(actors::node& owner, node_source& source,
+                                  const std::shared_ptr<archive>& target, time_ms retention_ms,
+                                  std::function<status()> on_progress) {
+  const auto id = source.source_id();
+  if (!id)
+    return id.error();
+  const auto set = choose_set(*target, *id, source.now(), retention_ms);
+  if (!set)
+    return set.error();
+  auto writer
+    = std::make_unique<backup_writer>(target, source,
+                                      writer_settings{.shards = owner.shards(),
+                                                      .source_id = *id,
+                                                      .login_required = owner.login_required(),
+                                                      .set = set->set,
+                                                      .latest_time = set->latest_time,
+                                                      .on_progress = std::move(on_progress)});
+  auto first = writer->write_backup();
+  if (!first)
+    return first.error();
+  log::info("backup-written", {{"to", target->describe({})}, {"name", first->name}});
+  if (retention_ms > 0)
+    if (const auto ok = delete_expired_sets(*target, source.now() - retention_ms); !ok)
+      log::warning("backup-retention-failed", {{"why", ok.error().message}});
+  const auto set_start_time = set->start_time != 0 ? set->start_time : time_of(*first);
+  return started_chain{std::move(writer), set_start_time, std::move(*first)};
+}
+
+result<bool> is_paused(actors::node& owner) {
+  // Shard 0 is resumed last.
+  const auto row = owner.cluster() ? owner.cluster()->rows().rows(0).get(engine::pause_key)
+                                   : owner.store().get(0, engine::pause_key);
+  if (!row)
+    return row.error();
+  return row->has_value();
+}
+
+continuous_backup::continuous_backup(actors::node& owner, replica_access& replicas,
+                                     config::backup_options options,
+                                     std::shared_ptr<archive> target,
+                                     const std::atomic<bool>& stopping)
+  : node_(owner),
+    replicas_(replicas),
+    options_(std::move(options)),
+    target_(std::move(target)),
+    stopping_(stopping),
+    source_(owner, replicas, stopping) {}
+
+void continuous_backup::poll() {
+  if (!is_responsible()) {
+    chain_.reset();
+    return;
+  }
+  continue_chain();
+  const auto is_outdated = !chain_ || chain_->writer->is_chain_long()
+                           || source_.now() - chain_->set_start_time
+                                >= options_.backup_retention_ms;
+  if (is_outdated && std::chrono::steady_clock::now() >= next_chain_)
+    replace_chain();
+}
+
+bool continuous_backup::is_responsible() {
+  if (!take_turn(next_role_check_, role_check_interval))
+    return health().has_value();
+  auto is_first = true;
+  for (const auto node : replicas_.reachable_nodes())
+    if (is_first && node < node_.id()) {
+      const auto state = replicas_.describe(node);
+      is_first = !state || state->empty();
+    }
+  const std::lock_guard guard{lock_};
+  if (!is_first)
+    responsible_since_ = last_backup_time_ = 0;
+  else if (responsible_since_ == 0)
+    responsible_since_ = source_.now();
+  return is_first;
+}
+
+void continuous_backup::continue_chain() {
+  if (!chain_)
+    return;
+  if (!take_turn(next_backup_, std::chrono::milliseconds{options_.backup_interval_ms})) {
+    // A failure that lasts is reported by the next backup.
+    if (take_turn(next_follow_, chain_follow_interval))
+      static_cast<void>(chain_->writer->follow());
+    return;
+  }
+  const auto time = source_.now();
+  const auto written = chain_->writer->write_backup();
+  if (written)
+    return record_success(time);
+  record_failure(written.error());
+  if (written.error().code == ec::corrupt) {
+    chain_.reset();
+    next_chain_ = {};
+  }
+}
+
+void continuous_backup::replace_chain() {
+  const std::chrono::milliseconds interval{options_.backup_interval_ms};
+  // A restore drill must not write to the location that it was restored from.
+  const auto paused = is_paused(node_);
+  if (!paused || *paused) {
+    const std::lock_guard guard{lock_};
+    last_error_ = paused ? "backups start after 'tutti cluster resume'" : paused.error().message;
+    return;
+  }
+  // The old chain keeps getting backups while the bases of the new one are copied.
+  const auto is_starting = std::make_shared<bool>(true);
+  auto started = start_chain(node_, source_, target_, options_.backup_retention_ms,
+                             [this, is_starting]() -> status {
+                               if (stopping_)
+                                 return error{ec::unavailable, "this node is shutting down"};
+                               if (*is_starting)
+                                 continue_chain();
+                               return unit{};
+                             });
+  *is_starting = false;
+  const auto now = std::chrono::steady_clock::now();
+  if (!started) {
+    record_failure(started.error());
+    next_chain_ = now + (chain_ ? std::chrono::milliseconds{chain_backoff} : interval);
+    return;
+  }
+  record_success(time_of(started->first));
+  chain_ = std::move(*started);
+  next_backup_ = now + interval;
+}
+
+void continuous_backup::record_success(time_ms time) {
+  const std::lock_guard guard{lock_};
+  last_backup_time_ = time;
+  last_error_.clear();
+}
+
+void continuous_backup::record_failure(const error& failure) {
+  const std::lock_guard guard{lock_};
+  ++failures_;
+  if (std::exchange(last_error_, failure.message) != failure.message && !stopping_)
+    log::error("backup-failed", {{"to", options_.backup_to}, {"why", failure.message}});
+}
+
+std::optional<backup_health> continuous_backup::health() const {
+  const std::lock_guard guard{lock_};
+  if (responsible_since_ == 0)
+    return std::nullopt;
+  const auto since = last_backup_time_ != 0 ? last_backup_time_ : responsible_since_;
+  return backup_health{std::max<time_ms>(0, actors::wall_ms() - since), failures_};
+}
+
+boost::json::object continuous_backup::describe() const {
+  boost::json::object state{{"node", node_.id()},
+                            {"to", options_.backup_to},
+                            {"interval_ms", options_.backup_interval_ms},
+                            {"retention_ms", options_.backup_retention_ms},
+                            {"age_ms", health().value_or(backup_health{}).age_ms}};
+  const std::lock_guard guard{lock_};
+  if (last_backup_time_ != 0)
+    state["last_backup_time"] = last_backup_time_;
+  if (!last_error_.empty())
+    state["error"] = last_error_;
+  return state;
+}
+
+} // namespace tutti::backup

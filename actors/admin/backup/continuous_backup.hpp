@@ -1,0 +1,74 @@
+#pragma once
+
+#include "actors/admin/backup/catalog.hpp"
+#include "actors/admin/backup/node_source.hpp"
+#include "config/options/backup_options.hpp"
+
+#include <boost/json/object.hpp>
+
+namespace tutti::backup {
+
+/// A chain whose first backup is complete.
+struct started_chain {
+  std::unique_ptr<backup_writer> writer{};
+  time_ms set_start_time = 0;
+  manifest first{};
+};
+
+/// Writes the first backup of a new chain, and then applies the retention (0: none).
+result<started_chain> start_chain(actors::node& owner, node_source& source,
+                                  const std::shared_ptr<archive>& target, time_ms retention_ms,
+                                  std::function<status()> on_progress);
+
+/// Whether the node or cluster was restored and not yet resumed.
+result<bool> is_paused(actors::node& owner);
+
+struct backup_health {
+  /// The age of the newest backup, or the time since this node became responsible for backups.
+  time_ms age_ms = 0;
+  std::int64_t failures = 0;
+};
+
+/// The option `backup-to` on one node. Of the nodes that have it, the reachable one with the lowest
+/// number takes the backups.
+class continuous_backup {
+public:
+  continuous_backup(actors::node& owner, replica_access& replicas, config::backup_options options,
+                    std::shared_ptr<archive> target, const std::atomic<bool>& stopping);
+
+  /// Does what is due. Call it about once a second, from one thread. It may take long.
+  void poll();
+
+  /// Nothing while another node takes the backups. Any thread.
+  std::optional<backup_health> health() const;
+
+  /// Any thread.
+  boost::json::object describe() const;
+
+private:
+  bool is_responsible();
+  void continue_chain();
+  void replace_chain();
+  void record_success(time_ms time);
+  void record_failure(const error& failure);
+
+  actors::node& node_;
+  replica_access& replicas_;
+  config::backup_options options_;
+  std::shared_ptr<archive> target_;
+  const std::atomic<bool>& stopping_;
+  node_source source_;
+  std::optional<started_chain> chain_;
+  std::chrono::steady_clock::time_point next_role_check_{};
+  std::chrono::steady_clock::time_point next_backup_{};
+  std::chrono::steady_clock::time_point next_follow_{};
+  std::chrono::steady_clock::time_point next_chain_{};
+
+  mutable std::mutex lock_;       ///< guards what follows
+  time_ms responsible_since_ = 0; ///< 0: another node is
+  time_ms last_backup_time_ = 0;
+  std::string last_error_;
+  std::int64_t failures_ = 0;
+};
+
+} // namespace tutti::backup

@@ -1,0 +1,214 @@
+#include "actors/admin/backup/data_directory.hpp"
+
+#include "actors/admin/backup/rows.hpp"
+#include "actors/executors/blobs/blob_names.hpp"
+#include "actors/executors/blobs/object_store.hpp"
+#include "actors/node/blobs/blob_part.hpp"
+#include "actors/node/data_folder.hpp"
+#include "actors/transport/peer/durable_file.hpp"
+#include "runtime/engine/census/pause.hpp"
+#include "storage/journal/row_batch.hpp"
+#include "storage/raft/membership.hpp"
+#include "storage/rocks/rocks_store.hpp"
+
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+
+namespace tutti::backup {
+
+namespace {
+
+/// The entries of a directory, except the one that a new file system has.
+std::vector<std::filesystem::path> directory_content(const std::filesystem::path& path) {
+  std::vector<std::filesystem::path> content;
+  std::error_code failure;
+  for (std::filesystem::directory_iterator entry{path, failure}, end; entry != end;
+       entry.increment(failure))
+    if (entry->path().filename() != "lost+found")
+      content.push_back(entry->path());
+  return content;
+}
+
+status verify_local_blob(archive& objects, const model::blob_ref& blob) {
+  const auto key = blobs::object_directory(blob.scope()) + '/' + blob.sha256;
+  return for_each_piece(
+    blob.size,
+    with_digest_check(std::bind_front(&archive::read, &objects, key), blob.size, blob.sha256,
+                      {ec::corrupt, objects.describe(key) + " does not match its checksum"}),
+    [](std::string_view) -> status { return unit{}; });
+}
+
+/// Returns the number of rows. `objects` is null if the blobs are stored elsewhere.
+result<std::int64_t> verify_replica(const storage::node_store& store, shard_no shard,
+                                    message_counters& counters, archive* objects) {
+  std::int64_t count = 0;
+  status blobs_ok = unit{};
+  auto ok = store.scan(shard, {}, {}, [&](std::string_view key, std::string_view value) {
+    ++count;
+    const auto row = storage::put_row(std::string{key}, std::string{value});
+    counters.observe(row);
+    if (const auto blob = objects ? object_of_row(row) : std::nullopt)
+      blobs_ok = verify_local_blob(*objects, *blob);
+    return blobs_ok.has_value();
+  });
+  if (ok)
+    ok = blobs_ok;
+  if (ok)
+    ok = read_log_rows(store, shard, 0, [](const auto&) -> status { return unit{}; });
+  if (!ok)
+    return ok.error();
+  return count;
+}
+
+} // namespace
+
+new_data_directory::~new_data_directory() {
+  store_.reset();
+  if (!is_incomplete_)
+    return;
+  std::error_code ignored;
+  for (const auto& entry : directory_content(path_))
+    std::filesystem::remove_all(entry, ignored);
+}
+
+status new_data_directory::create() {
+  if (!directory_content(path_).empty())
+    return error{ec::conflict,
+                 fmt::format("{} is not empty; name a new or empty directory with --data",
+                             path_.native())};
+  if (auto ok = actors::prepare_data_folder(path_); !ok)
+    return ok;
+  is_incomplete_ = true;
+  if (auto ok = actors::write_durable_file(path_ / "format", "incomplete restore\n"); !ok)
+    return ok;
+  constexpr auto write_buffer_bytes = 192 * storage::rocks_options::mib;
+  storage::rocks_options options;
+  options.write_buffer_bytes = write_buffer_bytes;
+  options.wal_bytes_max = 2 * write_buffer_bytes;
+  auto store = storage::open_rocks_store(path_ / "store", options);
+  if (!store)
+    return store.error();
+  store_ = std::move(*store);
+  return unit{};
+}
+
+status new_data_directory::finish(std::size_t shards, bool login_required) {
+  store_.reset();
+  auto ok = actors::write_durable_file(path_ / "login",
+                                       login_required ? "required\n" : "loopback\n");
+  if (ok)
+    ok = actors::write_new_format(path_, {static_cast<std::int64_t>(shards), 1});
+  is_incomplete_ = !ok;
+  return ok;
+}
+
+status write_rows(storage::node_store& store, shard_no shard, std::vector<storage::row_op> rows) {
+  std::vector<storage::shard_write> parts(1);
+  parts.front().shard = shard;
+  parts.front().apply = std::move(rows);
+  return store.write(parts, false);
+}
+
+status start_paused_shards(storage::node_store& store, const std::vector<log_position>& positions) {
+  const auto members = raft::make_conf_state(std::array<raft::node_no, 1>{1});
+  if (!members)
+    return members.error();
+  std::vector<storage::shard_write> parts;
+  for (const auto& position : positions) {
+    // The log of a group starts after entry 1 of term 1.
+    const auto index = std::max<std::uint64_t>(position.index, 1);
+    const auto term = std::max<std::uint64_t>(position.term, 1);
+    storage::shard_write part;
+    part.shard = static_cast<shard_no>(parts.size());
+    part.state = storage::hard_state{.term = term, .commit = index};
+    part.apply.push_back(storage::put_row(std::string{engine::pause_key}, {}));
+    part.applied = part.truncate_prefix_to = index;
+    part.applied_term = term;
+    part.conf_state = *members;
+    parts.push_back(std::move(part));
+  }
+  return store.write(parts, true);
+}
+
+bool is_data_directory(const std::filesystem::path& path) {
+  std::error_code ignored;
+  return std::filesystem::is_directory(path / "store", ignored);
+}
+
+result<stopped_node> open_stopped_node(const std::filesystem::path& path) {
+  // Opening would create them.
+  for (const auto* name : {"format", "store/CURRENT"})
+    if (std::error_code failure; std::filesystem::file_size(path / name, failure) == 0 || failure)
+      return error{ec::corrupt, fmt::format("{} is not a complete data directory: {}: {}",
+                                            path.native(), (path / name).native(),
+                                            failure ? failure.message() : "the file is empty")};
+
+  struct stat facts {};
+
+  if (::stat((path / "store").c_str(), &facts) == 0 && facts.st_uid != ::geteuid())
+    return error{ec::forbidden,
+                 fmt::format("{} belongs to user {}; run this command as that user, because it "
+                             "creates files there",
+                             path.native(), facts.st_uid)};
+  const config::node_options defaults;
+  const auto folder = actors::open_data_folder(path, defaults.shards, defaults.node_id);
+  if (!folder)
+    return folder.error();
+  auto store = storage::open_rocks_store(folder->store);
+  if (!store && store.error().code == ec::unavailable)
+    return error{ec::conflict, store.error().message + "; stop the node first"};
+  if (!store)
+    return store.error();
+  return stopped_node{path, folder->shards, std::move(*store)};
+}
+
+status read_log_rows(const storage::node_store& store, shard_no shard, std::uint64_t first,
+                     const std::function<status(std::vector<storage::row_op>)>& visit) {
+  constexpr std::uint64_t batch_bytes = std::uint64_t{4} << 20U;
+  const auto position = store.position(shard);
+  if (!position)
+    return position.error();
+  for (auto next = std::max(first, position->first()); next <= position->last;) {
+    std::vector<storage::log_entry> entries;
+    if (auto ok = store.entries(shard, next, position->last + 1, batch_bytes, entries); !ok)
+      return ok;
+    next += entries.size();
+    // The other types change the members of the group.
+    std::erase_if(entries, [](const storage::log_entry& entry) { return entry.type != 0; });
+    for (const auto& entry : entries) {
+      auto rows = storage::decode_rows(entry.data);
+      if (auto ok = rows ? visit(std::move(*rows)) : rows.error(); !ok)
+        return ok;
+    }
+  }
+  return unit{};
+}
+
+result<std::int64_t> verify_data_directory(const std::filesystem::path& path) {
+  const auto node = open_stopped_node(path);
+  if (!node)
+    return node.error();
+  const auto blob_directory = actors::default_blob_directory(path);
+  const auto objects = open_archive(blob_directory.string(), {});
+  auto* local_objects = objects && blobs::has_objects(blob_directory) ? objects->get() : nullptr;
+  std::vector counters(node->shards, message_counters{node->shards});
+  std::int64_t total = 0;
+  for (shard_no shard = 0; shard < node->shards; ++shard) {
+    const auto count = verify_replica(*node->store, shard, counters[shard], local_objects);
+    if (!count)
+      return error{ec::corrupt, count.error().message};
+    total += *count;
+  }
+  // The replicas of a cluster member lag behind their leaders by different amounts.
+  if (std::error_code ignored; !std::filesystem::exists(path / "cluster", ignored))
+    if (const auto inconsistency = describe_inconsistency(counters); !inconsistency.empty())
+      return error{ec::corrupt,
+                   fmt::format("{} is inconsistent: {}", path.native(), inconsistency)};
+  return total;
+}
+
+} // namespace tutti::backup

@@ -1,0 +1,169 @@
+#include "actors/admin/backup/run_repair.hpp"
+
+#include "actors/admin/backup/data_directory.hpp"
+#include "actors/shard/entity/shard_rows.hpp"
+#include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/rows/tables.hpp"
+
+#include <unordered_set>
+
+namespace tutti::backup {
+
+namespace {
+
+/// One pass of `run_repair` over a store.
+class run_reconciler {
+public:
+  run_reconciler(storage::node_store& store, shard_no shards, time_ms now)
+    : store_(store),
+      shards_(shards),
+      now_(now),
+      last_pending_(shards) {}
+
+  /// Finds the runs that a stored message is about to create.
+  status read_messages(const std::vector<message_counters>& counters) {
+    status ok = unit{};
+    for (shard_no shard = 0; ok && shard < shards_; ++shard) {
+      ok = scan_table(shard, 'M', [&](std::string_view key, std::string_view value) {
+        last_pending_[shard] = engine::rows::number_of(key);
+        note_message(value);
+      });
+      if (ok)
+        ok = scan_table(shard, 'O', [&](std::string_view key, std::string_view value) {
+          const auto& receiver = counters.at(engine::rows::outbox_shard(key));
+          if (engine::rows::number_of(key) > receiver.received[shard])
+            note_message(value);
+        });
+    }
+    return ok;
+  }
+
+  status reconcile_unfinished_runs() {
+    std::vector<std::pair<engine::rows::run_key, bool>> runs;
+    status ok = unit{};
+    for (shard_no shard = 0; shard < shards_; ++shard)
+      for (const auto table : {'A', 'Q'})
+        if (ok)
+          ok = scan_table(shard, table, [&](std::string_view key, std::string_view) {
+            if (auto run = engine::rows::parse_run_key(key))
+              runs.emplace_back(std::move(*run), table == 'A');
+          });
+    for (const auto& [run, is_active] : runs)
+      if (ok)
+        ok = reconcile_run(run, is_active);
+    return ok;
+  }
+
+  status reserve_instances(const std::string& workflow_id, std::int64_t highest) {
+    const auto shard = engine::shard_of(engine::workflow_entity(workflow_id), shards_);
+    const auto key = engine::rows::workflow(workflow_id);
+    auto row = read<engine::workflow_state>(shard, key);
+    if (!row)
+      return row.error();
+    auto state = row->value_or(engine::workflow_state{});
+    if (state.latest_instance_id >= highest)
+      return unit{};
+    for (auto instance = state.latest_instance_id + 1; instance <= highest; ++instance)
+      affected.push_back({workflow_id, instance, 1, run_finding::unlisted});
+    state.workflow_id = workflow_id;
+    state.latest_instance_id = highest;
+    // A workflow whose push is lost gets the row that a deletion leaves.
+    if (state.latest_version == 0)
+      state.deleted_instance_id = highest;
+    return write_rows(store_, shard, {storage::put_row(key, model::encode(state))});
+  }
+
+  std::vector<affected_run> affected;
+
+private:
+  status scan_table(shard_no shard, char table,
+                    const std::function<void(std::string_view, std::string_view)>& visit) const {
+    const auto [from, to] = engine::rows::table(table);
+    return store_.scan(shard, from, to, [&](std::string_view key, std::string_view value) {
+      visit(key, value);
+      return true;
+    });
+  }
+
+  template <class Row>
+  result<std::optional<Row>> read(shard_no shard, const std::string& key) const {
+    const std::shared_ptr<const storage::read_view> unowned{std::shared_ptr<void>{}, &store_};
+    return engine::read_row<Row>(actors::shard_rows{unowned, shard}, key);
+  }
+
+  void note_message(std::string_view stored) {
+    const auto message = engine::decode_envelope(stored);
+    if (message && std::holds_alternative<engine::create_run>(*message->what))
+      being_created_.insert(message->to);
+  }
+
+  status reconcile_run(const engine::rows::run_key& run, bool is_active) {
+    const auto& [workflow_id, instance_id, run_id] = run;
+    const auto entity = engine::instance_entity(workflow_id, instance_id, run_id);
+    const auto run_shard = engine::shard_of(entity, shards_);
+    const auto spec = store_.get(run_shard,
+                                 engine::rows::run_spec(workflow_id, instance_id, run_id));
+    const auto state = read<engine::run_state>(
+      run_shard, engine::rows::run_state(workflow_id, instance_id, run_id));
+    if (!spec || !state)
+      return spec ? state.error() : spec.error();
+    const auto is_lost = !*spec && !being_created_.contains(entity);
+    const auto has_finished = *state && is_terminal((*state)->status);
+    if (is_lost || (is_active && !has_finished))
+      affected.push_back(
+        {workflow_id, instance_id, run_id, is_lost ? run_finding::lost : run_finding::in_progress});
+    if (!is_lost && !has_finished)
+      return unit{};
+    // The workflow ignores this message if it also gets the original one.
+    engine::run_ended ended;
+    ended.instance_id = instance_id;
+    ended.run_id = run_id;
+    ended.status = is_lost ? model::run_status::failed : (*state)->status;
+    ended.start_time = is_lost ? now_ : (*state)->start_time;
+    ended.end_time = is_lost ? now_ : (*state)->end_time;
+    const engine::envelope message{engine::workflow_entity(workflow_id),
+                                   engine::make_message(std::move(ended))};
+    const auto shard = engine::shard_of(message.to, shards_);
+    return write_rows(store_, shard,
+                      {storage::put_row(engine::rows::pending(++last_pending_[shard]),
+                                        engine::encode_envelope(message))});
+  }
+
+  storage::node_store& store_;
+  shard_no shards_;
+  time_ms now_;
+  std::vector<std::uint64_t> last_pending_;
+  std::unordered_set<engine::entity_id, engine::entity_hash> being_created_;
+};
+
+} // namespace
+
+void run_repair::observe(const storage::row_op& row) {
+  if (row.what != storage::row_op::kind::put
+      || !engine::rows::table_named("run_specs").owns(row.key))
+    return;
+  if (const auto run = engine::rows::parse_run_key(row.key);
+      run && !engine::is_inline(run->workflow_id)) {
+    auto& highest = highest_instances_[run->workflow_id];
+    highest = std::max(highest, run->instance_id);
+  }
+}
+
+result<std::vector<affected_run>>
+run_repair::repair(storage::node_store& store,
+                   const std::vector<message_counters>& counters) const {
+  run_reconciler reconciler{store, shards_, now_};
+  auto ok = reconciler.read_messages(counters);
+  if (ok)
+    ok = reconciler.reconcile_unfinished_runs();
+  for (const auto& [workflow_id, highest] : highest_instances_)
+    if (ok)
+      ok = reconciler.reserve_instances(workflow_id, highest);
+  if (!ok)
+    return ok.error();
+  return std::move(reconciler.affected);
+}
+
+} // namespace tutti::backup
