@@ -127,6 +127,16 @@ exit_code show_cluster(const invocation& call) {
   return exit_code::ok;
 }
 
+exit_code resume_cluster(const invocation& call) {
+  const auto response = call.link().send_again("POST", "/api/v3/cluster/resume", {}, {});
+  if (!response)
+    return report(call, response.error());
+  print(call, *response,
+        text_of(*response, "was_paused") == "true" ? "Resumed the cluster.\n"
+                                                   : "The cluster is not paused.\n");
+  return exit_code::ok;
+}
+
 std::vector<command> cluster_subcommands() {
   return {
     {
@@ -140,6 +150,11 @@ std::vector<command> cluster_subcommands() {
       .flags = {{"replicas", 0, "N", "replicas of each shard: 1, 3, 5 or 7"},
                 {"dead-after", 0, "TIME", "time until an unreachable node's replicas move"}},
       .run = set_cluster,
+    },
+    {
+      .name = "resume",
+      .summary = "let a restored node or cluster run work again",
+      .run = resume_cluster,
     },
   };
 }

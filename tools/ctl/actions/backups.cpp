@@ -1,0 +1,104 @@
+#include "tools/ctl/actions/backups.hpp"
+
+#include "actors/admin/backup/catalog.hpp"
+#include "actors/http/filters.hpp"
+#include "runtime/base/duration.hpp"
+#include "runtime/base/shell_word.hpp"
+
+#include <thread>
+
+namespace tutti::ctl {
+
+std::string absolute_location(const std::string& location) {
+  if (location.empty() || location.find(":/") != std::string::npos)
+    return location;
+  std::error_code ignored;
+  return std::filesystem::absolute(location, ignored).string();
+}
+
+result<json_value> run_backup_task(const invocation& call, const std::string& target) {
+  constexpr std::chrono::milliseconds poll_interval_max{1000};
+  const auto link = call.link();
+  auto task = link.send("POST", target);
+  for (std::chrono::milliseconds interval{25}; task && text_of(*task, "state") == "running";
+       interval = std::min(2 * interval, poll_interval_max)) {
+    std::this_thread::sleep_for(interval);
+    const auto state = link.send_again("GET", "/api/v3/backups/status", {}, {});
+    if (!state)
+      return state.error();
+    if (text_of(member(*state, "task"), "id") != text_of(*task, "id"))
+      return error{ec::conflict,
+                   "the node no longer knows the task: it has restarted, or the server address "
+                   "leads to several nodes; name one node with --server"};
+    task = member(*state, "task");
+  }
+  return task;
+}
+
+std::vector<flag> with_s3_flags(std::vector<flag> flags) {
+  flags.insert(flags.end(),
+               {{"s3-endpoint", 0, "URL", "S3-compatible service; default: AWS_ENDPOINT_URL"},
+                {"s3-region", 0, "NAME", "region of the bucket; default: AWS_REGION"},
+                {"s3-credentials-file", 0, "FILE", "access key; default: AWS_ACCESS_KEY_ID"},
+                {"s3-ca-file", 0, "FILE", "CAs to trust for S3; default: those of the system"}});
+  return flags;
+}
+
+result<std::shared_ptr<backup::archive>> open_backup_location(const invocation& call,
+                                                              const std::string& location) {
+  backup::s3_access access;
+  access.options.s3_endpoint = call.given.text("s3-endpoint");
+  access.options.s3_region = call.given.text("s3-region");
+  access.options.s3_credentials_file = call.given.text("s3-credentials-file");
+  access.options.s3_ca_file = call.given.text("s3-ca-file");
+  access.spool_directory = call.given.text("data");
+  return backup::open_archive(location, access);
+}
+
+result<backup::backup_name> select_backup(const invocation& call, backup::archive& source) {
+  if (!call.given.has("at"))
+    return backup::find_backup(source, std::nullopt);
+  const auto text = call.given.text("at");
+  if (const auto name = backup::parse_backup_name(text))
+    return *name;
+  if (const auto age_ms = duration_with_unit_ms(text))
+    return backup::find_backup(source, wall_clock_ms() - *age_ms);
+  if (const auto time = http::parse_instant(text))
+    return backup::find_backup(source, time);
+  return bad_request("--at is \"" + text
+                     + "\"; expected a time such as 2026-12-03T18:00 (UTC), an age such as 2h, or "
+                       "the name of a backup");
+}
+
+boost::json::object backup_contents_json(const backup::backup_contents& contents) {
+  return {{"name", contents.content.name},
+          {"time", contents.name.time},
+          {"shards", contents.content.marks.size()},
+          {"blobs", contents.blob_count},
+          {"missing_blobs", contents.missing_blob_count}};
+}
+
+std::string missing_blobs_text(std::int64_t count) {
+  if (count == 0)
+    return {};
+  return "Warning: the backup lacks " + counted(count, "blob")
+         + " that had expired or could not be read from the blob store.\n";
+}
+
+std::string resume_instructions(const std::string& data) {
+  return "The node is paused: it runs nothing until you resume it.\n"
+         "  1. Make sure that the old nodes are stopped.\n"
+         "  2. Start it with its usual options: tuttid --data "
+         + shell_word(data)
+         + "\n"
+           "     For a cluster, add --listen and join the other nodes with empty directories.\n"
+           "  3. Run: tutti cluster resume\n";
+}
+
+exit_code report_file_error(const invocation& call, error failure) {
+  if (failure.code == ec::corrupt || failure.code == ec::io)
+    failure.code = ec::unprocessable;
+  return report(call, failure);
+}
+
+} // namespace tutti::ctl

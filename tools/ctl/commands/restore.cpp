@@ -1,0 +1,82 @@
+#include "actors/admin/backup/data_directory.hpp"
+#include "runtime/engine/record/state.hpp"
+#include "runtime/engine/rows/rows.hpp"
+#include "tools/ctl/actions/backups.hpp"
+#include "tools/ctl/command.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+bool store_has_secrets(const storage::read_view& store) {
+  const auto [from, to] = engine::rows::range_of_prefix(engine::rows::record_key("secrets", {}));
+  auto found = false;
+  const auto ok = store.scan(0, from, to, [&](std::string_view, std::string_view) {
+    found = true;
+    return false;
+  });
+  return ok && found;
+}
+
+status restore_data_directory(const invocation& call) {
+  const auto data = call.given.text("data");
+  const auto source = open_backup_location(call, call.given.text("from"));
+  if (!source)
+    return source.error();
+  const auto blob_store = open_backup_location(call, call.given.has("blob-store")
+                                                       ? call.given.text("blob-store")
+                                                       : data + "/blobs");
+  if (!blob_store)
+    return blob_store.error();
+  const auto name = select_backup(call, **source);
+  if (!name)
+    return name.error();
+  backup::new_data_directory target{data};
+  if (auto ok = target.create(); !ok)
+    return ok;
+  const auto contents = backup::restore_backup(**source, *name, target.store(), **blob_store);
+  if (!contents)
+    return contents.error();
+  const auto needs_key = store_has_secrets(target.store());
+  if (auto ok = target.finish(contents->content.marks.size(), contents->content.login_required);
+      !ok)
+    return ok;
+  auto summary = backup_contents_json(*contents);
+  summary["data"] = data;
+  summary["needs_secret_key"] = needs_key;
+  auto text = "Restored backup " + contents->content.name + " (" + time_text(name->time) + ") into "
+              + one_line(data) + ".\n" + missing_blobs_text(contents->missing_blob_count);
+  if (needs_key)
+    text += "The secrets are encrypted: copy secret.key there, or set secret-key-file.\n";
+  print(call, summary, text + resume_instructions(data));
+  return unit{};
+}
+
+exit_code handle_restore(const invocation& call) {
+  if (call.given.text("from").empty() || call.given.text("data").empty())
+    return report_usage(call, "--from and --data are required");
+  const auto ok = restore_data_directory(call);
+  return ok ? exit_code::ok : report_file_error(call, ok.error());
+}
+
+} // namespace
+
+command restore_command() {
+  return {
+    .name = "restore",
+    .group = command_group::administration,
+    .summary = "build a data directory from a backup",
+    .flags = with_s3_flags(
+      {{"from", 0, "PLACE", "directory or s3://BUCKET/PREFIX with backups"},
+       {"at", 0, "TIME", "2026-12-03T18:00 (UTC), 2h or a backup; default: newest"},
+       {"data", 0, "DIR", "new or empty data directory"},
+       {"blob-store", 0, "PLACE", "where the blobs go; default: the data directory"}}),
+    .help = "  Needs no server. The result is one paused node that others can join.\n"
+            "  Start it, and then run 'tutti cluster resume'.\n",
+    .examples = "  tutti restore --from /mnt/backups/tutti --data /var/lib/tutti\n"
+                "  tutti restore --from s3://backups/tutti --at 2h --data drill\n",
+    .run = handle_restore,
+  };
+}
+
+} // namespace tutti::ctl

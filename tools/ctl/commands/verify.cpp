@@ -1,0 +1,85 @@
+#include "actors/admin/backup/data_directory.hpp"
+#include "tools/ctl/actions/backups.hpp"
+#include "tools/ctl/command.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+exit_code verify_running_replicas(const invocation& call) {
+  const auto task = run_backup_task(call, "/api/v3/backups/verify-replicas");
+  if (!task)
+    return report(call, task.error());
+  if (text_of(*task, "state") != "succeeded")
+    return report(call,
+                  {ec::unprocessable, text_of(*task, "error"), strings_of(*task, "problems")});
+  print(call, *task,
+        "Read " + counted(number_of(*task, "replicas"), "replica")
+          + " and found no damage or difference.\n");
+  return exit_code::ok;
+}
+
+status verify_stopped_node(const invocation& call, const std::string& path) {
+  const auto rows = backup::verify_data_directory(path);
+  if (!rows)
+    return rows.error();
+  print(call, boost::json::object{{"data", path}, {"rows", *rows}},
+        "Data directory " + one_line(path) + " is intact (" + counted(*rows, "row") + ").\n");
+  return unit{};
+}
+
+status verify_backup_location(const invocation& call, const std::string& location) {
+  const auto source = open_backup_location(call, location);
+  if (!source)
+    return source.error();
+  const auto name = select_backup(call, **source);
+  const auto contents = name ? backup::verify_backup(**source, *name) : name.error();
+  if (!contents)
+    return contents.error();
+  auto summary = backup_contents_json(*contents);
+  auto text = "Backup " + contents->content.name + " (" + time_text(name->time)
+              + ") is complete and consistent.\n"
+              + missing_blobs_text(contents->missing_blob_count);
+  if (!call.given.has("at")) {
+    const auto count = backup::verify_all_files(**source);
+    if (!count)
+      return count.error();
+    summary["backups"] = *count;
+    text += "The files of " + counted(*count, "backup") + " are intact.\n";
+  }
+  print(call, summary, text);
+  return unit{};
+}
+
+exit_code handle_verify(const invocation& call) {
+  const auto& places = call.given.words;
+  const auto is_backup = !places.empty() && !backup::is_data_directory(places.front());
+  if (!is_backup && call.given.has("at"))
+    return report_usage(call, "--at only applies to a backup location");
+  if (places.empty())
+    return verify_running_replicas(call);
+  const auto ok = is_backup ? verify_backup_location(call, places.front())
+                            : verify_stopped_node(call, places.front());
+  return ok ? exit_code::ok : report_file_error(call, ok.error());
+}
+
+} // namespace
+
+command verify_command() {
+  return {
+    .name = "verify",
+    .group = command_group::administration,
+    .summary = "check a backup, a data directory or the running replicas",
+    .arguments = {"[PLACE]", 0, 1},
+    .flags = with_s3_flags({{"at", 0, "TIME", "only check the backup of this time or name"}}),
+    .help = "  PLACE is a backup location or the data directory of a stopped node.\n"
+            "  Without it, the server reads and compares the replicas of all shards.\n"
+            "  The exit code is 4 if something is damaged.\n",
+    .examples = "  tutti verify s3://backups/tutti\n"
+                "  tutti verify /var/lib/tutti\n"
+                "  tutti verify\n",
+    .run = handle_verify,
+  };
+}
+
+} // namespace tutti::ctl
