@@ -44,9 +44,8 @@ std::size_t memory_disk::crash(std::uint64_t seed) {
   std::mt19937_64 random{seed};
   auto kept = unsynced_.empty() ? 0 : random() % (unsynced_.size() + 1);
   auto lost = unsynced_.size() - kept;
-  for (std::size_t i = 0; i < kept; ++i)
-    repeat(durable_, unsynced_[i]);
-  unsynced_.clear();
+  unsynced_.resize(kept);
+  make_durable();
   live_.clear();
   for (const auto& [shard, place] : durable_)
     writable(live_, shard) = place->image;
@@ -203,9 +202,17 @@ status memory_disk::count_sync() {
   return *stopped_;
 }
 
+void memory_disk::observe_durable(std::function<void(const std::vector<shard_write>&)> observer) {
+  const std::lock_guard guard{mutex_};
+  durable_observer_ = std::move(observer);
+}
+
 void memory_disk::make_durable() {
-  for (const auto& parts : unsynced_)
+  for (const auto& parts : unsynced_) {
     repeat(durable_, parts);
+    if (durable_observer_)
+      durable_observer_(parts);
+  }
   unsynced_.clear();
 }
 

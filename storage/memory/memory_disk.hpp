@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -61,6 +62,9 @@ public:
   /// From now on it breaks an invariant to write over a row whose key begins with one of these
   /// bytes.
   void forbid_overwrites(const key_prefixes& tables);
+
+  /// `observer` gets each batch when it becomes durable, in order. It must not use the disk.
+  void observe_durable(std::function<void(const std::vector<shard_write>&)> observer);
 
   std::uint64_t write_count() const;
 
@@ -131,6 +135,7 @@ private:
 
   mutable std::mutex mutex_;
   memory_faults faults_;
+  std::function<void(const std::vector<shard_write>&)> durable_observer_;
   key_prefixes write_once_tables_;
   slots live_;
   slots durable_;
