@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 namespace tutti::engine::views::survey {
 
@@ -26,6 +27,19 @@ data_edge watch_edge(const source_view& source) {
                    .name_space = source.status.dataset_namespace},
           .to = {.kind = node_kind::source, .name = source.definition.signal},
           .kind = "watches"};
+}
+
+/// A source that watches a directory also watches the files in it.
+bool watches_file(const source_view& source, const model::dataset& file) {
+  const auto& status = source.status;
+  return !status.dataset_name.empty() && status.dataset_namespace == file.name_space
+         && file.name.starts_with(status.dataset_name + "/");
+}
+
+data_edge file_watch_edge(const source_view& source, const model::dataset& file) {
+  auto edge = watch_edge(source);
+  edge.from.name = file.name;
+  return edge;
 }
 
 const lineage_node& dataset_end(const data_edge& edge) {
@@ -81,6 +95,21 @@ std::vector<data_edge> data_lineage::edges_by_dataset_name(const std::string& na
   return edges;
 }
 
+void data_lineage::add_watched_files(const source_view& source, std::vector<data_edge>& edges) {
+  auto prefix = rows::facet_prefix(facet::dataset, source.status.dataset_name);
+  prefix.back() = '/';
+  merged_scan scan{read_};
+  scan.add_all(prefix);
+  std::set<std::string> workflow_ids;
+  // The rest of the file's name precedes the workflow.
+  while (const auto row = scan.next())
+    workflow_ids.emplace(row->suffix().data() + row->id().size() + 1);
+  for (const auto& id : workflow_ids)
+    for (const auto& link : links_of(id).links)
+      if (link.writes && watches_file(source, link.dataset))
+        edges.push_back(file_watch_edge(source, link.dataset));
+}
+
 std::vector<data_edge> data_lineage::edges_of(const lineage_node& node) {
   std::vector<data_edge> edges;
   if (node.kind == node_kind::workflow) {
@@ -91,12 +120,18 @@ std::vector<data_edge> data_lineage::edges_of(const lineage_node& node) {
     std::erase_if(edges, [&](const auto& edge) {
       return dataset_end(edge).name_space != node.name_space;
     });
+    const model::dataset file{.name_space = node.name_space, .name = node.name};
+    for (const auto& watcher : sources())
+      if (watches_file(watcher, file))
+        edges.push_back(file_watch_edge(watcher, file));
   } else if (const auto* watcher = source(node.name)) {
     edges.push_back({.from = {.kind = node_kind::source, .name = node.name},
                      .to = {.kind = node_kind::signal, .name = node.name},
                      .kind = "announces"});
-    if (!watcher->status.dataset_name.empty())
+    if (node.kind == node_kind::source && !watcher->status.dataset_name.empty()) {
       edges.push_back(watch_edge(*watcher));
+      add_watched_files(*watcher, edges);
+    }
   }
   return edges;
 }

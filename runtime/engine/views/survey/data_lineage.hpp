@@ -61,6 +61,8 @@ private:
   const dataset_links& links_of(const std::string& workflow_id);
   const std::vector<source_view>& sources();
   std::vector<data_edge> edges_by_dataset_name(const std::string& name);
+  /// Adds the files that steps write to a watched directory.
+  void add_watched_files(const source_view& source, std::vector<data_edge>& edges);
 
   reader& read_;
   std::map<std::string, dataset_links> links_;
