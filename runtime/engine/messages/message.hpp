@@ -24,6 +24,7 @@
 #include "runtime/engine/messages/workflow.hpp"
 #include "runtime/engine/run/spec.hpp"
 #include "runtime/model/definition.hpp"
+#include "runtime/model/jobs/executor_job.hpp"
 #include "runtime/model/process_usage.hpp"
 #include "runtime/model/requests.hpp"
 #include "runtime/model/step_files.hpp"
@@ -756,6 +757,9 @@ struct job_update {
     failed_to_start = 4,
     /// It has a slot, and waits until its Python environment is built.
     preparing = 210,
+    /// The leader's scheduler proposes `executor` for a job that has not started anywhere. Without
+    /// one, it proposes the members.
+    placed = 250,
   };
 
   std::string step_uuid;
@@ -779,6 +783,11 @@ struct job_update {
   std::string reason{};
   model::job_file_report files{};
   std::string failure_log{}; ///< the last lines of standard error of a process that failed
+  /// Both with `placed`. The count is that of the `launch_job` that the proposal responds to.
+  std::optional<model::executor_ref> executor{};
+  std::int64_t dispatch_count = 0;
+  /// With the end of a job on an executor.
+  std::optional<model::log_archive> logs{};
 
   template <class self = job_update>
   static constexpr auto fields() {
@@ -793,7 +802,8 @@ struct job_update {
       field(370, "failure_log", &self::failure_log),
       field(20, "start_time", &self::start_time), field(21, "process", &self::process),
       field(210, "files", &self::files), field(120, "masked_outputs", &self::masked_outputs),
-      field(180, "reason", &self::reason));
+      field(250, "executor", &self::executor), field(251, "dispatch_count", &self::dispatch_count),
+      field(252, "logs", &self::logs), field(180, "reason", &self::reason));
   }
 };
 

@@ -77,6 +77,10 @@ struct launch_job {
   credential_order credentials{};
   /// When the attempt was first dispatched, if known. Not sent.
   steady_time dispatched_at{};
+  /// As in `step_state`. Not sent.
+  std::optional<model::executor_ref> executor{};
+  std::int64_t dispatch_count = 0;
+  bool awaits_placement = false;
 
   template <class self = launch_job>
   static constexpr auto fields() {
@@ -442,6 +446,8 @@ struct engine_options : workflow_limits {
   shard_no shards = 64;
   /// What `params.getExecutionEnvironment()` answers.
   std::string environment = "test";
+  /// False if this node has no process slots.
+  bool runs_steps = true;
   /// Whether pods can be ordered; without, notebooks run as local processes.
   bool kubernetes = false;
   /// Null: no template, and steps may set no pod fields.

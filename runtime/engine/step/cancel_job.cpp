@@ -42,7 +42,7 @@ bool step_processor::start_cancel_job(model::step_status failure) {
   work->cancel_uuid = ctx_.make_uuid();
   work->cancel_then = failure;
   work->seq = 0;
-  mem_.state.dispatched_at = ctx_.steady_now;
+  reset_placement();
   changed_ = true;
   if (!launch_cancel_job(false))
     return false;
@@ -62,9 +62,8 @@ bool step_processor::launch_cancel_job(bool again) {
   job->files.outputs.clear();
   job->credentials = credentials_of(mem_);
   job->again = again;
-  job->dispatched_at = mem_.state.dispatched_at;
   job->find_only = mem_.state.external_id->cancel_started;
-  out_.effects.emplace_back(std::move(*job));
+  dispatch(std::move(*job));
   return true;
 }
 

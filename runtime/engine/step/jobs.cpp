@@ -72,14 +72,14 @@ bool ended_in_time(const job_update& x, std::int64_t timeout_ms) {
 
 void step_processor::begin_job() {
   mem_.state.external = true;
-  mem_.state.dispatched_at = ctx_.steady_now;
-  send_launch();
+  reset_placement();
+  send_launch(false, true);
 }
 
-void step_processor::send_launch(bool again) {
+void step_processor::send_launch(bool again, bool first) {
   // A process that may be running already is not refused any more.
   std::vector<std::string> unset;
-  auto job = make_job(mem_, *ctx_.options, again ? nullptr : &unset);
+  auto job = make_job(mem_, *ctx_.options, first ? &unset : nullptr);
   if (!job && job.error().code == ec::too_large)
     return fail_at_once(job.error().message);
   if (!job) {
@@ -93,20 +93,21 @@ void step_processor::send_launch(bool again) {
   }
   job->credentials = credentials_of(mem_);
   job->again = again;
-  job->dispatched_at = mem_.state.dispatched_at;
   job->find_only = mem_.state.state.status != step_status::starting || mem_.state.ending;
   const auto warning = isolate(*job, mem_, ctx_.options->run_as.get());
   if (!warning && !job->find_only)
     return fail_at_once(model::isolation_refusal + warning.error().message,
                         failure_reason::isolation_unavailable);
-  if (warning && !warning->empty() && !again)
+  if (warning && !warning->empty() && first)
     note(model::log_level::warn, *warning);
-  out_.effects.emplace_back(std::move(*job));
+  dispatch(std::move(*job));
 }
 
 void step_processor::on(const job_update& x) {
   if (x.phase == job_update::phase_type::preparing)
     return on_job_preparing(x);
+  if (x.phase == job_update::phase_type::placed)
+    return on_job_placed(x);
   if (is_cancelling() && x.step_uuid == mem_.state.external_id->cancel_uuid)
     return on_cancel_job_update(x);
   auto known = x.step_uuid == mem_.state.step_uuid && !over() && mem_.state.external
@@ -180,6 +181,7 @@ void step_processor::on_job_ended(const job_update& x) {
   clear_timer(timer_kind::sleep, mem_.state.wake_due);
   record_process(x);
   record_files(x.files);
+  mem_.state.logs = x.logs;
   if (auto& ending = mem_.state.ending;
       ending && is_own_timeout(*ending) && ended_in_time(x, mem_.state.timeout_ms))
     ending.reset();
@@ -263,7 +265,7 @@ void step_processor::resume_process() {
 void step_processor::order_job_again() {
   changed_ = changed_ || mem_.state.wake_due != 0;
   clear_timer(timer_kind::sleep, mem_.state.wake_due);
-  send_launch(true);
+  send_launch(true, false);
   if (mem_.state.ending)
     out_.effects.emplace_back(terminate_job{mem_.state.step_uuid});
 }

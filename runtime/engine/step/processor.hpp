@@ -148,7 +148,8 @@ private:
   // -- jobs (jobs.cpp) ----------------------------------------------------------------------------
 
   void begin_job();
-  void send_launch(bool again = false);
+  /// Only the `first` order checks the variables of the job and records warnings.
+  void send_launch(bool again, bool first);
   void order_job_again();
   void resume_process();
   void end_job();
@@ -157,6 +158,12 @@ private:
   void on_job_refused();
   void fail_for_exit(const job_update& update);
   void on_job_ended(const job_update& x);
+
+  // -- where a job runs (placement.cpp) -----------------------------------------------------------
+
+  void reset_placement();
+  void dispatch(launch_job job);
+  void on_job_placed(const job_update& proposal);
 
   // -- files and environments (files.cpp) ---------------------------------------------------------
 

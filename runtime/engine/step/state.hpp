@@ -317,6 +317,13 @@ struct step_state {
   bool has_params = false;
   bool external = false;       ///< a job may be out there
   steady_time dispatched_at{}; ///< of its process, in a cluster
+  /// The only place where its job may run, once this is committed.
+  std::optional<model::executor_ref> executor{};
+  /// Rises when the job is ordered again, which voids the proposals for earlier orders.
+  std::int64_t dispatch_count = 0;
+  /// Its job may start nowhere until a proposal is committed, so no leader has to search for it.
+  bool awaits_placement = false;
+  std::optional<model::log_archive> logs{}; ///< of a job that has ended on an executor
   std::optional<terminate_run> ending;
   std::optional<foreach_state> loop;
   /// The failure mode does not count any more (instance-level KILL).
@@ -373,6 +380,8 @@ struct step_state {
       field(12, "conditions", &self::conditions), field(13, "has_params", &self::has_params),
       field(14, "external", &self::external), field(15, "ending", &self::ending),
       field(115, "dispatched_at", &self::dispatched_at), field(16, "loop", &self::loop),
+      field(250, "executor", &self::executor), field(251, "dispatch_count", &self::dispatch_count),
+      field(252, "awaits_placement", &self::awaits_placement), field(253, "logs", &self::logs),
       field(17, "ignore_failure_mode", &self::ignore_failure_mode),
       field(18, "child", &self::child), field(19, "repeat", &self::repeat),
       field(20, "questions", &self::questions), field(21, "again", &self::again),
