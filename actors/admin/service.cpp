@@ -15,6 +15,7 @@
 #include "actors/http/server.hpp"
 #include "actors/node/blobs/blob_part.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
+#include "actors/node/executors/executor_port.hpp"
 #include "actors/node/hooks/hook_warnings.hpp"
 #include "actors/node/metrics/scrape.hpp"
 #include "actors/node/monitoring/node_status.hpp"
@@ -80,7 +81,8 @@ public:
     server.body_max = static_cast<std::size_t>(options_.request_body_max);
     server.in_flight_max = static_cast<std::size_t>(options_.in_flight_requests_max);
     server.bodies_max = std::max(server.bodies_max, 2 * server.body_max);
-    server.connections_max = node_->files().connections - service_links_max();
+    server.connections_max = node_->files().connections - service_links_max()
+                             - executor_links_max();
     server.spare_connections_max = node_->files().spare_connections;
     server.classify = http::class_of;
     auto deps = api_deps();
@@ -97,6 +99,8 @@ public:
       });
     const http::api api{std::move(deps)};
     if (auto ok = open_service_port(api); !ok)
+      return ok;
+    if (auto ok = open_executor_port(); !ok)
       return ok;
     auto listening = http::server::start(
       server, on_request_threads(login_.in_front_of(api), *requests_, node_->cluster() != nullptr));
@@ -118,6 +122,7 @@ public:
 
   ~node_service() override {
     service_port_.reset();
+    executor_port_.reset();
     changes_->heads.close();
     changes_->followers.close();
     request_meter_.set_server(nullptr);
@@ -220,6 +225,21 @@ private:
     return unit{};
   }
 
+  std::size_t executor_links_max() const {
+    return options_.executor_listen.empty() ? 0 : node_->files().connections / 4;
+  }
+
+  status open_executor_port() {
+    if (options_.executor_listen.empty())
+      return unit{};
+    auto opened = start_executor_port(*node_, options_.executor_listen, executor_links_max(),
+                                      std::ref(*requests_));
+    if (!opened)
+      return opened.error();
+    executor_port_ = std::move(*opened);
+    return unit{};
+  }
+
   http::api_deps api_deps() {
     http::api_deps deps;
     deps.shards = this;
@@ -242,6 +262,7 @@ private:
       };
     deps.changes = changes_;
     deps.broker = node_->broker();
+    deps.executors = node_->executors();
     deps.rows.describe_workers = [this](const auto& type, const auto& labels) {
       return jobs::why_no_worker(node_->broker()->counts(), type, labels);
     };
@@ -330,6 +351,13 @@ private:
   }
 
   std::string describe_slots() const override {
+    if (options_.executor_listen.empty())
+      return describe_own_slots();
+    const std::string hint = "'tutti executor list' shows the executors and the queue";
+    return options_.process_slots == 0 ? hint : describe_own_slots() + "; " + hint;
+  }
+
+  std::string describe_own_slots() const {
     auto text = node_->slots().describe(static_cast<std::size_t>(options_.process_slots))
                 + " (option --process-slots)";
     if (!node_->cluster())
@@ -373,6 +401,7 @@ private:
   std::unique_ptr<http::shell_api> shell_;
   std::optional<call_pool> requests_;
   std::unique_ptr<service_port> service_port_;
+  std::unique_ptr<service_port> executor_port_;
   // Last: it stops first, so that no request finds a part missing.
   std::unique_ptr<http::server> server_;
   std::unique_ptr<http::server> admin_socket_;

@@ -11,6 +11,7 @@
 #include "actors/api/security/connection_routes.hpp"
 #include "actors/api/security/door.hpp"
 #include "actors/api/security/secret_routes.hpp"
+#include "actors/api/executors/routes.hpp"
 #include "actors/api/services/routes.hpp"
 #include "actors/api/system/openapi.hpp"
 #include "actors/api/system/web_files.hpp"
@@ -60,6 +61,7 @@ api::api(api_deps deps) {
   add_event_routes(*table, shared);
   add_change_routes(*table, shared);
   add_client_routes(*table, shared);
+  add_executor_routes(*table, shared);
   add_node_routes(*table, shared);
   add_cluster_routes(*table, shared);
   add_secret_routes(*table, shared);

@@ -38,6 +38,7 @@ namespace tutti::actors {
 
 class activity_meter;
 class job_broker;
+class pool_handle;
 class audit_log;
 class secret_store;
 class step_tokens;
@@ -144,6 +145,8 @@ struct api_deps {
   std::shared_ptr<actors::activity_meter> activity{};
   /// Null where no worker can connect.
   std::shared_ptr<actors::job_broker> broker{};
+  /// Null in tests of other routes.
+  std::shared_ptr<actors::pool_handle> executors{};
   /// Counts answers for `GET /metrics`; may be null.
   request_meter* requests = nullptr;
   /// Each adds the routes of a part that the API does not know.

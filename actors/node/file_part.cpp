@@ -40,7 +40,8 @@ files::environment_tools environment_tools_of(const config::node_options& option
 }
 
 result<engine::views::located_inputs> locate_inputs_on(const node& owner,
-                                                       const files::staging_request& request) {
+                                                       const engine::entity_id& step,
+                                                       const ordered_map<std::string>& inputs) {
   auto* cluster = owner.cluster();
   const read_session session{cluster ? &cluster->rows() : nullptr};
   std::map<engine::shard_no, shard_rows> local;
@@ -51,27 +52,30 @@ result<engine::views::located_inputs> locate_inputs_on(const node& owner,
       return cluster->rows().rows(shard);
     return local.try_emplace(shard, owner.rows(), shard).first->second;
   };
-  return engine::views::locate_inputs(reader, request.step, request.files.inputs);
+  return engine::views::locate_inputs(reader, step, inputs);
 }
 
 } // namespace
 
-file_part::file_part(const node& owner, const config::node_options& options,
+input_locator input_locator_of(const node& member) {
+  return std::bind_front(&locate_inputs_on, std::cref(member));
+}
+
+file_part::file_part(const config::node_options& options, std::size_t thread_count,
                      const connections& with)
-  // Each job has at most one call at a time.
-  : thread_count_(
-    static_cast<std::size_t>(std::clamp<std::int64_t>(options.process_slots, 4, 32))) {
+  : thread_count_(thread_count) {
   std::error_code failure;
   const auto data = std::filesystem::canonical(options.data, failure);
   runner_ = std::make_shared<files::staging_runner>(files::staging_deps{
     .runner = with.runner,
-    .blobs = owner.blobs(),
+    .blobs = with.blobs,
     .data_dir = data,
     .runs_dir = data / "runs",
     .bundle_cache_bytes = options.bundle_cache_bytes,
     .environment_cache_bytes = options.environment_cache_bytes,
     .tools = environment_tools_of(options),
-    .locate_inputs = [&owner](const auto& request) { return locate_inputs_on(owner, request); },
+    .locate_inputs = [locate = with.locate_inputs](
+                       const auto& request) { return locate(request.step, request.files.inputs); },
     .plan_sandbox = with.plan_sandbox,
     .call_aside = [this](std::function<void()> call) { call_aside(std::move(call)); },
     .on_preparing =

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/executors/files/staging_runner.hpp"
+#include "actors/executors/pool/store_calls.hpp"
 #include "actors/node/threads/call_pool.hpp"
 #include "config/options/node_options.hpp"
 #include "runtime/engine/messages/message.hpp"
@@ -11,29 +12,35 @@ namespace tutti::actors {
 
 class node;
 
+/// Reads the rows of the cluster through a member, which must outlive the result.
+input_locator input_locator_of(const node& member);
+
 /// Connects the `staging_runner` to a node, and owns its threads. They start with the first job
 /// that has files.
 class file_part {
 public:
   struct connections {
     std::shared_ptr<worker::process_runner> runner;
+    std::shared_ptr<engine::blob_client> blobs;
+    input_locator locate_inputs;
     std::function<result<std::optional<worker::sandbox_plan>>(const model::job_isolation&)>
       plan_sandbox;
     /// Sends an update to the executor. Must not block.
     std::function<void(engine::job_update)> report;
   };
 
-  /// @pre `owner` outlives the call of `stop`
-  file_part(const node& owner, const config::node_options& options, const connections& with);
+  /// Each job makes at most one call at a time, so more threads than slots are of no use.
+  file_part(const config::node_options& options, std::size_t thread_count, const connections& with);
 
   const std::shared_ptr<files::staging_runner>& runner() const { return runner_; }
 
   /// Waits for the calls that have started. @pre the runner is stopped
   void stop();
 
-private:
+  /// Makes a call that may block on one of the threads.
   void call_aside(std::function<void()> call);
 
+private:
   std::size_t thread_count_;
   std::shared_ptr<files::staging_runner> runner_;
   std::mutex mutex_;

@@ -1,8 +1,8 @@
 #include "actors/node/node.hpp"
 
 #include "actors/executors/kubernetes/pods.hpp"
+#include "actors/executors/pool/pool_handle.hpp"
 #include "actors/executors/process/isolation/node_isolation.hpp"
-#include "actors/executors/process/python/python_files.hpp"
 #include "actors/executors/scheduler/credential_runner.hpp"
 #include "actors/executors/scheduler/executor.hpp"
 #include "actors/executors/scheduler/job_words.hpp"
@@ -19,6 +19,7 @@
 #include "actors/node/pod_rules_file.hpp"
 #include "actors/node/proxy_settings.hpp"
 #include "actors/node/remote_dispatch.hpp"
+#include "actors/node/runner_setup.hpp"
 #include "actors/node/security/credential_part.hpp"
 #include "actors/node/sources/check_jobs.hpp"
 #include "actors/node/threads/scheduler_policy.hpp"
@@ -110,8 +111,6 @@ auto keeper_finder(std::shared_ptr<const shard_map> map) {
 
 /// A shard gets its share of the entities in memory, but never too few to work.
 constexpr std::size_t active_min = 128;
-
-constexpr std::int64_t bytes_per_mb = 1LL << 20;
 
 } // namespace
 
@@ -215,21 +214,12 @@ status node::open_store(const data_folder& folder, const store_tuner& tune) {
 }
 
 status node::open_runner(const data_folder& folder) {
-  worker::runner_options runs;
-  runs.runs_dir = folder.runs.string();
-  runs.step_binary
-    = (std::filesystem::read_symlink("/proc/self/exe").parent_path() / "tutti-step").string();
+  auto runs = runner_options_of(options_, folder.runs);
   auto isolation = node_isolation::open(options_, runs.step_binary);
   if (!isolation)
     return isolation.error();
   isolation_ = std::move(*isolation);
-  runs.running_max = static_cast<std::size_t>(options_.process_slots) + jobs::hook_slots
-                     + files::environment_builds_max + check_jobs::running_max;
-  runs.python = {.interpreter = options_.python,
-                 .package = python_files(),
-                 .directory = (folder.runs.parent_path() / "python").string(),
-                 .warm_max = static_cast<std::size_t>(options_.warm_processes),
-                 .warm_idle_ms = options_.warm_idle_timeout_ms};
+  runs.running_max += check_jobs::running_max;
   // The executor is spawned later; news before that cannot come, since nothing was launched.
   auto runner = worker::process_runner::open(
     std::move(runs), [this](const std::string& uuid, const worker::job_event& event) {
@@ -313,8 +303,9 @@ void node::start_executor() {
   sandboxes.call_aside = std::bind_front(&credential_part::call_aside, credentials_);
   check_jobs_ = std::make_shared<check_jobs>();
   file_part_ = std::make_shared<file_part>(
-    *this, options_,
-    file_part::connections{runner_, sandboxes.plan, [this](engine::job_update update) {
+    options_, static_cast<std::size_t>(std::clamp<std::int64_t>(options_.process_slots, 4, 32)),
+    file_part::connections{runner_, blobs(), input_locator_of(*this), sandboxes.plan,
+                           [this](engine::job_update update) {
                              if (!check_jobs_->take_update(update))
                                caf::anon_send(executor_, wire::job_news{std::move(update)});
                            }});
@@ -334,22 +325,30 @@ void node::start_executor() {
   // A job takes about three times the bytes of its texts.
   work.queue_max_bytes = static_cast<std::size_t>(
     ::tutti::config::plan_memory(::tutti::config::memory_of_machine()).backlog_bytes / 16);
-  work.room.node = static_cast<jobs::node_no>(options_.node_id);
-  work.room.slots = static_cast<std::uint64_t>(options_.process_slots);
-  work.room.memory_mb = options_.process_memory_bytes / bytes_per_mb;
-  work.room.labels = ::tutti::config::labels_of(options_);
-  for (auto& feature : isolation_->features())
-    work.room.labels.push_back(std::move(feature));
-  work.limits.log_max_bytes = options_.step_log_max_bytes;
-  work.limits.orphan_grace_ms = options_.orphan_grace_ms;
-  work.limits.umask = options_.job_umask;
-  work.limits.open_file_soft_max = options_.job_open_files;
+  work.room = room_of(options_, *isolation_);
+  work.limits = job_limits_of(options_);
   if (cluster_)
     cluster_->wire_up(work);
   start_pods(work);
   start_caller(work);
   work.remote = std::make_shared<remote_dispatch>(caller_, pods_, teller(work));
+  start_pool(work);
   executor_ = spawn_executor(*system_, std::move(work));
+  pool_->open([to = executor_](pool_task task) {
+    caf::anon_send(to, wire::pool_call{.task = std::move(task)});
+  });
+}
+
+void node::start_pool(executor_deps& work) {
+  pool_ = std::make_shared<pool_handle>();
+  work.pool = {.node = id(),
+               .expects_executors = !options_.executor_listen.empty(),
+               .lease_ms = options_.executor_lease_ms,
+               .login_required = [this] { return login_required(); },
+               .credentials = credentials_,
+               .post = std::bind_front(&pool_handle::post, pool_)};
+  if (cluster_)
+    cluster_->wire_up(pool_, work.pool);
 }
 
 std::shared_ptr<const engine::engine_options> node::engine_options() const {
@@ -374,6 +373,7 @@ std::shared_ptr<const engine::engine_options> node::engine_options() const {
   limits->retention_grace_ms = options_.retention_grace_ms;
   limits->run_as = isolation_->policy();
   limits->environment = options_.environment;
+  limits->runs_steps = options_.process_slots > 0;
   limits->kubernetes = static_cast<bool>(pods_);
   limits->kubernetes_pod_rules = pod_rules_;
   limits->default_params = default_params_;
@@ -514,6 +514,8 @@ node::~node() {
     credentials_->stop();
   if (broker_)
     broker_->stop();
+  if (pool_)
+    pool_->close();
   // No new work, then the ones that speak to others, then the log, then the system.
   clock_watch_.reset();
   records_->close();

@@ -54,6 +54,7 @@ struct data_folder;
 struct executor_deps;
 class file_part;
 class node_isolation;
+class pool_handle;
 
 /// For tests: changes how the store is opened, for example to a disk with faults.
 using store_tuner = std::function<void(storage::rocks_options&)>;
@@ -125,6 +126,8 @@ public:
 
   const std::shared_ptr<job_broker>& broker() const { return broker_; }
 
+  const std::shared_ptr<pool_handle>& executors() const { return pool_; }
+
   const slot_table& slots() const { return *slots_; }
 
   /// For requests whose expressions take long. Drops all work when the node ends.
@@ -175,6 +178,7 @@ private:
   std::function<void(const engine::entity_id& step, engine::message_ptr news)>
   teller(const executor_deps& work) const;
 
+  void start_pool(executor_deps& work);
   void start_pods(const executor_deps& work);
   void start_caller(const executor_deps& work);
 
@@ -199,6 +203,7 @@ private:
   std::shared_ptr<file_part> file_part_;
   std::shared_ptr<check_jobs> check_jobs_;
   std::shared_ptr<job_broker> broker_;
+  std::shared_ptr<pool_handle> pool_;
   std::shared_ptr<shard_map> map_;
   // Its handlers use the actors: it ends before the system does.
   std::unique_ptr<cluster_part> cluster_;

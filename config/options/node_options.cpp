@@ -62,7 +62,8 @@ lines server_lines() {
             "Maximum number of concurrent requests, excluding health checks and waiting clients. "
             "Further requests are rejected with a retryable error."),
     duration("drain-timeout", &self::drain_timeout_ms, {0, hour},
-             "Time allowed for requests to finish during shutdown. Step processes keep running."),
+             "Time allowed for requests to finish during shutdown, and on an executor for running "
+             "steps. Step processes keep running."),
     text("outbound-proxy", &self::outbound_proxy, 1000,
          "URL of an HTTP proxy for the OpenID Connect issuer, HTTP steps and webhooks. Empty: no "
          "proxy. The variables http_proxy and https_proxy are ignored."),
@@ -227,9 +228,9 @@ constexpr std::size_t label_chars_max = 128;
 lines process_lines() {
   return {
     integer(
-      "process-slots", &self::process_slots, process_slots_bounds,
+      "process-slots", &self::process_slots, {0, process_slots_bounds.max},
       "Maximum number of concurrent step processes on this node, plus two for hooks only. The "
-      "default is two per CPU core."),
+      "default is two per CPU core. 0: this member runs no step processes."),
     bytes("process-memory", &self::process_memory_bytes, {mb, 64 * 1024 * gb},
           "Total memory that steps can reserve with 'job_memory_mb'. The default is all memory of "
           "the machine."),
@@ -549,6 +550,7 @@ const std::vector<option<node_options>>& node_table() {
     add_section(all, "isolation", isolation_lines());
     add_section(all, "kubernetes", kubernetes_lines());
     add_section(all, "cluster", cluster_lines());
+    add_section(all, "executors", executor_lines());
     add_section(all, "storage", storage_lines());
     add_section(all, "backup", backup_lines());
     return all;
@@ -560,9 +562,11 @@ status validate(const node_options& options) {
   if (options.data.empty())
     return error{ec::bad_request, "data is not set: set the data directory with --data DIR, "
                                   "TUTTI_DATA=DIR or 'data' in the file of --config"};
+  if (options.is_executor())
+    return validate_executor(options);
   for (auto ok : {validate_login(options), validate_mail(options), validate_backup(options),
                   validate_blobs(options, is_s3_url(options.backup_to)),
-                  validate_cluster(options)})
+                  validate_cluster(options), validate_executor_port(options)})
     if (!ok)
       return ok;
   auto is_place = [](const std::string& text) {

@@ -2,6 +2,7 @@
 
 #include "config/options/backup_options.hpp"
 #include "config/options/blob_options.hpp"
+#include "config/options/executor_options.hpp"
 #include "config/options/isolation_options.hpp"
 #include "config/options/login_options.hpp"
 #include "config/options/mail_options.hpp"
@@ -23,6 +24,7 @@ std::int64_t memory_of_machine();
 /// What an operator can set for one node, the program `tuttid`. Components get their own
 /// small struct from it, never the whole.
 struct node_options : workflow_limits,
+                      executor_options,
                       isolation_options,
                       login_options,
                       mail_options,

@@ -31,6 +31,14 @@ engine::time_ms queue::oldest_time() const {
   return oldest;
 }
 
+std::vector<lane_summary> queue::lanes() const {
+  std::vector<lane_summary> out;
+  out.reserve(lanes_.size());
+  for (const auto& [what, line] : lanes_)
+    out.push_back({what, std::ssize(line), line.front().what.queue_time});
+  return out;
+}
+
 void queue::push(launch_order what) {
   insert({++last_number_, std::move(what)}, false);
 }

@@ -15,6 +15,14 @@
 
 namespace tutti::jobs {
 
+/// The jobs in a queue that have the same needs.
+struct lane_summary {
+  needs what{};
+  std::int64_t count = 0;
+  engine::time_ms since = 0; ///< the earliest `queue_time`
+  std::int64_t priority = 0; ///< the highest
+};
+
 /// Jobs that wait for a place, in the order of their coming. One that fits nowhere at present holds
 /// up only those that ask for the same.
 class queue {
@@ -28,6 +36,8 @@ public:
 
   /// The earliest `queue_time`; 0 if nobody waits.
   engine::time_ms oldest_time() const;
+
+  std::vector<lane_summary> lanes() const;
 
   bool contains(const std::string& uuid) const { return positions_.contains(uuid); }
 

@@ -71,12 +71,12 @@ node_no choose_node(const needs& what, const node_room& self,
 
 std::string why_nowhere(const needs& what, const node_room& self,
                         const std::vector<node_room>& others, std::string_view* reason) {
-  auto labels = has_labels(what, self);
+  auto labels = self.slots > 0 && has_labels(what, self);
   auto largest = labels ? self.memory_mb : 0;
   auto fits = could_run(what, self);
   for (auto& x : others) {
     fits = fits || could_run(what, x);
-    if (!has_labels(what, x))
+    if (x.slots == 0 || !has_labels(what, x))
       continue;
     labels = true;
     largest = std::max(largest, x.memory_mb);
@@ -89,6 +89,9 @@ std::string why_nowhere(const needs& what, const node_room& self,
     return model::isolation_refusal + ("no node supports " + feature)
            + "; each node logs why as isolation-unavailable when it starts";
   }
+  const auto runs_steps = [](const node_room& node) { return node.slots > 0; };
+  if (!runs_steps(self) && std::none_of(others.begin(), others.end(), runs_steps))
+    return "no node runs steps: `process-slots` is 0, and `executor-listen` is not set";
   const auto wanted = what.labels.empty() ? std::string{} : " with [" + joined(what.labels) + "]";
   if (!labels && others.empty())
     return "this node does not have all of the labels [" + joined(what.labels)

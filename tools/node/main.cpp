@@ -2,6 +2,7 @@
 #include "actors/node/blobs/blob_part.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/data_folder.hpp"
+#include "actors/node/executors/executor_node.hpp"
 #include "actors/node/log_sink.hpp"
 #include "actors/node/version.hpp"
 #include "actors/transport/sockets/readiness.hpp"
@@ -183,6 +184,10 @@ int run(int argc, char** argv) {
   ::sigaddset(&signals, SIGINT);
   ::sigaddset(&signals, SIGHUP);
   ::pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  if (options.is_executor()) {
+    const auto stopped = actors::run_executor_node(options, signals);
+    return stopped ? 0 : fail(cannot_start, stopped.error());
+  }
   return serve(options, signals);
 }
 

@@ -48,6 +48,7 @@ wire::executor_actor::behavior_type orders_seen(wire::executor_actor::pointer, o
     [](const wire::look_around&) {},
     [](const wire::search_confirmed&) {},
     [](const wire::tell_room&) {},
+    [](const wire::pool_call&) {},
   };
 }
 

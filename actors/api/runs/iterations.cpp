@@ -2,6 +2,7 @@
 
 #include "actors/api/events/change_feed.hpp"
 #include "actors/api/named_values.hpp"
+#include "actors/api/runs/log_reader.hpp"
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/http/gzip.hpp"
@@ -108,13 +109,15 @@ views::json_result loop_failures(const api_deps& deps, const request& asked, par
   const auto size = list_size(read, 20);
   if (!call || !size)
     return call ? size.error() : call.error();
-  return iterations::failures_json(deps.rows, call->loop, *size, [&](const std::string& uuid) {
-    constexpr std::int64_t tail_bytes = 16'384;
-    auto log = deps.node->read_log(uuid, true, 0, tail_bytes);
-    if (log && log->size > tail_bytes)
-      log = deps.node->read_log(uuid, true, log->size - tail_bytes, tail_bytes);
-    return log ? iterations::place_in_traceback(log->text) : "";
-  });
+  return iterations::failures_json(
+    deps.rows, call->loop, *size, [&](const auto& run, const std::string& step_id) {
+      constexpr std::int64_t tail_bytes = 16'384;
+      const auto attempt = views::attempt(deps.rows, run, step_id, 0);
+      auto log = attempt ? read_attempt_log(deps, *attempt, true, 0, tail_bytes) : attempt.error();
+      if (log && log->size > tail_bytes)
+        log = read_attempt_log(deps, *attempt, true, log->size - tail_bytes, tail_bytes);
+      return log ? iterations::place_in_traceback(log->text) : "";
+    });
 }
 
 // -- the stream -----------------------------------------------------------------------------------

@@ -1,5 +1,6 @@
 #include "actors/api/runs/log_reader.hpp"
 
+#include "actors/api/executors/routes.hpp"
 #include "runtime/engine/views/worker.hpp"
 
 #include <array>
@@ -9,6 +10,8 @@ namespace tutti::http {
 
 result<log_text> read_attempt_log(const api_deps& deps, const engine::views::attempt_brief& attempt,
                                   bool of_stderr, std::int64_t offset, std::int64_t limit) {
+  if (attempt.executor != 0 || attempt.log_archive)
+    return read_executor_log(deps, attempt, of_stderr, offset, limit);
   if (!attempt.worker_log_bytes && !attempt.pod_log)
     return deps.node->read_log(attempt.step_uuid, of_stderr, offset, limit);
   log_text piece{.text = {}, .offset = offset, .next_offset = offset};

@@ -38,7 +38,8 @@ result<std::string> client_registry::make_token(client_record& wanted) const {
     return all.error();
   std::vector<engine::record_change> changes;
   for (const auto& x : *all)
-    if (std::max(x.token_end, x.certificate_end) + clock_skew_s * ms_per_s < wanted.create_time
+    if (!x.for_executors
+        && std::max(x.token_end, x.certificate_end) + clock_skew_s * ms_per_s < wanted.create_time
         && changes.size() + 1 < engine::record_changes_max)
       changes.push_back({clients_table, x.id});
   if (all->size() - changes.size() >= clients_max)
@@ -83,25 +84,46 @@ result<std::size_t> client_registry::revoke(const std::string& id_or_name) const
 
 result<std::string> client_registry::enrol(const std::string& secret,
                                            const std::string& key_request, std::int64_t now) const {
-  const auto digest = link::digest_of(secret);
   const auto use = link::digest_of(key_request);
-  if (!digest || !use)
-    return digest ? use.error() : digest.error();
-  auto found = find(digest->substr(0, link::service_id_size));
+  auto found = use ? find_token(secret, now) : use.error();
   if (!found)
     return found.error();
   auto& client = found->record;
-  if (!link::same_secret(client.digest, *digest))
-    return error{ec::unauthorized, "the token is unknown"};
-  if (now > client.token_end)
-    return error{ec::unauthorized,
-                 "the token has expired; create a new one with 'tutti client token'"};
+  if (client.for_executors)
+    return error{ec::unauthorized, "the token is for executors, which join at the "
+                                   "'executor-listen' address, not at 'service-listen'"};
   if (std::ranges::count(client.uses, *use) == 0)
     client.uses.push_back(*use);
   if (std::ssize(client.uses) > client.uses_max)
     return error{ec::unauthorized,
                  "the token is used up; create a new one with 'tutti client token'"};
   return certify(std::move(*found), key_request, now);
+}
+
+result<std::string> client_registry::enrol_executor(const std::string& secret,
+                                                    const std::string& key_request,
+                                                    std::int64_t now) const {
+  const auto found = find_token(secret, now);
+  if (!found && found.error().code != ec::unauthorized)
+    return found.error();
+  if (!found || !found->record.for_executors)
+    return error{ec::unauthorized, "the token is revoked, has expired or is not for executors; "
+                                   "create one with 'tutti executor token'"};
+  const auto signer = authority(now);
+  if (!signer)
+    return signer.error();
+  return link::issue(*signer, key_request, {authority_name, 0, found->record.id},
+                     from_now(now, authority_life_s));
+}
+
+status client_registry::check_executor(const std::string& id) const {
+  const auto found = find(id);
+  if (!found && found.error().code != ec::unauthorized)
+    return found.error();
+  if (!found || !found->record.for_executors)
+    return error{ec::unauthorized, "the token is revoked or is not for executors; create one with "
+                                   "'tutti executor token'"};
+  return unit{};
 }
 
 result<std::string> client_registry::renew(const std::string& id, const std::string& key_request,
@@ -116,6 +138,8 @@ result<access::identity> client_registry::identify(const std::string& id) const 
   const auto found = find(id);
   if (!found)
     return found.error();
+  if (found->record.for_executors)
+    return error{ec::forbidden, "the certificate of an executor gives no access to the API"};
   return access::identity{.user = found->record.name,
                           .method = access::login_method::service,
                           .credential = id};
@@ -147,6 +171,20 @@ result<client_registry::versioned> client_registry::find(const std::string& id) 
   if (!one)
     return one.error();
   return versioned{std::move(*one), (*stored)->version};
+}
+
+result<client_registry::versioned> client_registry::find_token(const std::string& secret,
+                                                               std::int64_t now) const {
+  const auto digest = link::digest_of(secret);
+  auto found = digest ? find(digest->substr(0, link::service_id_size)) : digest.error();
+  if (!found)
+    return found;
+  if (!link::same_secret(found->record.digest, *digest))
+    return error{ec::unauthorized, "the token is unknown"};
+  if (found->record.token_end != 0 && now > found->record.token_end)
+    return error{ec::unauthorized,
+                 "the token has expired; create a new one with 'tutti client token'"};
+  return found;
 }
 
 /// Whoever needs it first makes it.

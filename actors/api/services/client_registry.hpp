@@ -27,6 +27,8 @@ struct client_record {
   std::vector<std::string> uses{};
   std::int64_t certificate_ms = 0;  ///< how long each certificate holds
   std::int64_t certificate_end = 0; ///< of the newest one
+  /// For executors: it has any number of uses, and `token_end` 0 means that it does not expire.
+  bool for_executors = false;
 
   template <class self = client_record>
   static constexpr auto fields() {
@@ -37,7 +39,8 @@ struct client_record {
                       field(6, "token_end", &self::token_end),
                       field(7, "uses_max", &self::uses_max), field(8, "uses", &self::uses),
                       field(9, "certificate_ms", &self::certificate_ms),
-                      field(10, "certificate_end", &self::certificate_end));
+                      field(10, "certificate_end", &self::certificate_end),
+                      field(250, "for_executors", &self::for_executors));
   }
 };
 
@@ -60,6 +63,13 @@ public:
   result<std::string> enrol(const std::string& secret, const std::string& key_request,
                             std::int64_t now) const;
 
+  /// The same for an executor, which keeps it in memory. Nothing is stored.
+  result<std::string> enrol_executor(const std::string& secret, const std::string& key_request,
+                                     std::int64_t now) const;
+
+  /// `ec::unauthorized` unless the id is that of a token for executors.
+  status check_executor(const std::string& id) const;
+
   /// A certificate for a service that has shown a valid one.
   result<std::string> renew(const std::string& id, const std::string& key_request,
                             std::int64_t now) const;
@@ -77,6 +87,7 @@ private:
   };
 
   result<versioned> find(const std::string& id) const;
+  result<versioned> find_token(const std::string& secret, std::int64_t now) const;
   result<link::credential> authority(std::int64_t now) const;
   result<std::string> certify(versioned client, const std::string& key_request,
                               std::int64_t now) const;

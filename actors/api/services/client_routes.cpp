@@ -29,9 +29,27 @@ boost::json::object client_json(const actors::client_record& x) {
                           {"token_end_time", x.token_end},
                           {"uses", x.uses_max},
                           {"used", x.uses.size()}};
+  if (x.for_executors)
+    out["executor"] = true;
   if (x.certificate_end != 0)
     out["certificate_end_time"] = x.certificate_end;
   return out;
+}
+
+json_result store_client_token(const api_deps& deps, filter_reader& read,
+                               actors::client_record& record) {
+  if (!is_service_name(record.name))
+    return bad_request(
+      "the name [" + record.name
+      + "] must have 1 to 64 letters, digits, '.', '_' and '-', and start with a letter or digit");
+  if (const auto ok = read.check(); !ok)
+    return ok.error();
+  const auto token = actors::client_registry{deps.records}.make_token(record);
+  if (!token)
+    return token.error();
+  auto out = client_json(record);
+  out["token"] = *token;
+  return boost::json::value(std::move(out));
 }
 
 json_result make_client_token(const api_deps& deps, const request& asked) {
@@ -46,18 +64,20 @@ json_result make_client_token(const api_deps& deps, const request& asked) {
     .token_end = now + read.number("valid_s", 3600, 1, longest_s) * ms_per_s,
     .uses_max = read.number("uses", 1, 1, 1000),
     .certificate_ms = read.number("certificate_s", 90 * day_s, 5, longest_s) * ms_per_s};
-  if (!is_service_name(wanted.name))
-    return bad_request(
-      "the name [" + wanted.name
-      + "] must have 1 to 64 letters, digits, '.', '_' and '-', and start with a letter or digit");
-  if (const auto ok = read.check(); !ok)
-    return ok.error();
-  const auto token = actors::client_registry{deps.records}.make_token(wanted);
-  if (!token)
-    return token.error();
-  auto out = client_json(wanted);
-  out["token"] = *token;
-  return boost::json::value(std::move(out));
+  return store_client_token(deps, read, wanted);
+}
+
+json_result make_executor_token(const api_deps& deps, const request& incoming) {
+  const auto now = deps.now();
+  filter_reader read{incoming, now};
+  const auto name = read.text("name");
+  const auto valid_s = read.number("valid_s", 0, 0, policy::client_credential_max_s);
+  actors::client_record record{.name = name.empty() ? "executors" : name,
+                               .created_by = incoming.user,
+                               .create_time = now,
+                               .token_end = valid_s == 0 ? 0 : now + valid_s * ms_per_s,
+                               .for_executors = true};
+  return store_client_token(deps, read, record);
 }
 
 json_result list_clients(const api_deps& deps) {
@@ -87,6 +107,10 @@ void add_client_routes(route_table& to, const deps_ptr& deps) {
          {"POST", path, [deps](const request& asked, const responder& answer) {
             reply(answer, make_client_token(*deps, asked));
           }});
+  to.add(needs::admin_cluster, {"POST", "/api/v3/executors/tokens",
+                                [deps](const request& incoming, const responder& respond) {
+                                  reply(respond, make_executor_token(*deps, incoming));
+                                }});
   add_read(to, needs::admin_cluster, path, [deps](param_reader&) { return list_clients(*deps); });
   to.add(needs::admin_cluster,
          {"DELETE", path + "/{client}", [deps](const request& asked, const responder& answer) {

@@ -94,7 +94,8 @@ private:
         box->post([this, pause, made = clients.identity_of_node(node, now)] {
           const auto ok = made ? hub_.set_identity(*made) : status{made.error()};
           if (ok)
-            return log::info("services-welcome", {{"listen", deps_.listen}});
+            return log::info(deps_.executors ? "executors-welcome" : "services-welcome",
+                             {{"listen", deps_.listen}});
           if (2 * pause == pause_max)
             log::warning("services-must-wait", {{"why", ok.error().message}});
           hub_.after(pause, [this, pause] { get_identity(std::min(2 * pause, pause_max)); });
@@ -103,20 +104,24 @@ private:
   }
 
   void on_join(link::link_no from, const link::join_request& asked) {
-    deps_.in_background(
-      [this, from, asked, box = box_, clients = deps_.clients, now = deps_.now()] {
-        const auto made = asked.address.empty()
-                            ? clients.enrol(asked.secret, asked.key_request, now)
-                            : bad_request("this port is for services; a node joins at 'listen'");
-        link::join_answer answer;
-        if (made) {
-          answer.certificate = *made;
-        } else {
-          answer.refused = made.error().message;
-          answer.try_later = made.error().code == ec::unavailable;
-        }
-        box->post([this, from, answer] { hub_.answer_join(from, answer); });
-      });
+    const auto enrol = deps_.executors ? &client_registry::enrol_executor : &client_registry::enrol;
+    const auto wrong_port = bad_request(
+      deps_.executors ? "this port is for nodes with '--role executor'; a member joins at 'listen'"
+                      : "this port is for services; a node joins at 'listen'");
+    deps_.in_background([this, from, asked, enrol, wrong_port, box = box_, clients = deps_.clients,
+                         now = deps_.now()] {
+      const auto made = asked.address.empty()
+                          ? (clients.*enrol)(asked.secret, asked.key_request, now)
+                          : wrong_port;
+      link::join_answer answer;
+      if (made) {
+        answer.certificate = *made;
+      } else {
+        answer.refused = made.error().message;
+        answer.try_later = made.error().code == ec::unavailable;
+      }
+      box->post([this, from, answer] { hub_.answer_join(from, answer); });
+    });
   }
 
   void on_up(link::link_no number, const std::string& client_id, const std::string& address) {
@@ -126,8 +131,23 @@ private:
     made->client_id = client_id;
     made->address = address;
     links_[number] = std::move(made);
+    if (deps_.executors)
+      deps_.executors->on_up(port_link_of(*links_[number]));
     if (!std::exchange(watching_, true))
       cut_revoked_soon();
+  }
+
+  port_link port_link_of(const served_link& opened) {
+    const auto send = [this, box = box_, to = opened.number](link::service_word kind,
+                                                             std::string payload) {
+      box->post([this, to, kind, payload = std::move(payload)]() mutable {
+        hub_.send(to, kind, std::move(payload));
+      });
+    };
+    const auto close = [this, box = box_, to = opened.number](std::string why) {
+      box->post([this, to, why = std::move(why)] { hub_.close(to, why); });
+    };
+    return {opened.number, opened.client_id, opened.address, send, close};
   }
 
   /// Each request is checked when it comes. This ends those that wait already, and idle links.
@@ -159,12 +179,16 @@ private:
 
   void on_down(link::link_no number, const std::string& why) {
     log::debug("service-link-ended", {{"why", why}});
+    if (deps_.executors)
+      deps_.executors->on_down(number);
     if (const auto gone = links_.extract(number))
       for (const auto& x : gone.mapped()->open)
         abandon(x.second);
   }
 
   void on_frame(link::link_no number, link::service_word kind, std::string_view payload) {
+    if (deps_.executors)
+      return deps_.executors->on_frame(number, kind, payload);
     const auto& from = links_.at(number);
     auto asked = model::decode<link::service_request>(payload);
     if (!asked)
@@ -246,7 +270,9 @@ private:
 } // namespace
 
 result<std::unique_ptr<service_port>> service_port::start(service_port_deps deps) {
-  const auto failed = "cannot listen for services on '" + deps.listen + "' (service-listen): ";
+  const auto failed = deps.executors
+                        ? "cannot listen for executors on '" + deps.listen + "' (executor-listen): "
+                        : "cannot listen for services on '" + deps.listen + "' (service-listen): ";
   try {
     auto made = std::make_unique<listening_port>(std::move(deps));
     if (const auto ok = made->listen(); !ok)

@@ -2,12 +2,33 @@
 
 #include "actors/api/services/client_registry.hpp"
 #include "actors/http/server.hpp"
+#include "actors/transport/peer/service_words.hpp"
 
 #include <functional>
 #include <memory>
 #include <string>
 
 namespace tutti::actors {
+
+/// One connection of a port. Any thread may call its functions, also after the port has closed.
+struct port_link {
+  std::uint64_t number = 0;
+  std::string client_id{};
+  std::string address{};
+  std::function<void(link::service_word, std::string payload)> send{};
+  std::function<void(std::string why)> close{};
+};
+
+/// Gets the connections of a port for executors, on the thread of the port.
+class executor_receiver {
+public:
+  virtual ~executor_receiver() = default;
+
+  virtual void on_up(port_link opened) = 0;
+  virtual void on_frame(std::uint64_t number, link::service_word kind, std::string_view payload)
+    = 0;
+  virtual void on_down(std::uint64_t number) = 0;
+};
 
 struct service_port_deps {
   std::string listen; ///< `IP:PORT`
@@ -20,6 +41,8 @@ struct service_port_deps {
   /// Calls a function on a thread that may wait.
   std::function<void(std::function<void()>)> in_background;
   std::function<std::int64_t()> now;
+  /// Set for the port of executors, which serves no routes.
+  std::shared_ptr<executor_receiver> executors{};
 };
 
 /// Where services connect. Their frames become requests to the route table.

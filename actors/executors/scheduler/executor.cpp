@@ -1,10 +1,8 @@
-#include "actors/executors/files/staging_request.hpp"
 #include "actors/executors/scheduler/credential_runner.hpp"
 #include "actors/executors/scheduler/executor_actor.hpp"
 #include "actors/executors/scheduler/job_words.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/overload.hpp"
-#include "runtime/engine/blob/client.hpp"
 #include "runtime/engine/job/process_spec.hpp"
 
 #include <algorithm>
@@ -28,17 +26,30 @@ executor::behavior_type executor::make_behavior() {
   });
   reserve_for_survivors();
   return {
-    [this](const wire::work& x) { on_work(x); },
+    [this](const wire::work& x) {
+      on_work(x);
+      advance_pool();
+    },
     [this](const wire::job_news& x) { on_news(x.what); },
     [this](const wire::job_asked& x) { on_asked(x); },
-    [this](const wire::job_answer& x) { on_answer(x); },
+    [this](const wire::job_answer& x) {
+      on_answer(x);
+      advance_pool();
+    },
     [this](const wire::job_order& x) { on_order(x); },
     [this](const wire::job_offered& x) { on_offered(x); },
     [this](const wire::room_told& x) { on_room(x.room); },
     [this](const wire::room_wanted&) { tell_room_again(); },
-    [this](const wire::look_around&) { on_look_around(); },
-    [this](const wire::search_confirmed& x) { on_confirmed(x); },
+    [this](const wire::look_around&) {
+      on_look_around();
+      advance_pool();
+    },
+    [this](const wire::search_confirmed& x) {
+      on_confirmed(x);
+      advance_pool();
+    },
     [this](const wire::tell_room&) { on_tell_room(); },
+    [this](const wire::pool_call& x) { on_pool_call(x); },
   };
 }
 
@@ -49,6 +60,7 @@ void executor::on_exit() {
   searches_.clear();
   offers_.clear();
   untold_.clear();
+  pool_.reset();
   deps_ = {};
 }
 
@@ -63,10 +75,14 @@ void executor::on_work(const wire::work& x) {
                },
                [&](const engine::terminate_job& job) { on_terminate(job.step_uuid); },
                [&](const engine::confirm_external_id& job) {
+                 if (pool().confirm_external_id(job.step_uuid, job.seq))
+                   return;
                  order(order_kind::confirm_external_id, job.step_uuid, job.seq);
                  deps_.runner->confirm_external_id(job.step_uuid, job.seq);
                },
                [&](const engine::forget_job& job) {
+                 if (pool().forget(job.step_uuid))
+                   return;
                  order(order_kind::forget, job.step_uuid);
                  forget(job.step_uuid);
                },
@@ -89,6 +105,10 @@ void executor::on_launch(launch_order what) {
     fence_.raise(what.step, what.term);
   if (fence_.is_too_late(what))
     return;
+  if (pool().launch(what))
+    return;
+  if (what.job.awaits_placement)
+    what.job.again = false;
   if (deps_.peers && deps_.skip_fence)
     what.job.find_only = false;
   overflow_.remove(uuid);
@@ -101,7 +121,7 @@ void executor::on_launch(launch_order what) {
                                    : result<bool>{deps_.runner->knows(uuid)};
   if (here && *here)
     resume_here(what);
-  else if (has_rivals() && (what.job.again || may_be_given_up()))
+  else if (has_rivals() && !what.job.awaits_placement && (what.job.again || may_be_given_up()))
     seek(std::move(what));
   else if (!here && what.job.find_only && !queue_.contains(uuid))
     adopt(uuid, what.step); // The runner looks until the disk says something.
@@ -124,6 +144,8 @@ void executor::resume_here(const launch_order& what) {
 }
 
 void executor::on_terminate(const std::string& uuid) {
+  if (pool().terminate(uuid))
+    return;
   order(order_kind::terminate, uuid);
   if (auto i = searches_.find(uuid); i != searches_.end())
     i->second.ended = true;
@@ -233,9 +255,16 @@ void executor::start_job(launch_order what) {
   if (what.job.find_only) {
     queue_.remove(what.job.step_uuid);
     tell(what.step, vanished_job(what.job.step_uuid, deps_.now()));
-  } else if (!queue_.contains(what.job.step_uuid)) {
-    place(std::move(what));
+    return;
   }
+  if (const auto* waiting = queue_.find(what.job.step_uuid)) {
+    // The step would reject a proposal for the earlier order.
+    if (waiting->job.dispatch_count == what.job.dispatch_count)
+      return;
+    what.queue_time = waiting->queue_time;
+    queue_.remove(what.job.step_uuid);
+  }
+  place(std::move(what));
 }
 
 void executor::place(launch_order what) {
@@ -249,7 +278,8 @@ void executor::place(launch_order what) {
   if (what.queue_time == 0)
     what.queue_time = deps_.now();
   error why{ec::bad_request, {}};
-  why.message = jobs::why_nowhere(what.job.needs, room(), rooms_abroad(), &why.reason);
+  if (!pool_->expects_executors())
+    why.message = jobs::why_nowhere(what.job.needs, room(), rooms_abroad(), &why.reason);
   if (!why.message.empty())
     tell(what.step, unfit_job(what.job.step_uuid, why, deps_.now()));
   else if (!must_yield && queue_.size() < share * deps_.queue_max
@@ -297,6 +327,10 @@ void executor::recall(std::size_t count_max) {
 
 bool executor::place_now(const launch_order& what) {
   auto node = place_for(what.job.needs);
+  if (node != 0 && what.job.awaits_placement) {
+    propose_members(what);
+    return true;
+  }
   if (node != places_.self())
     return node != 0 && offer(node, what);
   auto ok = launch_here(what);
@@ -311,13 +345,7 @@ status executor::launch_here(const launch_order& what) {
   auto limits = deps_.limits;
   if (deps_.peers)
     limits.lease_ms = deps_.lease_ms / 2;
-  auto spec = spec_of(what.job, limits, deps_.grace_ms);
-  spec.staging = std::make_shared<const files::staging_request>(
-    files::staging_request{.step = what.step,
-                           .scope = engine::blob_scope_of(what.job.credentials, what.step),
-                           .files = what.job.files,
-                           .isolation = what.job.isolation,
-                           .copies_bundle = !what.job.python});
+  auto spec = staged_spec_of(what, limits, deps_.grace_ms);
   // Its first news may be here before this function ends.
   steps_[what.job.step_uuid] = what.step;
   auto ok = deps_.credentials ? deps_.credentials->launch_for(what.step, what.job.credentials,

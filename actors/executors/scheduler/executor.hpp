@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/executors/pool/executor_pool.hpp"
 #include "actors/executors/scheduler/executor_slots.hpp"
 #include "actors/shard/messages/job_lease.hpp"
 #include "actors/shard/messages/shard_messages.hpp"
@@ -101,6 +102,7 @@ struct executor_deps {
   /// its jobs. A job of a node that a majority has not heard of for all of it is lost: its step
   /// goes on with another attempt.
   std::int64_t lease_ms = wire::job_lease_ms;
+  pool_deps pool{};
   /// Broken on purpose: starts what it is told, whoever may have it. Never set outside tests.
   bool skip_fence = false;
 };

@@ -11,6 +11,8 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -19,7 +21,7 @@
 
 /// The actor that `spawn_executor` makes; only its own files include this. By topic: `executor.cpp`
 /// (orders, places, news), `executor_search.cpp` (who has a job), `executor_offers.cpp` (jobs of
-/// steps that other nodes lead).
+/// steps that other nodes lead), `executor_pool_host.cpp` (executor nodes).
 namespace tutti::actors::execution {
 
 using jobs::launch_order;
@@ -42,14 +44,15 @@ struct job_offer {
   caf::actor_clock::time_point asked{};
 };
 
-class executor : public wire::executor_actor::base {
+class executor : public wire::executor_actor::base, pool_scheduler {
 public:
   using super = wire::executor_actor::base;
 
   executor(caf::actor_config& cfg, executor_deps deps)
     : super(cfg),
       deps_(std::move(deps)),
-      places_(deps_.room) {}
+      places_(deps_.room),
+      pool_(std::in_place, std::move(deps_.pool), static_cast<pool_scheduler&>(*this)) {}
 
   behavior_type make_behavior() override;
 
@@ -169,6 +172,28 @@ private:
   void start_waiting();
   void publish_waiting();
 
+  // -- executor nodes -----------------------------------------------------------------------------
+
+  std::vector<jobs::pool::slot_demand> waiting_jobs() const override;
+  std::optional<launch_order> take_job(const jobs::pool::slot_grant& grant) override;
+  void update_step(const engine::entity_id& step, const engine::job_update& update) override;
+  bool still_leads(const launch_order& order) const override;
+  bool reaches_majority() const override;
+  bool sees_all_live_members() const override;
+  engine::time_ms wall_time() const override;
+
+  std::int64_t pool_time_ms() const;
+
+  /// With the current time.
+  executor_pool& pool();
+
+  /// Ends the handling of each message that may add to the queue or use the pool.
+  void advance_pool();
+  void on_pool_call(const wire::pool_call& call);
+
+  /// Lets a job that awaits its placement run on members.
+  void propose_members(const launch_order& what);
+
   // -- jobs ---------------------------------------------------------------------------------------
 
   void end_job(const std::string& uuid);
@@ -178,6 +203,8 @@ private:
   executor_deps deps_;
   std::unordered_map<std::string, engine::entity_id> steps_; ///< of jobs that are here
   jobs::places places_;
+  std::optional<executor_pool> pool_; ///< until the actor exits
+  std::set<std::int64_t> pool_alarms_;
   std::vector<std::string> survivors_; ///< hold a place, and no step has asked for them
   jobs::queue queue_;                  ///< wait for a place
   /// Jobs that the queue had no room for, with the term of their order. Within that term nobody

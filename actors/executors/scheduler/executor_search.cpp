@@ -305,8 +305,14 @@ void executor::on_look_around() {
 
 void executor::doubt_queue() {
   for (auto& one : queue_.take_all())
-    if (!is_superseded(one))
+{
+    if (is_superseded(one))
+      continue;
+    if (one.job.awaits_placement)
+      queue_.push(std::move(one));
+    else
       seek(std::move(one));
+  }
 }
 
 } // namespace tutti::actors::execution

@@ -1,6 +1,8 @@
 #include "actors/executors/scheduler/job_words.hpp"
 
+#include "actors/executors/files/staging_request.hpp"
 #include "runtime/base/failure_reasons.hpp"
+#include "runtime/engine/blob/client.hpp"
 #include "runtime/engine/job/process_spec.hpp"
 
 #include <algorithm>
@@ -76,6 +78,18 @@ worker::job_spec spec_of(const engine::launch_job& job, const worker::job_limits
   // Two segments of a log always stay, so they must be small beside its bound.
   spec.limits.segment_bytes = std::min(limits.segment_bytes,
                                        std::max<std::int64_t>(1, limits.log_max_bytes / 4));
+  return spec;
+}
+
+worker::job_spec staged_spec_of(const jobs::launch_order& order, const worker::job_limits& limits,
+                                std::int64_t grace_ms) {
+  auto spec = spec_of(order.job, limits, grace_ms);
+  spec.staging = std::make_shared<const files::staging_request>(
+    files::staging_request{.step = order.step,
+                           .scope = engine::blob_scope_of(order.job.credentials, order.step),
+                           .files = order.job.files,
+                           .isolation = order.job.isolation,
+                           .copies_bundle = !order.job.python});
   return spec;
 }
 

@@ -3,6 +3,7 @@
 #include "actors/executors/process/job.hpp"
 #include "runtime/base/error.hpp"
 #include "runtime/engine/messages/outcome.hpp"
+#include "runtime/jobs/order.hpp"
 
 #include <cstdint>
 #include <string>
@@ -26,5 +27,9 @@ worker::job_spec spec_of(const engine::launch_job& job, const worker::job_limits
 /// What the runner's events mean to a step.
 engine::job_update to_update(const std::string& step_uuid, const worker::job_event& event,
                              engine::time_ms now);
+
+/// `spec_of`, with the bundle, the environment and the files of the job.
+worker::job_spec staged_spec_of(const jobs::launch_order& order, const worker::job_limits& limits,
+                                std::int64_t grace_ms);
 
 } // namespace tutti::actors

@@ -1,4 +1,5 @@
 #include "actors/node/cluster/cluster_part.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <caf/send.hpp>
@@ -11,6 +12,19 @@ namespace tutti::actors {
 void cluster_part::wire_up(executor_deps& work) {
   work.peers = this;
   work.steady_now = [this] { return steady_now(); };
+}
+
+void cluster_part::wire_up(std::shared_ptr<pool_handle> pool, pool_deps& deps) {
+  pool_ = std::move(pool);
+  deps.remote_leader = [this](const engine::entity_id& step) {
+    return links_->elsewhere(engine::shard_of(step, shards_));
+  };
+  deps.send = [this](jobs::node_no to, std::string_view payload) {
+    if (to != 0)
+      links_->send(to, link::lane::normal, pool_frame_kind, payload);
+    else if (protocol() >= engine::protocol_4)
+      links_->send_all(static_cast<shard_word>(pool_frame_kind), payload);
+  };
 }
 
 engine::steady_time cluster_part::steady_now() const {

@@ -1,4 +1,5 @@
 #include "actors/cluster/applied_watch.hpp"
+#include "actors/executors/pool/pool_handle.hpp"
 #include "actors/executors/workers/job_broker.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "runtime/base/log.hpp"
@@ -120,6 +121,8 @@ void cluster_part::on_other(cluster::node_no from, link::frame_kind kind,
     applied_->on_frame(from, word, payload);
   else if (kind == broker_frame_kind && broker_)
     broker_->on_frame(from, payload);
+  else if (kind == pool_frame_kind && pool_)
+    pool_->on_member_frame(from, payload);
   else
     rows_->on_frame(from, kind, payload);
 }

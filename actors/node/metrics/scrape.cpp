@@ -2,6 +2,7 @@
 
 #include "actors/node/blobs/blob_part.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
+#include "actors/node/metrics/executors.hpp"
 #include "actors/node/metrics/source_metrics.hpp"
 #include "actors/node/metrics/work.hpp"
 #include "actors/node/security/credential_part.hpp"
@@ -175,6 +176,9 @@ std::string scrape(const sources& from) {
   add_audit_counters(out, from.of.credentials()->audit());
   add_blobs(out, from.of.blob_store());
   add_backup_health(out, from);
+  // If the coordinators did not respond in time, the scheduler on the same threads will not either.
+  if (reports)
+    add_executors(out, *from.of.executors(), wall_ms());
   add_resources(out, from);
   return out.text();
 }

@@ -23,6 +23,12 @@
 
 namespace tutti::actors {
 
+class executor_pool;
+
+} // namespace tutti::actors
+
+namespace tutti::actors {
+
 struct keeper_query;
 struct keeper_report;
 struct log_report;
@@ -383,6 +389,12 @@ struct job_news {
   engine::job_update what;
 };
 
+/// For the `executor_pool` inside the executor.
+struct pool_call {
+  std::function<void(actors::executor_pool&)> task{}; ///< may be empty
+  std::int64_t alarm_ms = 0; ///< of a message to itself: the time that it was set for
+};
+
 /// INTERNAL to the executor: others should hear what there is room for.
 struct tell_room {
   std::uint64_t unused = 0;
@@ -451,6 +463,7 @@ using executor_actor = caf::typed_actor<
   // Other nodes.
   caf::reacts_to<job_asked>, caf::reacts_to<job_answer>, caf::reacts_to<job_order>,
   caf::reacts_to<job_offered>, caf::reacts_to<room_told>, caf::reacts_to<room_wanted>,
+  caf::reacts_to<pool_call>,
   // INTERNAL
   caf::reacts_to<look_around>, caf::reacts_to<search_confirmed>, caf::reacts_to<tell_room>>;
 
@@ -557,6 +570,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::job_offered)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::room_told)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::room_wanted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::tell_room)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::pool_call)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::look_around)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::search_confirmed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(tutti::wire::index_asked)

@@ -17,6 +17,10 @@ enum class service_word : frame_kind {
   answer = 71,
   cancel = 72, ///< a `service_request` with its number only: nobody waits for the answer
   renew = 73,  ///< the body is a certificate request, that of the answer a certificate
+  // Only at the port for executors.
+  executor_frame = 74,
+  store_call = 75,
+  store_reply = 76,
 };
 
 /// A request to the route table. Answers come in any order.

@@ -21,6 +21,14 @@ struct input_file {
   std::string path{}; ///< in the working directory
   model::blob_scope scope{};
   model::step_file file{};
+
+  /// Sent to executors: append members only.
+  template <class Self = input_file>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "path", &Self::path), field(2, "scope", &Self::scope),
+                      field(3, "file", &Self::file));
+  }
 };
 
 struct located_inputs {

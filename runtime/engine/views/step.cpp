@@ -191,6 +191,8 @@ json::value timeline(const run_context& run, const model::step& step, const step
 
 json::object process_json(const model::process_usage& used) {
   json::object out{{"node", used.node}};
+  if (!used.executor.empty())
+    out["executor"] = used.executor;
   if (used.peak_memory_bytes != 0) {
     out["cpu_ms"] = used.cpu_ms;
     out["peak_memory_bytes"] = used.peak_memory_bytes;
@@ -446,7 +448,11 @@ result<attempt_brief> attempt(const shard_reader& from, const run_name& name,
                        state->attempt,
                        state->worker ? std::optional{state->worker->log_bytes} : std::nullopt,
                        state->pod && state->pod->ended ? std::optional{state->pod->last_lines}
-                                                       : std::nullopt};
+                                                       : std::nullopt,
+                       state->executor && (!state->process || state->process->node == 0)
+                         ? state->executor->id
+                         : 0,
+                       std::move(state->logs)};
 }
 
 no_log why_no_log(const shard_reader& from, const run_name& name, const std::string& step_id,

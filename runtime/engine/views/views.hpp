@@ -5,6 +5,7 @@
 #include "runtime/engine/rows/row_reader.hpp"
 #include "runtime/engine/run/signals.hpp"
 #include "runtime/engine/template/use.hpp"
+#include "runtime/model/jobs/executor_job.hpp"
 #include "runtime/model/instance.hpp"
 
 #include <boost/json/fwd.hpp>
@@ -199,6 +200,8 @@ struct attempt_brief {
   std::int64_t number = 0;
   std::optional<std::int64_t> worker_log_bytes{}; ///< set if the log is in rows
   std::optional<std::string> pod_log{};           ///< the last lines of a pod that has finished
+  std::uint64_t executor = 0;                     ///< has the logs until they are in `log_archive`
+  std::optional<model::log_archive> log_archive{};
 };
 
 /// Enough of an attempt to find its log; 0 = the latest.

@@ -32,8 +32,10 @@ struct list_request {
 views::json_result list_json(const shard_reader& from, loop_snapshot loop,
                              const list_request& asked);
 
-/// Says where in the user's code the attempt with this uuid has failed; empty if it cannot tell.
-using place_finder = std::function<std::string(const std::string& step_uuid)>;
+/// Says where in the user's code the latest attempt of the step has failed; empty if it cannot
+/// tell.
+using place_finder
+  = std::function<std::string(const views::run_name& run, const std::string& step_id)>;
 
 /// The `count` most frequent causes.
 views::json_result failures_json(const shard_reader& from, const loop_snapshot& loop,

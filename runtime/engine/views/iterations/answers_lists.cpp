@@ -104,7 +104,7 @@ private:
     out["workflow_run_id"] = steps->back().step.run_id;
     out["step_id"] = step->step.step_id;
     out["tries"] = tries;
-    if (leaf->attempt.process)
+    if (leaf->attempt.process && leaf->attempt.process->executor.empty())
       out["node"] = leaf->attempt.process->node;
     if (has_failed(leaf->attempt) && loop_.statuses.of(number) >= code::retrying) {
       const auto line = job_error_line(leaf->attempt);
@@ -253,7 +253,10 @@ views::json_result failures_json(const shard_reader& from, const loop_snapshot& 
     auto group = cause_json(x, *axes);
     const auto* step = samples->front().as_object().if_contains("failed_step");
     if (step != nullptr && groups.size() < places_max)
-      if (const auto place = find_place(std::string{step->at("step_uuid").as_string()});
+      if (const auto place = find_place({std::string{step->at("workflow_id").as_string()},
+                                         step->at("workflow_instance_id").as_int64(),
+                                         step->at("workflow_run_id").as_int64()},
+                                        std::string{step->at("step_id").as_string()});
           !place.empty())
         group["place"] = place;
     group["samples"] = std::move(*samples);

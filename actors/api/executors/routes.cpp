@@ -1,0 +1,149 @@
+#include "actors/api/executors/routes.hpp"
+
+#include "actors/executors/blobs/blob_service.hpp"
+#include "actors/executors/pool/log_archive.hpp"
+#include "actors/executors/pool/pool_handle.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <thread>
+
+namespace tutti::http {
+
+namespace {
+
+using engine::views::json_result;
+using jobs::pool::executor_info;
+
+std::string executor_id_text(const executor_info& executor) {
+  return fmt::format("{:016x}", executor.ref.id);
+}
+
+boost::json::array user_labels_json(const std::vector<std::string>& labels) {
+  boost::json::array out;
+  for (const auto& label : labels)
+    if (!label.starts_with(model::node_feature::prefix))
+      out.emplace_back(label);
+  return out;
+}
+
+boost::json::object executor_json(const executor_info& executor) {
+  return {{"id", executor_id_text(executor)},
+          {"name", executor.ref.name},
+          {"state", executor.draining ? "draining" : "active"},
+          {"node", executor.node},
+          {"address", executor.address},
+          {"version", executor.version},
+          {"labels", user_labels_json(executor.labels)},
+          {"slots", executor.slots},
+          {"running", executor.running},
+          {"memory_mb", executor.memory_mb},
+          {"memory_used_mb", executor.memory_used_mb},
+          {"start_time", executor.start_time}};
+}
+
+boost::json::object executor_queue_json(const std::vector<jobs::pool::slot_demand>& lanes,
+                                        engine::time_ms now) {
+  boost::json::array by_labels;
+  std::int64_t waiting = 0;
+  std::int64_t oldest_ms = 0;
+  for (const auto& lane : lanes) {
+    const auto waited_ms = std::max<std::int64_t>(0, now - lane.since);
+    by_labels.push_back(boost::json::object{{"labels", user_labels_json(lane.what.labels)},
+                                            {"waiting", lane.count},
+                                            {"oldest_wait_ms", waited_ms}});
+    waiting += lane.count;
+    oldest_ms = std::max(oldest_ms, waited_ms);
+  }
+  return {{"waiting", waiting}, {"oldest_wait_ms", oldest_ms}, {"by_labels", std::move(by_labels)}};
+}
+
+result<actors::pool_status> executor_status(const api_deps& deps) {
+  return deps.executors ? deps.executors->status() : actors::pool_status{};
+}
+
+json_result list_executors(const api_deps& deps) {
+  const auto cluster = executor_status(deps);
+  if (!cluster)
+    return cluster.error();
+  boost::json::array elements;
+  for (const auto& executor : cluster->executors)
+    elements.push_back(executor_json(executor));
+  return boost::json::value(
+    boost::json::object{{"elements", std::move(elements)},
+                        {"queue", executor_queue_json(cluster->waiting, deps.now())}});
+}
+
+/// The executors keep the state, so the request is repeated until they report it.
+json_result set_executor_draining(const api_deps& deps, const request& incoming, bool draining) {
+  constexpr int tries_max = 60;
+  constexpr std::chrono::milliseconds pause{50};
+  const auto name = param_reader{incoming}.required_text("executor");
+  for (int tries = 0; tries < tries_max; ++tries) {
+    const auto cluster = executor_status(deps);
+    if (!cluster)
+      return cluster.error();
+    boost::json::array elements;
+    auto is_done = true;
+    for (const auto& executor : cluster->executors) {
+      if (executor.ref.name != name && executor_id_text(executor) != name)
+        continue;
+      elements.push_back(executor_json(executor));
+      is_done = is_done && executor.draining == draining;
+      deps.executors->post([id = executor.ref.id, draining](actors::executor_pool& pool) {
+        pool.set_draining(id, draining);
+      });
+    }
+    if (elements.empty())
+      return error{ec::not_found,
+                   fmt::format("no connected executor has the name or ID [{}]", name)};
+    if (is_done)
+      return boost::json::value(boost::json::object{{"elements", std::move(elements)}});
+    std::this_thread::sleep_for(pause);
+  }
+  return error{ec::conflict,
+               fmt::format("executor [{}] did not confirm the change; it may be shutting down",
+                           name)};
+}
+
+} // namespace
+
+result<log_text> read_executor_log(const api_deps& deps, engine::views::attempt_brief attempt,
+                                   bool of_stderr, std::int64_t offset, std::int64_t limit) {
+  result<jobs::pool::log_piece> piece = error{ec::not_found, "this node has no executors"};
+  if (!attempt.log_archive && deps.executors)
+    piece = deps.executors->read_log(
+      attempt.executor,
+      {.step_uuid = attempt.step_uuid, .of_stderr = of_stderr, .offset = offset, .limit = limit});
+  if (!attempt.log_archive && !piece && piece.error().code == ec::not_found) {
+    // The executor removes its copy as soon as the end of the attempt is committed.
+    const auto session = deps.read_session();
+    const auto& step = attempt.step;
+    if (auto again = engine::views::attempt(deps.rows,
+                                            {step.workflow_id, step.instance_id, step.run_id},
+                                            step.step_id, attempt.number))
+      attempt.log_archive = std::move(again->log_archive);
+  }
+  if (attempt.log_archive && deps.blobs)
+    piece = actors::read_log_archive(*attempt.log_archive, *deps.blobs, of_stderr, offset, limit);
+  if (!piece)
+    return piece.error();
+  const auto next_offset = piece->offset + std::ssize(piece->text);
+  return log_text{std::move(piece->text), piece->offset, next_offset,
+                  piece->skipped,         piece->size,   std::move(piece->time_marks)};
+}
+
+void add_executor_routes(route_table& table, const deps_ptr& deps) {
+  const std::string path = "/api/v3/executors";
+  add_read(table, needs::view_cluster, path,
+           [deps](param_reader&) { return list_executors(*deps); });
+  for (const auto draining : {true, false})
+    table.add(needs::admin_cluster,
+              {"POST", path + "/{executor}/" + (draining ? "drain" : "uncordon"),
+               [deps, draining](const request& incoming, const responder& respond) {
+                 reply(respond, set_executor_draining(*deps, incoming, draining));
+               }});
+}
+
+} // namespace tutti::http

@@ -1,0 +1,64 @@
+#include "actors/executors/agent/delivered_credentials.hpp"
+
+namespace tutti::actors {
+
+namespace {
+
+bool is_loopback_name(std::string_view host) {
+  return host.starts_with("127.") || host == "[::1]" || host == "localhost";
+}
+
+} // namespace
+
+std::string reachable_server_url(const std::string& url, const std::string& member) {
+  constexpr std::string_view separator = "://";
+  const auto scheme_end = url.find(separator);
+  const auto port_start = url.rfind(':');
+  if (scheme_end == std::string::npos || port_start == scheme_end)
+    return url;
+  const auto host_start = scheme_end + separator.size();
+  const auto member_host = member.substr(0, member.rfind(':'));
+  if (!is_loopback_name(url.substr(host_start, port_start - host_start))
+      || is_loopback_name(member_host))
+    return url;
+  return url.substr(0, host_start) + member_host + url.substr(port_start);
+}
+
+void delivered_credentials::add(const std::string& step_uuid,
+                                const jobs::pool::job_credentials& delivered,
+                                const std::string& member) {
+  const auto convert = [&](const ordered_map<std::string>& variables) {
+    engine::default_environment out;
+    for (const auto& [name, value] : variables)
+      if (name == "TUTTI_SERVER")
+        out.emplace_back(name,
+                         step_server_.empty() ? reachable_server_url(value, member) : step_server_);
+      else if (name != "TUTTI_TLS_SERVER_NAME" || step_server_.empty())
+        out.emplace_back(name, value);
+    return out;
+  };
+  const std::scoped_lock guard{mutex_};
+  by_job_[step_uuid] = {.variables = convert(delivered.variables),
+                        .files = convert(delivered.files),
+                        .masked = delivered.masked,
+                        .masked_names = delivered.masked_names,
+                        .defaults = convert(delivered.defaults)};
+}
+
+void delivered_credentials::remove(const std::string& step_uuid) {
+  const std::scoped_lock guard{mutex_};
+  by_job_.erase(step_uuid);
+}
+
+void delivered_credentials::resolve(engine::credential_request request,
+                                    std::function<void(result<engine::credentials>)> done) {
+  std::unique_lock guard{mutex_};
+  auto found = by_job_.extract(request.step_uuid);
+  guard.unlock();
+  if (found)
+    done(std::move(found.mapped()));
+  else
+    done(error{ec::unavailable, "ended before it was started"});
+}
+
+} // namespace tutti::actors

@@ -1,0 +1,291 @@
+#include "actors/executors/agent/job_agent.hpp"
+
+#include "actors/executors/pool/log_archive.hpp"
+#include "actors/executors/scheduler/job_words.hpp"
+#include "runtime/base/log.hpp"
+#include "runtime/base/overload.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace tutti::actors {
+
+namespace pool = jobs::pool;
+
+namespace {
+
+constexpr std::size_t forgotten_jobs_max = 10'000;
+constexpr std::int64_t heartbeats_per_lease = 12;
+constexpr std::int64_t heartbeat_interval_max_ms = 5000;
+constexpr std::int64_t shutdown_heartbeat_interval_ms = 500;
+
+engine::job_update job_lost_because(const std::string& uuid, std::string why, engine::time_ms now) {
+  auto update = lost_job(uuid, now);
+  update.message = std::move(why);
+  return update;
+}
+
+} // namespace
+
+job_agent::job_agent(pool::executor_info self, agent_host& host, worker::job_runner& runner)
+  : self_(std::move(self)),
+    host_(host),
+    runner_(runner),
+    places_({.slots = self_.slots, .memory_mb = self_.memory_mb, .labels = self_.labels}),
+    forgotten_(1, forgotten_jobs_max) {
+  for (const auto& uuid : runner_.live_jobs()) {
+    survivors_[uuid] = runner_.reserved_memory_mb(uuid);
+    places_.take(uuid, {.labels = {}, .memory_mb = survivors_[uuid]});
+  }
+}
+
+// -- the lease ------------------------------------------------------------------------------------
+
+// A member gives a job up after a whole lease of silence. Heartbeats count for a quarter, and a
+// supervisor runs on for another half, which leaves a quarter to stop the process.
+bool job_agent::has_lease() const {
+  return ack_ && host_.steady_ms() - ack_->sent_ms < ack_->lease_ms / 4;
+}
+
+void job_agent::on_connected() {
+  starts_received_ = 0;
+  exit_confirmed_ = false;
+  tick();
+}
+
+std::int64_t job_agent::tick() {
+  std::erase_if(survivors_, [this](const auto& survivor) {
+    if (runner_.is_live(survivor.first))
+      return false;
+    places_.free(survivor.first);
+    return true;
+  });
+  send_heartbeat();
+  for (auto& [uuid, target] : jobs_)
+    if (target.phase == job_phase::ended)
+      report(uuid, target);
+    else if (target.phase != job_phase::waiting)
+      report_log_tail(uuid, target);
+  return std::min((ack_ ? ack_->lease_ms : default_lease_ms) / heartbeats_per_lease,
+                  shutting_down_ ? shutdown_heartbeat_interval_ms : heartbeat_interval_max_ms);
+}
+
+void job_agent::send_heartbeat() {
+  pool::heartbeat beat{.info = self_,
+                       .starts_received = starts_received_,
+                       .sent_ms = host_.steady_ms()};
+  beat.info.draining = self_.draining || shutting_down_;
+  for (const auto& [uuid, memory_mb] : survivors_)
+    beat.jobs.set(uuid, memory_mb);
+  for (const auto& [uuid, target] : jobs_)
+    if (target.phase != job_phase::ended)
+      beat.jobs.set(uuid, target.memory_mb);
+  host_.send({.body = std::move(beat)});
+}
+
+void job_agent::on_ack(const pool::heartbeat_ack& ack) {
+  // Their steps may have continued with other attempts.
+  if (ack_ && ack.sent_ms - ack_->sent_ms > ack_->lease_ms / 2)
+    for (const auto& uuid : std::exchange(waiting_, {}))
+      end_unstarted(jobs_.at(uuid),
+                    job_lost_because(uuid,
+                                     fmt::format("The executor [{}] was disconnected for too long",
+                                                 self_.ref.name),
+                                     host_.wall_time()));
+  ack_ = ack;
+  exit_confirmed_ = ack.may_exit;
+  if (!has_lease())
+    return;
+  runner_.keep_alive();
+  start_waiting();
+}
+
+void job_agent::begin_shutdown() {
+  shutting_down_ = true;
+  send_heartbeat();
+}
+
+// -- requests of members --------------------------------------------------------------------------
+
+void job_agent::on_frame(pool::frame frame) {
+  std::visit(overload{
+               [this](pool::heartbeat_ack& body) { on_ack(body); },
+               [this](pool::run_request& body) { on_run(std::move(body)); },
+               [this](pool::forget_request& body) { on_forget(body.step_uuid); },
+               [this](pool::confirm_request& body) {
+                 runner_.confirm_external_id(body.step_uuid, body.seq);
+               },
+               [this](pool::drain_request& body) {
+                 if (std::exchange(self_.draining, body.draining) != body.draining)
+                   host_.save_draining(body.draining);
+                 send_heartbeat();
+               },
+               [this](pool::log_request& body) { on_log_request(body); },
+               [](auto& /*for members*/) {},
+             },
+             frame.body);
+}
+
+void job_agent::on_run(pool::run_request request) {
+  starts_received_ += request.session != 0 ? 1 : 0;
+  const auto uuid = request.order.job.step_uuid;
+  if (const auto found = jobs_.find(uuid); found != jobs_.end()) {
+    report(uuid, found->second);
+    if (request.stop)
+      stop(uuid, found->second);
+    return;
+  }
+  // Without a lease the request may be stale. A current one is repeated.
+  if (forgotten_.is_finished(uuid) || !has_lease())
+    return;
+  const auto has_run = runner_.has_record(uuid);
+  if (!has_run)
+    return;
+  const auto& order = request.order;
+  auto& added = jobs_[uuid];
+  added = {.step = order.step,
+           .scope = engine::blob_scope_of(order.job.credentials, order.step),
+           .memory_mb = order.job.needs.memory_mb};
+  if (*has_run) {
+    survivors_.erase(uuid);
+    places_.take(uuid, order.job.needs);
+    if (const auto attached = runner_.attach(uuid); !attached)
+      log::warning("job-not-attached", {{"why", attached.error().message}});
+    runner_.keep_alive();
+    if (request.stop)
+      stop(uuid, added);
+  } else if (request.stop) {
+    end_unstarted(added, unstarted_job(uuid, host_.wall_time()));
+  } else if (request.session != self_.ref.session) {
+    end_unstarted(added, job_lost_because(uuid,
+                                          fmt::format("The executor [{}] has no record of the "
+                                                      "process; it may have restarted",
+                                                      self_.ref.name),
+                                          host_.wall_time()));
+  } else if (!request.credentials.failure.empty()) {
+    auto failure = unfit_job(uuid, {ec::unavailable, request.credentials.failure},
+                             host_.wall_time());
+    if (!request.credentials.failure_reason.empty())
+      failure.reason = request.credentials.failure_reason;
+    end_unstarted(added, std::move(failure));
+  } else {
+    added.phase = job_phase::waiting;
+    added.request = std::move(request);
+    waiting_.push_back(uuid);
+    start_waiting();
+  }
+}
+
+void job_agent::stop(const std::string& uuid, job& target) {
+  if (target.phase == job_phase::waiting) {
+    std::erase(waiting_, uuid);
+    end_unstarted(target, unstarted_job(uuid, host_.wall_time()));
+  } else if (target.phase == job_phase::running) {
+    // It fails if the job has ended meanwhile, whose report is then on its way.
+    (void)runner_.terminate(uuid, -1);
+  }
+}
+
+void job_agent::on_forget(const std::string& uuid) {
+  forgotten_.finish(uuid);
+  const auto found = jobs_.find(uuid);
+  if (found == jobs_.end())
+    return;
+  found->second.forgotten = true;
+  stop(uuid, found->second);
+  if (found->second.phase != job_phase::ended)
+    return;
+  host_.erase(uuid);
+  jobs_.erase(found);
+}
+
+void job_agent::on_log_request(const pool::log_request& request) {
+  pool::log_response response{.node = request.node, .number = request.number};
+  if (auto piece = host_.read_log(request.step_uuid, request.of_stderr, request.offset,
+                                  request.limit))
+    response.piece = std::move(*piece);
+  host_.send({.body = std::move(response)});
+}
+
+// -- jobs -----------------------------------------------------------------------------------------
+
+void job_agent::start_waiting() {
+  for (auto at = waiting_.begin(); at != waiting_.end() && has_lease();) {
+    auto& next = jobs_.at(*at);
+    const auto& needs = next.request->order.job.needs;
+    const auto started = jobs::can_run(needs, places_.own(true))
+                           ? host_.launch(*next.request, ack_->lease_ms / 2, ack_->login_required)
+                           : error{ec::overloaded, {}};
+    if (!started && started.error().code == ec::overloaded) {
+      ++at;
+      continue;
+    }
+    if (started) {
+      places_.take(*at, needs);
+      next.phase = job_phase::running;
+      next.request.reset();
+    } else {
+      end_unstarted(next, unfit_job(*at, started.error(), host_.wall_time()));
+    }
+    at = waiting_.erase(at);
+  }
+}
+
+void job_agent::end_unstarted(job& target, engine::job_update update) {
+  target.phase = job_phase::ended;
+  target.request.reset();
+  target.update = std::move(update);
+  report(target.update->step_uuid, target);
+}
+
+void job_agent::on_update(engine::job_update update) {
+  const auto uuid = update.step_uuid;
+  const auto found = jobs_.find(uuid);
+  if (found == jobs_.end() || found->second.phase != job_phase::running)
+    return;
+  auto& target = found->second;
+  if (update.process)
+    update.process->executor = self_.ref.name;
+  target.update = std::move(update);
+  if (!pool::is_final(*target.update))
+    return report(uuid, target);
+  target.phase = job_phase::storing_logs;
+  const auto size = target.forgotten ? 0 : log_size(logs_of(uuid));
+  if (size > inline_log_max_bytes)
+    host_.store_logs(uuid, target.scope);
+  else
+    on_logs_stored(uuid, size == 0 ? model::log_archive{} : archive_log_tail(logs_of(uuid)));
+}
+
+void job_agent::on_logs_stored(const std::string& step_uuid, model::log_archive logs) {
+  auto& target = jobs_.at(step_uuid);
+  target.phase = job_phase::ended;
+  target.update->logs = std::move(logs);
+  places_.free(step_uuid);
+  report(step_uuid, target);
+  if (target.forgotten)
+    on_forget(step_uuid);
+  start_waiting();
+}
+
+void job_agent::report(const std::string& uuid, const job& target) {
+  const auto is_complete = target.phase != job_phase::storing_logs;
+  host_.send({.body = pool::job_report{.step = target.step,
+                                       .step_uuid = uuid,
+                                       .update = is_complete ? target.update : std::nullopt}});
+}
+
+void job_agent::report_log_tail(const std::string& uuid, job& target) {
+  const auto size = log_size(logs_of(uuid));
+  if (std::exchange(target.reported_log_bytes, size) != size)
+    host_.send({.body = pool::job_report{.step = target.step,
+                                         .step_uuid = uuid,
+                                         .log_tail = archive_log_tail(logs_of(uuid))}});
+}
+
+log_reader job_agent::logs_of(const std::string& uuid) {
+  return std::bind_front(&agent_host::read_log, &host_, uuid);
+}
+
+} // namespace tutti::actors

@@ -1,0 +1,120 @@
+#pragma once
+
+#include "actors/executors/process/job_runner.hpp"
+#include "runtime/jobs/fence.hpp"
+#include "runtime/jobs/places.hpp"
+#include "runtime/jobs/pool/messages.hpp"
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+
+namespace tutti::actors {
+
+/// What a `job_agent` needs of its process. No function may wait for the network.
+class agent_host {
+public:
+  virtual ~agent_host() = default;
+
+  virtual std::int64_t steady_ms() const = 0;
+  virtual engine::time_ms wall_time() const = 0;
+
+  /// To the member. Dropped while there is no connection.
+  virtual void send(const jobs::pool::frame& frame) = 0;
+
+  /// Gives the job to the runner. Its supervisor stops it after `lease_ms` without `keep_alive`.
+  virtual status launch(const jobs::pool::run_request& request, std::int64_t lease_ms,
+                        bool login_required)
+    = 0;
+
+  virtual result<jobs::pool::log_piece> read_log(const std::string& step_uuid, bool of_stderr,
+                                                 std::int64_t offset, std::int64_t limit)
+    = 0;
+
+  /// Stores long logs as a blob, and then calls `job_agent::on_logs_stored`.
+  virtual void store_logs(const std::string& step_uuid, const model::blob_scope& scope) = 0;
+
+  /// Removes the run directory.
+  virtual void erase(const std::string& step_uuid) = 0;
+
+  virtual void save_draining(bool draining) = 0;
+};
+
+/// The jobs of an executor node: starts what members request, and reports on each job until its
+/// step has recorded the end. Used by one thread.
+class job_agent {
+public:
+  /// The heartbeats of an executor that its member has not acknowledged yet assume this lease.
+  static constexpr std::int64_t default_lease_ms = 60'000;
+
+  job_agent(jobs::pool::executor_info self, agent_host& host, worker::job_runner& runner);
+
+  /// A member has accepted a new connection.
+  void on_connected();
+  void on_frame(jobs::pool::frame frame);
+  void on_update(engine::job_update update);
+  void on_logs_stored(const std::string& step_uuid, model::log_archive logs);
+
+  /// Sends a heartbeat and repeats reports. Returns the time until the next call.
+  std::int64_t tick();
+
+  /// Whether a recent heartbeat was acknowledged, so that no member can have given up its jobs.
+  bool has_lease() const;
+
+  /// Takes no more jobs, whatever members request.
+  void begin_shutdown();
+
+  std::size_t job_count() const { return jobs_.size(); }
+
+  /// It is shutting down, has no jobs, and none is on its way.
+  bool may_exit() const { return shutting_down_ && exit_confirmed_ && jobs_.empty(); }
+
+private:
+  enum class job_phase : std::uint8_t {
+    waiting,
+    running,
+    storing_logs,
+    ended,
+  };
+
+  struct job {
+    engine::entity_id step{};
+    model::blob_scope scope{};
+    std::int64_t memory_mb = 0;
+    job_phase phase = job_phase::running;
+    std::optional<jobs::pool::run_request> request{}; ///< while it waits for a slot
+    std::optional<engine::job_update> update{};       ///< the latest
+    std::int64_t reported_log_bytes = 0;
+    bool forgotten = false;
+  };
+
+  void on_ack(const jobs::pool::heartbeat_ack& ack);
+  void on_run(jobs::pool::run_request request);
+  void on_forget(const std::string& uuid);
+  void on_log_request(const jobs::pool::log_request& request);
+  void stop(const std::string& uuid, job& target);
+  void start_waiting();
+  void end_unstarted(job& target, engine::job_update update);
+  void report(const std::string& uuid, const job& target);
+  void report_log_tail(const std::string& uuid, job& target);
+  void send_heartbeat();
+  std::function<result<jobs::pool::log_piece>(bool, std::int64_t, std::int64_t)>
+  logs_of(const std::string& uuid);
+
+  jobs::pool::executor_info self_;
+  agent_host& host_;
+  worker::job_runner& runner_;
+  jobs::places places_;
+  std::map<std::string, job> jobs_;
+  std::deque<std::string> waiting_;
+  /// Processes of an earlier session that no member has asked for, and the MB that they reserve.
+  std::map<std::string, std::int64_t> survivors_;
+  jobs::fence forgotten_;
+  std::optional<jobs::pool::heartbeat_ack> ack_;
+  std::uint64_t starts_received_ = 0;
+  bool shutting_down_ = false;
+  bool exit_confirmed_ = false;
+};
+
+} // namespace tutti::actors

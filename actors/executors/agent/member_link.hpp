@@ -1,0 +1,72 @@
+#pragma once
+
+#include "actors/executors/pool/store_calls.hpp"
+#include "actors/transport/peer/service_hub.hpp"
+
+#include <future>
+#include <map>
+#include <mutex>
+
+namespace tutti::actors {
+
+/// An executor's connection to one of several members. When it breaks, the next member is tried,
+/// for ever. Its thread calls the handlers, and only that thread may use the functions without a
+/// note.
+class member_link {
+public:
+  struct handlers {
+    std::function<void()> on_connected{};
+    std::function<void(std::string_view payload)> on_frame{};
+    /// The member has rejected the certificate. No further connection is made.
+    std::function<void(error)> on_rejected{};
+  };
+
+  /// @pre `addresses` is not empty
+  member_link(std::vector<std::string> addresses, handlers on);
+
+  /// Starts to connect. Any thread.
+  status open(const link::node_identity& identity);
+
+  /// Ends the thread, and fails all calls. Any other thread.
+  void stop();
+
+  /// Any thread may use its `post` and `after`.
+  link::service_hub& hub() { return hub_; }
+
+  bool is_connected() const;
+
+  /// `HOST:PORT` of the current member.
+  const std::string& address() const { return addresses_[current_]; }
+
+  void send(std::string payload);
+
+  /// Leaves the current member.
+  void reconnect(const std::string& why);
+
+  /// The member works, so the next reconnection needs no backoff.
+  void reset_backoff() { backoff_ = {}; }
+
+  /// Waits for the reply. Fails with `ec::unavailable` without a connection. Any other thread.
+  result<store_reply> call(store_call request);
+
+private:
+  void dial();
+  void on_frame(link::link_no from, link::service_word kind, std::string_view payload);
+  void on_down(link::link_no from, const std::string& why);
+  void on_welcome(const store_reply& welcome);
+  void set_accepted(link::link_no accepted);
+
+  std::vector<std::string> addresses_;
+  handlers on_;
+  std::size_t current_ = 0;
+  link::link_no dialed_ = 0;
+  std::chrono::milliseconds backoff_{};
+  bool failure_logged_ = false;
+  mutable std::mutex mutex_; ///< guards the next three
+  link::link_no accepted_ = 0;
+  std::uint64_t last_call_ = 0;
+  std::map<std::uint64_t, std::promise<store_reply>> calls_;
+  link::service_hub hub_;
+};
+
+} // namespace tutti::actors

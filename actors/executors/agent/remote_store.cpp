@@ -1,0 +1,115 @@
+#include "actors/executors/agent/remote_store.hpp"
+
+#include "actors/executors/blobs/file_io.hpp"
+#include "actors/executors/blobs/sha256.hpp"
+
+#include <fmt/core.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+
+namespace tutti::actors {
+
+result<std::int64_t> remote_store::size_of(const model::blob_scope& scope,
+                                           const std::string& sha256) {
+  const auto reply = call_({.scope = scope, .sha256 = sha256});
+  return reply ? result<std::int64_t>{reply->size} : reply.error();
+}
+
+status remote_store::read_pieces(const model::blob_scope& scope, const std::string& sha256,
+                                 std::int64_t offset, std::int64_t length,
+                                 const std::function<status(std::string_view)>& sink) {
+  for (auto end = offset + length; offset < end;) {
+    const auto reply
+      = call_({.scope = scope, .sha256 = sha256, .offset = offset, .size = end - offset});
+    if (!reply)
+      return reply.error();
+    if (auto taken = sink(reply->bytes); !taken || reply->bytes.empty())
+      return taken;
+    offset += std::ssize(reply->bytes);
+    end = std::min(end, reply->size);
+  }
+  return unit{};
+}
+
+result<std::string> remote_store::read(const model::blob_scope& scope, const std::string& sha256,
+                                       std::int64_t offset, std::int64_t length) {
+  std::string bytes;
+  const auto done = read_pieces(scope, sha256, offset, length, [&](std::string_view piece) {
+    bytes += piece;
+    return status{unit{}};
+  });
+  return done ? result<std::string>{std::move(bytes)} : done.error();
+}
+
+status remote_store::fetch(const model::blob_scope& scope, const std::string& sha256, int fd) {
+  blobs::sha256_hasher hasher;
+  auto done = read_pieces(scope, sha256, 0, model::blob_max_bytes, [&](std::string_view piece) {
+    hasher.add(piece);
+    return blobs::write_fully(fd, "a copy of blob " + sha256, piece);
+  });
+  if (done && hasher.finish() != sha256)
+    return error{ec::corrupt, fmt::format("the bytes of blob {} do not match its digest", sha256)};
+  return done;
+}
+
+result<model::blob_ref> remote_store::store_file(const model::blob_scope& scope, int fd) {
+  struct stat facts = {};
+  if (::fstat(fd, &facts) != 0 || !S_ISREG(facts.st_mode))
+    return bad_request("only a regular file can be stored as a blob");
+  const std::int64_t size = facts.st_size;
+  return upload(scope, size, [fd, size](std::int64_t offset) {
+    return blobs::read_at(fd, "the file", offset,
+                          std::min(size - offset, model::blob_piece_max_bytes));
+  });
+}
+
+result<model::blob_ref> remote_store::store_bytes(const model::blob_scope& scope,
+                                                  std::string_view bytes) {
+  return upload(scope, std::ssize(bytes), [bytes](std::int64_t offset) -> result<std::string> {
+    return std::string{bytes.substr(static_cast<std::size_t>(offset), model::blob_piece_max_bytes)};
+  });
+}
+
+result<model::blob_ref> remote_store::upload(const model::blob_scope& scope, std::int64_t size,
+                                             const piece_source& source) {
+  blobs::sha256_hasher hasher;
+  for (std::int64_t offset = 0; offset < size; offset += model::blob_piece_max_bytes) {
+    const auto piece = source(offset);
+    if (!piece)
+      return piece.error();
+    hasher.add(*piece);
+  }
+  const model::blob_ref ref{scope.workflow_id, scope.instance_id, hasher.finish(), size};
+  const auto upload_id = fmt::format("{:x}-{}", session_, ++upload_count_);
+  for (std::int64_t offset = 0;;) {
+    auto piece = source(offset);
+    const auto reply = piece ? call_({.kind = store_call::kind_type::upload_piece,
+                                      .scope = scope,
+                                      .sha256 = ref.sha256,
+                                      .offset = offset,
+                                      .size = size,
+                                      .upload_id = upload_id,
+                                      .bytes = std::move(*piece)})
+                             : piece.error();
+    if (!reply)
+      return reply.error();
+    if (reply->is_complete)
+      return ref;
+    // Another member does not have the earlier pieces.
+    if (reply->next_offset <= offset || reply->next_offset > size)
+      return error{ec::unavailable, "the upload was interrupted"};
+    offset = reply->next_offset;
+  }
+}
+
+result<engine::views::located_inputs>
+remote_store::locate_inputs(const engine::entity_id& step, const ordered_map<std::string>& inputs) {
+  auto reply
+    = call_({.kind = store_call::kind_type::locate_inputs, .step = step, .inputs = inputs});
+  if (!reply)
+    return reply.error();
+  return engine::views::located_inputs{std::move(reply->files), std::move(reply->directories)};
+}
+
+} // namespace tutti::actors

@@ -1,0 +1,142 @@
+#include "actors/executors/pool/executor_pool.hpp"
+#include "runtime/base/log.hpp"
+
+// The executors that are connected to this member.
+namespace tutti::actors {
+
+namespace pool = jobs::pool;
+
+namespace {
+
+ordered_map<std::string> to_variable_map(const engine::default_environment& variables) {
+  ordered_map<std::string> out;
+  for (const auto& [name, value] : variables)
+    out.set(name, value);
+  return out;
+}
+
+pool::job_credentials to_job_credentials(const result<engine::credentials>& found) {
+  if (!found)
+    return {.failure = found.error().message, .failure_reason = std::string{found.error().reason}};
+  return {.variables = to_variable_map(found->variables),
+          .files = to_variable_map(found->files),
+          .masked = found->masked,
+          .masked_names = found->masked_names,
+          .defaults = to_variable_map(found->defaults)};
+}
+
+} // namespace
+
+void executor_pool::on_connected(std::uint64_t link, executor_connection connection) {
+  connections_[link] = {.connection = std::move(connection)};
+}
+
+void executor_pool::on_disconnected(std::uint64_t link) {
+  const auto closed = connections_.extract(link);
+  const auto* info = closed ? slots_.find(closed.mapped().executor) : nullptr;
+  if (!info || info->link != link)
+    return;
+  log::info("executor-disconnected",
+            {{"name", info->ref.name}, {"running", std::to_string(info->running)}});
+  on_roster(deps_.node, slots_.list());
+  slots_.remove(closed.mapped().executor);
+  on_roster(deps_.node, slots_.list());
+  roster_changed_ = true;
+}
+
+void executor_pool::on_executor_frame(std::uint64_t link, pool::frame frame) {
+  const auto from = connections_.find(link);
+  if (from == connections_.end())
+    return;
+  if (auto* beat = std::get_if<pool::heartbeat>(&frame.body))
+    return on_heartbeat(link, std::move(*beat));
+  frame.executor = from->second.executor;
+  if (frame.executor == 0)
+    return;
+  if (auto* report = std::get_if<pool::job_report>(&frame.body)) {
+    if (report->update && pool::is_final(*report->update))
+      slots_.on_job_ended(frame.executor, report->step_uuid);
+    if (const auto leader = deps_.remote_leader ? deps_.remote_leader(report->step) : 0)
+      return send_to_member(leader, frame);
+    on_report(frame.executor, std::move(*report));
+  } else if (auto* response = std::get_if<pool::log_response>(&frame.body)) {
+    if (response->node != deps_.node)
+      return send_to_member(response->node, frame);
+    on_log_response(std::move(*response));
+  }
+}
+
+void executor_pool::on_heartbeat(std::uint64_t link, pool::heartbeat beat) {
+  auto& from = connections_.at(link);
+  const auto ref = beat.info.ref;
+  const auto* known = slots_.find(ref.id);
+  if (!scheduler_.reaches_majority())
+    return from.connection.close("this node does not reach a majority of the members");
+  if (known && known->ref.session != ref.session) {
+    log::warning("executor-id-in-use", {{"name", ref.name}, {"other", known->ref.name}});
+    return from.connection.close("another process with this data directory is connected");
+  }
+  // A heartbeat on a link that the executor has replaced already.
+  if (known && known->link > link)
+    return from.connection.close("the executor has a newer connection");
+  if (!known)
+    log::info("executor-connected", {{"name", ref.name}, {"address", from.connection.address}});
+  from.executor = ref.id;
+  beat.info.node = deps_.node;
+  beat.info.link = link;
+  beat.info.address = from.connection.address;
+  const pool::heartbeat_ack ack{.sent_ms = beat.sent_ms,
+                                .lease_ms = deps_.lease_ms,
+                                .login_required = deps_.login_required && deps_.login_required(),
+                                .may_exit = beat.info.draining && !slots_.has_grants(ref.id)};
+  const auto changed = slots_.on_heartbeat(std::move(beat));
+  write({ref.id, ack});
+  if (!changed)
+    return;
+  routes_[ref.id] = {.info = *slots_.find(ref.id), .heard_ms = now_ms_};
+  // Other members need the route before they get a grant.
+  send_to_member(0, {.body = pool::roster{slots_.list()}});
+}
+
+void executor_pool::deliver(pool::frame frame) {
+  const auto* run = std::get_if<pool::run_request>(&frame.body);
+  if (run && run->session != 0 && deps_.credentials && slots_.find(frame.executor))
+    deliver_with_credentials(std::move(frame));
+  else
+    write(frame);
+}
+
+/// They are looked up here, so that `$TUTTI_SERVER` names the member that the executor reaches.
+void executor_pool::deliver_with_credentials(pool::frame frame) {
+  auto& run = std::get<pool::run_request>(frame.body);
+  engine::credential_request request{.step = run.order.step,
+                                     .step_uuid = run.order.job.step_uuid,
+                                     .order = run.order.job.credentials,
+                                     .is_local = true};
+  auto& source = *deps_.credentials;
+  if (const auto defaults = source.is_needed(request.order) ? std::nullopt
+                                                            : source.defaults_for(request)) {
+    run.credentials.defaults = to_variable_map(*defaults);
+    return write(frame);
+  }
+  source.resolve(std::move(request), [post = deps_.post,
+                                      waiting = std::make_shared<pool::frame>(std::move(frame))](
+                                       const result<engine::credentials>& found) {
+    std::get<pool::run_request>(waiting->body).credentials = to_job_credentials(found);
+    post([waiting](executor_pool& self) { self.write(*waiting); });
+  });
+}
+
+void executor_pool::write(const pool::frame& frame) {
+  const auto* info = slots_.find(frame.executor);
+  if (!info)
+    return;
+  connections_.at(info->link).connection.send(pool::encode_frame(frame));
+  const auto* run = std::get_if<pool::run_request>(&frame.body);
+  if (run && run->session != 0)
+    slots_.on_start_sent(frame.executor, *run);
+  else if (run)
+    slots_.release(frame.executor, run->grant);
+}
+
+} // namespace tutti::actors

@@ -1,0 +1,207 @@
+#include "actors/executors/pool/executor_pool.hpp"
+
+#include "runtime/base/overload.hpp"
+
+#include <algorithm>
+#include <tuple>
+
+// Time, the traffic between members, and the requests of the API.
+namespace tutti::actors {
+
+namespace pool = jobs::pool;
+
+namespace {
+
+constexpr std::int64_t pool_tick_ms = 1000;
+constexpr std::int64_t announcement_interval_ms = 100;
+/// After this time without a roster, the executors of a member count as disconnected.
+constexpr std::int64_t roster_timeout_ms = 4000;
+constexpr std::size_t demand_lanes_max = 256;
+constexpr std::size_t open_log_reads_max = 1000;
+constexpr std::int64_t log_read_timeout_ms = 4000;
+
+} // namespace
+
+bool executor_pool::is_idle() const {
+  return routes_.empty() && assignments_.empty() && log_reads_.empty() && announced_demand_.empty()
+         && !roster_changed_ && slots_.remote_demand().empty();
+}
+
+std::optional<std::int64_t> executor_pool::advance() {
+  if (!deps_.expects_executors && is_idle())
+    return std::nullopt;
+  if (now_ms_ >= next_tick_ms_)
+    tick();
+  grant_slots();
+  if (const auto lanes = deps_.send ? own_demand() : announced_demand_;
+      roster_changed_ || lanes != announced_demand_) {
+    // The first job after a pause must not wait for the interval.
+    if (now_ms_ < next_announcement_ms_ && lanes.empty() == announced_demand_.empty())
+      return next_announcement_ms_;
+    announce();
+  }
+  return is_idle() ? std::nullopt : std::optional{next_tick_ms_};
+}
+
+void executor_pool::tick() {
+  const auto was_suspended = now_ms_ - next_tick_ms_ > deps_.lease_ms / 4;
+  if (was_suspended || !scheduler_.reaches_majority() || !scheduler_.sees_all_live_members())
+    listening_since_ms_ = now_ms_;
+  next_tick_ms_ = now_ms_ + pool_tick_ms;
+  slots_.expire(now_ms_);
+  if (!slots_.empty()) {
+    on_roster(deps_.node, slots_.list());
+    roster_changed_ = true;
+  }
+  for (auto& [id, known] : routes_)
+    known.connected = known.connected && now_ms_ - known.heard_ms < roster_timeout_ms;
+  review_assignments();
+  std::erase_if(routes_, [this](const auto& entry) {
+    return now_ms_ - entry.second.heard_ms > 2 * deps_.lease_ms;
+  });
+  std::erase_if(log_reads_, [this](const auto& entry) {
+    if (entry.second.deadline_ms > now_ms_)
+      return false;
+    entry.second.done(error{ec::unavailable, "the executor did not send the log; try again"});
+    return true;
+  });
+  // Demand expires at the other members unless it is repeated.
+  if (!announced_demand_.empty())
+    announce();
+}
+
+std::vector<pool::slot_demand> executor_pool::own_demand() const {
+  if (!expects_executors() || !scheduler_.reaches_majority())
+    return {};
+  auto lanes = scheduler_.waiting_jobs();
+  if (lanes.size() > demand_lanes_max) {
+    std::ranges::sort(lanes, {}, [](const pool::slot_demand& lane) {
+      return std::tuple{!lane.what.is_hook, -lane.priority, lane.since};
+    });
+    lanes.resize(demand_lanes_max);
+  }
+  return lanes;
+}
+
+void executor_pool::grant_slots() {
+  if (slots_.empty())
+    return;
+  slots_.set_demand(deps_.node, own_demand(), now_ms_);
+  std::map<jobs::node_no, pool::grant_batch> batches;
+  while (auto next = slots_.next_grant(now_ms_)) {
+    auto& [member, grant] = *next;
+    if (member != deps_.node) {
+      batches[member].grants.push_back(std::move(grant));
+    } else if (assign(grant)) {
+      slots_.set_demand(deps_.node, own_demand(), now_ms_);
+    } else {
+      slots_.release(grant.executor.id, grant.number);
+      slots_.set_demand(deps_.node, {}, now_ms_);
+    }
+  }
+  for (auto& [member, batch] : batches)
+    send_to_member(member, {.body = std::move(batch)});
+}
+
+void executor_pool::announce() {
+  next_announcement_ms_ = now_ms_ + announcement_interval_ms;
+  if (std::exchange(roster_changed_, false))
+    send_to_member(0, {.body = pool::roster{slots_.list()}});
+  auto lanes = deps_.send ? own_demand() : announced_demand_;
+  if (!lanes.empty() || !announced_demand_.empty())
+    send_to_member(0, {.body = pool::demand_report{.lanes = lanes}});
+  announced_demand_ = std::move(lanes);
+}
+
+void executor_pool::send_to_member(jobs::node_no member, const pool::frame& frame) const {
+  if (deps_.send)
+    deps_.send(member, pool::encode_frame(frame));
+}
+
+void executor_pool::send_to_executor(pool::frame frame) {
+  if (slots_.find(frame.executor))
+    return deliver(std::move(frame));
+  const auto found = routes_.find(frame.executor);
+  if (found != routes_.end() && found->second.info.node != deps_.node)
+    send_to_member(found->second.info.node, frame);
+}
+
+void executor_pool::on_member_frame(jobs::node_no from, pool::frame frame) {
+  std::visit(overload{
+               [&](pool::roster& body) { on_roster(from, std::move(body.executors)); },
+               [&](pool::demand_report& body) {
+                 for (const auto& grant : body.unused)
+                   slots_.release(grant.executor.id, grant.number);
+                 slots_.set_demand(from, std::move(body.lanes), now_ms_);
+               },
+               [&](pool::grant_batch& body) { on_grants(from, body.grants); },
+               [&](pool::job_report& body) { on_report(frame.executor, std::move(body)); },
+               [&](pool::log_response& body) { on_log_response(std::move(body)); },
+               [&](auto& /*for an executor*/) { deliver(std::move(frame)); },
+             },
+             frame.body);
+}
+
+void executor_pool::on_roster(jobs::node_no from, std::vector<pool::executor_info> executors) {
+  for (auto& [id, known] : routes_)
+    if (known.info.node == from)
+      known.connected = false;
+  for (auto& info : executors) {
+    auto& known = routes_[info.ref.id];
+    known = {.info = std::move(info), .heard_ms = now_ms_};
+  }
+}
+
+pool_status executor_pool::status() const {
+  pool_status out{.executors = slots_.list()};
+  for (const auto& [id, known] : routes_)
+    if (known.connected && known.info.node != deps_.node && !slots_.find(id))
+      out.executors.push_back(known.info);
+  std::ranges::sort(out.executors, {}, [](const pool::executor_info& info) {
+    return std::tie(info.ref.name, info.ref.id);
+  });
+  auto lanes = slots_.remote_demand();
+  for (auto& lane : own_demand())
+    lanes.push_back(std::move(lane));
+  std::map<std::vector<std::string>, pool::slot_demand> by_labels;
+  for (auto& lane : lanes) {
+    std::erase_if(lane.what.labels, [](const std::string& label) {
+      return label.starts_with(model::node_feature::prefix);
+    });
+    auto& sum = by_labels[lane.what.labels];
+    sum.what.labels = lane.what.labels;
+    sum.since = sum.count == 0 ? lane.since : std::min(sum.since, lane.since);
+    sum.count += lane.count;
+  }
+  for (auto& [labels, sum] : by_labels)
+    out.waiting.push_back(std::move(sum));
+  return out;
+}
+
+void executor_pool::set_draining(std::uint64_t executor, bool draining) {
+  send_to_executor({executor, pool::drain_request{draining}});
+}
+
+void executor_pool::read_log(std::uint64_t executor, pool::log_request request, log_handler done) {
+  const auto found = routes_.find(executor);
+  if (found == routes_.end() || !found->second.connected)
+    return done(error{ec::not_found, "the executor is not connected"});
+  if (log_reads_.size() >= open_log_reads_max)
+    return done(error{ec::overloaded, "too many logs of executors are being read; try again"});
+  request.node = deps_.node;
+  request.number = ++last_log_read_;
+  log_reads_[request.number] = {std::move(done), now_ms_ + log_read_timeout_ms};
+  send_to_executor({executor, std::move(request)});
+}
+
+void executor_pool::on_log_response(pool::log_response response) {
+  const auto open = log_reads_.extract(response.number);
+  if (!open)
+    return;
+  if (response.piece)
+    open.mapped().done(std::move(*response.piece));
+  else
+    open.mapped().done(error{ec::not_found, "the executor has no log of this attempt"});
+}
+
+} // namespace tutti::actors

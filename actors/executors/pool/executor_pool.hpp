@@ -1,0 +1,188 @@
+#pragma once
+
+#include "runtime/engine/job/credentials.hpp"
+#include "runtime/jobs/pool/slot_allocator.hpp"
+
+#include <functional>
+#include <memory>
+#include <unordered_map>
+
+namespace tutti::actors {
+
+class executor_pool;
+
+using pool_task = std::function<void(executor_pool&)>;
+
+/// The kind of a frame between members that holds a `jobs::pool::frame`.
+inline constexpr std::uint16_t pool_frame_kind = 61;
+
+/// What the pool needs of its node.
+struct pool_deps {
+  jobs::node_no node = 1;
+  /// Whether the node listens for executors, so that jobs wait for one.
+  bool expects_executors = false;
+  /// The jobs of an executor that is silent for this long are lost.
+  std::int64_t lease_ms = 60'000;
+  /// To a member; 0 = to all others. Null on a single node, as is the next.
+  std::function<void(jobs::node_no, std::string_view payload)> send{};
+  /// The member that leads the step; 0 if that is this one, or is not known.
+  std::function<jobs::node_no(const engine::entity_id&)> remote_leader{};
+  std::function<bool()> login_required{};
+  std::shared_ptr<engine::credential_source> credentials{}; ///< may be null
+  /// Runs a task on the pool's thread. Any thread may call it.
+  std::function<void(pool_task)> post{};
+};
+
+/// What the pool needs of the job scheduler, on whose thread it runs.
+class pool_scheduler {
+public:
+  virtual ~pool_scheduler() = default;
+
+  virtual std::vector<jobs::pool::slot_demand> waiting_jobs() const = 0;
+  /// Removes the next job that may use the slot from the queue.
+  virtual std::optional<jobs::launch_order> take_job(const jobs::pool::slot_grant& grant) = 0;
+  virtual void update_step(const engine::entity_id& step, const engine::job_update& update) = 0;
+  virtual bool still_leads(const jobs::launch_order& order) const = 0;
+  virtual bool reaches_majority() const = 0;
+  /// False while a member is silent for this node but not for the majority. Its executors may then
+  /// be alive without this node knowing.
+  virtual bool sees_all_live_members() const = 0;
+  virtual engine::time_ms wall_time() const = 0;
+};
+
+/// The connection of one executor. Any thread may call its functions.
+struct executor_connection {
+  std::string address{};
+  std::function<void(std::string payload)> send{};
+  std::function<void(std::string why)> close{};
+};
+
+/// The executors and the waiting jobs of the whole cluster.
+struct pool_status {
+  std::vector<jobs::pool::executor_info> executors{};
+  std::vector<jobs::pool::slot_demand> waiting{}; ///< one entry for each set of labels
+};
+
+/// A member's side of executor nodes. It grants the slots of the executors that are connected here
+/// (`connections.cpp`), and follows the jobs of the steps that this node leads (`assignments.cpp`).
+///
+/// Nothing here is durable. A job runs at most once because its step commits the executor and its
+/// session before the job is sent, and no other process may start it from then on.
+class executor_pool {
+public:
+  using log_handler = std::function<void(result<jobs::pool::log_piece>)>;
+
+  executor_pool(pool_deps deps, pool_scheduler& scheduler)
+    : deps_(std::move(deps)),
+      scheduler_(scheduler),
+      slots_(deps_.node) {}
+
+  /// Sets the monotonic time for the calls that follow.
+  void set_time(std::int64_t now_ms) { now_ms_ = now_ms; }
+
+  /// Does what is due, and gives waiting jobs to free slots. Call it after other calls, and after
+  /// the queue has grown. Returns when it is needed again, if ever.
+  std::optional<std::int64_t> advance();
+
+  /// Whether a job that no member can run waits for an executor.
+  bool expects_executors() const { return deps_.expects_executors || !routes_.empty(); }
+
+  // -- requests of steps; false if the job is not on an executor ----------------------------------
+
+  bool launch(jobs::launch_order& order);
+  bool terminate(const std::string& step_uuid);
+  bool confirm_external_id(const std::string& step_uuid, std::int64_t seq);
+  bool forget(const std::string& step_uuid);
+
+  // -- frames -------------------------------------------------------------------------------------
+
+  void on_connected(std::uint64_t link, executor_connection connection);
+  void on_disconnected(std::uint64_t link);
+  void on_executor_frame(std::uint64_t link, jobs::pool::frame frame);
+  void on_member_frame(jobs::node_no from, jobs::pool::frame frame);
+
+  // -- the API ------------------------------------------------------------------------------------
+
+  pool_status status() const;
+  void set_draining(std::uint64_t executor, bool draining);
+  /// `done` is called once, unless the node stops.
+  void read_log(std::uint64_t executor, jobs::pool::log_request request, log_handler done);
+
+private:
+  /// Where an executor was last connected. Kept until its lease has expired.
+  struct route {
+    jobs::pool::executor_info info{};
+    std::int64_t heard_ms = 0;
+    bool connected = true;
+  };
+
+  struct connection_state {
+    executor_connection connection{};
+    std::uint64_t executor = 0; ///< known from its first heartbeat on
+  };
+
+  struct assignment {
+    model::executor_ref executor{};
+    /// Absent until the step has committed the executor, and for a job that was only reported.
+    std::optional<jobs::launch_order> order{};
+    std::optional<jobs::pool::slot_grant> grant{};
+    bool stop = false;
+    bool accepted = false; ///< the executor has reported that it has the job
+    bool started = false;
+    bool ended = false;
+    std::int64_t since_ms = 0;
+    std::int64_t next_request_ms = 0;
+    std::int64_t backoff_ms = 0;
+    std::pair<jobs::node_no, std::uint64_t> sent_through{}; ///< member and link
+    model::log_archive log_tail{};
+  };
+
+  struct open_log_read {
+    log_handler done{};
+    std::int64_t deadline_ms = 0;
+  };
+
+  // executor_pool.cpp
+  bool is_idle() const;
+  void tick();
+  void grant_slots();
+  void announce();
+  std::vector<jobs::pool::slot_demand> own_demand() const;
+  void send_to_member(jobs::node_no member, const jobs::pool::frame& frame) const;
+  void send_to_executor(jobs::pool::frame frame);
+  void on_roster(jobs::node_no from, std::vector<jobs::pool::executor_info> executors);
+  void on_log_response(jobs::pool::log_response response);
+
+  // connections.cpp
+  void on_heartbeat(std::uint64_t link, jobs::pool::heartbeat beat);
+  void deliver(jobs::pool::frame frame);
+  void deliver_with_credentials(jobs::pool::frame frame);
+  void write(const jobs::pool::frame& frame);
+
+  // assignments.cpp
+  bool assign(const jobs::pool::slot_grant& grant);
+  void on_grants(jobs::node_no from, const std::vector<jobs::pool::slot_grant>& grants);
+  void return_grant(assignment& job);
+  void request(assignment& job);
+  void on_report(std::uint64_t executor, jobs::pool::job_report report);
+  void review_assignments();
+  void review(assignment& job);
+
+  pool_deps deps_;
+  pool_scheduler& scheduler_;
+  jobs::pool::slot_allocator slots_;
+  std::map<std::uint64_t, connection_state> connections_;
+  std::map<std::uint64_t, route> routes_;
+  std::map<std::string, assignment> assignments_;
+  std::map<std::uint64_t, open_log_read> log_reads_;
+  std::uint64_t last_log_read_ = 0;
+  std::vector<jobs::pool::slot_demand> announced_demand_;
+  bool roster_changed_ = false;
+  std::int64_t now_ms_ = 0;
+  std::int64_t next_tick_ms_ = 0;
+  std::int64_t next_announcement_ms_ = 0;
+  /// Before this time, the node could not have heard every executor.
+  std::int64_t listening_since_ms_ = 0;
+};
+
+} // namespace tutti::actors

@@ -1,0 +1,140 @@
+#include "actors/executors/pool/log_archive.hpp"
+
+#include "runtime/model/stored.hpp"
+
+#include <algorithm>
+
+namespace tutti::actors {
+
+using jobs::pool::log_piece;
+
+namespace {
+
+constexpr std::int64_t archive_piece_bytes = std::int64_t{1} << 20U;
+
+/// Stored: append members only.
+struct archive_entry {
+  bool of_stderr = false;
+  std::int64_t end_offset = 0; ///< in the stream
+  std::int64_t position = 0;   ///< of the record in the archive
+  std::int64_t length = 0;
+
+  template <class Self = archive_entry>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "of_stderr", &Self::of_stderr),
+                      field(2, "end_offset", &Self::end_offset),
+                      field(3, "position", &Self::position), field(4, "length", &Self::length));
+  }
+};
+
+/// Stored: append members only.
+struct archive_index {
+  std::vector<archive_entry> entries{};
+
+  template <class Self = archive_index>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "entries", &Self::entries));
+  }
+};
+
+std::int64_t stream_size(const log_reader& read, bool of_stderr) {
+  const auto first = read(of_stderr, 0, 1);
+  return first ? first->size : 0;
+}
+
+/// `tail_bytes` 0 = everything.
+result<std::int64_t> write_streams(const log_reader& read, std::int64_t tail_bytes,
+                                   const std::function<status(std::string_view)>& write) {
+  archive_index index;
+  std::int64_t position = 0;
+  for (const auto of_stderr : {false, true}) {
+    const auto size = stream_size(read, of_stderr);
+    auto offset = tail_bytes == 0 ? 0 : std::max<std::int64_t>(0, size - tail_bytes);
+    while (offset < size) {
+      const auto piece = read(of_stderr, offset, std::min(size - offset, archive_piece_bytes));
+      if (!piece)
+        return piece.error();
+      if (piece->text.empty())
+        break;
+      const auto record = model::encode(*piece);
+      if (const auto written = write(record); !written)
+        return written.error();
+      offset = piece->offset + std::ssize(piece->text);
+      index.entries.push_back({of_stderr, offset, position, std::ssize(record)});
+      position += std::ssize(record);
+    }
+  }
+  const auto written = index.entries.empty() ? status{unit{}} : write(model::encode(index));
+  return written ? result<std::int64_t>{position} : written.error();
+}
+
+template <class T>
+result<T> read_archive_record(const model::log_archive& archive, engine::blob_client& blobs,
+                              std::int64_t position, std::int64_t length) {
+  if (archive.blob.sha256.empty()) {
+    if (position < 0 || position > std::ssize(archive.bytes))
+      return error{ec::corrupt, "the stored log of the attempt is damaged"};
+    return model::decode<T>(std::string_view{archive.bytes}.substr(
+      static_cast<std::size_t>(position), static_cast<std::size_t>(length)));
+  }
+  const auto bytes = blobs.read(archive.blob.scope(), archive.blob.sha256, position, length);
+  return bytes ? model::decode<T>(*bytes) : bytes.error();
+}
+
+} // namespace
+
+std::int64_t log_size(const log_reader& read) {
+  return stream_size(read, false) + stream_size(read, true);
+}
+
+model::log_archive archive_log_tail(const log_reader& read) {
+  model::log_archive archive;
+  const auto position = write_streams(read, inline_log_max_bytes, [&](std::string_view bytes) {
+    archive.bytes += bytes;
+    return status{unit{}};
+  });
+  if (!position)
+    return {};
+  archive.index_position = *position;
+  return archive;
+}
+
+result<std::int64_t> write_log_archive(const log_reader& read,
+                                       const std::function<status(std::string_view)>& write) {
+  return write_streams(read, 0, write);
+}
+
+result<log_piece> read_log_archive(const model::log_archive& archive, engine::blob_client& blobs,
+                                   bool of_stderr, std::int64_t offset, std::int64_t limit) {
+  const auto total = archive.blob.sha256.empty() ? std::ssize(archive.bytes) : archive.blob.size;
+  if (total == 0)
+    return log_piece{.offset = offset};
+  const auto index = read_archive_record<archive_index>(archive, blobs, archive.index_position,
+                                                        total - archive.index_position);
+  if (!index)
+    return index.error();
+  std::int64_t size = 0;
+  const archive_entry* found = nullptr;
+  for (const auto& entry : index->entries) {
+    if (entry.of_stderr != of_stderr)
+      continue;
+    size = entry.end_offset;
+    if (!found && offset < entry.end_offset)
+      found = &entry;
+  }
+  if (!found)
+    return log_piece{.offset = offset, .size = size};
+  auto piece = read_archive_record<log_piece>(archive, blobs, found->position, found->length);
+  if (!piece)
+    return piece;
+  const auto before = std::clamp<std::int64_t>(offset - piece->offset, 0, std::ssize(piece->text));
+  piece->text = piece->text.substr(static_cast<std::size_t>(before),
+                                   static_cast<std::size_t>(limit));
+  piece->offset += before;
+  piece->skipped = piece->offset - offset;
+  piece->size = size;
+  return piece;
+}
+
+} // namespace tutti::actors

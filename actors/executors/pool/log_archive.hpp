@@ -1,0 +1,33 @@
+#pragma once
+
+#include "runtime/engine/blob/client.hpp"
+#include "runtime/jobs/pool/messages.hpp"
+
+#include <functional>
+
+/// The logs of a job that ran on an executor. An archive is a sequence of stored `log_piece`
+/// records, followed by their index, so a read needs only the index and one piece.
+namespace tutti::actors {
+
+/// An attempt's row holds logs up to this size, and this much of the end of a stream otherwise.
+inline constexpr std::int64_t inline_log_max_bytes = 2048;
+
+using log_reader = std::function<result<jobs::pool::log_piece>(bool of_stderr, std::int64_t offset,
+                                                               std::int64_t limit)>;
+
+/// Of both streams together, including dropped bytes; 0 if they cannot be read.
+std::int64_t log_size(const log_reader& read);
+
+/// The last `inline_log_max_bytes` of each stream, in `log_archive::bytes`.
+model::log_archive archive_log_tail(const log_reader& read);
+
+/// Writes all that is kept of both streams. Returns the position of the index.
+result<std::int64_t> write_log_archive(const log_reader& read,
+                                       const std::function<status(std::string_view)>& write);
+
+/// Reads from `offset` on, at most to the end of one piece. May block on the blob store.
+result<jobs::pool::log_piece> read_log_archive(const model::log_archive& archive,
+                                               engine::blob_client& blobs, bool of_stderr,
+                                               std::int64_t offset, std::int64_t limit);
+
+} // namespace tutti::actors

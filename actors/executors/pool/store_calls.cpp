@@ -1,0 +1,57 @@
+#include "actors/executors/pool/store_calls.hpp"
+
+#include "actors/executors/blobs/blob_service.hpp"
+
+#include <algorithm>
+
+namespace tutti::actors {
+
+namespace {
+
+result<store_reply> serve_blob_read(const store_call& call, blobs::blob_service& blobs) {
+  const auto blob = blobs.find(call.scope, call.sha256);
+  if (!blob)
+    return blob.error();
+  const auto length = std::min({call.size, model::blob_piece_max_bytes, blob->size - call.offset});
+  if (call.offset < 0 || length <= 0)
+    return store_reply{.size = blob->size};
+  auto bytes = blobs.read_range(*blob, call.offset, length);
+  if (!bytes)
+    return bytes.error();
+  return store_reply{.bytes = std::move(*bytes), .size = blob->size};
+}
+
+result<store_reply> serve_blob_upload(store_call& call, blobs::blob_service& blobs) {
+  const auto progress = blobs.upload(
+    {call.scope, call.sha256, call.upload_id, call.size, call.offset, std::move(call.bytes)});
+  if (!progress)
+    return progress.error();
+  return store_reply{.next_offset = progress->next_offset, .is_complete = progress->is_complete};
+}
+
+result<store_reply> serve_input_search(const store_call& call, const input_locator& locate) {
+  auto found = locate(call.step, call.inputs);
+  if (!found)
+    return found.error();
+  return store_reply{.files = std::move(found->files),
+                     .directories = std::move(found->directories)};
+}
+
+} // namespace
+
+store_reply serve_store_call(store_call call, blobs::blob_service& blobs,
+                             const input_locator& locate) {
+  result<store_reply> reply = bad_request("this member does not know the call; upgrade it");
+  if (call.kind == store_call::kind_type::read_blob)
+    reply = serve_blob_read(call, blobs);
+  else if (call.kind == store_call::kind_type::upload_piece)
+    reply = serve_blob_upload(call, blobs);
+  else if (call.kind == store_call::kind_type::locate_inputs)
+    reply = serve_input_search(call, locate);
+  if (!reply)
+    return {.number = call.number, .code = reply.error().code, .message = reply.error().message};
+  reply->number = call.number;
+  return std::move(*reply);
+}
+
+} // namespace tutti::actors

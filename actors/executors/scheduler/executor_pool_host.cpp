@@ -1,0 +1,85 @@
+#include "actors/executors/scheduler/executor_actor.hpp"
+
+#include <algorithm>
+#include <chrono>
+
+namespace tutti::actors::execution {
+
+std::vector<jobs::pool::slot_demand> executor::waiting_jobs() const {
+  std::vector<jobs::pool::slot_demand> out;
+  for (const auto* source : {&queue_, &overflow_})
+    for (auto& lane : source->lanes())
+      out.push_back({std::move(lane.what), lane.count, lane.since, lane.priority});
+  return out;
+}
+
+std::optional<launch_order> executor::take_job(const jobs::pool::slot_grant& grant) {
+  const auto fits = [&](const jobs::needs& what) { return jobs::pool::fits(what, grant); };
+  auto next = queue_.take(fits);
+  while (next && is_superseded(*next))
+    next = queue_.take(fits);
+  // Jobs that were sent back may be the only ones that fit, while others fill the queue.
+  if (const auto refused = next ? std::nullopt : overflow_.take(fits))
+    send(deps_.peer(engine::shard_of(refused->step, deps_.shards)),
+         wire::request{refused->step, engine::make_message(engine::resume_entity{}), 0});
+  recall(2);
+  publish_waiting();
+  return next;
+}
+
+void executor::update_step(const engine::entity_id& step, const engine::job_update& update) {
+  tell(step, update);
+}
+
+bool executor::still_leads(const launch_order& order) const {
+  return !is_superseded(order);
+}
+
+bool executor::reaches_majority() const {
+  return !may_be_given_up();
+}
+
+bool executor::sees_all_live_members() const {
+  return !deps_.peers || std::ranges::all_of(members_in_full(), [](const jobs::peer& member) {
+    return member.silent_ms == 0 || member.agreed_silence_ms > 0;
+  });
+}
+
+engine::time_ms executor::wall_time() const {
+  return deps_.now();
+}
+
+std::int64_t executor::pool_time_ms() const {
+  return clock().now().time_since_epoch() / std::chrono::milliseconds{1};
+}
+
+executor_pool& executor::pool() {
+  pool_->set_time(pool_time_ms());
+  return *pool_;
+}
+
+void executor::advance_pool() {
+  const auto due_ms = pool().advance();
+  if (!due_ms || (!pool_alarms_.empty() && *pool_alarms_.begin() <= *due_ms))
+    return;
+  pool_alarms_.insert(*due_ms);
+  delayed_send(this, std::chrono::milliseconds{std::max<std::int64_t>(1, *due_ms - pool_time_ms())},
+               wire::pool_call{.alarm_ms = *due_ms});
+}
+
+void executor::on_pool_call(const wire::pool_call& call) {
+  pool_alarms_.erase(call.alarm_ms);
+  if (call.task)
+    call.task(pool());
+  advance_pool();
+}
+
+void executor::propose_members(const launch_order& what) {
+  engine::job_update proposal;
+  proposal.step_uuid = what.job.step_uuid;
+  proposal.phase = engine::job_update::phase_type::placed;
+  proposal.dispatch_count = what.job.dispatch_count;
+  tell(what.step, proposal);
+}
+
+} // namespace tutti::actors::execution

@@ -1,0 +1,57 @@
+#include "actors/node/executors/executor_directory.hpp"
+
+#include "actors/node/data_folder.hpp"
+#include "actors/transport/peer/durable_file.hpp"
+
+#include <fcntl.h>
+#include <fmt/core.h>
+#include <sys/file.h>
+
+#include <fstream>
+#include <random>
+
+namespace tutti::actors {
+
+std::uint64_t random_executor_number() {
+  std::random_device source;
+  return std::uniform_int_distribution<std::uint64_t>{1}(source);
+}
+
+result<executor_directory> executor_directory::open(const std::filesystem::path& path) {
+  std::error_code failure;
+  if (std::filesystem::exists(path / "format", failure))
+    return bad_request(fmt::format("{} is the data directory of a member; give the executor "
+                                   "another one with --data",
+                                   path.string()));
+  if (const auto prepared = prepare_data_folder(path); !prepared)
+    return prepared.error();
+  executor_directory out{.path = std::filesystem::canonical(path, failure),
+                         .lock = worker::unique_fd{
+                           ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)}};
+  if (!out.lock || ::flock(out.lock.get(), LOCK_EX | LOCK_NB) != 0)
+    return error{ec::conflict, fmt::format("another executor uses the data directory {}; give "
+                                           "each one its own with --data",
+                                           path.string())};
+  const auto id_file = out.path / "executor-id";
+  if (std::ifstream in{id_file}; in >> std::hex >> out.id && out.id != 0)
+    return out;
+  out.id = random_executor_number();
+  if (const auto saved = write_durable_file(id_file, fmt::format("{:016x}\n", out.id)); !saved)
+    return saved.error();
+  return out;
+}
+
+bool executor_directory::is_draining() const {
+  std::error_code failure;
+  return std::filesystem::exists(path / "draining", failure);
+}
+
+status executor_directory::save_draining(bool draining) const {
+  if (draining)
+    return write_durable_file(path / "draining", "");
+  std::error_code failure;
+  std::filesystem::remove(path / "draining", failure);
+  return failure ? error{ec::io, failure.message()} : status{unit{}};
+}
+
+} // namespace tutti::actors

@@ -1,0 +1,123 @@
+#include "actors/node/executors/executor_port.hpp"
+
+#include "actors/executors/pool/pool_handle.hpp"
+#include "actors/executors/pool/store_calls.hpp"
+#include "actors/node/blobs/blob_part.hpp"
+#include "actors/node/cluster/cluster_part.hpp"
+#include "actors/node/file_part.hpp"
+#include "actors/node/node.hpp"
+#include "runtime/engine/messages/protocol.hpp"
+#include "runtime/model/stored.hpp"
+
+#include <atomic>
+#include <map>
+
+namespace tutti::actors {
+
+namespace {
+
+/// Of all executors of this member. Each call holds up to one piece of a blob.
+constexpr std::size_t open_store_calls_max = 256;
+
+/// Checks each connection, and passes its frames to the pool or to the blob threads.
+class executor_gateway final : public executor_receiver {
+public:
+  executor_gateway(node& member, std::function<void(std::function<void()>)> in_background)
+    : node_(member),
+      in_background_(std::move(in_background)) {}
+
+  void on_up(port_link opened) override {
+    const auto session = std::make_shared<executor_session>();
+    session->port = std::move(opened);
+    sessions_[session->port.number] = session;
+    node_.executors()->post([session](executor_pool& pool) {
+      const auto& port = session->port;
+      pool.on_connected(
+        port.number,
+        {port.address, std::bind_front(port.send, link::service_word::executor_frame), port.close});
+    });
+    in_background_([&member = node_, session] { welcome(member, *session); });
+  }
+
+  void on_frame(std::uint64_t number, link::service_word kind, std::string_view payload) override {
+    const auto& session = sessions_.at(number);
+    if (!session->accepted)
+      return session->port.close("this port is for executors");
+    if (kind == link::service_word::store_call)
+      return on_store_call(session, payload);
+    auto frame = jobs::pool::decode_frame(payload);
+    if (!frame)
+      return session->port.close("a frame cannot be read: " + frame.error().message);
+    node_.executors()->post([number, decoded = std::move(*frame)](executor_pool& pool) mutable {
+      pool.on_executor_frame(number, std::move(decoded));
+    });
+  }
+
+  void on_down(std::uint64_t number) override {
+    if (sessions_.erase(number) > 0)
+      node_.executors()->post([number](executor_pool& pool) { pool.on_disconnected(number); });
+  }
+
+private:
+  struct executor_session {
+    port_link port{};
+    std::atomic<bool> accepted{false};
+  };
+
+  static void welcome(const node& member, executor_session& session) {
+    auto allowed = client_registry{member.records()}.check_executor(session.port.client_id);
+    if (allowed && member.cluster() && member.cluster()->protocol() < engine::protocol_4)
+      allowed = error{ec::unavailable, "executors can join when all members are upgraded"};
+    session.accepted = allowed.has_value();
+    store_reply reply;
+    if (!allowed)
+      reply = {.code = allowed.error().code, .message = allowed.error().message};
+    session.port.send(link::service_word::store_reply, model::encode(reply));
+    if (!allowed)
+      session.port.close(reply.message);
+  }
+
+  void on_store_call(const std::shared_ptr<executor_session>& session, std::string_view payload) {
+    auto call = model::decode<store_call>(payload);
+    if (!call)
+      return session->port.close("a call cannot be read: " + call.error().message);
+    if (*open_calls_ >= open_store_calls_max)
+      return session->port.send(
+        link::service_word::store_reply,
+        model::encode(store_reply{.number = call->number,
+                                  .code = ec::overloaded,
+                                  .message = "the member is busy with other transfers"}));
+    ++*open_calls_;
+    node_.blob_store().run(
+      [&member = node_, session, open = open_calls_, request = std::move(*call)]() mutable {
+        const auto reply = serve_store_call(std::move(request), *member.blob_store().service(),
+                                            input_locator_of(member));
+        --*open;
+        session->port.send(link::service_word::store_reply, model::encode(reply));
+      });
+  }
+
+  node& node_;
+  std::function<void(std::function<void()>)> in_background_;
+  std::map<std::uint64_t, std::shared_ptr<executor_session>> sessions_;
+  std::shared_ptr<std::atomic<std::size_t>> open_calls_
+    = std::make_shared<std::atomic<std::size_t>>(0);
+};
+
+} // namespace
+
+result<std::unique_ptr<service_port>>
+start_executor_port(node& member, const std::string& address, std::size_t links_max,
+                    const std::function<void(std::function<void()>)>& in_background) {
+  return service_port::start(
+    {.listen = address,
+     .node = member.id(),
+     .links_max = links_max,
+     .clients = client_registry{member.records()},
+     .serve = {},
+     .in_background = in_background,
+     .now = wall_ms,
+     .executors = std::make_shared<executor_gateway>(member, in_background)});
+}
+
+} // namespace tutti::actors

@@ -1,0 +1,288 @@
+#include "actors/node/executors/executor_process.hpp"
+
+#include "actors/executors/agent/delivered_credentials.hpp"
+#include "actors/executors/blobs/file_io.hpp"
+#include "actors/executors/pool/log_archive.hpp"
+#include "actors/executors/process/isolation/node_isolation.hpp"
+#include "actors/executors/scheduler/credential_runner.hpp"
+#include "actors/executors/scheduler/job_words.hpp"
+#include "actors/node/file_part.hpp"
+#include "actors/node/runner_setup.hpp"
+#include "actors/node/version.hpp"
+#include "actors/transport/sockets/readiness.hpp"
+#include "runtime/base/list_text.hpp"
+#include "runtime/base/log.hpp"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <iostream>
+#include <thread>
+
+namespace tutti::actors {
+
+namespace {
+
+constexpr std::int64_t executor_stop_grace_ms = 10'000;
+/// A member that acknowledges no heartbeat for this long is left for another.
+constexpr std::int64_t first_ack_timeout_ms = 10'000;
+constexpr std::int64_t left_run_retention_ms = 86'400'000;
+
+engine::time_ms executor_wall_ms() {
+  return std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds{1};
+}
+
+std::string executor_name_of(const config::node_options& options) {
+  std::array<char, 256> host{};
+  if (!options.executor_name.empty() || ::gethostname(host.data(), host.size() - 1) != 0)
+    return options.executor_name;
+  return host.data();
+}
+
+} // namespace
+
+result<std::unique_ptr<executor_process>>
+executor_process::open(const config::node_options& options, std::function<void()> on_outcome) {
+  auto directory = executor_directory::open(options.data);
+  if (!directory)
+    return directory.error();
+  auto process = std::make_unique<executor_process>(options, std::move(*directory),
+                                                    std::move(on_outcome));
+  if (const auto opened = process->open_runners(); !opened)
+    return opened.error();
+  return process;
+}
+
+executor_process::executor_process(const config::node_options& options,
+                                   executor_directory directory, std::function<void()> on_outcome)
+  : options_(options),
+    directory_(std::move(directory)),
+    on_outcome_(std::move(on_outcome)),
+    link_(split_list(options.join),
+          {.on_connected = [this] { on_connected(); },
+           .on_frame = [this](std::string_view payload) { on_frame(payload); },
+           .on_rejected = [this](error why) { finish(std::move(why)); }}),
+    store_(std::make_shared<remote_store>(std::bind_front(&member_link::call, &link_), session_)),
+    credentials_(std::make_shared<delivered_credentials>(options.step_server)) {}
+
+status executor_process::open_runners() {
+  auto runs = runner_options_of(options_, directory_.path / "runs");
+  auto isolation = node_isolation::open(options_, runs.step_binary);
+  if (!isolation)
+    return isolation.error();
+  isolation_ = std::move(*isolation);
+  auto runner = worker::process_runner::open(
+    std::move(runs), [this](const std::string& uuid, const worker::job_event& event) {
+      files_->runner()->on_runner_event(uuid, event);
+    });
+  if (!runner)
+    return runner.error();
+  runner_ = std::move(*runner);
+  cleaner_ = std::make_unique<worker::run_cleaner>(
+    runner_, worker::cleaner_options{.keep_ms = left_run_retention_ms, .now_ms = executor_wall_ms});
+  sandbox_source sandboxes{
+    .plan = [this](const auto& job) { return isolation_->plan(job, login_required_); },
+    .may_wait = [this](const auto& job) { return isolation_->plan_may_wait(job, login_required_); },
+    .call_aside = [this](std::function<void()> call) { files_->call_aside(std::move(call)); }};
+  files_ = std::make_unique<file_part>(
+    options_, static_cast<std::size_t>(std::clamp<std::int64_t>(options_.process_slots, 2, 32)),
+    file_part::connections{runner_, store_, std::bind_front(&remote_store::locate_inputs, store_),
+                           sandboxes.plan, std::bind_front(&executor_process::post_update, this)});
+  launcher_ = std::make_shared<credential_runner>(
+    files_->runner(), credentials_, std::move(sandboxes),
+    [this](const std::string& uuid, const worker::job_event& event) {
+      credentials_->remove(uuid);
+      post_update(to_update(uuid, event, executor_wall_ms()));
+    });
+  agent_.emplace(describe(), static_cast<agent_host&>(*this), *launcher_);
+  return unit{};
+}
+
+executor_process::~executor_process() {
+  stopping_ = true;
+  if (files_)
+    files_->runner()->stop();
+  link_.stop();
+  if (files_)
+    files_->stop();
+  if (cleaner_)
+    cleaner_->stop();
+  if (runner_)
+    runner_->stop();
+}
+
+jobs::pool::executor_info executor_process::describe() const {
+  auto room = room_of(options_, *isolation_);
+  return {.ref = {directory_.id, session_, executor_name_of(options_)},
+          .version = std::string{program_version},
+          .labels = std::move(room.labels),
+          .slots = room.slots,
+          .memory_mb = room.memory_mb,
+          .draining = directory_.is_draining(),
+          .start_time = executor_wall_ms()};
+}
+
+// -- the connection -------------------------------------------------------------------------------
+
+status executor_process::connect(const link::node_identity& identity) {
+  return link_.open(identity);
+}
+
+void executor_process::on_connected() {
+  log::info("member-connected", {{"member", link_.address()}});
+  connected_ms_ = steady_ms();
+  agent_->on_connected();
+}
+
+void executor_process::on_frame(std::string_view payload) {
+  auto frame = jobs::pool::decode_frame(payload);
+  if (!frame)
+    return log::warning("member-frame-not-readable", {{"why", frame.error().message}});
+  const auto had_lease = agent_->has_lease();
+  const auto is_ack = std::holds_alternative<jobs::pool::heartbeat_ack>(frame->body);
+  agent_->on_frame(std::move(*frame));
+  if (agent_->may_exit())
+    finish(unit{});
+  if (!is_ack || !agent_->has_lease())
+    return;
+  link_.reset_backoff();
+  // The interval depends on the lease, which only the member knows.
+  if (!had_lease)
+    tick(++tick_series_);
+  if (std::exchange(announced_ready_, true))
+    return;
+  std::cout << "ready executor=" << executor_name_of(options_)
+            << " data=" << directory_.path.string() << std::endl;
+  if (const auto told = net::tell_readiness(); !told)
+    log::warning("readiness-not-told", {{"why", told.error().message}});
+}
+
+void executor_process::tick(std::uint64_t series) {
+  if (series != tick_series_)
+    return;
+  if (link_.is_connected() && !agent_->has_lease()
+      && steady_ms() - connected_ms_ > first_ack_timeout_ms)
+    link_.reconnect("it does not acknowledge heartbeats");
+  if (draining_ && !link_.is_connected() && agent_->job_count() == 0)
+    finish(unit{});
+  link_.hub().after(std::chrono::milliseconds{agent_->tick()}, [this, series] { tick(series); });
+}
+
+void executor_process::drain() {
+  link_.hub().post([this] {
+    draining_ = true;
+    agent_->begin_shutdown();
+    tick(++tick_series_);
+    link_.hub().after(std::chrono::milliseconds{options_.drain_timeout_ms}, [this] {
+      if (agent_->job_count() > 0)
+        log::warning("drain-timed-out", {{"steps", std::to_string(agent_->job_count())}});
+      finish(unit{});
+    });
+  });
+}
+
+void executor_process::finish(status outcome) {
+  const std::scoped_lock guard{outcome_mutex_};
+  if (outcome_)
+    return;
+  outcome_ = std::move(outcome);
+  on_outcome_();
+}
+
+std::optional<status> executor_process::outcome() const {
+  const std::scoped_lock guard{outcome_mutex_};
+  return outcome_;
+}
+
+// -- agent_host -----------------------------------------------------------------------------------
+
+std::int64_t executor_process::steady_ms() const {
+  return std::chrono::steady_clock::now().time_since_epoch() / std::chrono::milliseconds{1};
+}
+
+engine::time_ms executor_process::wall_time() const {
+  return executor_wall_ms();
+}
+
+void executor_process::send(const jobs::pool::frame& frame) {
+  link_.send(jobs::pool::encode_frame(frame));
+}
+
+void executor_process::post_update(engine::job_update update) {
+  link_.hub().post(
+    [this, update = std::move(update)]() mutable { agent_->on_update(std::move(update)); });
+}
+
+status executor_process::launch(const jobs::pool::run_request& request, std::int64_t lease_ms,
+                                bool login_required) {
+  const auto& job = request.order.job;
+  login_required_ = login_required;
+  auto limits = job_limits_of(options_);
+  limits.lease_ms = lease_ms;
+  auto spec = staged_spec_of(request.order, limits, executor_stop_grace_ms);
+  // The agent has looked among the finished attempts already.
+  spec.repeated = false;
+  credentials_->add(job.step_uuid, request.credentials, link_.address());
+  return launcher_->launch_for(request.order.step, job.credentials, job.isolation, std::move(spec));
+}
+
+result<jobs::pool::log_piece> executor_process::read_log(const std::string& step_uuid,
+                                                         bool of_stderr, std::int64_t offset,
+                                                         std::int64_t limit) {
+  auto chunk = runner_->read_log(step_uuid, of_stderr ? "stderr" : "stdout", offset, limit);
+  if (!chunk)
+    return chunk.error();
+  return jobs::pool::log_piece{std::move(chunk->data), chunk->offset, chunk->skipped, chunk->size,
+                               std::move(chunk->time_marks)};
+}
+
+void executor_process::store_logs(const std::string& step_uuid, const model::blob_scope& scope) {
+  files_->call_aside([this, step_uuid, scope] {
+    auto archive = upload_logs(step_uuid, scope);
+    if (!archive) {
+      log::warning("step-log-truncated", {{"job", step_uuid}, {"why", archive.error().message}});
+      archive = archive_log_tail(std::bind_front(&executor_process::read_log, this, step_uuid));
+    }
+    link_.hub().post([this, step_uuid, stored = std::move(*archive)] {
+      agent_->on_logs_stored(step_uuid, stored);
+    });
+  });
+}
+
+result<model::log_archive> executor_process::upload_logs(const std::string& step_uuid,
+                                                         const model::blob_scope& scope) {
+  // In the run directory, so that it is removed with it.
+  const auto path = (directory_.path / "runs" / step_uuid / "log-archive").string();
+  const worker::unique_fd file{
+    ::open(path.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600)};
+  if (!file)
+    return blobs::file_error("create", path, errno);
+  const auto index_position = write_log_archive(
+    std::bind_front(&executor_process::read_log, this, step_uuid),
+    [&](std::string_view bytes) { return blobs::write_fully(file.get(), path, bytes); });
+  if (!index_position)
+    return index_position.error();
+  const files::file_transfer transfer{*store_, [this](std::chrono::milliseconds backoff) {
+                                        std::this_thread::sleep_for(backoff);
+                                        return !stopping_;
+                                      }};
+  auto blob = transfer.upload(scope, file.get());
+  if (!blob)
+    return blob.error();
+  return model::log_archive{.blob = std::move(*blob), .index_position = *index_position};
+}
+
+void executor_process::erase(const std::string& step_uuid) {
+  cleaner_->erase(step_uuid);
+}
+
+void executor_process::save_draining(bool draining) {
+  log::info(draining ? "drained" : "uncordoned");
+  if (const auto saved = directory_.save_draining(draining); !saved)
+    log::warning("drain-not-saved", {{"why", saved.error().message}});
+}
+
+} // namespace tutti::actors

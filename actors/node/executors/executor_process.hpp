@@ -1,0 +1,91 @@
+#pragma once
+
+#include "actors/executors/agent/job_agent.hpp"
+#include "actors/executors/agent/member_link.hpp"
+#include "actors/executors/agent/remote_store.hpp"
+#include "actors/executors/process/run_cleaner.hpp"
+#include "actors/node/executors/executor_directory.hpp"
+#include "config/options/node_options.hpp"
+
+#include <atomic>
+#include <memory>
+#include <mutex>
+#include <optional>
+
+namespace tutti::actors {
+
+class credential_runner;
+class delivered_credentials;
+class file_part;
+class node_isolation;
+
+/// The parts of an executor node: the runners of a member, driven by a `job_agent` on the thread of
+/// the connection. It has no store and no actor system.
+class executor_process final : agent_host {
+public:
+  /// `on_outcome` is called once, on another thread, when `outcome` is set.
+  static result<std::unique_ptr<executor_process>> open(const config::node_options& options,
+                                                        std::function<void()> on_outcome);
+
+  executor_process(const config::node_options& options, executor_directory directory,
+                   std::function<void()> on_outcome);
+  executor_process(const executor_process&) = delete;
+  executor_process& operator=(const executor_process&) = delete;
+
+  /// Step processes keep running until their lease expires.
+  ~executor_process() override;
+
+  status connect(const link::node_identity& identity);
+
+  /// Takes no more jobs. `outcome` is set when the others have finished, or after `drain-timeout`.
+  void drain();
+
+  /// Set once the process should exit.
+  std::optional<status> outcome() const;
+
+private:
+  status open_runners();
+  jobs::pool::executor_info describe() const;
+  void on_connected();
+  void on_frame(std::string_view payload);
+  void post_update(engine::job_update update);
+  void tick(std::uint64_t series);
+  void finish(status outcome);
+  result<model::log_archive> upload_logs(const std::string& step_uuid,
+                                         const model::blob_scope& scope);
+
+  std::int64_t steady_ms() const override;
+  engine::time_ms wall_time() const override;
+  void send(const jobs::pool::frame& frame) override;
+  status launch(const jobs::pool::run_request& request, std::int64_t lease_ms,
+                bool login_required) override;
+  result<jobs::pool::log_piece> read_log(const std::string& step_uuid, bool of_stderr,
+                                         std::int64_t offset, std::int64_t limit) override;
+  void store_logs(const std::string& step_uuid, const model::blob_scope& scope) override;
+  void erase(const std::string& step_uuid) override;
+  void save_draining(bool draining) override;
+
+  config::node_options options_;
+  executor_directory directory_;
+  std::function<void()> on_outcome_;
+  std::uint64_t session_ = random_executor_number();
+  member_link link_;
+  std::shared_ptr<remote_store> store_;
+  std::shared_ptr<const node_isolation> isolation_;
+  std::shared_ptr<worker::process_runner> runner_;
+  std::unique_ptr<worker::run_cleaner> cleaner_;
+  std::unique_ptr<file_part> files_;
+  std::shared_ptr<delivered_credentials> credentials_;
+  std::shared_ptr<credential_runner> launcher_;
+  std::optional<job_agent> agent_;
+  std::atomic<bool> login_required_{false};
+  std::atomic<bool> stopping_{false};
+  std::uint64_t tick_series_ = 0; ///< timers of earlier series are ignored
+  std::int64_t connected_ms_ = 0;
+  bool draining_ = false;
+  bool announced_ready_ = false;
+  mutable std::mutex outcome_mutex_;
+  std::optional<status> outcome_;
+};
+
+} // namespace tutti::actors

@@ -1,0 +1,40 @@
+#include "actors/node/metrics/executors.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace tutti::actors::metrics {
+
+void add_executors(exposition& out, pool_handle& pool, engine::time_ms now) {
+  const auto cluster = pool.status();
+  if (!cluster)
+    return;
+  std::uint64_t draining = 0;
+  std::uint64_t slots = 0;
+  std::uint64_t used = 0;
+  for (const auto& executor : cluster->executors) {
+    draining += executor.draining ? 1 : 0;
+    slots += executor.draining ? 0 : executor.slots;
+    used += executor.running;
+  }
+  const auto count = out.gauge("tutti_executors", "Connected executors of the cluster.");
+  count.add(cluster->executors.size() - draining, {{"state", "active"}});
+  count.add(draining, {{"state", "draining"}});
+  out.gauge("tutti_executor_slots", "Process slots of all active executors.").add(slots);
+  out.gauge("tutti_executor_slots_used", "Steps on all executors.").add(used);
+  const auto depth = out.gauge("tutti_executor_queue_depth",
+                               "Steps of the cluster that wait for a process slot.");
+  // An autoscaler needs a series also when nothing waits.
+  if (cluster->waiting.empty() || !cluster->waiting.front().what.labels.empty())
+    depth.add(0, {{"labels", ""}});
+  auto oldest = now;
+  for (const auto& lane : cluster->waiting) {
+    depth.add(lane.count, {{"labels", fmt::format("{}", fmt::join(lane.what.labels, ","))}});
+    oldest = std::min(oldest, lane.since);
+  }
+  out.gauge("tutti_executor_queue_oldest_wait_seconds", "How long the oldest of them has waited.")
+    .add(to_seconds(now - oldest));
+}
+
+} // namespace tutti::actors::metrics

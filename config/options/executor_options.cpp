@@ -1,0 +1,85 @@
+#include "config/options/executor_options.hpp"
+
+#include "config/options/node_options.hpp"
+#include "runtime/base/list_text.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace tutti::config {
+
+namespace {
+
+bool applies_to_executors(const option<node_options>& line) {
+  constexpr std::array<std::string_view, 3> sections{"log", "process", "isolation"};
+  constexpr std::array<std::string_view, 10> others{"data",          "config",      "role",
+                                                    "executor-name", "join",        "token-file",
+                                                    "token",         "step-server", "drain-timeout",
+                                                    "labels"};
+  // Members write the command of a notebook step, and store the logs.
+  constexpr std::array<std::string_view, 3> of_members{"papermill", "notebook-ignore-image",
+                                                       "step-log-retention"};
+  const auto has = [](const auto& names, std::string_view name) {
+    return std::find(names.begin(), names.end(), name) != names.end();
+  };
+  return has(others, line.name) || (has(sections, line.section) && !has(of_members, line.name));
+}
+
+bool has_host_and_port(const std::string& address) {
+  const auto where = read_endpoint(address);
+  return where && where->port != 0;
+}
+
+} // namespace
+
+std::vector<option<node_options>> executor_lines() {
+  using options = node_options;
+  constexpr bounds lease_bounds{5000, 3'600'000};
+  return {
+    choice<options>("role", &options::role, {"member", "executor"},
+                    "'member': the node stores data and serves the API. 'executor': it only runs "
+                    "step processes for the members in 'join'. See docs/operate/executors.md."),
+    text<options>("executor-name", &options::executor_name, 253,
+                  "Name of this executor in lists and attempts. Empty: the host name."),
+    text<options>("executor-listen", &options::executor_listen, 300,
+                  "IP:PORT on which executors connect to this member, over mutual TLS. If set, a "
+                  "step that no node can run waits for an executor. Empty: disabled."),
+    duration<options>("executor-lease", &options::executor_lease_ms, lease_bounds,
+                      "Time after which the attempts of an unreachable executor fail. An executor "
+                      "that reaches no member stops them after half of it. Must be the same on "
+                      "all members."),
+  };
+}
+
+status validate_executor(const node_options& options) {
+  const node_options defaults;
+  for (const auto& line : node_table())
+    if (!applies_to_executors(line) && line.print(options) != line.print(defaults))
+      return bad_request(std::string{line.name} + " is an option of members, and role is "
+                         + "'executor'; remove it, or set it on the members");
+  const auto members = split_list(options.join);
+  if (members.empty() || !std::all_of(members.begin(), members.end(), has_host_and_port))
+    return bad_request("join is '" + options.join + "'; an executor needs the 'executor-listen' "
+                       + "addresses of members, as HOST:PORT separated by commas");
+  if (options.token.empty() == options.token_file.empty())
+    return bad_request(
+      "an executor needs either token or token-file; create a token with 'tutti executor token'");
+  if (options.init_cluster)
+    return bad_request("an executor cannot create a cluster");
+  if (options.process_slots == 0)
+    return bad_request("process-slots is 0, so this executor could run no step");
+  auto shared = defaults;
+  shared.data = options.data;
+  shared.labels = options.labels;
+  return validate(shared);
+}
+
+status validate_executor_port(const node_options& options) {
+  if (!options.executor_name.empty())
+    return bad_request("executor-name is set, but role is 'member'; add --role executor");
+  if (!options.executor_listen.empty() && !has_host_and_port(options.executor_listen))
+    return bad_request("executor-listen is '" + options.executor_listen + "'; expected IP:PORT");
+  return unit{};
+}
+
+} // namespace tutti::config

@@ -1,0 +1,33 @@
+#pragma once
+
+#include "config/options/option.hpp"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace tutti::config {
+
+struct node_options;
+
+struct executor_options {
+  /// `member` or `executor`.
+  std::string role = "member";
+  /// Of an executor. Empty: the host name.
+  std::string executor_name{};
+  /// Of a member: `IP:PORT` where executors connect; empty: none do.
+  std::string executor_listen{};
+  std::int64_t executor_lease_ms = 60'000;
+
+  bool is_executor() const { return role == "executor"; }
+};
+
+std::vector<option<node_options>> executor_lines();
+
+/// For a node with the role `executor`. Rejects the options that only members use.
+status validate_executor(const node_options& options);
+
+/// For a member.
+status validate_executor_port(const node_options& options);
+
+} // namespace tutti::config
