@@ -39,11 +39,12 @@ exit_code list_clients(const invocation& call) {
     return report(call, answer.error());
   table page{{"ID", "NAME", "USED", "TOKEN EXPIRES", "CERTIFICATE EXPIRES", "CREATED BY"}, {}};
   for (const auto& x : elements_of(*answer, "elements"))
-    page.rows.push_back({one_line(text_of(x, "id")), one_line(text_of(x, "name")),
-                         one_line(text_of(x, "used") + "/" + text_of(x, "uses")),
-                         time_text(number_of(x, "token_end_time")),
-                         time_text(number_of(x, "certificate_end_time")),
-                         one_line(text_of(x, "created_by"))});
+    page.rows.push_back(
+      {one_line(text_of(x, "id")), one_line(text_of(x, "name")),
+       text_of(x, "executor") == "true" ? "by executors"
+                                        : one_line(text_of(x, "used") + "/" + text_of(x, "uses")),
+       time_text(number_of(x, "token_end_time")), time_text(number_of(x, "certificate_end_time")),
+       one_line(text_of(x, "created_by"))});
   print(call, *answer,
         page.rows.empty() ? "No clients. Add one: tutti client token --for NAME\n"
                           : render(page, call.how));

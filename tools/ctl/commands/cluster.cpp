@@ -2,6 +2,7 @@
 #include "runtime/base/units.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
+#include "tools/ctl/output/executor_text.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -123,7 +124,12 @@ exit_code show_cluster(const invocation& call) {
   auto answer = call.link().get("/api/v3/cluster");
   if (!answer)
     return report(call, answer.error(), "tutti node");
-  print(call, *answer, call.json ? std::string{} : cluster_page(*answer, call.how));
+  auto page = call.json ? std::string{} : cluster_page(*answer, call.how);
+  // Members of earlier releases do not have this route.
+  if (const auto executors = call.json ? answer : call.link().get("/api/v3/executors"))
+    if (const auto summary = executor_summary(*executors); !summary.empty())
+      page += "\n" + summary + "List the executors with: tutti executor list\n";
+  print(call, *answer, page);
   return exit_code::ok;
 }
 
