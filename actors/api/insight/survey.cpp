@@ -265,10 +265,11 @@ json_result run_survey(const api_deps& deps, param_reader& params, survey_view v
 }
 
 /// In a cluster, a list names the shards that it could not read and returns the rest.
-json_result run_list(const api_deps& deps, param_reader& params, survey_view view) {
+json_result run_list(const api_deps& deps, param_reader& params, survey_view view, bool is_paged) {
   filter_reader filters{params.asked(), 0};
   const auto partial = lower(filters.text("partial"));
-  const auto page_size = filters.number("first", 50, 1, 200);
+  // A summary inspects many workflows, however few elements it returns.
+  const auto page_size = is_paged ? filters.number("first", 50, 1, 200) : 200;
   if (!partial.empty() && partial != "true" && partial != "false")
     return bad_request("partial is [" + partial + "]; expected true or false");
   if (!deps.batched)
@@ -298,20 +299,21 @@ void add_survey_routes(route_table& to, const deps_ptr& deps) {
       return run_survey(*deps, params, view, deps->rows.rows);
     });
   };
-  const auto add_list = [&](need wanted, std::string path, survey_view view) {
-    add_read(to, wanted, std::move(path),
-             [deps, view](param_reader& params) { return run_list(*deps, params, view); });
+  const auto add_list = [&](need wanted, std::string path, survey_view view, bool is_paged = true) {
+    add_read(to, wanted, std::move(path), [deps, view, is_paged](param_reader& params) {
+      return run_list(*deps, params, view, is_paged);
+    });
   };
   constexpr auto each = needs::filtered(access::resource::workflow);
   add_list(each, "/api/v3/runs", survey_runs);
   add_list(each, "/api/v3/late", survey_late);
   add_list(each, "/api/v3/instances", survey_active);
-  add_list(each, "/api/v3/attention", survey_attention);
-  add_list(each, "/api/v3/failures", survey_failures);
+  add_list(each, "/api/v3/attention", survey_attention, false);
+  add_list(each, "/api/v3/failures", survey_failures, false);
   add_list(each, "/api/v3/breakpoints", survey_breakpoints);
   add(needs::view_workflow, workflow_path + "/calendar", survey_calendar);
-  add_list(each, "/api/v3/starts", survey_starts);
-  add_list(each, "/api/v3/lineage", survey_lineage);
+  add_list(each, "/api/v3/starts", survey_starts, false);
+  add_list(each, "/api/v3/lineage", survey_lineage, false);
   add_list(needs::filtered(access::resource::signal), "/api/v3/signal-names", survey_signals);
   add(each, "/api/v3/stale-runs", survey_stale_runs);
   add(needs::filtered(access::resource::signal), "/api/v3/partitions", survey_partitions);
