@@ -22,8 +22,14 @@ constexpr std::int64_t manifest_format = 1;
 /// The exit code of the SDK for an error in the user's file.
 constexpr int export_rejected = 2;
 
+enum class interpreter_output : std::uint8_t {
+  none,
+  errors,
+  all
+};
+
 /// @returns the exit code; 128 and the signal if it was killed
-result<int> run_interpreter(std::vector<std::string> words, bool silent) {
+result<int> run_interpreter(std::vector<std::string> words, interpreter_output shown) {
   std::vector<char*> argv;
   argv.reserve(words.size() + 1);
   for (auto& word : words)
@@ -31,8 +37,9 @@ result<int> run_interpreter(std::vector<std::string> words, bool silent) {
   argv.push_back(nullptr);
   posix_spawn_file_actions_t files;
   ::posix_spawn_file_actions_init(&files);
-  ::posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
-  if (silent)
+  if (shown != interpreter_output::all)
+    ::posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
+  if (shown == interpreter_output::none)
     ::posix_spawn_file_actions_adddup2(&files, STDOUT_FILENO, STDERR_FILENO);
   // The child must not inherit the signals that this program blocks.
   sigset_t none;
@@ -69,7 +76,7 @@ bool is_trusted_directory(const std::filesystem::path& directory) {
 bool has_sdk(const std::string& python) {
   const auto code = run_interpreter(
     {python, "-c", "import importlib.util as u, sys; sys.exit(not u.find_spec('tutti._trace'))"},
-    true);
+    interpreter_output::none);
   return code && *code == 0;
 }
 
@@ -116,8 +123,9 @@ result<definition_file> exported_definition(const json_value& workflow,
 result<definition_set> export_into(const std::filesystem::path& directory,
                                    const std::string& python, const std::string& argument) {
   const auto operand = argument.starts_with('-') ? "./" + argument : argument;
-  const auto code = run_interpreter(
-    {python, "-m", "tutti", "export", operand, "--out", directory.string()}, false);
+  const auto code
+    = run_interpreter({python, "-m", "tutti", "export", operand, "--out", directory.string()},
+                      interpreter_output::errors);
   if (!code)
     return code.error();
   if (*code != 0)
@@ -176,6 +184,16 @@ std::string python_interpreter(const surroundings& around, const std::filesystem
     if (const auto python = environment / "bin/python"; ::access(python.c_str(), X_OK) == 0)
       return python;
   return "python3";
+}
+
+result<int> run_sdk_module(const surroundings& around, const std::string& module,
+                           const std::vector<std::string>& arguments) {
+  const auto python = python_interpreter(around, "./file");
+  if (!has_sdk(python))
+    return export_failure(python, module, 0);
+  std::vector<std::string> words{python, "-m", module};
+  words.insert(words.end(), arguments.begin(), arguments.end());
+  return run_interpreter(std::move(words), interpreter_output::all);
 }
 
 result<definition_set> export_python_workflows(const surroundings& around,
