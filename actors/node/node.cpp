@@ -374,6 +374,7 @@ std::shared_ptr<const engine::engine_options> node::engine_options() const {
   limits->run_as = isolation_->policy();
   limits->environment = options_.environment;
   limits->runs_steps = options_.process_slots > 0;
+  limits->cluster_name = options_.cluster_name;
   limits->kubernetes = static_cast<bool>(pods_);
   limits->kubernetes_pod_rules = pod_rules_;
   limits->default_params = default_params_;
@@ -395,6 +396,7 @@ void node::start_keepers() {
     deps.entity.now = wall_ms;
     deps.entity.make_uuid = make_uuid;
     deps.entity.options = limits;
+    shard_sinks_.push_back(deps.entity.sinks);
     deps.entity.language = language;
     deps.entity.slow = slow_.lane();
     deps.entity.rows = std::make_shared<shard_rows>(store_, shard);

@@ -148,6 +148,8 @@ public:
 
   const std::shared_ptr<record_store>& records() const { return records_; }
 
+  const shard_sinks& sinks_of(engine::shard_no shard) const { return *shard_sinks_.at(shard); }
+
   /// Whether callers must log in, and steps have only the rights of their owners. Any thread.
   bool login_required() const;
 
@@ -205,6 +207,7 @@ private:
   std::shared_ptr<job_broker> broker_;
   std::shared_ptr<pool_handle> pool_;
   std::shared_ptr<shard_map> map_;
+  std::vector<std::shared_ptr<const shard_sinks>> shard_sinks_;
   // Its handlers use the actors: it ends before the system does.
   std::unique_ptr<cluster_part> cluster_;
   std::optional<later> later_; ///< its calls end before the part does

@@ -83,6 +83,8 @@ private:
         around.protocol = &deps.protocol;
       if (deps.steady_now)
         around.steady_now = deps.steady_now();
+      const auto sinks = deps.sinks->get();
+      around.sinks = sinks.get();
       result<outcome> todo = Kind::ask(*memory, *x.what, around);
       decide_ms += deps.now() - now;
       return todo;

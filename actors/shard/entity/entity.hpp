@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/shard/entity/shard_sinks.hpp"
 #include "actors/shard/messages/shard_messages.hpp"
 #include "runtime/engine/messages/outcome.hpp"
 #include "runtime/engine/rows/row_reader.hpp"
@@ -39,6 +40,7 @@ struct entity_deps {
   std::shared_ptr<const outcome_limit> limit{};
   /// Absent on a node alone.
   std::function<engine::steady_time()> steady_now{};
+  std::shared_ptr<shard_sinks> sinks = std::make_shared<shard_sinks>();
 };
 
 /// Spawns the actor of an entity: the thin skin around its core. It loads its memory from rows

@@ -23,6 +23,8 @@ std::size_t outcome_bytes(const engine::entity_id& who, const engine::outcome& w
   auto bytes = (what.timers.size() + 1) * timer_bytes;
   for (const auto& x : what.rows)
     bytes += change_bytes(x);
+  for (const auto& event : what.events)
+    bytes += message_row_overhead + event.size();
   for (const auto& x : stored_sends)
     bytes += message_row_overhead + x.size();
   return bytes;

@@ -9,6 +9,7 @@
 #include "actors/shard/entity/status_tally.hpp"
 #include "runtime/engine/index/change_log.hpp"
 #include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/sink/log_writer.hpp"
 
 #include <boost/unordered_map.hpp>
 #include <caf/typed_event_based_actor.hpp>
@@ -301,6 +302,7 @@ private:
   status_tally tally_;
   decision_recorder recorder_;
   engine::change_log_writer change_log_;
+  engine::event_log_writer event_log_;
   shard_clock clock_;
   std::uint64_t tick_generation_ = 0;
   engine::time_ms tick_due_ = 0;

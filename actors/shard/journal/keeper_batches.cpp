@@ -123,6 +123,8 @@ void shard_keeper::take(slot& who, wire::commit& x) {
     if (reads_own_rows(who.id.kind))
       open_.commits.emplace_back(x.slot, who.commits_seen);
     change_log_.extend(who.id.kind, todo.rows);
+    if (event_log_.extend(who.id.kind, todo))
+      deps_.entity.sinks->set(event_log_.sinks());
     for (auto& row : todo.rows)
       open_.rows.push_back(row.value ? storage::put_row(std::move(row.key), std::move(*row.value))
                                      : storage::erase_row(std::move(row.key)));

@@ -29,9 +29,10 @@ void shard_keeper::recover() {
   auto timers = deps_.sabotage.forget_timers ? status{unit{}} : clock_.load(disk);
   auto waiting = recovery_.load(disk);
   auto changes = change_log_.load(disk);
+  auto events = event_log_.load(disk);
   auto counts = tally_.load(disk);
   auto pause = load_pause();
-  for (auto* ok : {&counts, &letters, &timers, &waiting, &changes, &pause})
+  for (auto* ok : {&counts, &letters, &timers, &waiting, &changes, &events, &pause})
     if (!*ok) {
       log::error("shard-not-readable",
                  {{"shard", std::to_string(deps_.shard)}, {"why", ok->error().message}});
@@ -41,6 +42,7 @@ void shard_keeper::recover() {
       send(deps_.log, wire::campaign{deps_.shard, epoch_, ok->error().code}, self_handle());
       return;
     }
+  deps_.entity.sinks->set(event_log_.sinks());
   serving_ = true;
   why_not_.clear();
   log::debug("shard-led", {{"shard", std::to_string(deps_.shard)},
@@ -70,6 +72,7 @@ void shard_keeper::stop_serving(const error& why) {
   if (serving_ && deps_.broker)
     deps_.broker->drop_shard(deps_.shard);
   serving_ = false;
+  deps_.entity.sinks->set(nullptr);
   why_not_ = why.message;
   error answer{ec::unavailable, why.message};
   std::vector<std::uint64_t> waiting;

@@ -7,8 +7,8 @@
 
 namespace tutti::engine {
 
-using census_inbox
-  = std::variant<count_workflow, resume_entity, timer_fired, open_change_log, resume_shard>;
+using census_inbox = std::variant<count_workflow, resume_entity, timer_fired, open_change_log,
+                                  resume_shard, put_sinks, advance_sink>;
 
 /// Each decision reads a bounded slice of the workflows at most.
 result<outcome> decide(census_memory& memory, const message& what, const surroundings& ctx);

@@ -5,6 +5,7 @@
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/sink/rules.hpp"
 
 namespace tutti::engine {
 
@@ -40,6 +41,16 @@ status census_processor::on(const resume_shard&) {
   erase_row(std::string{pause_key});
   out_.answer = workflow_acted{};
   return walk_if_outdated();
+}
+
+status census_processor::on(const put_sinks& request) {
+  const auto decided = decide_sinks(request, ctx_, out_);
+  return decided ? walk_if_outdated() : decided;
+}
+
+status census_processor::on(const advance_sink& report) {
+  const auto decided = decide_sinks(report, ctx_, out_);
+  return decided ? walk_if_outdated() : decided;
 }
 
 status census_processor::walk_if_outdated() {

@@ -15,6 +15,8 @@ public:
   status on(const resume_entity& x);
   status on(const timer_fired& x);
   status on(const open_change_log& x);
+  status on(const put_sinks& request);
+  status on(const advance_sink& report);
   status on(const resume_shard& request);
   status finish();
 

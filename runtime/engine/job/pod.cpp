@@ -211,7 +211,7 @@ status customize_pod(json::object& pod, json::value patch, const pod_rules* rule
 } // namespace
 
 result<run_pod> make_pod(const step_memory& mem, const std::optional<account>& user,
-                         const pod_rules* rules) {
+                         const pod_rules* rules, const model::string_map& default_env) {
   static const model::param_map none;
   json::value patch;
   auto command = command_of(mem.state, mem.params ? *mem.params : none, &patch);
@@ -225,6 +225,9 @@ result<run_pod> make_pod(const step_memory& mem, const std::optional<account>& u
     return working_dir.error();
   if (const auto& work = mem.state.external_id; work && !work->id.empty())
     command->env->set("TUTTI_EXTERNAL_ID", escape_for_kubelet(work->id));
+  for (const auto& [name, value] : default_env)
+    if (!command->env->contains(name))
+      command->env->set(name, escape_for_kubelet(value));
   auto timeout_s = mem.state.timeout_ms > 0 ? mem.state.timeout_ms / 1000 : default_timeout_s;
   json::object spec{{"restartPolicy", "Never"},
                     {"activeDeadlineSeconds", timeout_s + orphan_extra_s},

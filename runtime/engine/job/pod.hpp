@@ -21,7 +21,7 @@ inline constexpr char pod_container[] = "maestro-job";
 /// missing, of a wrong type or unknown, or the name is none that Kubernetes takes.
 /// @pre `memory.state.pod`
 result<run_pod> make_pod(const step_memory& memory, const std::optional<account>& user,
-                         const pod_rules* rules);
+                         const pod_rules* rules, const model::string_map& default_env);
 
 /// `maestro_kubernetes`. `params` are the evaluated ones.
 model::kubernetes_artifact pod_artifact(const step_state& attempt, const model::param_map& params);

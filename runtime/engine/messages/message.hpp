@@ -17,6 +17,7 @@
 #include "runtime/engine/messages/retention.hpp"
 #include "runtime/engine/messages/schedule.hpp"
 #include "runtime/engine/messages/signal.hpp"
+#include "runtime/engine/messages/sink.hpp"
 #include "runtime/engine/messages/source.hpp"
 #include "runtime/engine/messages/template.hpp"
 #include "runtime/engine/messages/traits.hpp"
@@ -888,7 +889,8 @@ using message = std::variant<
   save_samples, open_change_log, append_audit, worker_report, change_records, signal_duplicated,
   signals_dropped, start_backfill, change_backfill, put_blob_rows, record_blob_object,
   release_blobs, blob_objects_deleted, annotate_run, check_past_step, past_step_checked,
-  continue_join, datasets_used, put_source, delete_source, commit_source, resume_shard>;
+  continue_join, datasets_used, put_source, delete_source, commit_source, resume_shard,
+  put_sinks, advance_sink>;
 
 using message_ptr = std::shared_ptr<const message>;
 

@@ -426,6 +426,8 @@ struct outcome {
   /// Nothing more will happen here soon: the entity may leave memory at once.
   bool at_rest = false;
   status_changes statuses;
+  /// Encoded entries for the event log of sinks. The shard numbers and writes them.
+  std::vector<std::string> events;
 };
 
 // -- surroundings ---------------------------------------------------------------------------------
@@ -448,6 +450,7 @@ struct engine_options : workflow_limits {
   std::string environment = "test";
   /// False if this node has no process slots.
   bool runs_steps = true;
+  std::string cluster_name = "tutti"; ///< the namespace of OpenLineage jobs
   /// Whether pods can be ordered; without, notebooks run as local processes.
   bool kubernetes = false;
   /// Null: no template, and steps may set no pod fields.
@@ -492,6 +495,8 @@ struct surroundings {
   const std::function<std::uint64_t()>* protocol = nullptr;
   /// Has no reading on a node alone.
   steady_time steady_now{};
+  /// Null while there are none.
+  const model::sink_list* sinks = nullptr;
 };
 
 } // namespace tutti::engine

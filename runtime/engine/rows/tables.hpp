@@ -360,6 +360,16 @@ inline constexpr std::array all_tables{
              .owner = "census",
              .key = "",
              .purge = purge_scope::none},
+  table_info{.id = table_id{"#sk"},
+             .name = "sinks",
+             .owner = "census",
+             .key = "kind (1)",
+             .purge = purge_scope::none},
+  table_info{.id = table_id{"#se"},
+             .name = "sink_events",
+             .owner = "keeper",
+             .key = "sequence",
+             .purge = purge_scope::none},
 };
 
 /// The ID of a table. An unknown name does not compile.

@@ -44,6 +44,8 @@ void run_processor::move(run_status to) {
   invariant(is_terminal(to)
               || (to == run_status::in_progress && mem_.state.status == run_status::created),
             "a run begins once");
+  if (ctx_.sinks)
+    record_status_event(to);
   mem_.state.status = to;
   changed_ = true;
 }

@@ -38,6 +38,8 @@ private:
 
   entity_id step_at(std::size_t at) const;
   void move(model::run_status to);
+  /// Call this before the status changes.
+  void record_status_event(model::run_status to);
   void note(model::log_level level, std::string text);
   /// The error for a message that overtook `create_run`; it is delivered again.
   error not_here_yet() const;

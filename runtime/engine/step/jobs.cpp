@@ -91,6 +91,7 @@ void step_processor::send_launch(bool again, bool first) {
       return fail_at_once(unset_variable_note(name));
     note(model::log_level::warn, unset_variable_note(name));
   }
+  add_parent_ids(*job);
   job->credentials = credentials_of(mem_);
   job->again = again;
   job->find_only = mem_.state.state.status != step_status::starting || mem_.state.ending;

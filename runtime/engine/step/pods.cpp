@@ -54,7 +54,7 @@ void step_processor::order_pod() {
                           failure_reason::isolation_unavailable);
     user = std::move(*chosen);
   }
-  auto order = make_pod(mem_, user, ctx_.options->kubernetes_pod_rules.get());
+  auto order = make_pod(mem_, user, ctx_.options->kubernetes_pod_rules.get(), parent_ids());
   if (!order)
     return internal_failure(order.error());
   mem_.state.pod->name = order->name;

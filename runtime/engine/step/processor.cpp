@@ -19,6 +19,8 @@ using model::step_status;
 void step_processor::move(step_status to) {
   invariant(is_legal_step(mem_.state.state.status, to), "an attempt makes legal transitions only");
   stamp(mem_.state.state, to, ctx_.now);
+  if (ctx_.sinks)
+    entered_.push_back(to);
   changed_ = true;
 }
 
@@ -116,6 +118,8 @@ status step_processor::finish() {
     return unit{};
   check_invariants();
   count_status();
+  if (ctx_.sinks)
+    record_status_event();
   const auto& state = mem_.state;
   write_row(rows::step(mem_.id, state.attempt), state);
   if (params_changed_ && mem_.params)

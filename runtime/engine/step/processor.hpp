@@ -67,6 +67,10 @@ private:
   const model::param* find_upstream(std::string_view step_id, std::string_view name) const;
   void check_invariants() const;
   void count_status();
+  void record_status_event();
+  /// The variables that attach the events of a job to this attempt. Empty without sinks.
+  model::string_map parent_ids() const;
+  void add_parent_ids(launch_job& job) const;
 
   // -- the way of an attempt (attempt.cpp) --------------------------------------------------------
 
@@ -300,6 +304,7 @@ private:
   bool counted_before_;
   bool external_before_;
   std::int64_t fence_before_;
+  std::vector<model::step_status> entered_; ///< in this decision; only while there are sinks
   bool changed_ = false;
   bool params_changed_ = false;
   std::optional<error> broken_; ///< a row could not be read, which voids the decision

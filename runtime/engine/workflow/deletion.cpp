@@ -106,10 +106,12 @@ void workflow_processor::purge_more(workflow_deletion now) {
     send(purge_entity(mem_.state.workflow_id, static_cast<shard_no>(shard)),
          purge_shard{now.internal_id});
   }
-  if (now.open_shards == 0)
+  if (now.open_shards == 0) {
+    record_change_event(event_kind::deletion, now.author);
     mem_.state.deletion.reset();
-  else
+  } else {
     mem_.state.deletion = std::move(now);
+  }
   touch();
 }
 

@@ -5,6 +5,7 @@
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/sink/event.hpp"
 #include "runtime/engine/workflow/entity.hpp"
 
 #include <functional>
@@ -71,6 +72,9 @@ public:
 private:
   // processor.cpp
   void touch();
+  void record_change_event(event_kind kind, const std::string& author,
+                           std::int64_t previous_active = 0,
+                           const model::workflow* pushed_definition = nullptr);
   void note(const std::string& author, std::string log);
   error no_such_workflow() const;
   result<std::int64_t> resolve(const std::string& text) const;

@@ -66,6 +66,7 @@ status workflow_processor::change_snapshot(model::properties next, const model::
   // The time of a snapshot is its version, so it must move on.
   snapshot.create_time = std::max(ctx_.now, snapshot.create_time.value_or(0) + 1);
   store_snapshot(std::move(snapshot));
+  record_change_event(event_kind::properties, author.name);
   if (auto ok = update_triggers(); !ok)
     return ok;
   note(author.name, "Update the properties for workflow: " + state.workflow_id);

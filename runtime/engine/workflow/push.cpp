@@ -89,7 +89,7 @@ status workflow_processor::push(const push_definition& x) {
   auto next = merged(x);
   if (auto conflict = strategy_conflict(next.properties))
     return refuse(std::move(*conflict));
-  auto had_active = state.active_version != 0;
+  const auto previous_active = state.active_version;
   model::workflow_version version;
   version.workflow = x.request.workflow;
   version.metadata.workflow_id = id;
@@ -118,13 +118,15 @@ status workflow_processor::push(const push_definition& x) {
     return ok;
   note(x.author.name, "Created a new workflow version [" + std::to_string(number)
                         + "] for workflow id [" + id + "]");
-  if (next != mem_.state.snapshot)
+  const auto kind = next != state.snapshot ? event_kind::definition : event_kind::version;
+  if (kind == event_kind::definition)
     store_snapshot(std::move(next));
   if (x.request.is_active)
     activate(number, x.author.name);
+  record_change_event(kind, x.author.name, previous_active, &version.workflow);
   cache_definition(number, *compiled);
   out_.answer = pushed{state.snapshot,       std::move(version),
-                       x.request.is_active,  !had_active || x.request.is_active,
+                       x.request.is_active,  previous_active == 0 || x.request.is_active,
                        state.activate_time,  state.activated_by,
                        state.internal_id,    state.modify_time,
                        std::move(*retention)};
@@ -202,6 +204,8 @@ status workflow_processor::on(const change_activation& x) {
   note(x.caller, event.message);
   if (changed) {
     activate(next, x.caller);
+    record_change_event(next != 0 ? event_kind::activation : event_kind::deactivation, x.caller,
+                        previous);
     if (auto ok = update_triggers(); !ok)
       return ok;
   }

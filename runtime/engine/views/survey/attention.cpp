@@ -2,6 +2,7 @@
 #include "runtime/base/wait_reasons.hpp"
 #include "runtime/cron/due.hpp"
 #include "runtime/engine/breakpoint/state.hpp"
+#include "runtime/engine/views/sinks/sinks.hpp"
 #include "runtime/engine/views/sources/sources.hpp"
 #include "runtime/engine/views/survey/failures.hpp"
 #include "runtime/engine/views/survey/reader.hpp"
@@ -31,6 +32,7 @@ public:
       each_workflow(rows::facet_prefix(facet::failed_hook, result),
                     [&](auto& x, auto& at) { add_failed_hook(x, at); });
     add_sources();
+    add_sinks();
     add_unfinished();
     each_workflow(rows::facet_prefix(facet::expected), [&](auto& x, auto&) { add_missed(x); });
     each_workflow("b", [&](auto& x, auto& at) { add_held(x, at); });
@@ -149,6 +151,29 @@ private:
                                          {"since", problem->since},
                                          {"message", problem->message},
                                          {"command", "tutti source show " + shell_word(signal)}});
+    }
+  }
+
+  /// Only for callers who may view the whole cluster.
+  void add_sinks() {
+    if (read_.from.visible || asked_.filter != workflow_filter{})
+      return;
+    const auto sinks = all_sinks(read_.from, asked_.now);
+    incomplete_ = incomplete_ || !sinks;
+    if (!sinks)
+      return;
+    for (const auto& sink : *sinks) {
+      const auto problem = problem_of(sink, asked_.now);
+      if (!problem)
+        continue;
+      listed_.emplace("sink", sink.definition.name);
+      if (elements_.size() < asked_.first)
+        elements_.push_back(json::object{{"kind", "sink"},
+                                         {"workflow_id", ""},
+                                         {"sink", sink.definition.name},
+                                         {"since", problem->since},
+                                         {"message", problem->message},
+                                         {"command", "tutti sink list"}});
     }
   }
 

@@ -1,0 +1,33 @@
+#include "runtime/engine/sink/event.hpp"
+
+#include "runtime/engine/messages/address.hpp"
+
+#include <algorithm>
+
+namespace tutti::engine {
+
+bool selects_workflow(const model::sink& sink, const event_path& path) {
+  const auto scope = std::find_if(path.rbegin(), path.rend(),
+                                  [](const auto& one) { return !is_inline(one.workflow_id); });
+  const auto matches = [&](std::string_view pattern) {
+    return pattern.ends_with('*')
+             ? scope->workflow_id.starts_with(pattern.substr(0, pattern.size() - 1))
+             : scope->workflow_id == pattern;
+  };
+  return sink.workflows.empty()
+         || (scope != path.rend()
+             && std::any_of(sink.workflows.begin(), sink.workflows.end(), matches));
+}
+
+bool selects_scope(const model::sink& sink, const event_path& path) {
+  return !path.empty() && (sink.iterations || !is_inline(path.back().workflow_id))
+         && selects_workflow(sink, path);
+}
+
+bool selects_event(const model::sink& sink, const logged_event& event) {
+  return (sink.format == model::sink_format::maestro || event.result != event_result::none
+          || (sink.format == model::sink_format::openlineage && event.starts))
+         && selects_scope(sink, event.path);
+}
+
+} // namespace tutti::engine

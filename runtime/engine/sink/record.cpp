@@ -1,0 +1,75 @@
+#include "runtime/engine/sink/record.hpp"
+
+#include "runtime/model/stored.hpp"
+
+#include <algorithm>
+
+namespace tutti::engine {
+
+namespace {
+
+constexpr std::size_t event_failure_bytes_max = 2048;
+constexpr std::size_t event_list_bytes_max = std::size_t{16} << 10U;
+
+void shorten_event_failure(std::string& text) {
+  auto size = std::min(text.size(), event_failure_bytes_max);
+  // Cut between UTF-8 sequences.
+  while (size > 0 && (static_cast<unsigned char>(text[size]) & 0xc0U) == 0x80U)
+    --size;
+  text.resize(size);
+}
+
+void shorten_event_datasets(std::vector<model::dataset>& datasets) {
+  std::size_t bytes = 0;
+  const auto is_beyond_limit = [&](const model::dataset& dataset) {
+    bytes += dataset.name_space.size() + dataset.name.size();
+    return bytes > event_list_bytes_max;
+  };
+  datasets.erase(std::find_if(datasets.begin(), datasets.end(), is_beyond_limit), datasets.end());
+}
+
+} // namespace
+
+event_path event_path_of(const run_context& run, std::string step_id, std::int64_t attempt) {
+  event_path path;
+  if (run.loop || run.spec.is_child)
+    for (const auto& above : run.initiator().ancestors)
+      path.push_back({.workflow_id = above.workflow_id,
+                      .instance_id = above.instance_id,
+                      .run_id = above.run_id,
+                      .step_id = above.step_id,
+                      .attempt = above.step_attempt_id});
+  path.push_back({.workflow_id = run.spec.workflow_id,
+                  .instance_id = run.spec.instance_id,
+                  .run_id = run.spec.run_id,
+                  .step_id = std::move(step_id),
+                  .attempt = attempt});
+  return path;
+}
+
+std::optional<logged_event> event_of_run(const run_context& run, event_path path,
+                                         const surroundings& ctx) {
+  if (std::ranges::none_of(ctx.sinks->sinks,
+                           [&](const auto& sink) { return selects_scope(sink, path); }))
+    return std::nullopt;
+  return logged_event{.path = std::move(path),
+                      .time = ctx.now,
+                      .version_id = run.version_id(),
+                      .workflow_uuid = run.spec.uuid,
+                      .correlation_id = run.correlation_id(),
+                      .owner = run.properties().owner};
+}
+
+void record_event(logged_event event, const surroundings& ctx, outcome& out) {
+  if (std::ranges::none_of(ctx.sinks->sinks,
+                           [&](const auto& sink) { return selects_event(sink, event); }))
+    return;
+  shorten_event_failure(event.failure);
+  shorten_event_datasets(event.inputs);
+  shorten_event_datasets(event.outputs);
+  if (event.tags.size() > event_list_bytes_max)
+    event.tags.clear();
+  out.events.push_back(model::encode(event));
+}
+
+} // namespace tutti::engine

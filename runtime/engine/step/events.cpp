@@ -1,0 +1,77 @@
+#include "runtime/engine/sink/identity.hpp"
+#include "runtime/engine/sink/record.hpp"
+#include "runtime/engine/step/failure.hpp"
+#include "runtime/engine/step/processor.hpp"
+
+#include <algorithm>
+
+/// What sinks learn about an attempt.
+namespace tutti::engine {
+
+namespace {
+
+event_result attempt_event_result(const model::step_runtime_state& state) {
+  using enum model::step_status;
+  if (!is_terminal(state.status) || state.status == unsatisfied || state.status == disabled)
+    return event_result::none;
+  if (state.status == stopped || state.status == skipped)
+    return state.start_time ? event_result::aborted : event_result::none;
+  return state.status == succeeded ? event_result::succeeded : event_result::failed;
+}
+
+} // namespace
+
+void step_processor::record_status_event() {
+  const auto& attempt = mem_.state;
+  const auto before = attempt.attempt == attempt_before_ ? status_before_
+                                                         : model::step_status::not_created;
+  if (attempt.state.status != (entered_.empty() ? before : entered_.back()))
+    entered_.push_back(attempt.state.status);
+  if (entered_.empty())
+    return;
+  auto event = event_of_run(*mem_.run, event_path_of(*mem_.run, mem_.id.step_id, attempt.attempt),
+                            ctx_);
+  if (!event)
+    return;
+  event->kind = event_kind::attempt;
+  event->step_uuid = attempt.step_uuid;
+  event->step_instance_id = attempt.step_instance_id;
+  event->statuses.emplace_back(to_string(before));
+  for (const auto entered : entered_)
+    event->statuses.emplace_back(to_string(entered));
+  event->time = attempt.state.modify_time.value_or(ctx_.now);
+  event->start_time = attempt.state.start_time.value_or(event->time);
+  event->result = is_terminal(before) ? event_result::none : attempt_event_result(attempt.state);
+  // An attempt can fail before it starts. A lost worker sends a running one back to STARTING.
+  event->starts = attempt.state.start_time
+                    ? before != model::step_status::running
+                        && std::ranges::count(entered_, model::step_status::starting) > 0
+                    : event->result != event_result::none;
+  if (event->result == event_result::failed)
+    event->failure = failure_text(attempt);
+  if (event->result != event_result::none) {
+    auto datasets = model::datasets_of(attempt.artifacts);
+    event->inputs = std::move(datasets.inputs);
+    event->outputs = std::move(datasets.outputs);
+  }
+  record_event(std::move(*event), ctx_, out_);
+}
+
+model::string_map step_processor::parent_ids() const {
+  if (!ctx_.sinks)
+    return {};
+  return parent_variables(event_path_of(*mem_.run, mem_.id.step_id, mem_.state.attempt),
+                          *ctx_.sinks, ctx_.options->cluster_name);
+}
+
+void step_processor::add_parent_ids(launch_job& job) const {
+  for (const auto& [name, value] : parent_ids()) {
+    if (job.env.contains(name))
+      continue;
+    job.env.set(name, value);
+    if (job.python)
+      job.python->job_variables.push_back(name);
+  }
+}
+
+} // namespace tutti::engine
