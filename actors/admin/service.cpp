@@ -7,6 +7,7 @@
 #include "actors/api/api.hpp"
 #include "actors/api/events/change_feed.hpp"
 #include "actors/api/services/service_port.hpp"
+#include "actors/api/sinks/routes.hpp"
 #include "actors/api/sources/routes.hpp"
 #include "actors/cluster/reads/batched_view.hpp"
 #include "actors/executors/scheduler/process_language.hpp"
@@ -21,8 +22,10 @@
 #include "actors/node/monitoring/node_status.hpp"
 #include "actors/node/monitoring/sample_saver.hpp"
 #include "actors/node/proxy_settings.hpp"
+#include "actors/node/proxy_settings.hpp"
 #include "actors/node/security/credential_part.hpp"
 #include "actors/node/security/login_part.hpp"
+#include "actors/node/sinks/sink_sender.hpp"
 #include "actors/node/sources/source_scheduler.hpp"
 #include "actors/node/threads/call_pool.hpp"
 #include "actors/node/threads/later.hpp"
@@ -93,9 +96,15 @@ public:
     deps.rights.credential_valid = also_for_services(client_registry{deps.records},
                                                      deps.rights.credential_valid);
     sources_.emplace(*node_, deps.secrets);
+    sinks_.emplace(*node_, sink_client::settings{
+                             .cluster_name = options_.cluster_name,
+                             .allowed_hosts = ::tutti::config::http_step_hosts_of(options_),
+                             .proxy = proxy_of(options_),
+                             .secrets = deps.secrets});
     deps.more_routes.emplace_back(
       [this, shared = std::make_shared<const http::api_deps>(deps)](auto& table) {
         http::add_source_routes(table, shared, *sources_);
+        http::add_sink_routes(table, shared, sinks_->client());
       });
     const http::api api{std::move(deps)};
     if (auto ok = open_service_port(api); !ok)
@@ -135,6 +144,8 @@ public:
       node_->cluster()->stop_reads();
     if (sources_)
       sources_->stop();
+    if (sinks_)
+      sinks_->stop();
     if (backups_)
       backups_->stop();
     // Its calls use `later_`, which ends before it.
@@ -393,6 +404,7 @@ private:
   std::optional<backup::backup_service> backups_;
   std::optional<sample_saver> samples_;
   std::optional<source_scheduler> sources_;
+  std::optional<sink_sender> sinks_;
   std::vector<std::unique_ptr<shard_rows>> rows_;
   /// In a cluster: reads for clients that wait, apart from new requests.
   std::optional<call_pool> waiting_calls_;

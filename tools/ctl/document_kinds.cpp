@@ -2,6 +2,7 @@
 
 #include "runtime/dsl/connections/reader.hpp"
 #include "runtime/dsl/documents/document.hpp"
+#include "runtime/dsl/sinks/reader.hpp"
 #include "runtime/dsl/sources/reader.hpp"
 
 #include <array>
@@ -25,6 +26,10 @@ constexpr std::array document_kinds{
                 .route = "/api/v3/sources",
                 .name_field = "signal",
                 .check = check_with<dsl::read_source>},
+  document_kind{.key = "sink",
+                .route = "/api/v3/sinks",
+                .name_field = "name",
+                .check = check_with<dsl::read_sink>},
 };
 
 } // namespace

@@ -3,6 +3,7 @@
 #include "actors/node/blobs/blob_part.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/metrics/executors.hpp"
+#include "actors/node/metrics/sink_metrics.hpp"
 #include "actors/node/metrics/source_metrics.hpp"
 #include "actors/node/metrics/work.hpp"
 #include "actors/node/security/credential_part.hpp"
@@ -167,8 +168,9 @@ std::string scrape(const sources& from) {
   out.gauge("tutti_ready", "1 if the node takes work.").add(from.ready);
   const auto counted = add_work(out, from.of, keepers);
   const auto sources_counted = add_source_metrics(out, from.of, keepers);
+  const auto sinks_counted = add_sink_metrics(out, from.of);
   out.gauge("tutti_scrape_complete", "0 if some gauges of this scrape are too low.")
-    .add(counted && sources_counted && reports && writer);
+    .add(counted && sources_counted && sinks_counted && reports && writer);
   add_actors(out, keepers, log);
   add_journal(out, from.of);
   add_replication(out, from.of, log);

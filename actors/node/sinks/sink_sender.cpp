@@ -1,0 +1,203 @@
+#include "actors/node/sinks/sink_sender.hpp"
+
+#include "actors/node/node.hpp"
+#include "actors/shard/entity/shard_rows.hpp"
+#include "runtime/base/log.hpp"
+#include "runtime/engine/census/pause.hpp"
+#include "runtime/engine/sink/state.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace tutti::actors {
+
+namespace {
+
+constexpr std::chrono::milliseconds sink_scan_interval{250};
+constexpr std::chrono::milliseconds sink_idle_interval{1000};
+constexpr std::chrono::milliseconds sink_backoff_min{1000};
+constexpr std::chrono::milliseconds sink_backoff_max{60'000};
+
+/// Other statuses, even 400, also result from a wrong secret or URL, which an operator can fix.
+bool rejects_event_permanently(long status_code) {
+  constexpr long content_too_large = 413;
+  constexpr long unprocessable_content = 422;
+  return status_code == content_too_large || status_code == unprocessable_content;
+}
+
+const model::sink* sink_with_id(const model::sink_list* list, std::int64_t id) {
+  if (!list)
+    return nullptr;
+  const auto found = std::ranges::find(list->sinks, id, &model::sink::id);
+  return found == list->sinks.end() ? nullptr : &*found;
+}
+
+/// The cursor of a sink, if entries follow it and the shard is not paused after a restore.
+result<std::optional<engine::sink_cursor>> lagging_cursor(const engine::row_reader& rows,
+                                                          std::int64_t sink_id) {
+  const auto bounds = engine::read_event_log_bounds(rows);
+  const auto cursors = bounds ? engine::read_sink_cursors(rows) : bounds.error();
+  if (!cursors)
+    return cursors.error();
+  const auto cursor = std::ranges::find(cursors->all, sink_id, &engine::sink_cursor::sink_id);
+  if (cursor == cursors->all.end() || cursor->seq >= bounds->last)
+    return std::optional<engine::sink_cursor>{};
+  const auto pause = rows.get(engine::pause_key);
+  if (!pause)
+    return pause.error();
+  return *pause ? std::nullopt : std::optional{*cursor};
+}
+
+} // namespace
+
+void sink_sender::task_queue::post(std::function<void()> task) {
+  const std::scoped_lock guard{mutex};
+  tasks.push_back(std::move(task));
+  changed.notify_one();
+}
+
+sink_sender::sink_sender(node& owner, sink_client::settings settings)
+  : node_(owner),
+    client_(std::move(settings)),
+    thread_([this] { run(); }) {}
+
+sink_sender::~sink_sender() {
+  stop();
+}
+
+void sink_sender::stop() {
+  {
+    const std::scoped_lock guard{queue_->mutex};
+    queue_->stopping = true;
+    queue_->changed.notify_one();
+  }
+  if (thread_.joinable())
+    thread_.join();
+  client_.stop();
+}
+
+void sink_sender::run() {
+  for (auto next_scan = clock::now();;) {
+    std::vector<std::function<void()>> tasks;
+    {
+      std::unique_lock guard{queue_->mutex};
+      queue_->changed.wait_until(guard, next_scan,
+                                 [&] { return queue_->stopping || !queue_->tasks.empty(); });
+      if (queue_->stopping)
+        return;
+      tasks.swap(queue_->tasks);
+    }
+    for (const auto& task : tasks)
+      task();
+    if (clock::now() >= next_scan) {
+      scan();
+      next_scan = clock::now() + (lanes_.empty() ? sink_idle_interval : sink_scan_interval);
+    }
+  }
+}
+
+bool sink_sender::is_current(const lane_id& id) const {
+  const auto list = node_.sinks_of(id.first).get();
+  const auto* sink = sink_with_id(list.get(), id.second);
+  return sink != nullptr && sink->version == lanes_.at(id).sink_version;
+}
+
+void sink_sender::scan() {
+  // A sink that was pushed again gets a new lane, and so is retried immediately.
+  std::erase_if(lanes_,
+                [&](const auto& one) { return !one.second.is_busy && !is_current(one.first); });
+  for (engine::shard_no shard = 0; shard < node_.shards(); ++shard)
+    if (const auto list = node_.sinks_of(shard).get())
+      for (const auto& sink : list->sinks)
+        lanes_.try_emplace({shard, sink.id}, lane{.sink_version = sink.version});
+  const auto now = clock::now();
+  for (const auto& [id, state] : lanes_)
+    if (!state.is_busy && state.retry_at <= now)
+      start_batch(id);
+}
+
+void sink_sender::start_batch(const lane_id& id) {
+  const auto list = node_.sinks_of(id.first).get();
+  const auto* sink = sink_with_id(list.get(), id.second);
+  if (!sink)
+    return;
+  const shard_rows rows{node_.rows(), id.first};
+  const auto cursor = lagging_cursor(rows, id.second);
+  if (cursor && !*cursor)
+    return;
+  const engine::batch_context context{.origin = {client_.cluster_name(), list->salt},
+                                      .shard = id.first,
+                                      .now = wall_ms()};
+  auto batch = cursor ? engine::read_sink_batch(rows, *sink, (*cursor)->seq, context)
+                      : cursor.error();
+  if (!batch) {
+    log::error("sink-log-unreadable",
+               {{"shard", std::to_string(id.first)}, {"why", batch.error().message}});
+    return release(id, false);
+  }
+  auto& state = lanes_.at(id);
+  state.is_busy = true;
+  state.batch = std::move(*batch);
+  state.stored_error = (*cursor)->error;
+  auto endpoint = state.batch.requests.empty() ? sink_endpoint{} : client_.resolve(*sink);
+  if (endpoint)
+    state.endpoint = std::move(*endpoint);
+  else
+    state.batch.report.error = endpoint.error().message;
+  send_next(id);
+}
+
+void sink_sender::send_next(const lane_id& id) {
+  const auto& state = lanes_.at(id);
+  if (state.batch.requests.empty() || !state.batch.report.error.empty() || !is_current(id))
+    return commit(id);
+  client_.send(state.endpoint, state.batch.requests.front(), wall_ms(),
+               [this, id, queue = queue_](const sink_response& response) {
+                 queue->post([this, id, response] { on_response(id, response); });
+               });
+}
+
+void sink_sender::on_response(const lane_id& id, const sink_response& response) {
+  auto& state = lanes_.at(id);
+  const auto is_skipped = rejects_event_permanently(response.status);
+  if (is_skipped)
+    log::warning("sink-event-rejected", {{"sink", state.endpoint.request.owner},
+                                         {"event", state.batch.requests.front().id},
+                                         {"why", response.error}});
+  if (response.error.empty() || is_skipped)
+    state.batch.complete_request(!is_skipped);
+  else
+    state.batch.report.error = response.error;
+  send_next(id);
+}
+
+void sink_sender::commit(const lane_id& id) {
+  auto& state = lanes_.at(id);
+  auto report = std::exchange(state.batch.report, {});
+  state.batch.requests.clear();
+  state.endpoint = {};
+  if (report.delivered > 0)
+    state.backoff = {};
+  // A sink that keeps failing in the same way writes nothing.
+  if (report.to == report.from && (report.error.empty() || report.error == state.stored_error))
+    return release(id, false);
+  const auto is_clean = report.error.empty();
+  node_.ask(engine::census_entity(id.first), engine::make_message(std::move(report)),
+            [this, id, is_clean, queue = queue_](const result<engine::answer>& committed) {
+              queue->post([this, id, succeeded = is_clean && committed.has_value()] {
+                release(id, succeeded);
+                if (succeeded && lanes_.at(id).batch.is_full)
+                  start_batch(id);
+              });
+            });
+}
+
+void sink_sender::release(const lane_id& id, bool succeeded) {
+  auto& state = lanes_.at(id);
+  state.is_busy = false;
+  state.backoff = succeeded ? std::chrono::milliseconds{0}
+                            : std::clamp(2 * state.backoff, sink_backoff_min, sink_backoff_max);
+  state.retry_at = clock::now() + state.backoff;
+}
+
+} // namespace tutti::actors

@@ -1,0 +1,74 @@
+#pragma once
+
+#include "actors/api/sinks/sink_client.hpp"
+
+#include <chrono>
+#include <condition_variable>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <thread>
+#include <vector>
+
+namespace tutti::actors {
+
+class node;
+
+/// Delivers the event logs of the shards that this node leads. Each shard has at most one request
+/// in flight to each sink, which keeps the order. Nothing here is durable: after a crash, the next
+/// leader continues at the committed cursor.
+class sink_sender {
+public:
+  /// @pre `owner` outlives this object
+  sink_sender(node& owner, sink_client::settings settings);
+  sink_sender(const sink_sender&) = delete;
+  sink_sender& operator=(const sink_sender&) = delete;
+  ~sink_sender();
+
+  sink_client& client() { return client_; }
+
+  void stop();
+
+private:
+  using clock = std::chrono::steady_clock;
+  using lane_id = std::pair<engine::shard_no, std::int64_t>; ///< shard and sink
+
+  /// The delivery from one shard to one sink.
+  struct lane {
+    bool is_busy = false; ///< a request or a commit is in flight
+    std::int64_t sink_version = 0;
+    engine::sink_batch batch{};
+    sink_endpoint endpoint{};
+    std::string stored_error{};
+    std::chrono::milliseconds backoff{0};
+    clock::time_point retry_at{};
+  };
+
+  /// Shared with callbacks, which may outlive the sender.
+  struct task_queue {
+    std::mutex mutex;
+    std::condition_variable changed;
+    bool stopping = false;
+    std::vector<std::function<void()>> tasks;
+
+    void post(std::function<void()> task);
+  };
+
+  void run();
+  void scan();
+  void start_batch(const lane_id& id);
+  void send_next(const lane_id& id);
+  void on_response(const lane_id& id, const sink_response& response);
+  void commit(const lane_id& id);
+  void release(const lane_id& id, bool succeeded);
+  bool is_current(const lane_id& id) const;
+
+  node& node_;
+  sink_client client_;
+  std::shared_ptr<task_queue> queue_ = std::make_shared<task_queue>();
+  std::map<lane_id, lane> lanes_; ///< only for the thread
+  std::thread thread_;
+};
+
+} // namespace tutti::actors
