@@ -30,6 +30,7 @@
 #include "actors/shard/entity/gateway.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
 #include "config/options/machine.hpp"
+#include "config/options/owner_weights.hpp"
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/units.hpp"
@@ -370,6 +371,9 @@ std::shared_ptr<const engine::engine_options> node::engine_options() const {
                        .max_runs = options_.runs_kept_max,
                        .min_runs = options_.runs_kept_min,
                        .default_age = options_.run_retention_ms == policy::run_retention_ms};
+  if (auto weights = ::tutti::config::parse_owner_weights(options_.owner_weights))
+    limits->owner_weights = std::move(*weights);
+  limits->priority_aging_ms = options_.priority_aging_ms;
   limits->retention_grace_ms = options_.retention_grace_ms;
   limits->run_as = isolation_->policy();
   limits->environment = options_.environment;

@@ -2,6 +2,7 @@
 
 #include "config/options/cluster_options.hpp"
 #include "config/options/machine.hpp"
+#include "config/options/owner_weights.hpp"
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/text.hpp"
 
@@ -182,6 +183,11 @@ lines engine_lines() {
     integer<self>("step-concurrency", &self::default_step_concurrency, {0, 1000},
                   "Maximum number of concurrent steps of a workflow that does not set "
                   "'step_concurrency'. 0: unlimited."),
+    text("owner-weights", &self::owner_weights, 100'000,
+         "Shares of owners whose steps wait with the same priority, such as 'ana=3,bo=2'. Other "
+         "owners have weight 1. Use the same value on all nodes."),
+    duration("priority-aging", &self::priority_aging_ms, {1000, 86'400'000},
+             "After this wait, steps that higher priorities hold back get one start in ten."),
     integer<self>("queued-starts-max", &self::queued_starts_max, {1, 100'000'000},
                   "Maximum number of queued runs. Further start requests are rejected."),
     integer<self>("leaf-steps-max", &self::leaf_steps_max, {1, 1'000'000'000},
@@ -569,6 +575,8 @@ status validate(const node_options& options) {
                   validate_cluster(options), validate_executor_port(options)})
     if (!ok)
       return ok;
+  if (const auto weights = parse_owner_weights(options.owner_weights); !weights)
+    return weights.error();
   auto is_place = [](const std::string& text) {
     auto where = read_endpoint(text);
     return where && where->port != 0;

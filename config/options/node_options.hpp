@@ -35,6 +35,8 @@ struct node_options : workflow_limits,
   std::string config;
   std::string secret_key_file{};
   std::string restricted_step_types{};
+  std::string owner_weights{};
+  std::int64_t priority_aging_ms = 300'000;
   std::int64_t step_token_lifetime_ms = 900'000;
   std::string step_server{};
   /// No option: an API is about to listen for this node, so jobs may wait for its port.

@@ -11,6 +11,7 @@
 #include "runtime/model/durations.hpp"
 #include "runtime/model/enum_text.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/names/priority.hpp"
 
 #include <unordered_set>
 #include <utility>
@@ -78,6 +79,21 @@ word isolation_advice(const entry& item, std::optional<model::step_kind> kind) {
   if (!is_job && (key == "sandbox" || key == "container") && !item.value.entries.empty())
     return "this is an ordinary param; sandbox and container apply only when set on the job itself";
   return {};
+}
+
+/// Empty unless the entry is a priority that does not order steps as it is written.
+word priority_advice(const entry& item) {
+  if (item.key.text != model::priority_param || item.value.kind != node_kind::scalar
+      || item.value.text.find('$') != word::npos)
+    return {};
+  const auto value = resolve(item.value);
+  if (value.kind == scalar_kind::integer)
+    return value.integer < -model::priority_max || value.integer > model::priority_max
+             ? "priorities range from -100 to 100, so this counts as the nearest of the two"
+             : word{};
+  return digits_at(item.value.text, 0) == item.value.text.size()
+           ? word{}
+           : "this is an ordinary param; to order waiting steps, write an integer from -100 to 100";
 }
 
 } // namespace
@@ -187,6 +203,8 @@ void hint_at_key(const entry& item, const path& where, std::optional<model::step
     in.out.hint(item.key.at, path{where, item.key.text}, std::move(ignored));
   else if (const auto advice = isolation_advice(item, kind); !advice.empty())
     in.out.hint(item.key.at, path{where, item.key.text}, std::string{advice});
+  else if (const auto range = priority_advice(item); !range.empty())
+    in.out.hint(item.key.at, path{where, item.key.text}, std::string{range});
   else if (auto text = near_key_text(item.key.text, kind); !text.empty())
     in.out.hint(item.key.at, path{where, item.key.text}, std::move(text),
                 std::string{misspelled_key(item.key.text, kind)});

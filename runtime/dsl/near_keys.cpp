@@ -36,6 +36,7 @@ constexpr foreign_key foreign_everywhere[] = {
    "on_failure"},
   {" onexit finally ", "on_exit"},
   {" onsuccesscallback ", "on_success"},
+  {" priorityweight ", "", "to order waiting steps, write \"priority\""},
   {" signals sensor sensors waitforsignal wait ", "wait_for"},
   {" emit emits publish outlets ", "announce"},
   {" timeoutseconds timeoutminutes executiontimeout dagruntimeout activedeadlineseconds ",

@@ -20,22 +20,35 @@ std::size_t order_bytes(const launch_order& what) {
 
 const launch_order* queue::find(const std::string& uuid) const {
   auto at = positions_.find(uuid);
-  return at == positions_.end() ? nullptr : &at->second.in_lane->what;
+  return at == positions_.end() ? nullptr : &at->second.in_line->what;
+}
+
+std::size_t queue::count(const engine::job_share& share) const {
+  return static_cast<std::size_t>(shares_.waiting(share));
 }
 
 engine::time_ms queue::oldest_time() const {
   engine::time_ms oldest = 0;
   for (const auto& lane : lanes_)
-    if (const auto time = lane.second.front().what.queue_time; oldest == 0 || time < oldest)
-      oldest = time;
+    for (const auto& line : lane.second)
+      if (const auto time = line.second.front().what.queue_time; oldest == 0 || time < oldest)
+        oldest = time;
   return oldest;
 }
 
 std::vector<lane_summary> queue::lanes() const {
   std::vector<lane_summary> out;
   out.reserve(lanes_.size());
-  for (const auto& [what, line] : lanes_)
-    out.push_back({what, std::ssize(line), line.front().what.queue_time});
+  for (const auto& [what, lines] : lanes_) {
+    auto& lane
+      = out.emplace_back(lane_summary{.what = what,
+                                      .since = lines.begin()->second.front().what.queue_time,
+                                      .priority = lines.rbegin()->first.priority});
+    for (const auto& line : lines) {
+      lane.count += std::ssize(line.second);
+      lane.since = std::min(lane.since, line.second.front().what.queue_time);
+    }
+  }
   return out;
 }
 
@@ -52,34 +65,55 @@ void queue::insert(waiting one, bool first) {
   if (!fresh)
     return;
   bytes_ += order_bytes(one.what);
-  auto lane = lanes_.try_emplace(one.what.job.needs).first;
-  auto& line = lane->second;
-  at->second = {lane, line.insert(first ? line.begin() : line.end(), std::move(one))};
+  shares_.add(one.what.job.share);
+  const auto lane = lanes_.try_emplace(one.what.job.needs).first;
+  const auto line = lane->second.try_emplace(one.what.job.share).first;
+  auto& jobs = line->second;
+  at->second = {lane, line, jobs.insert(first ? jobs.begin() : jobs.end(), std::move(one))};
 }
 
 std::optional<launch_order> queue::take(const std::function<bool(const needs&)>& can) {
-  const auto rank = [](lane_map::iterator lane) {
-    return std::pair{!lane->first.is_hook, lane->second.front().number};
-  };
-  auto best = lanes_.end();
-  for (auto i = lanes_.begin(); i != lanes_.end(); ++i)
-    if ((best == lanes_.end() || rank(i) < rank(best)) && can(i->first))
-      best = i;
-  if (best == lanes_.end())
+  const needs* asked = nullptr;
+  auto fits = false;
+  return take_if([&](const launch_order& first) {
+    if (asked == nullptr || *asked != first.job.needs)
+      fits = can(first.job.needs);
+    asked = &first.job.needs;
+    return fits;
+  });
+}
+
+std::optional<launch_order> queue::take_if(const std::function<bool(const launch_order&)>& can) {
+  engine::share_picker<const waiting*> hooks{shares_};
+  engine::share_picker<const waiting*> others{shares_};
+  for (const auto& [wanted, lines] : lanes_)
+    for (const auto& line : lines)
+      if (const auto& first = line.second.front(); can(first.what))
+        (wanted.is_hook ? hooks : others)
+          .consider(first.what.job.share, static_cast<std::int64_t>(first.number), &first);
+  auto next = hooks.pick(now_);
+  if (!next)
+    next = others.pick(now_);
+  if (!next)
     return std::nullopt;
-  taken_number_ = best->second.front().number;
-  return remove(best->second.front().what.job.step_uuid);
+  const auto& job = next->item->what.job;
+  shares_.charge(job.share, next->promoted);
+  taken_number_ = next->item->number;
+  return remove(job.step_uuid);
 }
 
 std::optional<launch_order> queue::remove(const std::string& uuid) {
   auto at = positions_.find(uuid);
   if (at == positions_.end())
     return std::nullopt;
-  auto [lane, in_lane] = at->second;
+  auto [lane, line, in_line] = at->second;
   positions_.erase(at);
-  auto out = std::move(in_lane->what);
+  auto out = std::move(in_line->what);
   bytes_ -= order_bytes(out);
-  lane->second.erase(in_lane);
+  shares_.remove(out.job.share);
+  line->second.erase(in_line);
+  if (line->second.empty())
+    lane->second.erase(line);
   if (lane->second.empty())
     lanes_.erase(lane);
   return out;
@@ -87,8 +121,9 @@ std::optional<launch_order> queue::remove(const std::string& uuid) {
 
 std::vector<launch_order> queue::take_all() {
   std::vector<waiting> all;
-  for (auto& [what, lane] : lanes_)
-    std::move(lane.begin(), lane.end(), std::back_inserter(all));
+  for (auto& lane : lanes_)
+    for (auto& line : lane.second)
+      std::move(line.second.begin(), line.second.end(), std::back_inserter(all));
   clear();
   std::sort(all.begin(), all.end(), [](auto& a, auto& b) { return a.number < b.number; });
   std::vector<launch_order> out;
@@ -101,6 +136,7 @@ void queue::clear() {
   positions_.clear();
   bytes_ = 0;
   lanes_.clear();
+  shares_ = {};
 }
 
 } // namespace tutti::jobs

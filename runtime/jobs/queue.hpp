@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/share/fair_shares.hpp"
 #include "runtime/jobs/order.hpp"
 #include "runtime/jobs/room.hpp"
 
@@ -23,7 +24,7 @@ struct lane_summary {
   std::int64_t priority = 0; ///< the highest
 };
 
-/// Jobs that wait for a place, in the order of their coming. One that fits nowhere at present holds
+/// Jobs that wait for a slot, in the order of `fair_shares`. One that fits nowhere at present holds
 /// up only those that ask for the same.
 class queue {
 public:
@@ -33,6 +34,9 @@ public:
   std::size_t bytes() const { return bytes_; }
 
   bool empty() const { return positions_.empty(); }
+
+  /// How many jobs of this priority and owner wait.
+  std::size_t count(const engine::job_share& share) const;
 
   /// The earliest `queue_time`; 0 if nobody waits.
   engine::time_ms oldest_time() const;
@@ -52,9 +56,15 @@ public:
   /// To where it was taken from.
   void put_back(launch_order what);
 
-  /// The oldest of those that can be placed, hooks first. `can` is asked once for each kind of
-  /// needs.
+  /// Sets the time by which `take` decides whether a job has waited too long.
+  void advance(engine::time_ms now) { now_ = now; }
+
+  /// The next of those that can be placed, hooks first. `can` is asked at most once for each kind
+  /// of needs.
   std::optional<launch_order> take(const std::function<bool(const needs&)>& can);
+
+  /// The same, but `can` is asked about the first job of each kind of needs, priority and owner.
+  std::optional<launch_order> take_if(const std::function<bool(const launch_order&)>& can);
 
   std::optional<launch_order> remove(const std::string& uuid);
 
@@ -68,16 +78,20 @@ private:
   };
 
   using waiting_line = std::list<waiting>;
-  using lane_map = std::map<needs, waiting_line>;
+  using line_map = std::map<engine::job_share, waiting_line, engine::by_share_class>;
+  using lane_map = std::map<needs, line_map>;
 
   struct position {
     lane_map::iterator lane;
-    waiting_line::iterator in_lane;
+    line_map::iterator line;
+    waiting_line::iterator in_line;
   };
 
   void insert(waiting one, bool first);
 
-  lane_map lanes_; ///< none is empty
+  lane_map lanes_; ///< no lane or line is empty
+  engine::fair_shares shares_;
+  engine::time_ms now_ = 0;
   std::unordered_map<std::string, position> positions_;
   std::size_t bytes_ = 0;
   std::uint64_t last_number_ = 0;

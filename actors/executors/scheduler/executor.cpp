@@ -18,6 +18,15 @@ constexpr auto room_pause = std::chrono::milliseconds{50};
 
 constexpr std::size_t refused_max = 100'000;
 
+/// So many jobs of each priority and owner get into a queue that the jobs of others have filled.
+constexpr std::size_t reserved_per_class = 32;
+
+/// Whether fewer than `limit` jobs of this priority and owner wait among those of others.
+bool is_crowded_out(const jobs::queue& queue, const engine::job_share& share, std::size_t limit) {
+  const auto own = queue.count(share);
+  return own < limit && own < queue.size();
+}
+
 } // namespace
 
 executor::behavior_type executor::make_behavior() {
@@ -270,24 +279,30 @@ void executor::start_job(launch_order what) {
 void executor::place(launch_order what) {
   if (queue_.is_free_for(what.job.needs) && place_now(what))
     return;
+  const auto is_new = what.queue_time == 0;
+  const auto uses_reserve = what.job.needs.is_hook
+                            || (is_crowded_out(queue_, what.job.share, reserved_per_class)
+                                && (!is_new || overflow_.count(what.job.share) == 0));
   // The second half of the queue is for jobs that were sent back, as long as there are any.
-  const auto must_yield = what.queue_time == 0 && !what.job.needs.is_hook && !overflow_.empty()
-                          && queue_is_half_full();
-  // A queue that other jobs have filled still has room for hooks.
-  const std::size_t share = what.job.needs.is_hook ? 2 : 1;
-  if (what.queue_time == 0)
+  const auto must_yield = is_new && !uses_reserve && !overflow_.empty() && queue_is_half_full();
+  if (is_new)
     what.queue_time = deps_.now();
   error why{ec::bad_request, {}};
   if (!pool_->expects_executors())
     why.message = jobs::why_nowhere(what.job.needs, room(), rooms_abroad(), &why.reason);
   if (!why.message.empty())
     tell(what.step, unfit_job(what.job.step_uuid, why, deps_.now()));
-  else if (!must_yield && queue_.size() < share * deps_.queue_max
-           && queue_.bytes() < share * deps_.queue_max_bytes)
+  else if (!must_yield && queue_has_room(uses_reserve))
     queue_.push(std::move(what));
   else
     send_back(what);
   look_later();
+}
+
+bool executor::queue_has_room(bool with_reserve) const {
+  const std::size_t factor = with_reserve ? 2 : 1;
+  return queue_.size() < factor * deps_.queue_max
+         && queue_.bytes() < factor * deps_.queue_max_bytes;
 }
 
 bool executor::queue_is_half_full() const {
@@ -298,23 +313,31 @@ void executor::send_back(const launch_order& what) {
   if (refused_.size() >= refused_max)
     refused_.clear();
   refused_[what.job.step_uuid] = {what.term, what.queue_time};
-  // A job over this bound comes again by the timer of its step.
-  if (overflow_.size() < refused_max) {
+  // A job over these bounds comes again by the timer of its step.
+  if (overflow_.size()
+      < (overflow_.count(what.job.share) < refused_max / 10 ? 2 : 1) * refused_max) {
     launch_order name{what.step, {}, what.term};
     name.job.step_uuid = what.job.step_uuid;
     name.queue_time = what.queue_time;
     name.job.needs = what.job.needs;
+    name.job.share = what.job.share;
     overflow_.push(std::move(name));
   }
   tell(what.step, refused_job(what.job.step_uuid, deps_.now()));
 }
 
 void executor::recall(std::size_t count_max) {
-  const auto has_room = [this](const jobs::needs& what) {
-    return !queue_is_half_full() || (queue_.is_free_for(what) && place_for(what) != 0);
+  const auto has_room = [this](const launch_order& what) {
+    const auto& job = what.job;
+    // Half of the reserve stays free for the recalls that are under way.
+    return !queue_is_half_full()
+           || (is_crowded_out(queue_, job.share, reserved_per_class / 2) && queue_has_room(true))
+           || (queue_.is_free_for(job.needs) && place_for(job.needs) != 0);
   };
+  if (!overflow_.empty())
+    overflow_.advance(deps_.now());
   while (count_max > 0) {
-    const auto next = overflow_.take(has_room);
+    const auto next = overflow_.take_if(has_room);
     if (!next)
       return;
     if (is_superseded(*next))
@@ -386,6 +409,7 @@ bool executor::offer(jobs::node_no node, const launch_order& what) {
 void executor::start_waiting() {
   if (!queue_.empty() && may_be_given_up())
     doubt_queue();
+  queue_.advance(deps_.now());
   const auto size_before = queue_.size();
   while (auto next = queue_.take([this](auto& x) { return place_for(x) != 0; }))
     if (!is_superseded(*next) && !place_now(*next)) {

@@ -157,6 +157,7 @@ private:
 
   /// Starts it here or there, or lets it wait.
   void place(launch_order what);
+  bool queue_has_room(bool with_reserve) const;
   bool queue_is_half_full() const;
   void send_back(const launch_order& what);
 

@@ -15,6 +15,7 @@ std::vector<jobs::pool::slot_demand> executor::waiting_jobs() const {
 
 std::optional<launch_order> executor::take_job(const jobs::pool::slot_grant& grant) {
   const auto fits = [&](const jobs::needs& what) { return jobs::pool::fits(what, grant); };
+  queue_.advance(deps_.now());
   auto next = queue_.take(fits);
   while (next && is_superseded(*next))
     next = queue_.take(fits);

@@ -80,6 +80,7 @@ struct child_order {
   std::optional<std::string> parent_owner{};
   std::optional<model::time_trigger> schedule{}; ///< defines the parent's data interval
   bool trial = false;                            ///< as in `run_properties`
+  std::int64_t priority = 0;
 
   template <class self = child_order>
   static constexpr auto fields() {
@@ -92,7 +93,7 @@ struct child_order {
                       field(7, "shown_owner", &self::shown_owner),
                       field(8, "first_timezone", &self::first_timezone),
                       field(370, "schedule", &self::schedule), field(371, "trial", &self::trial),
-                      field(10, "signals", &self::signals),
+                      field(10, "signals", &self::signals), field(400, "priority", &self::priority),
                       field(70, "parent_owner", &self::parent_owner));
   }
 };

@@ -4,6 +4,7 @@
 #include "runtime/base/limits.hpp"
 #include "runtime/base/value_members.hpp"
 #include "runtime/engine/messages/credentials.hpp"
+#include "runtime/engine/messages/job_share.hpp"
 #include "runtime/engine/messages/message.hpp"
 #include "runtime/engine/messages/steady_time.hpp"
 #include "runtime/engine/rows/row_reader.hpp"
@@ -81,6 +82,7 @@ struct launch_job {
   std::optional<model::executor_ref> executor{};
   std::int64_t dispatch_count = 0;
   bool awaits_placement = false;
+  job_share share{};
 
   template <class self = launch_job>
   static constexpr auto fields() {
@@ -93,7 +95,7 @@ struct launch_job {
       model::field(230, "python", &self::python),
       model::field(150, "graceful_stop_ms", &self::graceful_stop_ms),
       model::field(10, "needs", &self::needs), model::field(11, "isolation", &self::isolation),
-      model::field(210, "files", &self::files),
+      model::field(210, "files", &self::files), model::field(400, "share", &self::share),
       model::field(40, "credentials", &self::credentials));
   }
 };
@@ -436,6 +438,9 @@ struct outcome {
 struct engine_options : workflow_limits {
   std::int64_t default_concurrency = 20; ///< iterations at a time, if a foreach does not say
   std::int64_t group_info = 3;
+  ordered_map<std::int64_t> owner_weights{}; ///< an owner that is not listed has weight 1
+  /// After this wait, a step may overtake steps with a higher priority.
+  std::int64_t priority_aging_ms = 300'000;
   /// A deleted workflow can still be read for this long.
   std::int64_t deletion_delay_ms = 2000;
   /// Rows that a deletion removes at a time, and the pause between two times.

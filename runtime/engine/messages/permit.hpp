@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/job_share.hpp"
 #include "runtime/engine/messages/traits.hpp"
 #include "runtime/model/definition.hpp"
 #include "runtime/model/requests.hpp"
@@ -52,11 +53,13 @@ struct ask_permits {
   std::vector<wanted_tag> tags;
   /// The loops and subworkflow steps that wait for this one, from the outermost on.
   std::vector<attempt_name> above;
+  job_share share{};
 
   template <class self = ask_permits>
   static constexpr auto fields() {
     return field_list(model::field(1, "who", &self::who), model::field(2, "tags", &self::tags),
-                      model::field(3, "above", &self::above));
+                      model::field(3, "above", &self::above),
+                      model::field(400, "share", &self::share));
   }
 };
 

@@ -2,6 +2,7 @@
 
 #include "runtime/engine/messages/address.hpp"
 #include "runtime/engine/messages/credentials.hpp"
+#include "runtime/engine/messages/job_share.hpp"
 #include "runtime/engine/messages/traits.hpp"
 #include "runtime/params/masked_output.hpp"
 
@@ -52,6 +53,7 @@ struct worker_order {
   time_ms since = 0; ///< older jobs go first
   std::string holder{};
   std::int64_t lease_ms = 0; ///< for so long from now the job is the holder's without a report
+  job_share share{};         ///< of an offer
 };
 
 enum class report_status : std::uint8_t {

@@ -1,6 +1,7 @@
 #include "runtime/engine/machine/processor.hpp"
 
 #include "runtime/engine/machine/slice_budget.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/permit/entity.hpp"
 #include "runtime/engine/permit/rows.hpp"
 
@@ -18,6 +19,8 @@ namespace {
 constexpr std::size_t looked_at_max = 200;
 /// Places of a line that are read at a time.
 constexpr std::int64_t places_read_max = 16;
+/// Bounds the row of a tag. Further owners share one account for each priority.
+constexpr std::size_t tag_accounts_max = 200;
 
 bool has(const std::vector<std::string>& all, const std::string& one) {
   return std::find(all.begin(), all.end(), one) != all.end();
@@ -63,6 +66,8 @@ public:
     serve();
     made.number = ++state_.last;
     made.time = ctx_.now;
+    if (all_speak(protocol_4, ctx_))
+      made.share = x.share;
     mine.now = std::move(made);
     settle(x.who, mine);
   }
@@ -82,7 +87,7 @@ public:
       for (auto& name : gone->tags)
         release(name, gone->number);
     else
-      leave_line(gone->missing, gone->number);
+      leave_line(*gone);
     serve();
   }
 
@@ -158,12 +163,21 @@ private:
     bool changed = false;
   };
 
-  /// The line of a tag, read piece by piece.
+  /// The waiters of a tag, or those of one priority and owner, read piece by piece.
   struct waiting_line {
-    std::string tag;
+    std::pair<std::string, std::string> unread; ///< a range of keys
     std::deque<std::pair<std::int64_t, attempt_name>> places{};
-    std::string behind{};
     bool over = false;
+  };
+
+  /// The request that a tag would serve next is the first of `line`.
+  struct turn {
+    std::string tag;
+    waiting_line* line = nullptr;
+    std::int64_t priority = 0;
+    bool promoted = false;
+
+    auto rank() const { return std::pair{-priority, line->places.front().first}; }
   };
 
   // -- limits -------------------------------------------------------------------------------------
@@ -223,9 +237,34 @@ private:
     free_.insert(name);
   }
 
-  void leave_line(const std::string& name, std::int64_t number) {
-    --tag(name).now.waiting;
-    erase_row(rows::tag_place(name, false, number));
+  void enter_line(const attempt_name& who, tag_request& wish) {
+    auto& use = tag(wish.missing).now;
+    ++use.waiting;
+    write_row(rows::tag_place(wish.missing, false, wish.number), who);
+    if (!wish.share)
+      return;
+    if (use.shares.accounts.size() >= tag_accounts_max && use.shares.find(*wish.share) == nullptr)
+      wish.share->owner.clear();
+    use.shares.add(*wish.share);
+    write_row(rows::tag_class_place(wish.missing, *wish.share, wish.number), who);
+  }
+
+  void leave_line(const tag_request& wish) {
+    auto& use = tag(wish.missing).now;
+    --use.waiting;
+    erase_row(rows::tag_place(wish.missing, false, wish.number));
+    if (!wish.share)
+      return;
+    use.shares.remove(*wish.share);
+    erase_row(rows::tag_class_place(wish.missing, *wish.share, wish.number));
+  }
+
+  /// Null if the request can have all its tags.
+  const std::string* first_missing(const tag_request& wish) {
+    for (const auto& name : wish.tags)
+      if (!tag(name).now.has_room() || has(state_.open, name))
+        return &name;
+    return nullptr;
   }
 
   /// All tags of a request at once, or a place in the line of the first that is missing.
@@ -233,16 +272,11 @@ private:
     invariant(x.now && !x.now->held, "a request gets its tags once");
     auto& wish = *x.now;
     x.changed = true;
-    auto missing = std::find_if(wish.tags.begin(), wish.tags.end(), [&](auto& name) {
-      return !tag(name).now.has_room() || has(state_.open, name);
-    });
-    wish.held = missing == wish.tags.end();
+    const auto* missing = first_missing(wish);
+    wish.held = missing == nullptr;
     wish.missing = wish.held ? std::string{} : *missing;
-    if (!wish.held) {
-      ++tag(wish.missing).now.waiting;
-      write_row(rows::tag_place(wish.missing, false, wish.number), who);
-      return;
-    }
+    if (!wish.held)
+      return enter_line(who, wish);
     for (auto& name : wish.tags) {
       ++tag(name).now.used;
       write_row(rows::tag_place(name, true, wish.number), who);
@@ -254,69 +288,103 @@ private:
 
   // -- lines --------------------------------------------------------------------------------------
 
-  /// Lets those go on who wait for tags that can be had again: the oldest request first, whatever
-  /// line it stands in. What is left after many of them comes with another message.
+  /// Lets those go on who wait for tags that can be had again. What is left after many of them
+  /// comes with another message.
   void serve() {
     free_.insert(state_.open.begin(), state_.open.end());
     state_.open.clear();
-    std::vector<waiting_line> lines;
-    for (auto& name : std::exchange(free_, {}))
-      if (tag(name).now.waiting > 0)
-        lines.push_back({name});
+    const auto names = std::exchange(free_, {});
+    lines_.clear();
     slice_budget budget{looked_at_max};
-    while (auto* line = next_of(lines)) {
+    while (const auto next = next_turn(names)) {
       if (!budget.has_room()) {
-        put_off(lines);
+        put_off(names);
         return;
       }
-      auto [number, who] = std::move(line->places.front());
-      line->places.pop_front();
+      const auto who = std::move(next->line->places.front().second);
+      next->line->places.pop_front();
       auto& x = request(who);
-      budget.spend(x.now ? bytes_to_hold(who, *x.now) : 0);
-      // It has gone with this very message.
-      if (!x.now || x.now->held || x.now->missing != line->tag)
-        continue;
-      leave_line(line->tag, number);
+      budget.spend(bytes_to_hold(who, *x.now));
+      if (x.now->share && first_missing(*x.now) == nullptr)
+        tag(next->tag).now.shares.charge(*x.now->share, next->promoted);
+      leave_line(*x.now);
       settle(who, x);
     }
   }
 
-  void put_off(std::vector<waiting_line>& lines) {
-    for (auto& x : lines)
-      if (tag(x.tag).now.has_room() && fill(x))
-        state_.open.push_back(x.tag);
+  bool can_serve(const std::string& name) {
+    const auto& use = tag(name).now;
+    return !broken_ && use.waiting > 0 && use.has_room();
+  }
+
+  void put_off(const std::set<std::string>& names) {
+    for (const auto& name : names)
+      if (can_serve(name))
+        state_.open.push_back(name);
     if (!std::exchange(goes_on_, true))
       send(mem_.id, resume_entity{});
   }
 
-  /// The line with the oldest request, of those whose tag can be had; null if there is none.
-  waiting_line* next_of(std::vector<waiting_line>& lines) {
-    waiting_line* next = nullptr;
-    for (auto& x : lines)
-      if (!broken_ && tag(x.tag).now.has_room() && fill(x)
-          && (!next || x.places.front().first < next->places.front().first))
-        next = &x;
-    return next;
+  /// Among several tags, the highest priority goes first, and then the oldest request.
+  std::optional<turn> next_turn(const std::set<std::string>& names) {
+    std::optional<turn> best;
+    for (const auto& name : names)
+      if (auto next = can_serve(name) ? turn_of(name) : std::nullopt;
+          next && (!best || next->rank() < best->rank()))
+        best = std::move(next);
+    return best;
   }
 
-  /// Reads as many places as may be needed; false at the end of the line.
-  bool fill(waiting_line& x) {
-    if (!x.places.empty() || x.over)
-      return !x.places.empty();
-    auto& use = tag(x.tag).now;
+  std::optional<turn> turn_of(const std::string& name) {
+    const auto& use = tag(name).now;
+    const auto* best = use.shares.next();
+    const auto by_age = best == nullptr || best->waiting == use.waiting
+                        || use.shares.waiting() < use.waiting;
+    if (by_age || use.shares.may_promote()) {
+      auto* all = filled_line(name, rows::tag_places(name, false));
+      if (all == nullptr)
+        return std::nullopt;
+      const auto oldest = request(all->places.front().second).now->share.value_or(job_share{});
+      if (by_age || use.shares.promotes(oldest, best->priority, ctx_.now))
+        return turn{.tag = name, .line = all, .priority = oldest.priority, .promoted = !by_age};
+    }
+    auto* own = filled_line(name, rows::tag_class_places(name, best->priority, best->owner));
+    if (own == nullptr)
+      return std::nullopt;
+    return turn{.tag = name, .line = own, .priority = best->priority};
+  }
+
+  /// The line with these keys, whose first request still waits for the tag; null at its end.
+  waiting_line* filled_line(const std::string& name,
+                            const std::pair<std::string, std::string>& keys) {
+    auto& line = lines_.try_emplace(keys.first, waiting_line{.unread = keys}).first->second;
+    while (!broken_ && (!line.places.empty() || !line.over)) {
+      if (line.places.empty()) {
+        read_places(name, line);
+        continue;
+      }
+      // The rows do not show who has left with this very message.
+      const auto& first = request(line.places.front().second).now;
+      if (first && !first->held && first->missing == name)
+        return &line;
+      line.places.pop_front();
+    }
+    return nullptr;
+  }
+
+  /// Reads as many places as may be needed.
+  void read_places(const std::string& name, waiting_line& line) {
+    const auto& use = tag(name).now;
     auto most = use.limit() ? std::min(*use.limit() - use.used, places_read_max) : places_read_max;
-    auto [from, to] = rows::tag_places(x.tag, false);
-    if (!x.behind.empty())
-      from = x.behind + '\0';
-    auto ok = scan_rows<attempt_name>(*ctx_.rows, from, to, [&](auto key, attempt_name who) {
-      x.behind = key;
-      x.places.emplace_back(rows::place_number(key), std::move(who));
+    const auto from = line.unread.first;
+    const auto keep = [&](std::string_view key, attempt_name who) {
+      line.unread.first = std::string{key} + '\0';
+      line.places.emplace_back(rows::place_number(key), std::move(who));
       return --most > 0;
-    });
-    if (!ok)
+    };
+    if (auto ok = scan_rows<attempt_name>(*ctx_.rows, from, line.unread.second, keep); !ok)
       broken_ = ok.error();
-    x.over = most > 0;
-    return !x.places.empty();
+    line.over = most > 0;
   }
 
   // -- rows ---------------------------------------------------------------------------------------
@@ -353,6 +421,7 @@ private:
   std::map<std::string, known_tag> tags_;
   std::map<std::string, known_request> requests_; ///< by key
   std::set<std::string> free_;                    ///< tags that somebody may go on with now
+  std::map<std::string, waiting_line> lines_;     ///< by the prefix of their keys
   /// A message to go on is on its way.
   bool goes_on_ = !state_.open.empty();
 };

@@ -1,6 +1,7 @@
 #include "runtime/engine/permit/rows.hpp"
 
 #include "runtime/engine/rows/row_key.hpp"
+#include "runtime/engine/rows/tables.hpp"
 
 namespace tutti::engine::rows {
 
@@ -11,6 +12,14 @@ std::string places_prefix(std::string_view tag, bool holds) {
   auto key = key_builder{'l'}.text(tag).key;
   key += static_cast<char>(holds ? 0 : 1);
   return key;
+}
+
+key_builder class_places_prefix(std::string_view tag, std::int64_t priority,
+                                std::string_view owner) {
+  key_builder prefix{table_named("permit_classes")};
+  // An owner's name may contain any byte, so its length comes first.
+  prefix.text(tag).number(priority).number(std::uint64_t{owner.size()}).text(owner);
+  return prefix;
 }
 
 } // namespace
@@ -49,6 +58,15 @@ std::string tag_place(std::string_view tag, bool holds, std::int64_t number) {
 
 std::pair<std::string, std::string> tag_places(std::string_view tag, bool holds) {
   return range_of_prefix(places_prefix(tag, holds));
+}
+
+std::string tag_class_place(std::string_view tag, const job_share& share, std::int64_t number) {
+  return class_places_prefix(tag, share.priority, share.owner).number(number).key;
+}
+
+std::pair<std::string, std::string> tag_class_places(std::string_view tag, std::int64_t priority,
+                                                     std::string_view owner) {
+  return range_of_prefix(class_places_prefix(tag, priority, owner).key);
 }
 
 std::int64_t place_number(std::string_view key) {

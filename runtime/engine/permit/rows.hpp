@@ -26,7 +26,13 @@ std::string tag_place(std::string_view tag, bool holds, std::int64_t number);
 /// All who hold a tag, or all who wait for it.
 std::pair<std::string, std::string> tag_places(std::string_view tag, bool holds);
 
-/// The number in a key of l.
+/// #pq: attempt_name. The waiters of l again, by priority and owner.
+std::string tag_class_place(std::string_view tag, const job_share& share, std::int64_t number);
+
+std::pair<std::string, std::string> tag_class_places(std::string_view tag, std::int64_t priority,
+                                                     std::string_view owner);
+
+/// The number in a key of l or #pq.
 std::int64_t place_number(std::string_view key);
 
 } // namespace tutti::engine::rows

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/outcome.hpp"
+#include "runtime/engine/share/fair_shares.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -10,7 +11,7 @@
 /// Who has which tags, and who waits for them (spec 04b §9). One entity for the whole system.
 ///
 /// A request gets all its tags at once or none. One that has to wait stands in the line of a single
-/// tag that it cannot have now, in the order of the requests. So whoever gives a tag back looks at
+/// tag that it cannot have now, in the order of `fair_shares`. So whoever gives a tag back looks at
 /// that line only, and each request that he looks at goes on, or moves to the line of another tag
 /// that is missing. Everything is a row: memory holds two numbers, however many wait.
 namespace tutti::engine {
@@ -39,6 +40,7 @@ struct tag_use {
   /// As steps have brought it, and when that was chosen.
   std::optional<std::int64_t> brought;
   time_ms brought_time = 0;
+  fair_shares shares{}; ///< of the waiting requests that have a share
 
   bool operator==(const tag_use&) const = default;
 
@@ -52,7 +54,8 @@ struct tag_use {
     using model::field;
     return field_list(field(1, "used", &self::used), field(2, "waiting", &self::waiting),
                       field(3, "permit", &self::permit), field(4, "brought", &self::brought),
-                      field(5, "brought_time", &self::brought_time));
+                      field(5, "brought_time", &self::brought_time),
+                      field(400, "shares", &self::shares));
   }
 };
 
@@ -63,15 +66,22 @@ struct tag_request {
   bool held = false;       ///< it has these tags
   std::string missing;     ///< else: in whose line it stands
   time_ms time = 0;        ///< when it asked
+  /// Absent in requests from before protocol 4, which are served first.
+  std::optional<job_share> share{};
 
   template <class self = tag_request>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "tags", &self::tags), field(2, "number", &self::number),
                       field(3, "held", &self::held), field(4, "missing", &self::missing),
-                      field(5, "time", &self::time));
+                      field(5, "time", &self::time), field(400, "share", &self::share));
   }
 };
+
+/// Whether a request waits among others of another priority or owner.
+inline bool takes_turns(const tag_use& use, const tag_request& request) {
+  return request.share && use.shares.waiting(*request.share) < use.shares.waiting();
+}
 
 struct permits_memory {
   entity_id id;

@@ -370,6 +370,11 @@ inline constexpr std::array all_tables{
              .owner = "keeper",
              .key = "sequence",
              .purge = purge_scope::none},
+  table_info{.id = table_id{"#pq"},
+             .name = "permit_classes",
+             .owner = "permits",
+             .key = "tag, priority, length of owner, owner, request number",
+             .purge = purge_scope::none},
 };
 
 /// The ID of a table. An unknown name does not compile.

@@ -109,6 +109,7 @@ void take_order(run_spec& spec, const child_order& order) {
   spec.group_info = order.group_info;
   spec.run_ts = order.run_ts;
   spec.tree_concurrency = order.tree_concurrency;
+  spec.properties.parent_priority = order.priority;
   spec.shown_workflow_id = order.shown_workflow_id;
   spec.shown_owner = order.shown_owner;
   spec.first_timezone = order.first_timezone;

@@ -77,6 +77,8 @@ struct run_properties {
   std::optional<std::vector<model::tag>> tags;
   /// `runs_at_a_time` when the run was made; 0 = not known.
   std::int64_t runs_max = 0;
+  /// Of the subworkflow step above the run; for steps that see no param `priority`.
+  std::int64_t parent_priority = 0;
   /// For steps that name no account. From the definition, so that no start can change it.
   std::string run_as{};
   /// Only the lists of params in `access_control`; absent if it has none.
@@ -92,8 +94,8 @@ struct run_properties {
                       field(6, "alerting", &self::alerting),
                       field(4, "step_concurrency", &self::step_concurrency),
                       field(5, "tags", &self::tags), field(7, "runs_max", &self::runs_max),
-                      field(20, "run_as", &self::run_as),
-                      field(370, "trial", &self::trial),
+                      field(400, "parent_priority", &self::parent_priority),
+                      field(20, "run_as", &self::run_as), field(370, "trial", &self::trial),
                       field(110, "param_access", &self::param_access));
   }
 

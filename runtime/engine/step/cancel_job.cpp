@@ -61,6 +61,7 @@ bool step_processor::launch_cancel_job(bool again) {
   job->env.set("TUTTI_CANCEL", "1");
   job->files.outputs.clear();
   job->credentials = credentials_of(mem_);
+  job->share = current_share();
   job->again = again;
   job->find_only = mem_.state.external_id->cancel_started;
   dispatch(std::move(*job));

@@ -93,6 +93,7 @@ void step_processor::send_launch(bool again, bool first) {
   }
   add_parent_ids(*job);
   job->credentials = credentials_of(mem_);
+  job->share = current_share();
   job->again = again;
   job->find_only = mem_.state.state.status != step_status::starting || mem_.state.ending;
   const auto warning = isolate(*job, mem_, ctx_.options->run_as.get());

@@ -76,7 +76,8 @@ bool step_processor::asks_for_permits() {
   changed_ = true;
   send(permits_entity(), ask_permits{{mem_.id, mem_.state.attempt},
                                      std::move(tags),
-                                     steps_above(mem_.run->initiator())});
+                                     steps_above(mem_.run->initiator()),
+                                     current_share()});
   return true;
 }
 

@@ -149,6 +149,10 @@ private:
   bool asks_for_permits();
   void give_back_permits();
 
+  // -- the order of waiting attempts (priority.cpp) -----------------------------------------------
+
+  job_share current_share();
+
   // -- jobs (jobs.cpp) ----------------------------------------------------------------------------
 
   void begin_job();

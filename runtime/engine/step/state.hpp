@@ -345,6 +345,7 @@ struct step_state {
   std::vector<model::signal_values> matched;
   std::optional<model::signal_outputs> outputs;
   permit_state permits = permit_state::none;
+  std::int64_t priority = 0; ///< set when it asks for a permit, a slot or a worker
   std::optional<external_id_state> external_id;
   std::optional<http_state> http;
   std::optional<pod_state> pod;
@@ -389,14 +390,15 @@ struct step_state {
       field(41, "at_breakpoint", &self::at_breakpoint),
       field(42, "dependencies", &self::dependencies), field(43, "matched", &self::matched),
       field(44, "outputs", &self::outputs), field(45, "permits", &self::permits),
-      field(150, "external_id", &self::external_id), field(46, "http", &self::http),
-      field(47, "pod", &self::pod), field(50, "artifacts", &self::artifacts),
-      field(60, "process", &self::process), field(210, "files", &self::files),
+      field(400, "priority", &self::priority), field(150, "external_id", &self::external_id),
+      field(46, "http", &self::http), field(47, "pod", &self::pod),
+      field(50, "artifacts", &self::artifacts), field(60, "process", &self::process),
+      field(210, "files", &self::files),
       field(211, "awaits_environment", &self::awaits_environment),
       field(230, "traceback", &self::traceback), field(61, "counted", &self::counted),
       field(70, "hook_params", &self::hook_params), field(62, "worker", &self::worker),
-      field(120, "cause_below", &self::cause_below),
-      field(370, "awaits_past", &self::awaits_past), field(371, "failure_log", &self::failure_log),
+      field(120, "cause_below", &self::cause_below), field(370, "awaits_past", &self::awaits_past),
+      field(371, "failure_log", &self::failure_log),
       field(121, "cause_iteration", &self::cause_iteration), field(180, "failure", &self::failure));
   }
 };

@@ -9,6 +9,7 @@
 #include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/engine/run/restart_path.hpp"
+#include "runtime/engine/step/priority.hpp"
 #include "runtime/engine/step/start_over.hpp"
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/ids.hpp"
@@ -80,6 +81,7 @@ child_order order_of(const step_memory& mem, bool explicit_params, bool replacem
   out.group_info = run.group_info();
   out.run_ts = run.run_ts();
   out.tree_concurrency = run.tree_concurrency();
+  out.priority = priority_of(mem);
   out.signals = run.signals();
   out.schedule = schedule_to_store(run.schedule());
   out.trial = run.properties().trial;

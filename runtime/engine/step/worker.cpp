@@ -113,7 +113,8 @@ void step_processor::offer_job() {
   out_.effects.emplace_back(worker_order{.type = mem_.definition().sub_type.value_or(""),
                                          .job = std::move(*made),
                                          .labels = job.labels,
-                                         .since = since});
+                                         .since = since,
+                                         .share = current_share()});
 }
 
 void step_processor::tell_broker(worker_order::kind_type kind, std::int64_t lease_ms) {

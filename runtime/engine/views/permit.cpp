@@ -51,6 +51,23 @@ result<std::string> ahead_text(const row_reader& reader, const tag_request& wish
          + steps(ahead, "step is ahead in the queue", "steps are ahead in the queue");
 }
 
+/// For a queue with several priorities or owners, in which a step has no fixed position.
+std::string turns_text(const fair_shares& shares, const job_share& own) {
+  std::int64_t higher = 0;
+  std::int64_t owners = 0;
+  for (const auto& account : shares.accounts) {
+    higher += account.priority > own.priority ? account.waiting : 0;
+    if (account.priority == own.priority && account.owner != own.owner && account.waiting > 0)
+      ++owners;
+  }
+  auto out = "this step has priority " + std::to_string(own.priority);
+  if (higher > 0)
+    out += "; " + steps(higher, "step has", "steps have") + " a higher priority";
+  if (owners > 0)
+    out += "; its owner takes turns with " + steps(owners, "other owner", "other owners");
+  return out;
+}
+
 json::object tag_json(std::string_view tag, const tag_use& x) {
   json::object out{{"tag", text(tag)}};
   if (auto limit = x.limit())
@@ -111,7 +128,9 @@ std::string permits_text(const shard_reader& from, const entity_id& step, std::i
   auto& tag = (*wish)->missing;
   auto use = read_row<tag_use>(reader, rows::tag_use(tag));
   auto holders = use && *use ? holders_text(reader, tag, (*use)->used) : result<std::string>{""};
-  auto ahead = ahead_text(reader, **wish);
+  const auto ahead = use && *use && takes_turns(**use, **wish)
+                       ? result<std::string>{turns_text((*use)->shares, *(*wish)->share)}
+                       : ahead_text(reader, **wish);
   if (!use || !holders || !ahead)
     return "waiting for a permit for tag [" + tag + "]";
   auto limit = *use ? (*use)->limit().value_or(0) : 0;

@@ -96,7 +96,7 @@ status add_permit_remedy(json::object& out, const shard_reader& from, const atte
   const auto use = read_row<tag_use>(reader, rows::tag_use(tag));
   if (!use)
     return use.error();
-  if (position > counted_max || !*use)
+  if (position > counted_max || !*use || takes_turns(**use, **request))
     return ok;
   out["position"] = position;
   const auto limit = (*use)->used + position;

@@ -87,6 +87,12 @@ public:
       add_cause_below(out, attempt);
     else
       out.held_up = is_held_up(out, attempt);
+    if (attempt.priority != 0
+        && (out.code.reason == wait_reason::process_slot
+            || out.code.reason == wait_reason::worker_unassigned)) {
+      out.message += "; this step has priority " + std::to_string(attempt.priority);
+      out.code.fields["priority"] = attempt.priority;
+    }
     return out;
   }
 

@@ -77,7 +77,7 @@ void broker::note_holder(const engine::worker_order& order) {
 std::vector<engine::worker_job> broker::take_jobs(const worker_demand& who, std::int64_t count) {
   std::vector<engine::worker_job> out;
   for (std::size_t bytes = 0; std::ssize(out) < count && bytes < setup_.limits.batch_bytes;) {
-    auto next = queue_.pop(who);
+    auto next = queue_.pop(who, wall_now_);
     if (!next)
       break;
     auto job = next->job ? result<engine::worker_job>{std::move(*next->job)}

@@ -22,8 +22,11 @@ bool offer_queue::has_room(const engine::worker_order& order) const {
   const auto type = types_.find(order.type);
   if (type == types_.end())
     return true;
-  const auto labels = type->second.find(order.labels);
-  return labels == type->second.end() || labels->second.size() < limits_.queued_max / 100;
+  const auto labels = type->second.lines.find(order.labels);
+  if (labels == type->second.lines.end())
+    return true;
+  const auto own = labels->second.find(order.share);
+  return own == labels->second.end() || own->second.size() < limits_.queued_max / 100;
 }
 
 void offer_queue::push(engine::worker_order order) {
@@ -31,8 +34,11 @@ void offer_queue::push(engine::worker_order order) {
   auto& [step, made] = *entries_.emplace(order.job.step, entry{}).first;
   made.fence = order.job.fence;
   made.type = types_.try_emplace(std::move(order.type)).first;
-  made.labels = made.type->second.try_emplace(std::move(order.labels)).first;
-  made.place = made.labels->second.emplace(order.since, &step);
+  made.type->second.shares.add(order.share);
+  made.labels = made.type->second.lines.try_emplace(std::move(order.labels)).first;
+  made.share_class = made.labels->second.try_emplace(order.share).first;
+  made.place = made.share_class->second.emplace(order.since,
+                                                queued_job{&step, std::move(order.share)});
   if (bytes_ + offer_bytes(order.job) > limits_.queued_max_bytes)
     return;
   made.job = std::make_unique<engine::worker_job>(std::move(order.job));
@@ -41,29 +47,32 @@ void offer_queue::push(engine::worker_order order) {
 
 bool offer_queue::has_line(const std::string& type, const std::vector<std::string>& labels) const {
   const auto found = types_.find(type);
-  return found != types_.end() && found->second.contains(labels);
+  return found != types_.end() && found->second.lines.contains(labels);
 }
 
 /// The lines are sorted by their sorted labels, so they form a prefix tree. The search follows only
 /// the branches that consist of the worker's labels.
-const engine::entity_id* offer_queue::oldest_for(const worker_demand& who) const {
+std::optional<offer_queue::picker::choice> offer_queue::next_for(const worker_demand& who,
+                                                                 engine::time_ms wall_now) const {
   const auto type = types_.find(who.type);
   if (type == types_.end())
-    return nullptr;
-  const auto& lines = type->second;
-  const line::value_type* oldest = nullptr;
+    return std::nullopt;
+  const auto& lines = type->second.lines;
+  picker candidates{type->second.shares};
   std::vector<std::string> prefix;
   std::vector<std::size_t> chosen; // the positions of `prefix` in the worker's labels
   for (std::size_t next = 0;;) {
     const auto at = lines.lower_bound(prefix);
     const auto exists = at != lines.end() && at->first.size() >= prefix.size()
                         && std::equal(prefix.begin(), prefix.end(), at->first.begin());
-    if (exists && at->first.size() == prefix.size()
-        && (!oldest || at->second.begin()->first < oldest->first))
-      oldest = &*at->second.begin();
+    if (exists && at->first.size() == prefix.size())
+      for (const auto& share_class : at->second) {
+        const auto& [since, first] = *share_class.second.begin();
+        candidates.consider(first.share, since, &first);
+      }
     for (auto descend = exists; !descend || next == who.labels.size(); descend = true) {
       if (chosen.empty())
-        return oldest ? oldest->second : nullptr;
+        return candidates.pick(wall_now);
       next = chosen.back() + 1;
       chosen.pop_back();
       prefix.pop_back();
@@ -73,20 +82,26 @@ const engine::entity_id* offer_queue::oldest_for(const worker_demand& who) const
   }
 }
 
-std::optional<offer_queue::offer> offer_queue::pop(const worker_demand& who) {
-  const auto* step = oldest_for(who);
-  if (!step)
+std::optional<offer_queue::offer> offer_queue::pop(const worker_demand& who,
+                                                   engine::time_ms wall_now) {
+  const auto next = next_for(who, wall_now);
+  if (!next)
     return std::nullopt;
-  return extract(entries_.find(*step));
+  const auto at = entries_.find(*next->item->step);
+  at->second.type->second.shares.charge(next->item->share, next->promoted);
+  return extract(at);
 }
 
 offer_queue::offer offer_queue::extract(entry_map::iterator at) {
   auto node = entries_.extract(at);
   auto& gone = node.mapped();
-  gone.labels->second.erase(gone.place);
+  gone.type->second.shares.remove(gone.place->second.share);
+  gone.share_class->second.erase(gone.place);
+  if (gone.share_class->second.empty())
+    gone.labels->second.erase(gone.share_class);
   if (gone.labels->second.empty())
-    gone.type->second.erase(gone.labels);
-  if (gone.type->second.empty())
+    gone.type->second.lines.erase(gone.labels);
+  if (gone.type->second.lines.empty())
     types_.erase(gone.type);
   if (gone.job)
     bytes_ -= offer_bytes(*gone.job);
@@ -109,12 +124,12 @@ void offer_queue::remove_shard(engine::shard_no shard, engine::shard_no shards) 
 
 std::vector<step_type_counts> offer_queue::counts(engine::time_ms wall_now) const {
   std::vector<step_type_counts> out;
-  for (const auto& [type, lines] : types_) {
+  for (const auto& [type, queue] : types_) {
     auto& sum = out.emplace_back(step_type_counts{.type = type});
-    for (const auto& [labels, waiting] : lines) {
-      sum.waiting += std::ssize(waiting);
-      sum.oldest_wait_ms = std::max(sum.oldest_wait_ms, wall_now - waiting.begin()->first);
-    }
+    sum.waiting = queue.shares.waiting();
+    for (const auto& labelled : queue.lines)
+      for (const auto& [share, waiting] : labelled.second)
+        sum.oldest_wait_ms = std::max(sum.oldest_wait_ms, wall_now - waiting.begin()->first);
   }
   return out;
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/share/fair_shares.hpp"
 #include "runtime/jobs/broker/limits.hpp"
 #include "runtime/jobs/broker/messages.hpp"
 
@@ -10,7 +11,8 @@
 
 namespace tutti::jobs {
 
-/// The jobs that wait for a worker: one line for each type and set of labels, the oldest first.
+/// The jobs that wait for a worker: one line for each type and set of labels. The jobs of a type
+/// leave in the order of `fair_shares`.
 class offer_queue {
 public:
   struct offer {
@@ -20,7 +22,8 @@ public:
 
   explicit offer_queue(const broker_limits& limits) : limits_(limits) {}
 
-  /// A short line has room beyond the limit, so that one backlog does not shut out other types.
+  /// There is room beyond the limit for a job with few like it, so that one backlog does not shut
+  /// out other types, labels, priorities or owners.
   bool has_room(const engine::worker_order& order) const;
 
   /// Replaces an earlier offer of the step.
@@ -31,9 +34,9 @@ public:
   /// Whether a job with exactly these labels waits.
   bool has_line(const std::string& type, const std::vector<std::string>& labels) const;
 
-  bool has_for(const worker_demand& who) const { return oldest_for(who) != nullptr; }
+  bool has_for(const worker_demand& who) const { return next_for(who, 0).has_value(); }
 
-  std::optional<offer> pop(const worker_demand& who);
+  std::optional<offer> pop(const worker_demand& who, engine::time_ms wall_now = 0);
 
   /// False if it does not wait here.
   bool remove(const engine::entity_id& step);
@@ -43,22 +46,35 @@ public:
   std::vector<step_type_counts> counts(engine::time_ms wall_now) const;
 
 private:
-  /// Points to keys of `entries_`.
-  using line = std::multimap<engine::time_ms, const engine::entity_id*>;
+  struct queued_job {
+    const engine::entity_id* step = nullptr; ///< a key of `entries_`
+    engine::job_share share{};
+  };
+
+  using class_line = std::multimap<engine::time_ms, queued_job>;
+  using line = std::map<engine::job_share, class_line, engine::by_share_class>;
   using lines_by_labels = std::map<std::vector<std::string>, line>;
-  using lines_by_type = std::map<std::string, lines_by_labels>;
+  using picker = engine::share_picker<const queued_job*>;
+
+  struct type_queue {
+    lines_by_labels lines{};
+    engine::fair_shares shares{};
+  };
+
+  using lines_by_type = std::map<std::string, type_queue>;
 
   struct entry {
     std::int64_t fence = 0;
     lines_by_type::iterator type{};
     lines_by_labels::iterator labels{};
-    line::iterator place{};
+    line::iterator share_class{};
+    class_line::iterator place{};
     std::unique_ptr<engine::worker_job> job{};
   };
 
   using entry_map = std::unordered_map<engine::entity_id, entry, engine::entity_hash>;
 
-  const engine::entity_id* oldest_for(const worker_demand& who) const;
+  std::optional<picker::choice> next_for(const worker_demand& who, engine::time_ms wall_now) const;
   offer extract(entry_map::iterator at);
 
   broker_limits limits_;

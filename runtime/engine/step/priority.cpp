@@ -1,0 +1,49 @@
+#include "runtime/engine/step/priority.hpp"
+
+#include "runtime/engine/step/processor.hpp"
+#include "runtime/model/names/priority.hpp"
+#include "runtime/params/coerce.hpp"
+
+#include <algorithm>
+
+namespace tutti::engine {
+
+namespace {
+
+/// Nothing unless the param is an integer. A reference evaluates to the string of one.
+std::optional<std::int64_t> priority_in(const model::param_map& all) {
+  const auto* param = all.find(model::priority_param);
+  if (param == nullptr || !param->evaluated_result)
+    return std::nullopt;
+  if (const auto* text = param->evaluated_result->as<std::string>())
+    return params::parse_long(*text);
+  const auto* number = param->evaluated_result->as<std::int64_t>();
+  return number != nullptr ? std::optional{*number} : std::nullopt;
+}
+
+} // namespace
+
+std::int64_t priority_of(const step_memory& memory) {
+  const auto& run = *memory.run;
+  auto priority = memory.params ? priority_in(*memory.params) : std::nullopt;
+  if (!priority)
+    priority = priority_in(run.loop ? run.params() : run.spec.params);
+  return std::clamp(priority.value_or(run.properties().parent_priority), -model::priority_max,
+                    model::priority_max);
+}
+
+/// Also records the priority in the attempt, for `why`.
+job_share step_processor::current_share() {
+  auto& state = mem_.state;
+  const auto& options = *ctx_.options;
+  const auto& owner = mem_.run->properties().owner;
+  const auto* weight = options.owner_weights.find(owner);
+  const auto since = state.state.start_time.value_or(ctx_.now);
+  state.priority = priority_of(mem_);
+  return {.priority = state.priority,
+          .owner = owner,
+          .weight = weight != nullptr ? *weight : 1,
+          .promote_time = since + options.priority_aging_ms};
+}
+
+} // namespace tutti::engine

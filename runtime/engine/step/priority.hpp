@@ -1,0 +1,10 @@
+#pragma once
+
+#include "runtime/engine/step/state.hpp"
+
+namespace tutti::engine {
+
+/// From the step's own params, else from those of its run, else from the step above its run.
+std::int64_t priority_of(const step_memory& memory);
+
+} // namespace tutti::engine
