@@ -2,7 +2,9 @@
 
 #include "actors/api/api_parts.hpp"
 #include "actors/api/blobs/routes.hpp"
+#include "actors/api/executors/routes.hpp"
 #include "actors/api/insight/survey.hpp"
+#include "actors/api/runs/approvals.hpp"
 #include "actors/api/runs/backfill.hpp"
 #include "actors/api/runs/files.hpp"
 #include "actors/api/runs/iterations.hpp"
@@ -11,7 +13,6 @@
 #include "actors/api/security/connection_routes.hpp"
 #include "actors/api/security/door.hpp"
 #include "actors/api/security/secret_routes.hpp"
-#include "actors/api/executors/routes.hpp"
 #include "actors/api/services/routes.hpp"
 #include "actors/api/system/openapi.hpp"
 #include "actors/api/system/web_files.hpp"
@@ -35,6 +36,7 @@ api::api(api_deps deps) {
   add_action_routes(*table, shared);
   add_restart_routes(*table, shared);
   add_step_action_routes(*table, shared);
+  add_approval_routes(*table, shared);
   add_breakpoint_routes(*table, shared);
   add_property_routes(*table, shared);
   add_unblock_routes(*table, shared);

@@ -121,7 +121,7 @@ public:
     // The script of a mail hook is Tutti's, and only copies variables into the message.
     if (!model::is_mail_hook(in_.definition))
       collect_variables();
-    if (const auto* known = model::step_types::find(type); known && known->make_command)
+    if (const auto* known = model::step_types::find(type); known && known->has_settings())
       if (const auto* settings = values_.find(known->map))
         if (auto use = find_in_settings(*model::step_types::map_spec(*known), *settings))
           return use;

@@ -1,6 +1,7 @@
 #include "runtime/dsl/job_keys.hpp"
 
 #include "runtime/base/error_reasons.hpp"
+#include "runtime/dsl/approvals/notifications.hpp"
 #include "runtime/dsl/hints/ignored_keys.hpp"
 #include "runtime/dsl/inference/util_calls.hpp"
 #include "runtime/dsl/job_type.hpp"
@@ -12,6 +13,7 @@
 #include "runtime/dsl/secrets.hpp"
 #include "runtime/model/loops/loop_rows.hpp"
 #include "runtime/model/names/worker_type.hpp"
+#include "runtime/model/step_types/approval/approval.hpp"
 
 #include <span>
 
@@ -37,7 +39,8 @@ std::vector<word> maps_of(step_type id) {
   const auto* type = model::step_types::find(id);
   if (!type || type->map.empty())
     return {};
-  if (type->executor == model::step_types::executor_kind::http)
+  if (type->executor == model::step_types::executor_kind::http
+      || type->executor == model::step_types::executor_kind::approval)
     return {type->map};
   return {"kubernetes", type->make_command ? type->map : "notebook"};
 }
@@ -85,13 +88,13 @@ private:
   const model::step_types::descriptor* find_settings_type() const {
     const auto* type = declared_type(item_.value);
     const auto* name = item_.value.find("type");
-    if (name && in_.find_template && (!type || type->make_command)) {
+    if (name && in_.find_template && (!type || type->has_settings())) {
       const auto* version = item_.value.find("type_version");
       if (const auto id = in_.find_template(name->value.text,
                                             version ? version->value.text : "default"))
         type = model::step_types::find(*id);
     }
-    return type && type->make_command ? type : nullptr;
+    return type && type->has_settings() ? type : nullptr;
   }
 
   /// A job that does nothing but wait can only mean its timeout for the wait.
@@ -116,8 +119,15 @@ private:
     return spec || key == "kubernetes";
   }
 
+  bool is_approval_map(const entry& item) const {
+    return settings_type_ != nullptr && settings_type_->id == model::step_types::approval::type_id
+           && item.key.text == settings_type_->map;
+  }
+
   void read_param(const entry& item) {
-    if (!settings_type_ || !read_setting(item))
+    if (is_approval_map(item))
+      read_setting(without_notifications(item));
+    else if (!settings_type_ || !read_setting(item))
       read_plain_param(item);
   }
 

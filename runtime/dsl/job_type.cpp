@@ -1,5 +1,7 @@
 #include "runtime/dsl/job_type.hpp"
 
+#include "runtime/model/step_types/approval/approval.hpp"
+
 #include <algorithm>
 
 namespace tutti::dsl {
@@ -27,6 +29,9 @@ std::vector<const step_types::descriptor*> types_implied_by_maps(const node& job
   if (std::any_of(out.begin(), out.end(),
                   [](const auto* type) { return step_types::runs_process(type->id); }))
     std::erase(out, step_types::find(model::step_type::kubernetes));
+  // Beside the map of another type, `approval` is a param.
+  if (out.size() > 1)
+    std::erase(out, step_types::find(step_types::approval::type_id));
   return out;
 }
 

@@ -1,6 +1,7 @@
 #include "runtime/dsl/jobs.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/dsl/approvals/notifications.hpp"
 #include "runtime/dsl/hints/ignored_keys.hpp"
 #include "runtime/dsl/inference/implied_order.hpp"
 #include "runtime/dsl/job_keys.hpp"
@@ -13,6 +14,8 @@
 #include "runtime/model/json.hpp"
 #include "runtime/model/names/priority.hpp"
 
+#include <algorithm>
+#include <iterator>
 #include <unordered_set>
 #include <utility>
 
@@ -222,6 +225,7 @@ std::string missing_text(const node& map, std::string_view key, std::string_view
 std::vector<model::step> read_level(const entry* jobs_entry, const entry* dag, const path& where,
                                     reading& in) {
   std::vector<job> jobs;
+  std::vector<model::step> notifications;
   auto complete = true;
   auto ids = jobs_entry ? ids_in(jobs_entry->value) : std::nullopt;
   const auto* outer = std::exchange(in.level, ids ? &*ids : nullptr);
@@ -230,10 +234,11 @@ std::vector<model::step> read_level(const entry* jobs_entry, const entry* dag, c
     if (member_reader{*jobs_entry, here, in.out}.is(node_kind::list, "a list of jobs"))
       for (std::size_t i = 0; i < jobs_entry->value.items.size(); ++i) {
         auto x = read_item(jobs_entry->value.items[i], path{here, i}, in);
-        if (x)
-          jobs.push_back(std::move(*x));
-        else
-          complete = false;
+        complete = complete && x.has_value();
+        if (!x)
+          continue;
+        read_notifications(jobs_entry->value.items[i], x->step, path{here, i}, in, notifications);
+        jobs.push_back(std::move(*x));
       }
   }
   // Where a job could not be read, its id would be reported as unknown.
@@ -246,6 +251,7 @@ std::vector<model::step> read_level(const entry* jobs_entry, const entry* dag, c
   steps.reserve(jobs.size());
   for (auto& x : jobs)
     steps.push_back(std::move(x.step));
+  std::move(notifications.begin(), notifications.end(), std::back_inserter(steps));
   return steps;
 }
 

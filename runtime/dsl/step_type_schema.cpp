@@ -69,7 +69,7 @@ void add_step_type_properties(boost::json::object& properties) {
   // Settings accept lists that mix strings and numbers.
   for (const auto& type : model::step_types::all())
     for (const auto& spec : type.params)
-      add(spec, !type.make_command || spec.name != type.map);
+      add(spec, !type.has_settings() || spec.name != type.map);
 }
 
 boost::json::object step_type_catalog() {

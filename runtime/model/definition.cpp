@@ -16,7 +16,7 @@ constexpr std::array failure_mode_names{name{"FAIL_AFTER_RUNNING"}, name{"FAIL_I
                                         name{"IGNORE_FAILURE"}};
 
 constexpr std::array run_result_names{name{"FAILURE"}, name{"SUCCESS"}, name{"STOP"},
-                                      name{"EXIT"}};
+                                      name{"EXIT"},    name{"LATE"},    name{"APPROVAL"}};
 constexpr std::array criticality_names{name{"CRITICAL"}, name{"HIGH"}, name{"MEDIUM"}, name{"LOW"}};
 
 constexpr std::array rule_names{name{"SEQUENTIAL"}, name{"STRICT_SEQUENTIAL"},

@@ -68,6 +68,9 @@ enum class run_result : std::uint8_t {
   success = 1,
   stop = 2,
   exit = 3, ///< any of these
+  /// Events during a run, which `exit` does not include.
+  late = 4,
+  approval = 5,
 };
 
 enum class run_rule : std::uint8_t {

@@ -1,3 +1,4 @@
+#include "runtime/model/step_types/approval/approval.hpp"
 #include "runtime/model/validate.hpp"
 
 #include <algorithm>
@@ -165,6 +166,22 @@ std::string find_cycle(const std::vector<step>& steps, bool nested) {
   return found;
 }
 
+/// @pre `hook` has `runs_on`, and is one of `steps`
+flaw event_hook_flaw(const step& hook, const std::vector<step>& steps) {
+  const auto start = "[workflow step definitions] step [" + hook.id + "] ";
+  const auto is_its_approval = [&](const step& other) {
+    return other.type == step_types::approval::type_id && other.id == hook.hook_for.value_or("");
+  };
+  if (hook.type == step_types::approval::type_id)
+    return start + "is a hook, which cannot be an approval";
+  if (hook.runs_on == run_result::approval
+      && std::none_of(steps.begin(), steps.end(), is_its_approval))
+    return start + "runs on APPROVAL, so hook_for must name an approval step";
+  if (hook.runs_on == run_result::late && hook.hook_for)
+    return start + "runs on LATE, which applies to the whole run; remove hook_for";
+  return std::nullopt;
+}
+
 /// Steps with `runs_on` stand beside the graph of the top level.
 flaw hook_flaw(const std::vector<step>& steps, bool in_loop) {
   for (const auto& x : steps) {
@@ -183,7 +200,9 @@ flaw hook_flaw(const std::vector<step>& steps, bool in_loop) {
       continue;
     const auto start = "[workflow step definitions] step [" + x.id
                        + "] runs after all others (runs_on, on_failure, on_success), so ";
-    if (in_loop || x.kind != step_kind::step)
+    if (auto wrong = event_hook_flaw(x, steps))
+      return wrong;
+    if ((in_loop && x.runs_on != run_result::approval) || x.kind != step_kind::step)
       return start + "it must be a plain job outside of loops";
     const auto leads_here = [&](const step& y) { return y.transition.successors.contains(x.id); };
     if (!x.transition.successors.empty() || std::any_of(steps.begin(), steps.end(), leads_here))

@@ -42,7 +42,8 @@ std::string own_secrets_flaw(const step& x) {
   const auto* type = step_types::find(x.type);
   if (type
       && (type->executor == step_types::executor_kind::immediate
-          || type->executor == step_types::executor_kind::timer))
+          || type->executor == step_types::executor_kind::timer
+          || type->executor == step_types::executor_kind::approval))
     return "a " + std::string{to_string(x.type)} + " step runs nothing that takes them";
   if (x.secrets->size() > secrets_per_step_max)
     return "at most " + std::to_string(secrets_per_step_max) + " are allowed";

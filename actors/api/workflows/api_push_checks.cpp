@@ -75,8 +75,8 @@ private:
 
   void check_type(const std::string& name, const model::step& definition,
                   const model::step_types::descriptor& type) {
-    auto checked = type.make_command ? model::step_types::check_settings(type, definition)
-                                     : status{unit{}};
+    auto checked = type.has_settings() ? model::step_types::check_settings(type, definition)
+                                       : status{unit{}};
     if (checked && type.validate)
       checked = type.validate(definition);
     if (!checked)
@@ -86,7 +86,7 @@ private:
         check_expression_param(name, definition, spec.name);
     // A hook may get the URL of its request from a secret.
     const auto* map = model::step_types::map_spec(type);
-    if (!map || type.make_command || type.executor == model::step_types::executor_kind::http)
+    if (!map || type.has_settings() || type.executor == model::step_types::executor_kind::http)
       return;
     for (const auto& entry : map->entries)
       if (entry.required)

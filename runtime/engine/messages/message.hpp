@@ -3,12 +3,14 @@
 #include "runtime/base/value_members.hpp"
 #include "runtime/cluster/membership.hpp"
 #include "runtime/engine/messages/action.hpp"
+#include "runtime/engine/messages/approval.hpp"
 #include "runtime/engine/messages/audit.hpp"
 #include "runtime/engine/messages/backfill.hpp"
 #include "runtime/engine/messages/blob.hpp"
 #include "runtime/engine/messages/breakpoint.hpp"
 #include "runtime/engine/messages/datasets.hpp"
 #include "runtime/engine/messages/dropped_signal.hpp"
+#include "runtime/engine/messages/event_hooks.hpp"
 #include "runtime/engine/messages/metrics.hpp"
 #include "runtime/engine/messages/past_step.hpp"
 #include "runtime/engine/messages/permit.hpp"
@@ -891,7 +893,8 @@ using message = std::variant<
   signals_dropped, start_backfill, change_backfill, put_blob_rows, record_blob_object,
   release_blobs, blob_objects_deleted, annotate_run, check_past_step, past_step_checked,
   continue_join, datasets_used, put_source, delete_source, commit_source, resume_shard,
-  put_sinks, advance_sink>;
+  put_sinks, advance_sink,
+  start_event_hooks, answer_approval>;
 
 using message_ptr = std::shared_ptr<const message>;
 

@@ -375,6 +375,11 @@ inline constexpr std::array all_tables{
              .owner = "permits",
              .key = "tag, priority, length of owner, owner, request number",
              .purge = purge_scope::none},
+  table_info{.id = table_id{"#ap"},
+             .name = "open_approvals",
+             .owner = "step",
+             .key = "workflow, instance, run, step",
+             .purge = purge_scope::run},
 };
 
 /// The ID of a table. An unknown name does not compile.

@@ -108,6 +108,7 @@ void run_processor::end_run(run_status own) {
   state.leaves = mem_.leaves;
   state.ending.reset();
   state.again.clear();
+  state.events.clear();
   if (state.timeout_due != 0)
     disarm(timer_kind::run_timeout, state.timeout_due);
   state.timeout_due = 0;

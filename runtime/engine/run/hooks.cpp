@@ -103,8 +103,9 @@ void run_processor::start_hooks() {
   std::int64_t timeout_ms = 0;
   for (std::size_t at = 0; at < mem_.steps.size(); ++at) {
     const auto& hook = definition_at(at);
-    if (hook.hook_for ? !mem_.steps[at].started
-                      : !model::hook_runs_on(hook, hook_condition_of(overall)))
+    const auto starts_earlier = hook.hook_for || hook.runs_on == model::run_result::late;
+    if (starts_earlier ? !mem_.steps[at].started
+                       : !model::hook_runs_on(hook, hook_condition_of(overall)))
       continue;
     timeout_ms = std::max(timeout_ms, hook_deadline_ms(hook, *mem_.run));
     if (!mem_.steps[at].started)
@@ -190,6 +191,36 @@ void run_processor::start_hook(std::size_t at, run_status result, const result_c
       && !(own && own->contains(model::failure_log_param)))
     request.hook_params.append(model::failure_log_param, quotable_param(cause.log, true));
   send_start(at, std::move(request));
+}
+
+status run_processor::on(const start_event_hooks& request) {
+  if (!mem_.run)
+    return not_here_yet();
+  if (!over() && !mem_.state.verdict && start_hooks_of_event(request)) {
+    // Otherwise a run that is loaded before the hook has a row would not know that it has started.
+    mem_.state.events.push_back(request);
+    changed_ = true;
+  }
+  return unit{};
+}
+
+/// Safe to repeat. Returns whether a hook has started.
+bool run_processor::start_hooks_of_event(const start_event_hooks& request) {
+  auto started = false;
+  for (std::size_t at = 0; at < mem_.steps.size(); ++at) {
+    const auto& hook = definition_at(at);
+    if (hook.runs_on != request.event || mem_.steps[at].started
+        || hook.hook_for.value_or(request.step_id) != request.step_id)
+      continue;
+    start_step start;
+    start.hook_params = {{"run_status", quotable_param(to_string(request.event))},
+                         {"failed_step", quotable_param(request.step_id)},
+                         {"failure_message", quotable_param(request.detail)},
+                         {"run_message", quotable_param(request.message)}};
+    send_start(at, std::move(start));
+    started = true;
+  }
+  return started;
 }
 
 /// Hooks do not count.

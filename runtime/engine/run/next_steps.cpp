@@ -22,6 +22,8 @@ void run_processor::act_on_loaded_steps() {
       fail_immediately(steps[i].id);
   for (std::size_t i = 0; i < mem_.steps.size(); ++i)
     start_hooks_of_step(i);
+  for (const auto& event : mem_.state.events)
+    start_hooks_of_event(event);
   start_all_ready();
 }
 

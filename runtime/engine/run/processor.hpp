@@ -25,6 +25,7 @@ public:
   status on(const restart_instance& x);
   status on(const await_end& x);
   status on(const note_run& x);
+  status on(const start_event_hooks& request);
   status on(const ask_values& x);
   status on(const check_past_step& request);
   status finish();
@@ -85,6 +86,7 @@ private:
   };
 
   void start_hooks();
+  bool start_hooks_of_event(const start_event_hooks& request);
   void start_hooks_of_step(std::size_t at);
   void start_hook(std::size_t at, model::run_status result, const result_cause& cause);
   bool has_running_steps() const;

@@ -53,6 +53,8 @@ struct run_state {
   std::vector<step_again> again;
   /// The run's own result, while its hooks run.
   std::optional<model::run_status> verdict;
+  /// That have started hooks; until the run ends.
+  std::vector<start_event_hooks> events{};
 
   bool operator==(const run_state&) const;
 
@@ -67,7 +69,7 @@ struct run_state {
                       field(8, "steps", &self::steps), field(9, "leaves", &self::leaves),
                       field(10, "own_status", &self::own_status),
                       field(11, "ended_by", &self::ended_by), field(12, "again", &self::again),
-                      field(70, "verdict", &self::verdict));
+                      field(400, "events", &self::events), field(70, "verdict", &self::verdict));
   }
 };
 

@@ -40,6 +40,10 @@ step_processor::executor step_processor::executor_of(executor_kind kind) {
       return {.start = &self::begin_foreach, .cancel = &self::cancel_children};
     case executor_kind::while_loop:
       return {.start = &self::begin_while, .cancel = &self::cancel_children};
+    case executor_kind::approval:
+      return {.start = &self::begin_approval,
+              .on_timer = &self::on_approval_timer,
+              .cancel = &self::cancel_approval};
     case executor_kind::child_run:
       return {.start = &self::begin_child, .cancel = &self::cancel_children};
   }

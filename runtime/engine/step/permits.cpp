@@ -1,8 +1,9 @@
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/job/credentials.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/run/carried_leaves.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/tags.hpp"
+#include "runtime/model/step_types/approval/approval.hpp"
 
 namespace tutti::engine {
 
@@ -23,6 +24,9 @@ void add_own_tags(const step_memory& mem, const engine_options& options,
   // It ends in the moment in which it begins, and takes nobody's place. To ask would cost more than
   // all else that it does.
   if (mem.definition().type == model::step_type::noop)
+    return;
+  // It runs nothing, and may wait for days.
+  if (mem.definition().type == model::step_types::approval::type_id)
     return;
   // An alert must not wait behind the steps whose blockage it reports.
   if (mem.definition().runs_on)

@@ -1,5 +1,6 @@
 #include "runtime/engine/step/processor.hpp"
 
+#include "runtime/engine/approval/state.hpp"
 #include "runtime/engine/loop/outer_params.hpp"
 #include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/messages/protocol.hpp"
@@ -151,6 +152,11 @@ std::optional<outcome> decide_without_step(const entity_id& id, const message& w
     outcome out;
     out.answer = worker_receipt{report_verdict::refused, "there is no such job"};
     out.at_rest = true;
+    return out;
+  }
+  if (std::holds_alternative<answer_approval>(what)) {
+    outcome out;
+    out.refusal = no_open_approval(id);
     return out;
   }
   if (auto* given = std::get_if<permits_given>(&what)) {

@@ -51,6 +51,7 @@ public:
   void on(const bypass_signals& x);
   void on(const permits_given& x);
   void on(const worker_report& x);
+  status on(const answer_approval& response);
   void on(const past_step_checked& response);
 
   status finish();
@@ -261,6 +262,13 @@ private:
   bool launch_cancel_job(bool again);
   void on_cancel_job_update(const job_update& update);
   void finish_cancel_job(const std::string& failure);
+
+  // -- approvals (approval.cpp) -------------------------------------------------------------------
+
+  void begin_approval();
+  void on_approval_timer();
+  void close_approval(model::param_map outputs, const std::string& text, std::string_view failure);
+  bool cancel_approval(const terminate_run& how);
 
   // -- children (children.cpp) --------------------------------------------------------------------
 

@@ -1,5 +1,6 @@
 #include "runtime/base/shell_word.hpp"
 #include "runtime/base/wait_reasons.hpp"
+#include "runtime/engine/approval/state.hpp"
 #include "runtime/engine/permit/rows.hpp"
 #include "runtime/engine/permit/state.hpp"
 #include "runtime/engine/views/why.hpp"
@@ -141,7 +142,9 @@ status add_step_remedy(json::object& out, const shard_reader& from, const run_na
   }
   if (now == model::step_status::waiting_for_signals)
     add_missing_signal(out, *attempt);
-  if (why.waits_for == "breakpoint")
+  if (why.waits_for == wait_reason::approval)
+    out["command"] = text(approve_command(id));
+  else if (why.waits_for == "breakpoint")
     offer_resume(out, id, attempt->attempt);
   else if (now == model::step_status::waiting_for_signals)
     offer(out, signal_command(*attempt), "Bypass signal", "PUT", actions + "bypass");

@@ -5,6 +5,7 @@
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/step/retry.hpp"
 #include "runtime/engine/views/sources/sources.hpp"
+#include "runtime/engine/views/survey/approvals.hpp"
 #include "runtime/engine/views/why.hpp"
 #include "runtime/engine/views/why_dropped.hpp"
 #include "runtime/engine/views/worker.hpp"
@@ -102,6 +103,10 @@ private:
     out.message = "this hook runs after "
                   + (hook.hook_for ? "step [" + *hook.hook_for + "]" : "all other steps") + ", on "
                   + std::string{to_string(*hook.runs_on)};
+    if (hook.runs_on == model::run_result::late)
+      out.message = "this hook runs if the run is late";
+    else if (hook.runs_on == model::run_result::approval)
+      out.message = "this hook runs when step [" + *hook.hook_for + "] asks for approval";
   }
 
   /// The code of an attempt that has started and is not being stopped.
@@ -117,9 +122,9 @@ private:
       return wait_reason::pod_pending;
     if (waits_for == "timer")
       return wait_reason::sleeping;
-    for (const auto same :
-         {wait_reason::breakpoint, wait_reason::permit, wait_reason::iterations,
-          wait_reason::subworkflow, wait_reason::previous_run, wait_reason::environment})
+    for (const auto same : {wait_reason::approval, wait_reason::breakpoint, wait_reason::permit,
+                            wait_reason::iterations, wait_reason::subworkflow,
+                            wait_reason::previous_run, wait_reason::environment})
       if (waits_for == same)
         return same;
     return wait_reason::running;
@@ -285,6 +290,15 @@ private:
       out.since = attempt.timeline.back().timestamp;
   }
 
+  void waiting_for_approval(reason& out, const step_state& attempt) const {
+    const auto& run = view_.name;
+    const auto step = step_entity(run.workflow_id, run.instance_id, run.run_id, out.step_id);
+    const auto open = read_open_approval(from_.of(step), step);
+    out.waits_for = wait_reason::approval;
+    out.message = open && *open ? survey::approval_text(**open) : "waiting for approval";
+    out.until = attempt.wake_due;
+  }
+
   void waiting_for_permit(reason& out, const step_state& attempt) const {
     const auto& run = view_.name;
     const auto step = step_entity(run.workflow_id, run.instance_id, run.run_id, out.step_id);
@@ -341,6 +355,8 @@ private:
       out.waits_for = "http";
       out.message = calls_text(attempt);
       out.until = attempt.external ? attempt.timeout_due : attempt.wake_due;
+    } else if (view_.steps()[at].type == model::step_types::approval::type_id) {
+      waiting_for_approval(out, attempt);
     } else if (view_.steps()[at].type == model::step_type::sleep) {
       out.waits_for = "timer";
       out.message = "sleeping";

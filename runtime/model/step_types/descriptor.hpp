@@ -25,6 +25,7 @@ enum class executor_kind : std::uint8_t {
   foreach_loop,
   while_loop,
   child_run,
+  approval,
 };
 
 /// A param, or an entry of a map.
@@ -79,7 +80,7 @@ struct descriptor {
   std::uint64_t min_protocol = 4;
   /// The param that holds the settings. In YAML it selects the type of a job without `type`.
   std::string_view map{};
-  /// With `make_command`, the entries of `map` are checked against these.
+  /// With `has_settings`, the entries of `map` are checked against these.
   std::vector<param_spec> params{};
   /// Merged below job templates and the definition, and visible in the API, as in Maestro.
   param_map merged_defaults{};
@@ -94,6 +95,11 @@ struct descriptor {
   std::int64_t graceful_stop_ms = 0;
   /// A process type that runs in a pod whenever the node is connected to Kubernetes.
   bool prefers_pod = false;
+
+  /// Whether `params` fully describes the entries of `map`.
+  bool has_settings() const {
+    return make_command != nullptr || executor == executor_kind::approval;
+  }
 };
 
 /// All types that can run, in the order of `registry.inc`.

@@ -218,9 +218,12 @@ status check_setting(const param_spec& spec, const std::string& path, const para
   return unit{};
 }
 
+std::string step_phrase(const descriptor& type) {
+  return (type.name.starts_with('A') ? "an " : "a ") + std::string{type.name} + " step";
+}
+
 error missing_settings(const descriptor& type) {
-  return bad_request("a " + std::string{type.name} + " step needs the map "
-                     + std::string{type.map});
+  return bad_request(step_phrase(type) + " needs the map " + std::string{type.map});
 }
 
 void replace_dollars(std::string& text, std::string_view replacement) {
@@ -293,7 +296,7 @@ status check_settings(const descriptor& type, const step& definition) {
   };
   for (const std::string name : {"script", "command"})
     if (find_param(name))
-      return bad_request("a " + std::string{type.name} + " step does not accept " + name);
+      return bad_request(step_phrase(type) + " does not accept " + name);
   if (const auto connections = named_connections(definition); !connections)
     return connections.error();
   const auto partial = definition.sub_type.has_value();

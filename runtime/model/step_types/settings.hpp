@@ -9,10 +9,11 @@
 /// The settings of a step: the entries of its type's map.
 namespace tutti::model::step_types {
 
-/// Checks what is known before the step runs. @pre `type.make_command`
+/// Checks what is known before the step runs. @pre `type.has_settings()`
 status check_settings(const descriptor& type, const step& definition);
 
-/// Checks the evaluated map, converts its entries and adds the defaults. @pre `type.make_command`
+/// Checks the evaluated map, converts its entries and adds the defaults.
+/// @pre `type.has_settings()`
 result<value_map> resolve_settings(const descriptor& type, const param_map& evaluated);
 
 /// Doubles the `$` in verbatim entries, so that evaluation finds no references in them.

@@ -4,6 +4,7 @@
 #include "runtime/engine/breakpoint/state.hpp"
 #include "runtime/engine/views/sinks/sinks.hpp"
 #include "runtime/engine/views/sources/sources.hpp"
+#include "runtime/engine/views/survey/approvals.hpp"
 #include "runtime/engine/views/survey/failures.hpp"
 #include "runtime/engine/views/survey/reader.hpp"
 #include "runtime/engine/workflow/retention_policy.hpp"
@@ -34,6 +35,7 @@ public:
     add_sources();
     add_sinks();
     add_unfinished();
+    add_approvals();
     each_workflow(rows::facet_prefix(facet::expected), [&](auto& x, auto&) { add_missed(x); });
     each_workflow("b", [&](auto& x, auto& at) { add_held(x, at); });
     each_workflow(rows::facet_prefix(facet::paused), [&](auto& x, auto&) { add_paused(x); });
@@ -213,8 +215,9 @@ private:
     const auto usual = number_in(told, "usual_ms");
     const auto start = number_in(told, "start_time");
     const auto slow = usual != 0 && start != 0 && asked_.now > start + 2 * usual + patience_ms;
-    return slow && run.due_time == 0 && text_in(told, "waits_for") != "breakpoint" ? start + usual
-                                                                                   : 0;
+    const auto waits_for = text_in(told, "waits_for");
+    const auto awaits_person = waits_for == "breakpoint" || waits_for == wait_reason::approval;
+    return slow && run.due_time == 0 && !awaits_person ? start + usual : 0;
   }
 
   void add_unfinished() {
@@ -283,6 +286,27 @@ private:
     const auto all = read_.row<breakpoints_state>(workflow_entity(id), rows::breakpoints(id));
     if (const auto* set = all ? find_breakpoint(*all, x->step_id) : nullptr)
       (*out)["by"] = text(set->created_by.name);
+  }
+
+  /// Shows the oldest open approval of each workflow.
+  void add_approvals() {
+    std::map<std::string, std::pair<open_approval, std::int64_t>> found;
+    const auto rest = each_open_approval(read_, asked_, [&](const open_approval& approval) {
+      auto& [oldest, count] = found[approval.root_workflow_id];
+      if (++count == 1 || approval.create_time < oldest.create_time)
+        oldest = approval;
+      return true;
+    });
+    incomplete_ = incomplete_ || rest.has_value();
+    for (const auto& [id, entry] : found) {
+      const auto& oldest = entry.first;
+      fill(add("approval", id, oldest.create_time),
+           {{"workflow_instance_id", oldest.root_instance_id},
+            {"step_id", text(oldest.step.step_id)},
+            {"count", entry.second},
+            {"message", text(approval_text(oldest))},
+            {"command", text(approve_command(oldest.step))}});
+    }
   }
 
   void add_paused(const workflow_state& state) {

@@ -1,0 +1,185 @@
+#include "actors/api/runs/approvals.hpp"
+
+#include "actors/api/security/permissions.hpp"
+#include "actors/api/security/workflow_checks.hpp"
+#include "actors/http/errors.hpp"
+#include "actors/http/filters.hpp"
+#include "actors/security/audit/request_notes.hpp"
+#include "runtime/engine/views/survey/approvals.hpp"
+#include "runtime/model/step_types/approval/scalar_text.hpp"
+
+#include <algorithm>
+
+namespace tutti::http {
+
+namespace {
+
+constexpr std::size_t approval_body_max = std::size_t{128} << 10U;
+constexpr std::size_t approval_comment_max = 4000;
+
+/// Without authentication the caller is whom the `user` header names, and has no groups.
+bool is_listed_approver(const request& req, const engine::open_approval& approval) {
+  const auto subjects = access::subjects_of(req.rights ? req.caller
+                                                       : access::identity{.user = req.user});
+  const auto& approvers = approval.request.approvers;
+  return std::find_first_of(approvers.begin(), approvers.end(), subjects.begin(), subjects.end())
+         != approvers.end();
+}
+
+bool can_answer_approval(const request& req, const engine::open_approval& approval) {
+  return approval.request.approvers.empty()
+           ? may(req, {access::role::run, access::resource::workflow, approval.root_workflow_id})
+           : is_listed_approver(req, approval);
+}
+
+status require_approver(const request& req, const engine::open_approval& approval) {
+  if (approval.request.approvers.empty())
+    return require_on_workflow(req, access::role::run, approval.root_workflow_id);
+  if (is_listed_approver(req, approval))
+    return unit{};
+  return error{ec::forbidden, "user [" + req.user + "] is not an approver of step ["
+                                + approval.step.step_id + "], which is "
+                                + engine::views::survey::approval_text(approval)};
+}
+
+status read_answer_field(engine::answer_approval& out, std::string_view name,
+                         const boost::json::value& given) {
+  using model::step_types::approval::scalar_to_text;
+  if (name == "comment") {
+    const auto comment = scalar_to_text(given);
+    if (!comment || comment->size() > approval_comment_max)
+      return bad_request("comment must be a string of at most 4000 bytes");
+    out.comment = *comment;
+    return unit{};
+  }
+  if (name == "step_attempt_id") {
+    if (!given.is_int64())
+      return bad_request("step_attempt_id must be an integer");
+    out.attempt = given.get_int64();
+    return unit{};
+  }
+  if (name != "values")
+    return bad_request("unknown field [" + std::string{name}
+                       + "]; the body accepts values, comment and step_attempt_id");
+  if (!given.is_object())
+    return bad_request("values must be an object");
+  for (const auto& member : given.get_object()) {
+    auto text = scalar_to_text(member.value());
+    if (!text)
+      return bad_request("values." + std::string{member.key()}
+                         + " must be a string, a number or a boolean");
+    out.values.set(std::string{member.key()}, std::move(*text));
+  }
+  return unit{};
+}
+
+status read_answer_body(engine::answer_approval& out, const request& req) {
+  if (req.body.find_first_not_of(" \t\r\n") == std::string::npos)
+    return unit{};
+  if (req.body.size() > approval_body_max)
+    return error{ec::too_large, "the body of an answer may have at most 128 KiB"};
+  const auto body = read_json_body(req, "an object");
+  if (!body)
+    return body.error();
+  if (!body->is_object())
+    return bad_request("the body must be an object");
+  for (const auto& member : body->get_object())
+    if (auto ok = member.value().is_null() ? status{unit{}}
+                                           : read_answer_field(out, member.key(), member.value());
+        !ok)
+      return ok;
+  return unit{};
+}
+
+result<engine::open_approval> find_open_approval(const api_deps& deps,
+                                                 const engine::views::run_name& instance,
+                                                 const std::string& step_id) {
+  const auto run = latest_of(deps, instance);
+  if (!run)
+    return run.error();
+  const auto step = engine::step_entity(run->workflow_id, run->instance_id, run->run_id, step_id);
+  auto open = engine::read_open_approval(deps.rows.of(step), step);
+  if (!open)
+    return open.error();
+  if (!*open)
+    return engine::no_open_approval(step);
+  return std::move(**open);
+}
+
+void note_approval_answer(const request& req, const engine::answer_approval& given) {
+  if (!req.notes)
+    return;
+  if (!given.values.empty())
+    req.notes->changes.emplace_back("values", model::json_text(model::value{given.values}));
+  if (!given.comment.empty())
+    req.notes->changes.emplace_back("comment", model::json_text(model::value{given.comment}));
+}
+
+void serve_approval_answer(const api_deps& deps, bool approved, const request& req,
+                           const responder& to) {
+  param_reader read{req};
+  const auto instance = instance_name(read);
+  const auto step_id = read.required_text("stepId");
+  if (read.refusal())
+    return to(*read.refusal());
+  const auto open = find_open_approval(deps, instance, step_id);
+  if (!open)
+    return to(to_response(open.error()));
+  engine::answer_approval given{.attempt = open->attempt,
+                                .approved = approved,
+                                .caller = req.user,
+                                .restricted = !may(req,
+                                                   {access::role::edit, access::resource::workflow,
+                                                    open->root_workflow_id})};
+  auto ok = require_approver(req, *open);
+  if (ok)
+    ok = read_answer_body(given, req);
+  if (ok && given.attempt != open->attempt)
+    ok = engine::no_open_approval(open->step);
+  if (!ok)
+    return to(to_response(ok.error()));
+  note_approval_answer(req, given);
+  auto event = model::log_event(deps.now(), model::log_level::info,
+                                (approved ? "Approved by [" : "Rejected by [") + req.user + "]");
+  deps.ask(open->step, engine::make_message(std::move(given)),
+           [to, event = std::move(event)](result<engine::answer> got) {
+             auto* done = got ? std::get_if<engine::step_acted>(&*got) : nullptr;
+             if (done == nullptr)
+               return to(got ? answer_of(*got) : to_response(got.error()));
+             done->what.timeline_event = event;
+             to(json_response(model::to_json(done->what)));
+           });
+}
+
+engine::views::json_result list_open_approvals(const api_deps& deps, const request& req) {
+  filter_reader filters{req, deps.now()};
+  auto query = filters.workflows();
+  query.cursor = filters.text("cursor");
+  if (const auto ok = filters.check(); !ok)
+    return ok.error();
+  auto rows = deps.rows;
+  rows.visible = visibility_for(req.rights);
+  auto page = engine::views::survey::open_approvals(rows, query, [&](const auto& approval) {
+    return can_answer_approval(req, approval);
+  });
+  if (const auto failure = req.rights ? req.rights->failure() : std::nullopt)
+    return *failure;
+  return page;
+}
+
+} // namespace
+
+void add_approval_routes(route_table& to, const deps_ptr& deps) {
+  add_read(to, needs::filtered(access::resource::workflow), "/api/v3/approvals",
+           [deps](param_reader& read) { return list_open_approvals(*deps, read.asked()); });
+  // A listed approver needs no more than `view`.
+  for (const auto approved : {true, false})
+    to.add(needs::view_workflow,
+           {"POST", instance_path + "/steps/{stepId}/actions/" + (approved ? "approve" : "reject"),
+            [deps, approved](const request& req, const responder& answer) {
+              serve_approval_answer(*deps, approved, req, answer);
+            },
+            body_kind::any, true});
+}
+
+} // namespace tutti::http

@@ -1,0 +1,23 @@
+#pragma once
+
+#include "runtime/engine/approval/state.hpp"
+#include "runtime/engine/views/survey/reader.hpp"
+
+#include <functional>
+
+namespace tutti::engine::views::survey {
+
+/// Calls `visit` for the open approvals that match the filter and follow the
+/// cursor of `asked`, until it returns false. Returns where to continue; nothing at the end.
+std::optional<std::string>
+each_open_approval(reader& read, const query& asked,
+                   const std::function<bool(const open_approval&)>& visit);
+
+/// A page of open approvals, by workflow and instance.
+json_result open_approvals(const shard_reader& from, const query& asked,
+                           const std::function<bool(const open_approval&)>& can_answer);
+
+/// `waiting for approval by ana: PROMPT`
+std::string approval_text(const open_approval& approval);
+
+} // namespace tutti::engine::views::survey
