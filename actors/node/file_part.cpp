@@ -1,16 +1,14 @@
 #include "actors/node/file_part.hpp"
 
 #include "actors/executors/scheduler/job_words.hpp"
-#include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/kubernetes_place.hpp"
 #include "actors/node/node.hpp"
-#include "actors/shard/entity/shard_rows.hpp"
+#include "actors/node/node_reads.hpp"
 
 #include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
-#include <map>
 
 namespace tutti::actors {
 
@@ -42,17 +40,9 @@ files::environment_tools environment_tools_of(const config::node_options& option
 result<engine::views::located_inputs> locate_inputs_on(const node& owner,
                                                        const engine::entity_id& step,
                                                        const ordered_map<std::string>& inputs) {
-  auto* cluster = owner.cluster();
-  const read_session session{cluster ? &cluster->rows() : nullptr};
-  std::map<engine::shard_no, shard_rows> local;
-  engine::shard_reader reader;
-  reader.shards = owner.shards();
-  reader.rows = [&](engine::shard_no shard) -> const engine::row_reader& {
-    if (cluster)
-      return cluster->rows().rows(shard);
-    return local.try_emplace(shard, owner.rows(), shard).first->second;
-  };
-  return engine::views::locate_inputs(reader, step, inputs);
+  return read_shards(owner, [&](const engine::shard_reader& reader) {
+    return engine::views::locate_inputs(reader, step, inputs);
+  });
 }
 
 } // namespace

@@ -15,6 +15,7 @@
 #include "actors/node/file_part.hpp"
 #include "actors/node/hooks/mail_setup.hpp"
 #include "actors/node/kubernetes_place.hpp"
+#include "actors/node/monitoring/deadline_checker.hpp"
 #include "actors/node/monitoring/workflow_sizes.hpp"
 #include "actors/node/pod_rules_file.hpp"
 #include "actors/node/proxy_settings.hpp"
@@ -332,7 +333,8 @@ void node::start_executor() {
     cluster_->wire_up(work);
   start_pods(work);
   start_caller(work);
-  work.remote = std::make_shared<remote_dispatch>(caller_, pods_, teller(work));
+  deadlines_ = std::make_shared<deadline_checker>(*this, teller(work));
+  work.remote = std::make_shared<remote_dispatch>(caller_, pods_, deadlines_, teller(work));
   start_pool(work);
   executor_ = spawn_executor(*system_, std::move(work));
   pool_->open([to = executor_](pool_task task) {
@@ -516,6 +518,8 @@ node::~node() {
     blobs_->stop();
   if (file_part_)
     file_part_->stop();
+  if (deadlines_)
+    deadlines_->stop();
   if (credentials_)
     credentials_->stop();
   if (broker_)

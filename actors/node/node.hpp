@@ -52,6 +52,7 @@ class job_broker;
 class credential_part;
 struct data_folder;
 struct executor_deps;
+class deadline_checker;
 class file_part;
 class node_isolation;
 class pool_handle;
@@ -203,6 +204,7 @@ private:
   std::shared_ptr<credential_part> credentials_;
   std::shared_ptr<blob_part> blobs_;
   std::shared_ptr<file_part> file_part_;
+  std::shared_ptr<deadline_checker> deadlines_;
   std::shared_ptr<check_jobs> check_jobs_;
   std::shared_ptr<job_broker> broker_;
   std::shared_ptr<pool_handle> pool_;

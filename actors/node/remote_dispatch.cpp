@@ -1,5 +1,6 @@
 #include "actors/node/remote_dispatch.hpp"
 
+#include "actors/node/monitoring/deadline_checker.hpp"
 #include "actors/node/node.hpp"
 
 #include <caf/send.hpp>
@@ -12,6 +13,8 @@ void remote_dispatch::carry_out(const wire::work& order) {
   } else if (const auto* end = std::get_if<engine::end_remote>(order.what.get());
              end && end->pod.empty()) {
     caller_->end(end->step_uuid);
+  } else if (std::holds_alternative<engine::check_deadlines>(*order.what)) {
+    deadlines_->request(order.step);
   } else if (pods_) {
     caf::anon_send(pods_, order);
   } else if (const auto* pod = std::get_if<engine::run_pod>(order.what.get())) {

@@ -8,16 +8,19 @@
 
 namespace tutti::actors {
 
-/// Hands the remote work of steps to the node's HTTP caller and to its actor for pods.
+class deadline_checker;
+
+/// Hands effects to the node's HTTP caller, its actor for pods and its deadline checker.
 class remote_dispatch final : public remote_jobs {
 public:
   using step_sender = std::function<void(const engine::entity_id&, engine::message_ptr)>;
 
   /// `pods` is null on a node that knows no Kubernetes.
   remote_dispatch(std::shared_ptr<remote::http_caller> caller, wire::pods_actor pods,
-                  step_sender send)
+                  std::shared_ptr<deadline_checker> deadlines, step_sender send)
     : caller_(std::move(caller)),
       pods_(std::move(pods)),
+      deadlines_(std::move(deadlines)),
       send_(std::move(send)) {}
 
   void carry_out(const wire::work& order) override;
@@ -25,6 +28,7 @@ public:
 private:
   std::shared_ptr<remote::http_caller> caller_;
   wire::pods_actor pods_;
+  std::shared_ptr<deadline_checker> deadlines_;
   step_sender send_;
 };
 

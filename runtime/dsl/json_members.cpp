@@ -79,6 +79,9 @@ bool json_members::take(const entry& item, param_collector& params) {
       params.add_ready(*std::move(all), item, where_);
     return true;
   }
+  if (key->name == "on_late" && !in_.exact && map_.find("due") == nullptr)
+    in_.out.hint(item.key.at, path{where_, key->name},
+                 R"(this hook runs only if the workflow has a deadline, such as due: "11:00")");
   const auto param = is_param_too(item);
   if (param)
     params.add(item, where_);

@@ -51,6 +51,7 @@ constexpr foreign_key foreign_in_workflow[]
       "as a field of the JSON form, it belongs next to \"workflow\", without indentation"},
      {" tz ", "timezone"},
      {" sla deadline ", "due"},
+     {" slamisscallback ", "on_late"},
      {" backfill ", "", "for past dates, use tutti backfill; for runs missed in downtime, catchup"},
      {" defaultargs ", "defaults"}};
 constexpr foreign_key foreign_in_job[]

@@ -179,6 +179,14 @@ constexpr shaped_key all_shaped_keys[] = {
    .schema
    = "{anyOf: [{$ref: '#/definitions/hook'}, {type: array, items: {$ref: '#/definitions/hook'}}]}",
    .yields_to_param = true},
+  {.name = "on_late",
+   .fits = is_hook,
+   .home = member_home::hooks,
+   .help = "Notification or job to run as soon as a run is expected to miss its due time",
+   .example = "{mail: team@example.com}",
+   .schema
+   = "{anyOf: [{$ref: '#/definitions/hook'}, {type: array, items: {$ref: '#/definitions/hook'}}]}",
+   .yields_to_param = true},
   {.name = "due",
    .fits = is_time_of_day,
    .home = member_home::properties,

@@ -3,6 +3,7 @@
 #include "actors/api/security/permissions.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/base/wait_reasons.hpp"
+#include "runtime/engine/views/survey/forecast.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -118,6 +119,9 @@ json_result why(const api_deps& deps, param_reader& read) {
   auto rows = deps.rows;
   rows.visible = visibility_for(read.asked().rights);
   auto out = views::why(rows, *name, step_id ? *step_id : std::string{});
+  if (out && !step_id)
+    if (const auto ok = views::survey::add_late_reason(out->as_object(), rows, deps.now()); !ok)
+      return ok.error();
   if (out && !rows.visible)
     name_slot_holders(deps, out->as_object().at("reasons").as_array());
   return out;

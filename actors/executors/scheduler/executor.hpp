@@ -73,7 +73,8 @@ class remote_jobs {
 public:
   virtual ~remote_jobs() = default;
 
-  /// Carries out `run_pod`, `call_http` or `end_remote`, and reports to the step. Must not wait.
+  /// Carries out `run_pod`, `call_http`, `end_remote` or `check_deadlines`, and reports to the
+  /// entity. Must not wait.
   virtual void carry_out(const wire::work& order) = 0;
 };
 

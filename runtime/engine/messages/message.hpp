@@ -9,6 +9,7 @@
 #include "runtime/engine/messages/blob.hpp"
 #include "runtime/engine/messages/breakpoint.hpp"
 #include "runtime/engine/messages/datasets.hpp"
+#include "runtime/engine/messages/deadline.hpp"
 #include "runtime/engine/messages/dropped_signal.hpp"
 #include "runtime/engine/messages/event_hooks.hpp"
 #include "runtime/engine/messages/metrics.hpp"
@@ -319,6 +320,7 @@ struct create_run {
   std::optional<model::run_status> ended_as;
   std::string note;
   std::optional<model::timeline_event> failure; ///< why it could not begin
+  std::optional<start_event_hooks> event{};     ///< of a run that only holds hooks
 
   template <class self = create_run>
   static constexpr auto fields() {
@@ -326,7 +328,7 @@ struct create_run {
     return field_list(field(1, "spec", &self::spec), field(2, "launch", &self::launch),
                       field(3, "definition", &self::definition),
                       field(4, "ended_as", &self::ended_as), field(5, "note", &self::note),
-                      field(6, "failure", &self::failure));
+                      field(6, "failure", &self::failure), field(400, "event", &self::event));
   }
 };
 
@@ -728,6 +730,8 @@ enum class timer_kind : std::uint8_t {
   backfill = 125,
   /// A workflow looks for code bundles that are no longer needed.
   bundle_expiry = 190,
+  /// A workflow with `on_late` checks its deadlines.
+  deadline = 240,
 };
 
 /// Timers fire late, twice, or for attempts long gone. None of it is an error.
@@ -894,7 +898,8 @@ using message = std::variant<
   release_blobs, blob_objects_deleted, annotate_run, check_past_step, past_step_checked,
   continue_join, datasets_used, put_source, delete_source, commit_source, resume_shard,
   put_sinks, advance_sink,
-  start_event_hooks, answer_approval>;
+  start_event_hooks, answer_approval,
+  deadlines_checked>;
 
 using message_ptr = std::shared_ptr<const message>;
 

@@ -305,7 +305,8 @@ status evaluate_run(run_spec& spec, const start_inputs& in, const surroundings& 
       spec.params = *in.definition->params;
     const auto& steps = in.definition->steps;
     if (in.request->request.persist_failed_run
-        && std::any_of(steps.begin(), steps.end(), model::is_run_failure_hook))
+        && (std::any_of(steps.begin(), steps.end(), model::is_run_failure_hook)
+            || model::has_late_hook(*in.definition)))
       evaluate_for_hooks(spec.params, inputs, around.now);
     withhold_unchecked_values(spec.params, *in.definition);
     return as_clients_know(made.error());

@@ -57,6 +57,8 @@ status run_processor::on(const create_run& x) {
     mem_.state.verdict = run_status::failed;
     model::append_timeline(mem_.state.timeline, *x.failure);
   }
+  if (auto ok = x.event ? on(*x.event) : status{unit{}}; !ok)
+    return ok;
   if (x.launch)
     begin();
   else

@@ -73,6 +73,7 @@ void workflow_processor::begin_deletion(const std::string& author) {
          count_workflow{.change = -1, .removed_end_time = last_end});
   if (state.backfills.armed)
     disarm(timer_kind::backfill, state.backfills.due);
+  set_deadline_timer(0);
   workflow_state left;
   left.workflow_id = state.workflow_id;
   left.internal_id = state.internal_id;

@@ -28,6 +28,8 @@ status workflow_processor::on(const timer_fired& x) {
     return continue_stops();
   if (x.kind == timer_kind::backfill && state.backfills.armed && state.backfills.due == x.due)
     return continue_backfills();
+  if (x.kind == timer_kind::deadline && state.deadlines.check_time == x.due)
+    request_deadline_check();
   if (x.kind == timer_kind::bundle_expiry)
     return sweep_bundles(x.due);
   if (x.kind == timer_kind::deletion && state.deletion && state.deletion->next_shard == 0)

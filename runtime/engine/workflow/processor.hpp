@@ -61,6 +61,7 @@ public:
   status on(const resume_entity& x);
   status on(const start_scheduled& x);
   status on(const runs_purged& x);
+  status on(const deadlines_checked& report);
   status on(const ask_parent& x);
   status on(const check_past_step& request);
   status on(const release_child& x);
@@ -198,6 +199,16 @@ private:
   status launch_regular_runs(std::int64_t& slots);
   status launch_backfill_runs(backfill_record& backfill, std::int64_t& slots);
   void launch_queued(run_ref run, run_summary summary);
+
+  // deadlines.cpp
+  status update_deadline_watch();
+  void watch_deadline(run_summary& admitted);
+  void check_deadlines_soon();
+  void set_deadline_timer(time_ms due);
+  void request_deadline_check();
+  status report_late_run(const late_run& late);
+  status report_missing_run(const late_run& late);
+  result<bool> start_alert_run(const start_event_hooks& alert);
 
   // upgrade.cpp
   status adopt();

@@ -9,6 +9,8 @@
 namespace tutti::engine {
 
 status workflow_processor::on(const run_ended& x) {
+  if (x.instance_id == 0 && x.hooks_failed.value_or(false) && mem_.state.latest_version != 0)
+    note("maestro", "The on_late hook failed, so nobody may have been notified");
   auto summary = summary_of({x.instance_id, x.run_id});
   if (!summary)
     return summary.error();
@@ -59,6 +61,7 @@ void workflow_processor::record_admission(run_ref run, run_summary summary) {
   invariant((run.second == 1) == (run.first == state.latest_instance_id + 1),
             "a new instance has the next number");
   state.latest_instance_id = std::max(state.latest_instance_id, run.first);
+  watch_deadline(summary);
   summary.pinned = pin_if_old(summary.version_id, run.first);
   write_row(rows::request(id, summary.uuid),
             rows::run_reference{.instance_id = run.first, .run_id = run.second});

@@ -59,6 +59,7 @@ struct run_summary {
   /// The time that it serves there. 0 for a regular run, and for one that no backfill follows.
   std::int64_t backfill_key = 0;
   bool hooks_failed = false;
+  bool reported_late = false; ///< `on_late` has started for it
   /// Its `run_date`. Both are 0 for a run from before protocol 4.
   std::int64_t run_ts = 0;
   std::int64_t day = 0;
@@ -81,11 +82,11 @@ struct run_summary {
       field(126, "backfill_key", &self::backfill_key),
       field(40, "parent_workflow_id", &self::parent_workflow_id),
       field(41, "parent_instance_id", &self::parent_instance_id),
-      field(42, "pinned", &self::pinned), field(50, "planned_time", &self::planned_time),
-      field(51, "due_time", &self::due_time), field(120, "hooks_failed", &self::hooks_failed),
-      field(430, "run_ts", &self::run_ts), field(431, "day", &self::day),
-      field(432, "counted_as", &self::counted_as), field(433, "note", &self::note),
-      field(434, "acknowledgement", &self::acknowledgement));
+      field(400, "reported_late", &self::reported_late), field(42, "pinned", &self::pinned),
+      field(50, "planned_time", &self::planned_time), field(51, "due_time", &self::due_time),
+      field(120, "hooks_failed", &self::hooks_failed), field(430, "run_ts", &self::run_ts),
+      field(431, "day", &self::day), field(432, "counted_as", &self::counted_as),
+      field(433, "note", &self::note), field(434, "acknowledgement", &self::acknowledgement));
   }
 };
 
@@ -275,6 +276,7 @@ struct workflow_state {
   std::optional<queue_stops> stops;
   std::int64_t last_stop_number = 0;
   backfill_index backfills;
+  deadline_watch deadlines{};
   bool has_schedule_entity = false; ///< that entity owns the row of table f, for ever
   retention_state retention;
   std::optional<signal_drops> drops;
@@ -308,7 +310,7 @@ struct workflow_state {
       field(40, "signal_triggers", &self::signal_triggers),
       field(41, "step_tags", &self::step_tags), field(42, "paused", &self::paused),
       field(43, "stops", &self::stops), field(44, "last_stop_number", &self::last_stop_number),
-      field(125, "backfills", &self::backfills),
+      field(125, "backfills", &self::backfills), field(400, "deadlines", &self::deadlines),
       field(370, "last_regular_instance", &self::last_regular_instance),
       field(45, "has_schedule_entity", &self::has_schedule_entity),
       field(46, "retention", &self::retention), field(135, "drops", &self::drops),

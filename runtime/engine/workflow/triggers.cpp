@@ -13,6 +13,8 @@ status workflow_processor::update_triggers() {
   auto ok = update_signal_triggers();
   if (ok)
     ok = update_catalog();
+  if (ok)
+    ok = update_deadline_watch();
   return ok ? update_schedule() : ok;
 }
 

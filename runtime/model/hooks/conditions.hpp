@@ -2,6 +2,7 @@
 
 #include "runtime/model/definition.hpp"
 
+#include <algorithm>
 #include <string_view>
 
 namespace tutti::model {
@@ -14,6 +15,11 @@ inline bool hook_runs_on(const step& hook, run_result result) {
 /// Whether the step is a hook of the whole run that a failure starts.
 inline bool is_run_failure_hook(const step& hook) {
   return !hook.hook_for && hook_runs_on(hook, run_result::failure);
+}
+
+inline bool has_late_hook(const workflow& definition) {
+  return std::any_of(definition.steps.begin(), definition.steps.end(),
+                     [](const step& hook) { return hook.runs_on == run_result::late; });
 }
 
 /// The param with the last log lines of the failed step. Only hooks that refer to it get it.

@@ -6,6 +6,7 @@
 #include "runtime/engine/views/sources/sources.hpp"
 #include "runtime/engine/views/survey/approvals.hpp"
 #include "runtime/engine/views/survey/failures.hpp"
+#include "runtime/engine/views/survey/forecast.hpp"
 #include "runtime/engine/views/survey/reader.hpp"
 #include "runtime/engine/workflow/retention_policy.hpp"
 
@@ -241,6 +242,24 @@ private:
     for (std::size_t i = 0; i < all.size(); ++i)
       if (const auto since = late_since(all[i].summary, told[i]); since != 0)
         fill(add("late", all[i].name.workflow_id, since), told[i]);
+    for (std::size_t i = 0; i < std::min(all.size(), inspected_max); ++i)
+      add_forecast(all[i], told[i]);
+  }
+
+  /// A run that is not late yet, but will be.
+  void add_forecast(const known_run& run, const json::object& told) {
+    const auto& id = run.name.workflow_id;
+    const auto due_time = run.summary.due_time;
+    if (due_time == 0 || listed_.contains({"late", id}))
+      return;
+    const auto forecast = forecaster{read_, id, asked_.now}.of(run);
+    if (!forecast || !misses(*forecast, due_time))
+      return;
+    auto* out = add("late", id, 0);
+    fill(out, told);
+    fill(out, {{"forecast_time", forecast->end_time},
+               {"message", text(lateness_text(read_, id, due_time, forecast->end_time, asked_.now)
+                                + ": " + forecast->cause)}});
   }
 
   /// No signal has started a run for the last deadline.

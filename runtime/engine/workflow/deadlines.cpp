@@ -1,0 +1,161 @@
+#include "runtime/engine/run/build.hpp"
+#include "runtime/engine/workflow/processor.hpp"
+#include "runtime/model/hooks/conditions.hpp"
+
+#include <algorithm>
+#include <tuple>
+
+/// `on_late`: when a workflow asks for a forecast, and what it does with the result.
+namespace tutti::engine {
+
+namespace {
+
+/// One check covers all runs that are created within this time.
+constexpr std::int64_t deadline_check_delay_ms = 500;
+constexpr std::int64_t deadline_check_timeout_ms = 15'000;
+
+} // namespace
+
+status workflow_processor::update_deadline_watch() {
+  auto& state = mem_.state;
+  auto enabled = state.latest_version != 0 && state.snapshot.properties.due.has_value();
+  if (enabled) {
+    const auto definition = definition_of(state.active_version != 0 ? state.active_version
+                                                                    : state.latest_version);
+    if (!definition)
+      return definition.error();
+    enabled = model::has_late_hook((*definition)->workflow);
+  }
+  if (std::exchange(state.deadlines.enabled, enabled) && !enabled)
+    set_deadline_timer(0);
+  if (enabled)
+    check_deadlines_soon();
+  return unit{};
+}
+
+void workflow_processor::watch_deadline(run_summary& admitted) {
+  auto& watch = mem_.state.deadlines;
+  if (!watch.enabled || admitted.due_time == 0 || admitted.backfill_id != 0)
+    return;
+  check_deadlines_soon();
+  if (admitted.due_time != watch.missing_due)
+    return;
+  // This is the run that was reported as missing. Any further run is reported by itself.
+  admitted.reported_late = true;
+  ++watch.missing_due;
+}
+
+void workflow_processor::check_deadlines_soon() {
+  auto& watch = mem_.state.deadlines;
+  const auto soon = ctx_.now + deadline_check_delay_ms;
+  set_deadline_timer(watch.check_time == 0 ? soon : std::min(watch.check_time, soon));
+}
+
+/// A check that is in flight no longer decides when the next one is due.
+void workflow_processor::set_deadline_timer(time_ms due) {
+  auto& watch = mem_.state.deadlines;
+  if (watch.check_time != due && watch.check_time != 0)
+    disarm(timer_kind::deadline, watch.check_time);
+  if (watch.check_time != due && due != 0)
+    arm(timer_kind::deadline, due);
+  watch.check_time = due;
+  watch.in_flight = false;
+  changed_ = true;
+}
+
+void workflow_processor::request_deadline_check() {
+  mem_.state.deadlines.check_time = 0;
+  set_deadline_timer(ctx_.now + deadline_check_timeout_ms);
+  mem_.state.deadlines.in_flight = true;
+  out_.effects.emplace_back(check_deadlines{});
+}
+
+status workflow_processor::on(const deadlines_checked& report) {
+  if (!mem_.state.deadlines.enabled)
+    return unit{};
+  if (mem_.state.deadlines.in_flight)
+    set_deadline_timer(report.next_check);
+  for (const auto& late : report.late)
+    if (auto ok = late.instance_id == 0 ? report_missing_run(late) : report_late_run(late); !ok)
+      return ok;
+  return unit{};
+}
+
+status workflow_processor::report_late_run(const late_run& late) {
+  auto& watch = mem_.state.deadlines;
+  const run_ref run{late.instance_id, late.run_id};
+  auto found = summary_of(run);
+  if (!found)
+    return found.error();
+  auto& summary = *found;
+  if (!summary || summary->reported_late || is_terminal(summary->status)
+      || (summary->queued && late.due_time == watch.queued_due))
+    return unit{};
+  const auto definition = definition_of(summary->version_id);
+  if (!definition)
+    return definition.error();
+  if (!summary->queued && model::has_late_hook((*definition)->workflow)) {
+    send(instance_entity(mem_.state.workflow_id, run.first, run.second), late.alert);
+  } else {
+    const auto started = start_alert_run(late.alert);
+    if (!started || !*started)
+      return started ? status{unit{}} : status{started.error()};
+    watch.queued_due = late.due_time;
+  }
+  summary->reported_late = true;
+  summaries_[run] = std::move(*summary);
+  return unit{};
+}
+
+status workflow_processor::report_missing_run(const late_run& late) {
+  auto& watch = mem_.state.deadlines;
+  if (late.due_time <= watch.missing_due)
+    return unit{};
+  const auto started = start_alert_run(late.alert);
+  if (!started)
+    return started.error();
+  if (*started)
+    watch.missing_due = late.due_time;
+  return unit{};
+}
+
+/// Runs the hooks in instance 0, which has no summary, so that no list and no run strategy counts
+/// it. Returns false if the next check has to try again.
+result<bool> workflow_processor::start_alert_run(const start_event_hooks& alert) {
+  auto& state = mem_.state;
+  const auto version = state.active_version != 0 ? state.active_version : state.latest_version;
+  if (copies_are_going(version)) {
+    check_deadlines_soon();
+    return false;
+  }
+  const auto definition = definition_of(version);
+  if (!definition)
+    return definition.error();
+  start_run request;
+  request.uuid = ctx_.make_uuid();
+  request.request.persist_failed_run = true;
+  const start_inputs inputs{&(*definition)->workflow, nullptr, &state.snapshot, state.internal_id,
+                            &request};
+  auto spec = outline_run(inputs, ctx_);
+  if (!spec)
+    return spec.error();
+  // Params that only a trigger can supply stay unevaluated; a hook may not need them.
+  std::ignore = evaluate_run(*spec, inputs, ctx_);
+  spec->version_id = version;
+  spec->run_id = ++state.deadlines.alert_runs;
+  spec->create_time = ctx_.now;
+  spec->correlation_id = request.uuid;
+  spec->timeout_ms = 0;
+  // Like a restart with nothing left to do, it runs no step and no other hook.
+  spec->partial = true;
+  spec->baseline_status = model::run_status::succeeded;
+  note("maestro", alert.message);
+  create_run order;
+  order.launch = true;
+  order.event = alert;
+  if (auto ok = send_create(std::move(*spec), std::move(order)); !ok)
+    return ok.error();
+  return true;
+}
+
+} // namespace tutti::engine
