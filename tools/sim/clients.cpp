@@ -25,6 +25,7 @@ clients::clients(const client_options& options, front& server, std::mt19937_64& 
     server_(server),
     random_(random),
     announcers_(server, random, options.shards),
+    source_pollers_(server, random, options.shards),
     violations_(violations),
     definitions_(random_definitions(random, options.workflows)),
     tagged_(server, random, definitions_),
@@ -50,7 +51,7 @@ bool clients::has_row(const engine::entity_id& id, const std::string& key) {
 
 bool clients::content() const {
   return open_ == 0 && unacknowledged() == 0 && announcers_.content() && tagged_.content()
-         && changing_inputs_.content();
+         && changing_inputs_.content() && source_pollers_.content();
 }
 
 std::size_t clients::unacknowledged() const {
@@ -79,7 +80,7 @@ bool clients::act() {
     }
   if (breaks_ && (resume_one() || remove_old_breakpoint()))
     return true;
-  if (announcers_.act() || changing_inputs_.act())
+  if (announcers_.act() || changing_inputs_.act() || source_pollers_.act())
     return true;
   if (repairs_left_ > 0 && server_.now() >= repair_again_ && repair_one())
     return true;
@@ -438,6 +439,7 @@ int clients::check() {
   check_handed_values(server_.rows(), options_.shards, violations_);
   check_result_inputs(server_.rows(), options_.shards, violations_);
   check_signals(server_.rows(), options_.shards, violations_);
+  source_pollers_.check(violations_);
   // Only a deletion takes runs away.
   auto wrong = [&](const std::string& workflow, const std::string& uuid) {
     auto n = by_uuid[uuid];

@@ -6,6 +6,7 @@
 #include "storage/journal/node_store.hpp"
 #include "tools/sim/announcers.hpp"
 #include "tools/sim/changing_inputs.hpp"
+#include "tools/sim/source_pollers.hpp"
 #include "tools/sim/tagged.hpp"
 
 #include <cstdint>
@@ -102,6 +103,7 @@ private:
   front& server_;
   std::mt19937_64& random_;
   announcers announcers_;
+  source_pollers source_pollers_;
   std::vector<std::string>& violations_;
   std::vector<model::workflow_create_request> definitions_;
   tagged tagged_;
