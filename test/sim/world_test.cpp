@@ -106,6 +106,20 @@ TEST_CASE("a forgotten inbox row is caught") {
   CHECK(first_violation(20, sabotage) != 0);
 }
 
+TEST_CASE("backups at random marks restore consistently") {
+  sim::world_options options;
+  options.restores_backups = true;
+  check_seeds(12, options, "tutti-sim");
+}
+
+TEST_CASE("a backup without marks is caught") {
+  sim::world_options options;
+  options.restores_backups = options.skips_marks = true;
+  while (options.seed < 20 && sim::simulate(options).violations.empty())
+    ++options.seed;
+  CHECK(options.seed < 20);
+}
+
 TEST_CASE("timers that are lost in a restart are caught") {
   actors::keeper_sabotage sabotage;
   sabotage.forget_timers = true;

@@ -19,7 +19,7 @@ constexpr auto usage_text
     "  --sweep runs a seed of a single node once for each write of its disk, with a crash there.\n"
     "  --only gives a cluster many faults of one kind, and no others.\n"
     "  --break makes a fault on purpose: the laws must catch it. Faults for workers:\n"
-    "    stale-fences, lost-heartbeats, double-reports, foreign-ids.\n";
+    "    stale-fences, lost-heartbeats, double-reports, foreign-ids. For backups: no-marks.\n";
 
 /// Every delivery and change of leadership, for reading what a seed does.
 void print_line(log::level, std::string_view event, log::fields what) {
@@ -61,7 +61,8 @@ bool set_break(const std::string& name, sim::world_options& options) {
   what.release_early = name == "early-effects";
   what.forget_inbox = name == "no-inbox";
   what.forget_timers = name == "no-timers";
-  return name.empty() || options.skip_fence || what.release_early || what.forget_inbox
+  options.skips_marks = name == "no-marks";
+  return name.empty() || options.skips_marks || options.skip_fence || what.release_early || what.forget_inbox
          || what.forget_timers;
 }
 
@@ -85,6 +86,7 @@ int run(int argc, char** argv) {
   add("h,help", "");
   auto given = flags.parse(argc, argv);
   sim::world_options options;
+  options.restores_backups = true;
   std::uint64_t first = 0;
   std::uint64_t last = 0;
   auto broken = given["break"].as<std::string>();

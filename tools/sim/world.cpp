@@ -8,6 +8,7 @@
 #include "runtime/engine/views/restart_point.hpp"
 #include "runtime/engine/workflow/state.hpp"
 #include "runtime/sel/evaluator.hpp"
+#include "tools/sim/backup_drill.hpp"
 #include "tools/sim/calls.hpp"
 #include "tools/sim/checks.hpp"
 #include "tools/sim/clients.hpp"
@@ -68,6 +69,8 @@ public:
     crashes_left_ = static_cast<int>(dice(static_cast<std::uint64_t>(options_.crashes_max) + 1));
     crash_at_ = options_.crash_at_write;
     set_faults();
+    if (options_.restores_backups)
+      record_commits(*disk_, history_);
     begin_life();
     clients_.emplace(client_options{options_.shards, options_.workflows, options_.starts, true},
                      *this, outside_.random, found_.violations);
@@ -85,6 +88,9 @@ public:
     life_.reset();
     found_.worker_jobs = workers_.laws().hand_outs();
     found_.writes = disk_->write_count();
+    if (found_.violations.empty() && options_.restores_backups)
+      found_.violations = run_backup_drill(history_, outside_,
+                                           {options_.seed, options_.shards, options_.skips_marks});
     return std::move(found_);
   }
 
@@ -453,6 +459,7 @@ private:
 
   world_options options_;
   engine::retention_policy retention_;
+  commit_history history_;
   std::shared_ptr<storage::memory_disk> disk_;
   outside outside_;
   std::mt19937_64 expression_random_;
@@ -498,6 +505,7 @@ verdict simulate(const world_options& options) {
 verdict sweep(world_options options) {
   options.nodes = 1;
   options.crashes_max = 0;
+  options.restores_backups = false;
   auto all = simulate(options);
   const auto writes = all.writes;
   for (std::uint64_t write = 1; write <= writes; ++write)

@@ -36,6 +36,10 @@ struct world_options {
   worker_sabotage worker_fault = worker_sabotage::none;
   /// A job is started again without asking who has it.
   bool skip_fence = false;
+  /// On a single node: the history is backed up and restored afterwards (backup_drill.hpp).
+  bool restores_backups = false;
+  /// Those backups end wherever the replicas happen to be.
+  bool skips_marks = false;
   /// Of four nodes or more: one is lost for ever, with its disk. The others must make its copies
   /// anew.
   bool lose_node = false;
