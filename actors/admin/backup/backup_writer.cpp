@@ -2,6 +2,7 @@
 
 #include "actors/executors/blobs/sha256.hpp"
 #include "runtime/base/invariant.hpp"
+#include "runtime/base/log.hpp"
 #include "runtime/cluster/protocol.hpp"
 #include "storage/journal/checksum.hpp"
 #include "storage/journal/row_batch.hpp"
@@ -345,11 +346,12 @@ status backup_writer::copy_blob(manifest& content, const model::blob_ref& blob) 
                 && (piece.error().code == ec::not_found || piece.error().code == ec::corrupt);
       return piece;
     });
-  if (ok)
-    content.written_bytes += blob.size;
-  else if (is_gone)
-    content.missing_blobs.push_back(blob.sha256);
-  return is_gone ? unit{} : ok;
+  content.written_bytes += ok ? blob.size : 0;
+  if (!is_gone)
+    return ok;
+  log::warning("backup-blob-missing", {{"sha256", blob.sha256}, {"why", ok.error().message}});
+  content.missing_blobs.push_back(blob.sha256);
+  return unit{};
 }
 
 } // namespace tutti::backup

@@ -1,5 +1,6 @@
 #include "runtime/engine/source/state.hpp"
 
+#include "runtime/engine/census/pause.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/row_key.hpp"
 #include "runtime/engine/rows/tables.hpp"
@@ -74,7 +75,11 @@ result<std::vector<std::string>> due_sources(const row_reader& reader, std::stri
                                    });
   if (!scanned)
     return scanned.error();
-  return signals;
+  // A restored cluster contacts no other system until it is resumed.
+  const auto pause = signals.empty() ? std::optional<std::string>{} : reader.get(pause_key);
+  if (!pause)
+    return pause.error();
+  return *pause ? std::vector<std::string>{} : signals;
 }
 
 result<std::optional<source_check>> read_due_check(const row_reader& reader,
