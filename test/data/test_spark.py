@@ -101,6 +101,18 @@ def test_a_connection_has_the_default_ports_of_spark():
     assert Job({"spark": {"executors": 3, "cores": 2}}, target).conf()["spark.cores.max"] == "6"
 
 
+def test_the_openlineage_listener_gets_the_attempt_as_its_parent(monkeypatch):
+    step, run = ({"run": {"runId": f"id of {name}"}, "job": {"namespace": "prod", "name": name}} for name in ("sales.score", "sales"))
+    monkeypatch.setenv("OPENLINEAGE_CONTEXT", json.dumps({"parent": step | {"root": run}}))
+    job = Job({"spark": {"conf": {"spark.openlineage.rootParentJobNamespace": "mine"}}}, target_of(Connection("c", "spark", "spark://a", {})))
+    assert {name.removeprefix("spark.openlineage."): value for name, value in job.conf().items()} == {
+        "parentRunId": "id of sales.score", "parentJobName": "sales.score", "parentJobNamespace": "prod",
+        "rootParentRunId": "id of sales", "rootParentJobName": "sales", "rootParentJobNamespace": "mine"}
+    monkeypatch.setenv("OPENLINEAGE_CONTEXT", "[]")
+    with pytest.raises(DataError, match="OPENLINEAGE_CONTEXT must be JSON"):
+        job.conf()
+
+
 @pytest.mark.parametrize(("url", "options", "message"), [
     ("postgresql://a/b", {}, "spark:// or sc://"),
     ("spark://a", {"deploy-mode": "cluster"}, "unknown option deploy-mode"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from collections.abc import Mapping
@@ -21,6 +22,23 @@ _ERROR_CHARACTERS_MAX = 1000
 
 def is_url(path: str) -> bool:
     return re.match(r"[A-Za-z][A-Za-z0-9+.-]*:/", path) is not None
+
+
+def _lineage_properties() -> dict[str, str]:
+    """Tells OpenLineage's Spark listener the parent that OPENLINEAGE_CONTEXT names."""
+    context = os.environ.get("OPENLINEAGE_CONTEXT")
+    if not context:
+        return {}
+    properties = {}
+    try:
+        parent = json.loads(context)["parent"]
+        for prefix, run in (("parent", parent), ("rootParent", parent.get("root", parent))):
+            properties[f"spark.openlineage.{prefix}RunId"] = str(run["run"]["runId"])
+            properties[f"spark.openlineage.{prefix}JobName"] = str(run["job"]["name"])
+            properties[f"spark.openlineage.{prefix}JobNamespace"] = str(run["job"]["namespace"])
+    except (ValueError, KeyError, TypeError, AttributeError):
+        raise DataError("the variable OPENLINEAGE_CONTEXT must be JSON with parent.run and parent.job") from None
+    return properties
 
 
 @dataclass
@@ -67,7 +85,7 @@ class Job:
                 if name in own:
                     raise DataError(f"set either spark.{setting} or the property {name}")
                 own[name] = str(self.settings[setting])
-        conf = {**self.target.conf, **own}
+        conf = {**({} if self.target.is_connect else _lineage_properties()), **self.target.conf, **own}
         for name in conf:
             if name in _RESERVED_PROPERTIES:
                 raise DataError(f"remove the property {name} from conf, because {_RESERVED_PROPERTIES[name]} sets it")
