@@ -136,8 +136,13 @@ void job_agent::on_run(pool::run_request request) {
       stop(uuid, found->second);
     return;
   }
+  // A cluster that was restored from a backup may ask for a job whose end it had recorded.
+  if (forgotten_.is_finished(uuid))
+    return report(uuid, {.step = request.order.step,
+                         .phase = job_phase::ended,
+                         .update = vanished_job(uuid, host_.wall_time())});
   // Without a lease the request may be stale. A current one is repeated.
-  if (forgotten_.is_finished(uuid) || !has_lease())
+  if (!has_lease())
     return;
   const auto has_run = runner_.has_record(uuid);
   if (!has_run)
