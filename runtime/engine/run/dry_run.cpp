@@ -1,6 +1,7 @@
 #include "runtime/engine/run/dry_run.hpp"
 
 #include "runtime/engine/run/spec.hpp"
+#include "runtime/model/signals/signal_keys.hpp"
 #include "runtime/model/step_types/job_templates.hpp"
 #include "runtime/params/evaluate.hpp"
 #include "runtime/params/fields.hpp"
@@ -30,6 +31,17 @@ params::signal_names names_of(const model::workflow& workflow) {
           out.params.push_back(x.first);
     }
   return out;
+}
+
+/// Adds a value for each key of `start_on` that has no default, so that other params can read it.
+void add_sample_keys(const model::workflow& workflow, model::param_map& run_params) {
+  if (!workflow.signal_triggers)
+    return;
+  for (const auto& trigger : *workflow.signal_triggers)
+    for (const auto& name : trigger.key_params.value_or(std::vector<std::string>{}))
+      if (!model::is_built_in_date_key(name)
+          && !(workflow.params && workflow.params->contains(name)))
+        run_params.set(name, model::make_param(model::value{std::string{"20200913"}}));
 }
 
 /// Checks the literals of a step by the validators of its job template, where they are known now:
@@ -175,6 +187,7 @@ status try_all(const model::workflow_create_request& request,
   inputs.size_max = std::max(inputs.size_max, static_cast<std::size_t>(limits.params_max_chars));
   inputs.overrides = params::overrides_of(default_params);
   auto dates = params::dry_run_params(inputs.definition, inputs.overrides);
+  add_sample_keys(workflow, dates);
   inputs.run_params = &dates;
   params::dry_run_functions functions{names_of(workflow), {}};
   inputs.host = &functions;
