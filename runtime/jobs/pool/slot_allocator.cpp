@@ -160,10 +160,19 @@ std::optional<std::pair<node_no, slot_grant>> slot_allocator::next_grant(std::in
 
 void slot_allocator::expire(std::int64_t now_ms) {
   const auto is_expired = [now_ms](const auto& entry) { return entry.second.deadline_ms < now_ms; };
+  // A member that falls silent while jobs wait there will not use or return its grants. Others
+  // use theirs within milliseconds.
+  const auto member_failed = std::any_of(demand_.begin(), demand_.end(), [&](const auto& entry) {
+    return is_expired(entry) && !entry.second.reported.empty();
+  });
   std::erase_if(demand_, is_expired);
-  for (auto& [id, executor] : executors_)
+  for (auto& [id, executor] : executors_) {
     if (std::erase_if(executor.grants, is_expired) > 0)
       executor.recount();
+    if (member_failed)
+      for (auto& [number, grant] : executor.grants)
+        grant.deadline_ms = std::min(grant.deadline_ms, now_ms);
+  }
 }
 
 } // namespace tutti::jobs::pool
