@@ -7,10 +7,12 @@ import dataclasses
 import hashlib
 import json
 import pathlib
+import signal
 import tempfile
 import urllib.parse
 import urllib.request
 
+from executor_harness import Executor
 from harness import PATIENCE, ROOT, Node, eventually, free_address
 from login_harness import LoginNode, bearer
 from secret_harness import token_of_a_step
@@ -68,7 +70,7 @@ def operations(document):
 
 
 def start_cluster_of_one(folder):
-    return Node(folder, "--listen", free_address(), "--shards", 4)
+    return Node(folder, "--listen", free_address(), "--executor-listen", free_address(), "--shards", 4)
 
 
 @dataclasses.dataclass
@@ -166,6 +168,16 @@ def visit_services(call):
     cursor = call.node.get("/changes?workflow=customers")["cursor"]
     call.start("customers", until="STARTING")
     call("get_changes", workflow="customers", cursor=cursor, wait_ms=60000)
+
+
+def visit_executors(call):
+    executor = Executor(call.node.folder / "gpu-7", [call.node], call("make_executor_token")["token"], "--labels", "gpu")
+    try:
+        executor.wait_until_listed(call.node)
+        call("list_executors")
+        call.each("drain_executor uncordon_executor", executor="gpu-7")
+    finally:
+        executor.stop(signal.SIGTERM)
 
 
 def visit_run(call):
@@ -309,7 +321,7 @@ def visit_login(call):
 def take_tour(node):
     tour = Tour(node)
     for visit in (visit_definitions, visit_run, visit_loop, visit_login, visit_roles, visit_waiting_runs, visit_workers,
-                  visit_services, visit_blobs, visit_security, visit_node):
+                  visit_services, visit_executors, visit_blobs, visit_security, visit_node):
         visit(tour)
     return tour
 
@@ -332,7 +344,7 @@ def example_of(name, operation, exchange):
         answer = "".join(answer.splitlines(keepends=True)[:6])
     elif name in ("create_join_token", "create_token"):
         answer["token"] = "TOKEN"
-    if name == "make_client_token":
+    if name in ("make_client_token", "make_executor_token"):
         answer["token"] = "TOKEN"
     example = {}
     for media_type in operation.get("requestBody", {}).get("content", ()):

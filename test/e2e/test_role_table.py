@@ -64,11 +64,11 @@ TABLE = [
     ("run on step-type", from_role("run", "type"), "poll_jobs"),
     ("view on metrics", from_role("view", "cluster", "metrics"), "get_metrics get_metric_history"),
     ("view on cluster", from_role("view", "cluster"), """get_node get_cluster list_tag_permits
-        get_tag_permit list_workers ask_shell"""),
+        get_tag_permit list_workers list_executors ask_shell"""),
     ("edit on cluster", from_role("edit", "cluster"), "set_tag_permit remove_tag_permit remove_tag_permit_by_query"),
     ("admin on cluster", {"cluster-admin"}, """change_cluster_settings create_join_token change_node push_template
         push_template_yaml remove_template act_in_shell make_client_token list_clients revoke_client reseal_secrets
-        list_audit_entries"""),
+        make_executor_token drain_executor uncordon_executor list_audit_entries"""),
 ]
 # What a step of another workflow may do, although its owner is an admin of the cluster.
 OPEN_TO_STEPS = """get_caller start_run get_version find_run_by_request get_run_status get_progress stream_progress explain_run
