@@ -76,6 +76,8 @@ nav:
           - operate/install.md
           - operate/node.md
           - operate/cluster.md
+          - operate/sizing.md
+          - operate/containers.md
           - operate/blob-store.md
           - operate/upgrade.md
       - Maintain:
