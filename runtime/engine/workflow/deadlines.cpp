@@ -33,15 +33,16 @@ status workflow_processor::update_deadline_watch() {
   return unit{};
 }
 
-void workflow_processor::watch_deadline(run_summary& admitted) {
+/// Call this when a run is admitted, and when it leaves the queue.
+void workflow_processor::watch_deadline(run_summary& run) {
   auto& watch = mem_.state.deadlines;
-  if (!watch.enabled || admitted.due_time == 0 || admitted.backfill_id != 0)
+  if (!watch.enabled || run.due_time == 0 || run.backfill_id != 0)
     return;
   check_deadlines_soon();
-  if (admitted.due_time != watch.missing_due)
+  if (run.due_time != watch.missing_due)
     return;
   // This is the run that was reported as missing. Any further run is reported by itself.
-  admitted.reported_late = true;
+  run.reported_late = true;
   ++watch.missing_due;
 }
 

@@ -202,7 +202,7 @@ private:
 
   // deadlines.cpp
   status update_deadline_watch();
-  void watch_deadline(run_summary& admitted);
+  void watch_deadline(run_summary& run);
   void check_deadlines_soon();
   void set_deadline_timer(time_ms due);
   void request_deadline_check();

@@ -83,6 +83,7 @@ void workflow_processor::record_admission(run_ref run, run_summary summary) {
 void workflow_processor::record_launch(run_ref run, run_summary summary) {
   invariant(!is_terminal(summary.status), "a run that has ended never begins");
   leave_queue(run);
+  watch_deadline(summary);
   summary.queued = false;
   mem_.running.push_back(run);
   write_bytes(rows::active(mem_.state.workflow_id, run.first, run.second), {});
