@@ -54,6 +54,12 @@ WAITING = """workflow:
   jobs:
     - job: {id: load, type: noop, wait_for: {orders_ready: {day: 20991231}}}
 """
+RELEASE = """workflow:
+  id: release
+  owner: ana
+  jobs:
+    - job: {id: load, approval: {prompt: "Ship it?", approvers: [ana], timeout: 4h, inputs: {percent: {type: integer, default: 10}}}}
+"""
 FLAKY = "workflow: {id: flaky, owner: ana, jobs: [job: {id: load, type: shell, script: exit 1, retry: {errors: 1, backoff: 1h}}]}"
 REPORT = {"properties": {"owner": "ana"}, "workflow": {
     "id": "report", "time_triggers": [{"type": "CRON", "cron": "30 6 1 1 *", "timezone": "UTC"}],
@@ -259,6 +265,16 @@ def visit_waiting_runs(call):
     call.wait(**run)
 
 
+def visit_approvals(call):
+    call("push_workflow_yaml", RELEASE)
+    for action, body in (("approve_step", {"values": {"percent": 50}}), ("reject_step", {"comment": "error rate too high"})):
+        run = call.start("release", "RUNNING")
+        call.each("list_approvals get_attention")
+        call("explain_run", **run)
+        call(action, body, **run)
+        call.wait(**run)
+
+
 def visit_blobs(call):
     content = "day,rows\n20260101,5\n"
     digest = hashlib.sha256(content.encode()).hexdigest()
@@ -321,7 +337,7 @@ def visit_login(call):
 def take_tour(node):
     tour = Tour(node)
     for visit in (visit_definitions, visit_run, visit_loop, visit_login, visit_roles, visit_waiting_runs, visit_workers,
-                  visit_services, visit_executors, visit_blobs, visit_security, visit_node):
+                  visit_services, visit_executors, visit_approvals, visit_blobs, visit_security, visit_node):
         visit(tour)
     return tour
 

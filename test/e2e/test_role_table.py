@@ -33,7 +33,7 @@ TABLE = [
         check_right list_own_roles list_templates get_template get_caller begin_session end_session create_token list_tokens revoke_token
         renew_step_token"""),
     ("view on each workflow", USERS, """list_workflows list_runs list_active_runs list_late_runs get_attention
-        list_planned_starts get_lineage stream_events get_changes list_failure_causes list_all_breakpoints"""),
+        list_approvals list_planned_starts get_lineage stream_events get_changes list_failure_causes list_all_breakpoints"""),
     ("run on each workflow", USERS, "pause_workflows resume_workflows"),
     ("view on each signal", USERS, "list_signal_names"),
     ("view on each secret", USERS, "list_secrets"),
@@ -42,7 +42,7 @@ TABLE = [
         list_latest_steps get_latest_step list_steps get_attempt get_step_outputs read_log search_log get_signal_triggers
         list_iterations get_iteration_statuses get_iteration_durations stream_iterations list_loop_failures
         get_run_summary read_run_log get_calendar get_version_source
-        list_iteration_outputs list_run_files list_step_files
+        approve_step reject_step list_iteration_outputs list_run_files list_step_files
         list_step_iterations get_step_iteration summarize_step_iterations get_inline_path get_inline_workflow_id
         find_run_by_request get_run_status get_run_outputs get_run get_instance list_instance_runs list_instances
         list_backfills get_stored_backfill download_bundle download_blob
