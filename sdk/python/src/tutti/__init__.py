@@ -8,6 +8,7 @@ __version__ = "0.2.0"
 
 # Every step imports this package, so a name loads its module only when it is used.
 _EXPORTS = {
+    "Approval": "steps.approval",
     "AsyncClient": "client.async_client",
     "AsyncRun": "client.async_client",
     "Client": "client.sync_client",
@@ -31,6 +32,7 @@ _EXPORTS = {
     "Worker": "_api.worker",
     "Workflow": "_api.workflow",
     "announce": "_api.signals",
+    "approval": "steps.approval",
     "chat": "steps.messages",
     "copy": "steps.copy",
     "current": "_api.context",
@@ -92,6 +94,8 @@ if TYPE_CHECKING:
     from tutti.errors import Fatal as Fatal
     from tutti.errors import RunFailed as RunFailed
     from tutti.errors import TuttiError as TuttiError
+    from tutti.steps.approval import Approval as Approval
+    from tutti.steps.approval import approval as approval
     from tutti.steps.copy import CopyResult as CopyResult
     from tutti.steps.copy import copy as copy
     from tutti.steps.dbt import DbtResult as DbtResult

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, Generic, TypeVar, cast
 
 from tutti._api.active import active_tracer
@@ -26,11 +26,11 @@ class Job(Configurable, Generic[R_co]):
 
     `params` may hold results of other steps. `outputs` is a record class whose fields are the step's outputs. `fields` are added to the
     step's JSON. With `bundle`, the project's files are shipped with the step. With `ordered`, later calls wait for the step even though
-    it returns something."""
+    it returns something. `notify` are the hooks of an approval."""
 
     def __init__(self, *, type: str, name: str, params: Mapping[str, Any], outputs: type[R_co] | None = None,
                  options: StepOptions | None = None, fields: Mapping[str, Any] | None = None, bundle: bool = False,
-                 ordered: bool = False) -> None:
+                 ordered: bool = False, notify: Sequence[Any] = ()) -> None:
         super().__init__(name, options or {})
         self.type = type
         self.params = {key: value for key, value in params.items() if value is not None}
@@ -38,6 +38,7 @@ class Job(Configurable, Generic[R_co]):
         self.fields = dict(fields or {})
         self.bundle = bundle
         self.ordered = ordered
+        self.notify = list(notify)
         tracer = active_tracer.get()
         self._created_at = tracer.note_created_job() if tracer else ""
 

@@ -39,6 +39,7 @@ class StepOptions(TypedDict, total=False):
     timeout: Duration
     failure_mode: Literal["FAIL_AFTER_RUNNING", "FAIL_IMMEDIATELY", "IGNORE_FAILURE"]
     tags: Sequence[str]
+    priority: int
     description: str
     secrets: Mapping[str, str | Mapping[str, Any]]
     env: Mapping[str, str]
@@ -76,6 +77,8 @@ class WorkflowOptions(TypedDict, total=False):
     on_exit: Hooks
     timeout: Duration
     due: str
+    on_late: Hooks
+    priority: int
     run_strategy: Literal["SEQUENTIAL", "STRICT_SEQUENTIAL", "FIRST_ONLY", "LAST_ONLY", "SERIAL_LATEST_ONLY", "PARALLEL"]
     concurrency: int
     step_concurrency: int

@@ -1,4 +1,4 @@
-"""The steps of `on_failure`, `on_success`, `on_stop` and `on_exit`."""
+"""The steps of `on_failure` and the other hooks, and the notifications of approvals."""
 
 from __future__ import annotations
 
@@ -33,20 +33,30 @@ def _function_node(hook: Step[..., Any], available: Mapping[str, Expr]) -> Node:
                 dict(hook._options), args={name: available[name] for name in parameters if name in available})
 
 
+def _hook_node(hook: object, option: str, event: str, arguments: Mapping[str, Expr], location: str) -> Node:
+    if isinstance(hook, Step):
+        node = _function_node(hook, {**arguments, **_HOOK_PARAMS})
+    elif isinstance(hook, Job):
+        node = Node("job", hook._name, None, location, target=hook, options=dict(hook._options),
+                    args={name: capture_ungrouped(value) for name, value in hook.params.items()})
+    else:
+        raise DefinitionError(f"{option} takes steps, such as a @tutti.step or tutti.mail(...), found {hook!r}", location)
+    node.options["extra"] = {**node.options.get("extra", {}), "runs_on": event}
+    return node
+
+
 def _hooks_in(options: Mapping[str, Any], arguments: Mapping[str, Expr], location: str, watched: Node | None) -> Iterator[Node]:
-    for option in HOOK_OPTIONS:
+    for option in (*HOOK_OPTIONS, "on_late"):
         for hook in one_or_many(options.get(option, [])):
             if watched and watched.parent:
                 raise DefinitionError(f"a step inside a loop cannot have {option}; set it on the workflow", location)
-            if isinstance(hook, Step):
-                node = _function_node(hook, {**arguments, **_HOOK_PARAMS})
-            elif isinstance(hook, Job):
-                node = Node("job", hook._name, None, location, target=hook, options=dict(hook._options),
-                            args={name: capture_ungrouped(value) for name, value in hook.params.items()})
-            else:
-                raise DefinitionError(f"{option} takes steps, such as a @tutti.step or tutti.mail(...), found {hook!r}", location)
-            node.options["extra"] = {**node.options.get("extra", {}), "runs_on": option.removeprefix("on_").upper()}
+            node = _hook_node(hook, option, option.removeprefix("on_").upper(), arguments, location)
             node.hook_for = watched
+            yield node
+    if watched and watched.kind == "job":
+        for hook in watched.target.notify:
+            node = _hook_node(hook, "notify", "APPROVAL", arguments, location)
+            node.hook_for, node.parent = watched, watched.parent
             yield node
 
 

@@ -14,10 +14,17 @@ from tutti._values.schema import STR, list_of
 _RETRY_OPTIONS = frozenset({"retries", "platform_retries", "timeout_retries", "backoff", "backoff_factor", "backoff_max"})
 _FAILURE_KINDS = {"error": "retries", "platform": "platform_retries", "timeout": "timeout_retries"}
 _BACKOFF_MAX_SECONDS = 86_400
+_PRIORITY_MAX = 100
 
 
 def tag_list(tags: Any) -> list[dict[str, str]]:
     return [{"name": tag} for tag in ([tags] if isinstance(tags, str) else tags)]
+
+
+def priority_param(priority: Any) -> dict[str, Any]:
+    if type(priority) is not int or abs(priority) > _PRIORITY_MAX:
+        raise ValueError(f"the option priority must be an integer from -{_PRIORITY_MAX} to {_PRIORITY_MAX}")
+    return {"type": "LONG", "value": priority}
 
 
 def setting_param(value: Any) -> dict[str, Any]:
@@ -47,7 +54,7 @@ _PROCESS_PARAMS: dict[str, Callable[[Any], dict[str, Any]]] = {
     "working_dir": lambda path: {"working_dir": str(path)},
     "sandbox": lambda limits: {"sandbox": limits},
 }
-_WITHOUT_PROCESS = frozenset({"Http", "Worker", "Sleep", "NoOp", "Kubernetes", "subworkflow"})
+_WITHOUT_PROCESS = frozenset({"Http", "Worker", "Sleep", "NoOp", "Kubernetes", "Approval", "subworkflow"})
 
 
 def _retry_policy(options: Mapping[str, Any]) -> dict[str, Any]:
@@ -66,6 +73,8 @@ def _retry_policy(options: Mapping[str, Any]) -> dict[str, Any]:
 def applies(option: str, step_type: str) -> bool:
     if option == "warm":
         return step_type == "Python"
+    if step_type == "Approval" and option in (*_RETRY_OPTIONS, "secrets"):
+        return False
     if option in _PROCESS_PARAMS:
         return step_type not in _WITHOUT_PROCESS or (option, step_type) == ("labels", "Worker")
     return step_type != "subworkflow" or option not in (*_RETRY_OPTIONS, "secrets")
@@ -81,6 +90,10 @@ def apply_step_options(step: dict[str, Any], step_type: str, options: Mapping[st
             raise ValueError(f"the option {name} does not apply to a {step_type} step")
         if name in _FIELDS:
             step[name] = _FIELDS[name](value)
+        elif name == "priority":
+            if name in params:
+                raise ValueError("the option priority sets the parameter priority, which the step already has")
+            params[name] = priority_param(value)
         elif name in _PROCESS_PARAMS or name == "params":
             settings = value if name == "params" else {"worker_labels": value} if step_type == "Worker" else _PROCESS_PARAMS[name](value)
             if taken := settings.keys() & params.keys():

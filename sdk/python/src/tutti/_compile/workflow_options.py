@@ -14,7 +14,7 @@ from tutti._compile.durations import duration_text, seconds
 from tutti._compile.reads import SIGNALED_PARAM
 from tutti._compile.sel import quote, zero
 from tutti._compile.start_on import key_arguments, start_on_triggers
-from tutti._compile.step_options import tag_list
+from tutti._compile.step_options import priority_param, tag_list
 from tutti._runtime.context import CONTEXT_PARAM, RUN_PARAM
 from tutti._values.params import literal_param
 from tutti._values.schema import Schema
@@ -157,6 +157,12 @@ def workflow_json(function: Callable[..., Any], options: WorkflowOptions, schema
     signals = _signals(options)
     sources = signal_sources(options)
     workflow["params"] = _argument_params(function, schemas, sources)
+    if "priority" in options:
+        if "priority" in workflow["params"]:
+            raise ValueError("the argument priority already sets the priority of a run; remove the option")
+        workflow["params"]["priority"] = priority_param(options["priority"])
+    if "on_late" in options and "due" not in options:
+        raise ValueError("the option on_late needs due")
     if sources:
         workflow["params"][SIGNALED_PARAM] = {"type": "BOOLEAN", "expression": f"{_INITIATOR} == 'SIGNAL'"}
     if signals:

@@ -59,6 +59,7 @@ def _outputs(node: Node) -> Placeholder:
 
 def call_job(tracer: Tracer, job: Job[Any], inputs: Mapping[str, Any]) -> Placeholder | None:
     tracer.shared.called_jobs.add(job._created_at)
+    tracer.shared.called_jobs.update(hook._created_at for hook in job.notify if isinstance(hook, Job))
     if taken := inputs.keys() & job.params.keys():
         raise error_here(f"the argument {min(taken)} has the name of a setting of the {job.type} step; choose another name")
     schema = _outputs_schema(job)
