@@ -1,0 +1,159 @@
+"""Priorities and fair shares for process slots, workers and permits."""
+
+import itertools
+import json
+import re
+
+import pytest
+from harness import Node, eventually
+from role_harness import MANUAL
+
+NUMBERS = itertools.count(1)
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    started = Node(tmp_path_factory.mktemp("node"), "--shards", 2, "--process-slots", 1, "--owner-weights", "heavy=2", "--priority-aging", "1d")
+    yield started
+    started.stop()
+
+
+def push(node, owner, jobs, **keys):
+    name = f"flow{next(NUMBERS)}"
+    text = "workflow: " + json.dumps({"id": name, "owner": owner, "step_concurrency": 100, "jobs": jobs} | keys)
+    node.call("POST", "/workflows/yaml", text, {"Content-Type": "application/yaml"}).require_success()
+    return name
+
+
+def start(node, name):
+    node.ok("POST", f"/workflows/{name}/versions/active/actions/start", MANUAL)
+    return name
+
+
+class Workers:
+    """A queue that stays closed until `drain`, which returns the labels of its steps in the order of their start."""
+
+    def __init__(self, node):
+        self.node = node
+        self.name = f"queue{next(NUMBERS)}"
+        self.count = 0
+
+    def job(self, label, **keys):
+        return {"job": {"id": "work", "type": self.name, "label": label} | keys}
+
+    def waiting(self):
+        return sum(item["waiting"] for item in self.node.get("/workers")["step_types"] if item["type"] == self.name)
+
+    def add(self, owner, count, label=None, job=None, **keys):
+        loop = {"id": "each", "concurrency": 100, "ranges": {"i": {"from": 0, "to": count}}, "jobs": [self.job(label or owner, **job or {})]}
+        return self.expect(count, push(self.node, owner, [{"foreach": loop}], **keys))
+
+    def expect(self, count, workflow):
+        start(self.node, workflow)
+        self.count += count
+        eventually(lambda: self.waiting() == self.count)
+        return workflow
+
+    def drain(self):
+        jobs = []
+        request = {"worker": "w", "capacity": 1000, "take": 1, "wait_ms": 5000, "lease_ms": 600_000}
+        while len(jobs) < self.count:
+            jobs += eventually(lambda: self.node.ok("POST", f"/workers/{self.name}/poll", request)["jobs"])
+        return [job["params"]["label"] for job in jobs]
+
+
+class Permits(Workers):
+    def __init__(self, node):
+        super().__init__(node)
+        self.log = node.folder / self.name
+        self.close()
+
+    def close(self):
+        self.node.call("POST", "/tag-permits", {"tag": self.name, "max_allowed": 0}).require_success()
+
+    def open(self):
+        self.node.call("POST", "/tag-permits", {"tag": self.name, "max_allowed": 1}).require_success()
+
+    def job(self, label, **keys):
+        return {"job": {"id": "work", "type": "shell", "script": f"echo {label} >> {self.log}", "tags": [self.name]} | keys}
+
+    def waiting(self):
+        return sum(item["waiting"] for item in self.node.get("/tag-permits?first=200")["elements"] if item["tag"] == self.name)
+
+    def drain(self):
+        self.open()
+        return eventually(lambda: self.log.exists() and len(labels := self.log.read_text().split()) == self.count and labels)
+
+
+class Slots(Permits):
+    """The tag of its steps has no limit. A blocker holds the only slot."""
+
+    def close(self):
+        marker = self.log.with_suffix(".held")
+        hold = {"id": "hold", "type": "shell", "script": f"touch {marker}; sleep 600"}
+        self.blocker = start(self.node, push(self.node, "blocker", [{"job": hold}]))
+        eventually(marker.exists)
+
+    def open(self):
+        self.node.tutti("stop", self.blocker, 1)
+
+    def waiting(self):
+        metrics = self.node.call("GET", "/metrics", base="").body.decode()
+        return int(re.search(r'^tutti_queue_length.*"processes".* (\d+)$', metrics, re.M)[1])
+
+
+every_queue = pytest.mark.parametrize("make_queue", [Slots, Workers, Permits])
+
+
+@every_queue
+def test_higher_priorities_go_first_and_owners_share_by_weight(node, make_queue):
+    queue = make_queue(node)
+    queue.add("light", 2, "low", priority=-1)
+    queue.add("light", 6)
+    queue.add("heavy", 6)
+    urgent = queue.add("light", 2, "high", {"priority": 5}, priority=-9)
+    assert "priority 5" in str(node.get(f"/workflows/{urgent}/instances/1/runs/1/why"))
+    order = queue.drain()
+    assert (order[:2], order[-2:]) == (["high"] * 2, ["low"] * 2)
+    assert [order[first:first + 3].count("heavy") for first in (2, 5, 8)] == [2, 2, 2]
+
+
+@every_queue
+def test_a_step_that_has_waited_too_long_gets_every_tenth_start(start_node, make_queue):
+    queue = make_queue(start_node("--shards", 1, "--process-slots", 1, "--priority-aging", "1s"))
+    queue.add("ana", 2, "low")
+    queue.add("ana", 20, "high", priority=1)
+    queue.node.run("workflow: {id: pause, owner: ana, jobs: [job: {id: pause, type: sleep, sleep_seconds: 1}]}")
+    assert [index for index, label in enumerate(queue.drain()) if label == "low"] == [9, 19]
+
+
+def test_loops_and_subworkflows_inherit_the_priority_which_stays_a_param(node):
+    queue = Workers(node)
+    queue.add("ana", 1, "plain")
+    for label, keys, call in [("passed", {"priority": 2}, {}), ("explicit", {"priority": 3}, {"explicit_params": True}),
+                              ("on_step", {}, {"explicit_params": True, "priority": 4})]:
+        child = push(node, "ana", [{"foreach": {"id": "each", "loop_params": {"i": [1]}, "jobs": [queue.job(label)]}}])
+        queue.expect(1, push(node, "ana", [{"subworkflow": {"id": "call", "workflow_id": child} | call}], **keys))
+    queue.add("ana", 1, "reads ${priority}", priority=1)
+    queue.add("ana", 1, "word", priority="high")
+    assert queue.drain() == ["on_step", "explicit", "passed", "reads 1", "plain", "word"]
+
+
+def test_another_owner_passes_a_backlog_that_has_overflowed_the_queue(node):
+    queue = Slots(node)
+    # The queue holds at most 16 MiB of scripts.
+    backlog = queue.add("bulk", 100, job={"script": f"echo bulk >> {queue.log} # ${{pad}}${{pad}}${{pad}}"}, pad="x" * 60_000)
+    queue.add("other", 40)
+    queue.open()
+    order = eventually(lambda: queue.log.exists() and (labels := queue.log.read_text().split()).count("other") == 40 and labels)
+    node.tutti("stop", backlog, 1)
+    assert "other" in order[:2]
+    assert order[:32].count("other") == 16
+
+
+def test_invalid_priorities_and_weights_are_reported(node, tmp_path):
+    for value in ("high", 1000):
+        checked = node.tutti("validate", node.file(f"workflow: {{id: a, owner: ana, jobs: [job: {{id: a, type: noop, priority: {value}}}]}}"))
+        assert "-100 to 100" in checked.stdout + checked.stderr
+    with pytest.raises(AssertionError, match="owner-weights"):
+        Node(tmp_path, "--owner-weights", "ana=0")
