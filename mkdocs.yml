@@ -63,9 +63,12 @@ nav:
           - guide/templates.md
           - guide/copy.md
           - guide/limits.md
+          - guide/priorities.md
+          - guide/approvals.md
       - Handle failures:
           - guide/retries.md
           - guide/notifications.md
+          - guide/deadlines.md
           - guide/restarts.md
           - guide/on-call.md
       - Extend:
