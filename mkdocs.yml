@@ -74,6 +74,7 @@ nav:
       - Extend:
           - guide/workers.md
           - guide/services.md
+          - guide/sinks.md
   - Operate:
       - Deploy:
           - operate/install.md

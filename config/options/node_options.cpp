@@ -323,9 +323,9 @@ lines mail_lines() {
 lines http_step_lines() {
   return {
     text("http-step-hosts", &self::http_step_hosts, 10'000,
-         "Comma-separated hosts that HTTP steps may call: names, IP addresses, '*.example.com' for "
-         "all subdomains, or '*' for any host. A host that resolves to this machine must be listed "
-         "explicitly, for example as 'localhost'. Empty: HTTP steps fail."),
+         "Comma-separated hosts that HTTP steps and sinks may call: names, IP addresses, "
+         "'*.example.com' for all subdomains, or '*' for any host. A host that resolves to this "
+         "machine must be listed explicitly, for example as 'localhost'. Empty: HTTP steps fail."),
     duration("http-step-connect-timeout", &self::http_step_connect_timeout_ms, {10, hour},
              "Connection timeout of an HTTP step."),
     duration("http-step-timeout", &self::http_step_timeout_ms, {10, hour},
