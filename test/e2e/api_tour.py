@@ -16,11 +16,12 @@ from executor_harness import Executor
 from harness import PATIENCE, ROOT, Node, eventually, free_address
 from login_harness import LoginNode, bearer
 from secret_harness import token_of_a_step
+from sink_harness import LOOPBACK, Receiver
 
 DESCRIPTIONS = ROOT / "actors/api/openapi"
 REQUEST_ID = "3f1c1c0e-8f0b-4c56-9d58-0a4c6f3b7a11"
 MANUAL = {"initiator": {"type": "MANUAL"}}
-USUAL = {"stepType": "enrich",
+USUAL = {"stepType": "enrich", "sinkName": "catalog",
          "workflowId": "orders", "workflowInstanceId": 1, "workflowRun": 1, "workflowRunId": 1, "stepId": "load",
          "stepAttempt": 1, "version": "latest", "snapshotId": "latest", "requestId": REQUEST_ID, "tag": "warehouse",
          "workflowTagName": "daily", "jobType": "report", "signalName": "orders_ready", "seq": 1, "iterationId": "1"}
@@ -76,7 +77,7 @@ def operations(document):
 
 
 def start_cluster_of_one(folder):
-    return Node(folder, "--listen", free_address(), "--executor-listen", free_address(), "--shards", 4)
+    return Node(folder, "--listen", free_address(), "--executor-listen", free_address(), "--shards", 4, *LOOPBACK)
 
 
 @dataclasses.dataclass
@@ -292,6 +293,12 @@ def visit_roles(call):
     call("revoke_role", **grant)
 
 
+def visit_sinks(call):
+    with Receiver() as receiver:
+        call("push_sink", {"sink": {"name": "catalog", "format": "openlineage", "url": receiver.url, "workflows": ["sales.*"]}})
+        call.each("test_sink list_sinks delete_sink")
+
+
 def visit_security(call):
     (call.node.data / "secret.key").write_text(call.node.tutti("secret", "keygen").stdout)
     call("set_secret", {"value": "correct horse"}, name="db/password")
@@ -337,7 +344,7 @@ def visit_login(call):
 def take_tour(node):
     tour = Tour(node)
     for visit in (visit_definitions, visit_run, visit_loop, visit_login, visit_roles, visit_waiting_runs, visit_workers,
-                  visit_services, visit_executors, visit_approvals, visit_blobs, visit_security, visit_node):
+                  visit_services, visit_executors, visit_approvals, visit_blobs, visit_security, visit_sinks, visit_node):
         visit(tour)
     return tour
 

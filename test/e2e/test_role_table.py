@@ -68,6 +68,7 @@ TABLE = [
     ("edit on cluster", from_role("edit", "cluster"), "set_tag_permit remove_tag_permit remove_tag_permit_by_query"),
     ("admin on cluster", {"cluster-admin"}, """change_cluster_settings create_join_token change_node push_template
         push_template_yaml remove_template act_in_shell make_client_token list_clients revoke_client reseal_secrets
+        list_sinks push_sink test_sink delete_sink
         make_executor_token drain_executor uncordon_executor list_audit_entries"""),
 ]
 # What a step of another workflow may do, although its owner is an admin of the cluster.
