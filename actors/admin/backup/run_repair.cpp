@@ -56,23 +56,31 @@ public:
     return ok;
   }
 
-  status reserve_instances(const std::string& workflow_id, std::int64_t highest) {
-    const auto shard = engine::shard_of(engine::workflow_entity(workflow_id), shards_);
-    const auto key = engine::rows::workflow(workflow_id);
-    auto row = read<engine::workflow_state>(shard, key);
-    if (!row)
-      return row.error();
-    auto state = row->value_or(engine::workflow_state{});
-    if (state.latest_instance_id >= highest)
-      return unit{};
-    for (auto instance = state.latest_instance_id + 1; instance <= highest; ++instance)
-      affected.push_back({workflow_id, instance, 1, run_finding::unlisted});
-    state.workflow_id = workflow_id;
-    state.latest_instance_id = highest;
-    // A workflow whose push is lost gets the row that a deletion leaves.
-    if (state.latest_version == 0)
-      state.deleted_instance_id = highest;
-    return write_rows(store_, shard, {storage::put_row(key, model::encode(state))});
+  /// A workflow sends a definition to each shard only once, and that message may be lost.
+  status restore_definition_copies() {
+    for (shard_no shard = 0; shard < shards_; ++shard) {
+      status replaced = unit{};
+      const auto scanned = scan_table(shard, 'W', [&](std::string_view, std::string_view value) {
+        if (const auto state = model::decode<engine::workflow_state>(value))
+          for (const auto& copies : state->seeded)
+            replaced = replaced ? replace_lost_copies(shard, *state, copies) : replaced;
+      });
+      if (!scanned || !replaced)
+        return scanned ? replaced : scanned;
+    }
+    return unit{};
+  }
+
+  status reserve_all_instances(std::map<std::string, std::int64_t> highest_instances) {
+    for (const auto& run : being_created_)
+      if (!engine::is_inline(run.workflow_id)) {
+        auto& highest = highest_instances[run.workflow_id];
+        highest = std::max(highest, run.instance_id);
+      }
+    for (const auto& [workflow_id, highest] : highest_instances)
+      if (auto ok = reserve_instances(workflow_id, highest); !ok)
+        return ok;
+    return unit{};
   }
 
   std::vector<affected_run> affected;
@@ -123,12 +131,78 @@ private:
     ended.status = is_lost ? model::run_status::failed : (*state)->status;
     ended.start_time = is_lost ? now_ : (*state)->start_time;
     ended.end_time = is_lost ? now_ : (*state)->end_time;
-    const engine::envelope message{engine::workflow_entity(workflow_id),
-                                   engine::make_message(std::move(ended))};
+    return enqueue({engine::workflow_entity(workflow_id), engine::make_message(std::move(ended))});
+  }
+
+  status reserve_instances(const std::string& workflow_id, std::int64_t highest) {
+    const auto shard = engine::shard_of(engine::workflow_entity(workflow_id), shards_);
+    const auto key = engine::rows::workflow(workflow_id);
+    auto row = read<engine::workflow_state>(shard, key);
+    if (!row)
+      return row.error();
+    auto state = row->value_or(engine::workflow_state{});
+    if (state.latest_instance_id >= highest)
+      return unit{};
+    for (auto instance = state.latest_instance_id + 1; instance <= highest; ++instance)
+      if (auto ok = stop_unlisted_run(workflow_id, instance); !ok)
+        return ok;
+    state.workflow_id = workflow_id;
+    state.latest_instance_id = highest;
+    // A workflow whose push is lost gets the row that a deletion leaves.
+    if (state.latest_version == 0)
+      state.deleted_instance_id = highest;
+    return write_rows(store_, shard, {storage::put_row(key, model::encode(state))});
+  }
+
+  /// Nobody could stop it later, because actions go through its workflow.
+  status stop_unlisted_run(const std::string& workflow_id, std::int64_t instance_id) {
+    const auto entity = engine::instance_entity(workflow_id, instance_id, 1);
+    const auto spec = store_.get(engine::shard_of(entity, shards_),
+                                 engine::rows::run_spec(workflow_id, instance_id, 1));
+    if (!spec)
+      return spec.error();
+    const auto exists = *spec || being_created_.contains(entity);
+    affected.push_back(
+      {workflow_id, instance_id, 1, exists ? run_finding::unlisted : run_finding::lost});
+    if (!exists)
+      return unit{};
+    engine::terminate_run request;
+    request.kind = engine::stop_kind::stop;
+    request.caller = "recovery";
+    return enqueue({entity, engine::make_message(std::move(request))});
+  }
+
+  status enqueue(const engine::envelope& message) {
     const auto shard = engine::shard_of(message.to, shards_);
     return write_rows(store_, shard,
                       {storage::put_row(engine::rows::pending(++last_pending_[shard]),
                                         engine::encode_envelope(message))});
+  }
+
+  status replace_lost_copies(shard_no home, const engine::workflow_state& state,
+                             const engine::seeded_version& copies) {
+    constexpr std::size_t word_bits = 64;
+    const auto key = engine::rows::definition(state.workflow_id, state.internal_id,
+                                              copies.version_id);
+    const auto count = std::min<std::size_t>(shards_, copies.shards.size() * word_bits);
+    for (shard_no shard = 0; shard < count; ++shard) {
+      if (((copies.shards[shard / word_bits] >> (shard % word_bits)) & 1U) == 0)
+        continue;
+      const auto copy = store_.get(shard, key);
+      if (!copy)
+        return copy.error();
+      if (*copy)
+        continue;
+      const auto version = read<model::workflow_version>(
+        home, engine::rows::version(state.workflow_id, copies.version_id));
+      if (!version || !*version)
+        return version ? status{unit{}} : version.error();
+      if (auto ok = write_rows(store_, shard,
+                               {storage::put_row(key, model::encode((*version)->workflow))});
+          !ok)
+        return ok;
+    }
+    return unit{};
   }
 
   storage::node_store& store_;
@@ -157,10 +231,11 @@ run_repair::repair(storage::node_store& store,
   run_reconciler reconciler{store, shards_, now_};
   auto ok = reconciler.read_messages(counters);
   if (ok)
+    ok = reconciler.restore_definition_copies();
+  if (ok)
     ok = reconciler.reconcile_unfinished_runs();
-  for (const auto& [workflow_id, highest] : highest_instances_)
-    if (ok)
-      ok = reconciler.reserve_instances(workflow_id, highest);
+  if (ok)
+    ok = reconciler.reserve_all_instances(highest_instances_);
   if (!ok)
     return ok.error();
   return std::move(reconciler.affected);

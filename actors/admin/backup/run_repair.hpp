@@ -10,9 +10,9 @@ namespace tutti::backup {
 enum class run_finding : std::uint8_t {
   /// It continues, and may repeat its latest steps.
   in_progress,
-  /// The workflow knows the run, but the run itself is lost. It is recorded as failed.
+  /// The run is gone. If its workflow knows it, it is recorded as failed.
   lost,
-  /// The run exists, but its workflow has lost the start. Its instance number is not used again.
+  /// The run exists, but its workflow has lost the start. It is stopped.
   unlisted,
 };
 
