@@ -2,10 +2,13 @@
 
 #include "runtime/base/error.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/cron/dialects.hpp"
+#include "runtime/cron/expression.hpp"
 #include "runtime/dsl/yaml_text.hpp"
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <utility>
 
 namespace tutti::ctl {
@@ -63,6 +66,15 @@ std::string normalized_cron_field(std::string_view field) {
   return out == "*/1" ? "*" : out;
 }
 
+/// In cron, a step that is as large as the field, as in `*/60`, leaves the first value.
+void replace_oversized_step(std::string& field, int values) {
+  int step = 0;
+  const auto* const end = field.data() + field.size();
+  if (field.starts_with("*/") && std::from_chars(field.data() + 2, end, step).ptr == end
+      && step >= values)
+    field = "0";
+}
+
 result<std::string> take_crontab_schedule(std::string_view& rest) {
   if (rest.starts_with('@')) {
     auto word = lower(take_crontab_field(rest));
@@ -75,13 +87,21 @@ result<std::string> take_crontab_schedule(std::string_view& rest) {
   std::array<std::string, 5> fields;
   for (auto& field : fields)
     field = normalized_cron_field(take_crontab_field(rest));
-  const auto& [minute, hour, day, month, weekday] = fields;
+  auto& [minute, hour, day, month, weekday] = fields;
+  replace_oversized_step(minute, 60);
+  replace_oversized_step(hour, 24);
   if (day != "*" && weekday != "*" && (day.starts_with('*') || weekday.starts_with('*')))
     return bad_request("cron runs this line only on days that match both [" + day + "] and ["
                        + weekday
                        + "], and a schedule would run on either; keep one of them, and test the "
                          "other in an if");
-  return minute + " " + hour + " " + day + " " + month + " " + weekday;
+  auto schedule = minute + " " + hour + " " + day + " " + month + " " + weekday;
+  if (schedule.find('~') != std::string::npos)
+    return bad_request("[" + schedule + "] has a random time; choose a time");
+  // A workflow would take a schedule that does not look like one for a param.
+  if (!weekday.empty() && !cron::parse(cron::with_common_forms(schedule)))
+    return bad_request("[" + schedule + "] is not a valid minute, hour, day, month and weekday");
+  return schedule;
 }
 
 /// The first `%` ends the command, and each further one is a line break. `\%` is a percent sign.
