@@ -1,0 +1,1 @@
+"""`tutti import airflow`: converts DAGs to YAML workflows. Only `loader` imports Airflow."""

@@ -1,0 +1,84 @@
+"""Converts the Jinja expressions that have an exact equivalent to references."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from tutti._airflow.names import literal
+
+_JINJA = re.compile(r"(\{\{.*?\}\}|\{%.*?%\}|\{#.*?#\})", re.DOTALL)
+_DS_ADD = re.compile(r"macros\.ds_add\(ds,(-?\d+)\)")
+_PARAM = re.compile(r"params(?:\.(\w+)|\[['\"](\w+)['\"]\])")
+_PARAM_NAME = re.compile(r"[A-Za-z][A-Za-z0-9]*(_[A-Za-z0-9]+)*")
+_RESERVED = {"command", "script", "interpreter", "working_dir", "run_as", "sandbox", "container", "bundle", "owner", "workflow_id", "step_id"}
+_FORMATS = {"ds": "yyyy-MM-dd", "ds_nodash": "yyyyMMdd", "ts": "yyyy-MM-dd'T'HH:mm:ssZZ", "ts_nodash": "yyyyMMdd'T'HHmmss"}
+
+
+class Templates:
+    """The templates of one DAG. Airflow renders all dates in UTC."""
+
+    def __init__(self, dag: Any, has_interval: bool) -> None:
+        self.params: dict[str, Any] = {}
+        """The workflow parameters that the converted texts refer to."""
+        self._dag = dag
+        self._end = "DATA_INTERVAL_END_TS" if has_interval else "RUN_TS"
+        self._start = "DATA_INTERVAL_START_TS" if has_interval else "RUN_TS"
+
+    def convert(self, text: str, task: Any, todo: list[str]) -> str:
+        """Leaves what it cannot convert as it is, and adds that to `todo`."""
+        parts = _JINJA.split(text)
+        converted = [literal(part) for part in parts]
+        for index in range(1, len(parts), 2):
+            part = parts[index]
+            replacement = self._expression("".join(part[2:-2].split()), task) if part.startswith("{{") else None
+            if replacement is not None:
+                converted[index] = replacement
+            elif (message := f"replace the template {' '.join(part.split())}") not in todo:
+                todo.append(message)
+        return "".join(converted)
+
+    def _expression(self, source: str, task: Any) -> str | None:
+        overridden = {*(self._dag.user_defined_macros or ()), *(self._dag.user_defined_filters or ())}
+        if overridden & set(re.findall(r"\w+", source)):
+            return None
+        if source in ("dag.dag_id", "ti.dag_id"):
+            return literal(self._dag.dag_id)
+        if source in ("task.task_id", "ti.task_id"):
+            return literal(task.task_id)
+        if match := _PARAM.fullmatch(source):
+            return self._param(match[1] or match[2], task)
+        return self._date(source)
+
+    def _date(self, source: str) -> str | None:
+        if match := _DS_ADD.fullmatch(source):
+            days = int(match[1])
+            word = "minus" if days < 0 else "plus"
+            return self._define_date(f"ds_{word}_{abs(days)}", self._start, "ds", f".{word}Days({abs(days)})")
+        value, _, style = source.rpartition("|")
+        if style not in _FORMATS or value not in ("", "logical_date", "data_interval_start", "data_interval_end"):
+            return None
+        if value == "data_interval_end":
+            return self._define_date(f"end_{style}", self._end, style)
+        if self._start == "RUN_TS" and style in ("ds", "ds_nodash"):
+            return "${RUN_DATE_ISO}" if style == "ds" else "${RUN_DATE}"
+        return self._define_date(style, self._start, style)
+
+    def _define_date(self, name: str, time: str, style: str, shift: str = "") -> str | None:
+        if name in self._dag.params:
+            return None
+        self.params[f"!{name}"] = f'new DateTime({time}).withZone(DateTimeZone.UTC){shift}.toString("{_FORMATS[style]}")'
+        return "${" + name + "}"
+
+    def _param(self, name: str, task: Any) -> str | None:
+        own, shared = task.params.dump().get(name), self._dag.params.dump().get(name)
+        value = shared if own is None else own
+        if type(value) not in (str, int):  # Python and Tutti print other types differently
+            return None
+        if value != shared:
+            return literal(str(value))
+        name = "param_env" if name == "env" else name  # a common name, and a key of every shell job
+        if name in _RESERVED or not _PARAM_NAME.fullmatch(name):
+            return None
+        self.params[name] = literal(value) if isinstance(value, str) else value
+        return "${" + name + "}"
