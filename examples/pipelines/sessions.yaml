@@ -1,0 +1,28 @@
+# Builds yesterday's user sessions when the click events have arrived. The running totals need the
+# totals of the day before, so that one step depends on its own previous run.
+#
+#   tutti signal web/clicks -p day=2026-03-01
+#   tutti run examples/pipelines/sessions.yaml -p RUN_TS=1772413200000
+workflow:
+  id: sessions
+  owner: analytics
+  schedule: "0 1 * * *"
+  day: $DATA_INTERVAL_START_DATE_ISO
+  defaults:
+    retry: {errors: 1, backoff: 5min}
+    timeout: 2h
+  dag: {clicks: [build], devices: [build], build: [totals]}
+  jobs:
+    - job: {id: clicks, type: noop, wait_for: {web/clicks: {day: $day}}, wait_timeout: 12h}
+    - job: {id: devices, type: shell, script: echo refreshing the device list}
+    - job:
+        id: build
+        type: shell
+        script: |
+          echo "sessions from ${DATA_INTERVAL_START} to ${DATA_INTERVAL_END}"
+          echo '{"sessions": 420}' > "$$TUTTI_OUTPUT"
+    - job:
+        id: totals
+        type: shell
+        depends_on_past: true
+        script: echo "adding ${sessions@build} sessions of $day to the totals"
