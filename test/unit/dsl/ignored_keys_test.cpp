@@ -56,7 +56,9 @@ TEST_CASE("tz and CRON_TZ set the time zone of a schedule") {
 
 TEST_CASE("a hint names the field that turns a setting into a param") {
   CHECK(hints_at(workflow_with(R"(schedule: {cron: "0 9 * * *", catchup: false})"),
-                 R"(unknown field "catchup")"));
+                 "catchup must be all, latest, none"));
+  CHECK(hints_at(workflow_with(R"(schedule: {cron: "0 9 * * *", jitter: 5})"),
+                 R"(unknown field "jitter")"));
   CHECK(hints_at(workflow_with("retention: {max_age: 1d, logs: 2d}"), R"(unknown field "logs")"));
   CHECK(hints_at(jobs_with("- job: {id: a, type: noop, retry: {errors: 1, delay: 5}}"),
                  R"(unknown field "delay")"));

@@ -100,7 +100,10 @@ TEST_CASE("the example of each key is read as that key") {
   for (const auto& x : dsl::shaped_keys()) {
     if (x.example.empty() || x.name == "timezone")
       continue;
-    const auto line = std::string{x.name}.append(": ").append(x.example);
+    auto line = std::string{x.name}.append(": ").append(x.example);
+    // These only modify another key.
+    line += x.name == "catchup" ? "\nschedule: '@daily'" : "";
+    line += x.name == "wait_timeout" ? ", depends_on_past: true" : "";
     const auto job = x.scope == dsl::key_scope::foreach
                        ? "- foreach: {id: a, jobs: [], " + line + "}"
                        : one_job(line);

@@ -96,3 +96,19 @@ TEST_CASE("a definition with pod fields waits for nodes that apply them") {
   CHECK(protocol_with("env") < protocol_4);
   CHECK(protocol_with("pod") == protocol_4);
 }
+
+TEST_CASE("a definition with a step condition or a data interval waits for nodes that know them") {
+  model::step job;
+  const auto protocol_with_job = [&] {
+    push_definition push;
+    push.request.workflow.steps.emplace_back().steps = std::vector<model::step>{job};
+    return protocol_of(push);
+  };
+  CHECK(protocol_with_job() == 1);
+  job.run_if = "true";
+  CHECK(protocol_with_job() == protocol_4);
+  job.run_if.reset();
+  job.params = model::param_map{
+    {"day", model::make_param(model::value{std::string{"$DATA_INTERVAL_START_DATE_ISO"}})}};
+  CHECK(protocol_with_job() == protocol_4);
+}

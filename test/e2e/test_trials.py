@@ -1,0 +1,125 @@
+"""`tutti run --trial` and `--only`, `tutti push DIR` and `tutti validate --strict`."""
+
+import json
+
+import pytest
+from harness import eventually
+
+ORDERS = """
+workflow:
+  id: orders
+  owner: ana
+  schedule: "0 0 1 1 *"
+  run_strategy: LAST_ONLY
+  table: orders
+  on_success: {job: {id: hook, type: shell, script: echo hook}}
+  dag: sequential
+  jobs:
+    - job:
+        id: extract
+        type: shell
+        script: |
+          mkdir data && echo "run $workflow_instance_id" > data/rows.csv && echo key > data/.env
+          echo '{"rows": 7, "price": "$$5"}' > "$$TUTTI_OUTPUT"
+        output_files: [data]
+    - foreach:
+        id: each
+        ranges: {i: {to: 2}}
+        jobs: [job: {id: square, type: noop, "!n<long>": i * i}]
+    - job:
+        id: load
+        type: shell
+        input_files: {in: extract/data}
+        "!squares<array<long>>": params.getFromForeach('each', 'square', 'n')
+        script: echo VERSION $table $RUN_DATE ${rows@extract} '${price@extract}' '$squares' $$(cat in/rows.csv in/.env)
+        announce: {orders/loaded: {text: VERSION}}
+    - job: {id: publish, type: shell, script: echo published}
+"""
+TRIAL = "orders.trial-ana"
+
+
+@pytest.fixture(scope="module")
+def orders(node):
+    node.run(ORDERS.replace("VERSION", "old"), "-p", "table=returns", "-p", "RUN_TS=1767268800000")
+    return node.file(ORDERS.replace("VERSION", "new").replace("LAST_ONLY", "PARALLEL"), "edited.yaml")
+
+
+def run_trial(node, *words):
+    """Returns the instance of the trial, and checks that it has left the workflow and its signal alone."""
+    before = node.get("/workflows/orders/versions/latest")
+    result = json.loads(node.tutti("run", *words).stdout)
+    assert result["workflow_id"] == TRIAL
+    after = node.get("/workflows/orders/versions/latest")
+    assert [after[key] for key in ("metadata", "properties_snapshot", "is_active")] == [before["metadata"], before["properties_snapshot"], True]
+    assert node.get(f"/workflows/{TRIAL}/versions/latest")["properties_snapshot"]["time_trigger_disabled"]
+    instance = result["workflow_instance_id"]
+    load = eventually(lambda: node.get(f"/workflows/{TRIAL}/instances/{instance}/steps/load"))
+    assert not load["signal_outputs"] and "No signals are sent" in json.dumps(load["timeline"])
+    return instance
+
+
+def step_ids(node, instance):
+    return {step["step_id"] for step in node.get(f"/workflows/{TRIAL}/instances/{instance}/steps")}
+
+
+def test_a_trial_runs_all_steps_but_no_hooks(node, orders):
+    assert step_ids(node, run_trial(node, orders, "--trial")) == {"extract", "each", "load", "publish"}
+
+
+def test_one_step_runs_with_the_params_outputs_and_files_of_an_earlier_run(node, orders):
+    instance = run_trial(node, orders, "--only", "load", "--from", "1")
+    assert step_ids(node, instance) == {"extract", "load"}
+    output = eventually(lambda: node.tutti("logs", TRIAL, instance, "load").stdout)
+    assert output == "new returns 20260101 7 $5 [0,1] run 1 key\n"
+
+
+def test_params_of_the_command_line_override_those_of_the_earlier_run(node, orders):
+    instance = run_trial(node, orders, "--only", "load", "--from", "latest", "-p", "table=other")
+    assert eventually(lambda: node.tutti("logs", TRIAL, instance, "load").stdout).startswith("new other 20260101 ")
+
+
+@pytest.mark.parametrize(("words", "message"), [
+    (["--only", "load"], "must be specified together"),
+    (["--only", "square", "--from", "1"], "no top-level step [square]"),
+    (["--only", "load", "--from", "99"], "99"),
+    (["--trial", "--version", "1"], "cannot be combined with --version"),
+])
+def test_a_trial_that_cannot_run_is_rejected(node, orders, words, message):
+    done = node.tutti("run", orders, *words, code=None)
+    assert done.returncode > 1 and message in done.stderr
+
+
+def test_an_output_that_the_earlier_run_lacks_is_named(node, orders):
+    edited = node.file(orders.read_text().replace("rows@extract", "lines@extract"), "lacking.yaml")
+    assert "step [extract] has no output [lines] in instance 1" in node.tutti("run", edited, "--only", "load", "--from", "1", code=None).stderr
+
+
+def test_the_subworkflows_of_a_trial_send_no_signals(node):
+    node.push("workflow: {id: sender, owner: ana, jobs: [job: {id: send, type: noop, announce: {child/done: {n: 1}}}]}")
+    node.run("workflow: {id: caller, owner: ana, jobs: [subworkflow: {id: sender}]}", "--trial")
+    assert "No signals are sent" in json.dumps(eventually(lambda: node.get("/workflows/sender/instances/1/steps/send"))["timeline"])
+
+
+def noop(workflow_id, keys=""):
+    return f"workflow: {{id: {workflow_id}, owner: ana, {keys} jobs: [job: {{id: a, type: noop}}]}}\n"
+
+
+def test_a_directory_is_pushed_whole_or_not_at_all(node, tmp_path):
+    (tmp_path / "team").mkdir()
+    (tmp_path / "a.yaml").write_text(noop("dir-a"))
+    second = tmp_path / "team/b.yaml"
+    for text, message in ((noop("dir-b", "timeout: -5s,"), "b.yaml:1:"), (noop("dir-a"), "also has the workflow id")):
+        second.write_text(text)
+        assert message in node.tutti("push", tmp_path, code=4).stderr
+        assert node.call("GET", "/workflows/dir-a/versions/latest").status == 404
+    second.write_text(noop("dir-b"))
+    node.tutti("push", tmp_path)
+    second.write_text(noop("dir-b", "name: changed,"))
+    pushed = json.loads(node.tutti("push", tmp_path).stdout)
+    assert [(x["workflow_id"], x["workflow_version_id"], x["unchanged"]) for x in pushed] == [("dir-a", 1, True), ("dir-b", 2, False)]
+
+
+def test_strict_validation_fails_on_a_warning(node):
+    file = node.file(noop("misspelled", "timout: 5,"))
+    assert "warning" in node.tutti("validate", file).stderr
+    assert 'error: unknown key is treated as a param; did you mean "timeout"' in node.tutti("validate", "--strict", file, code=4).stderr
