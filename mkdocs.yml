@@ -42,7 +42,9 @@ nav:
       - Comparison: comparison.md
       - Migrate:
           - migrate/airflow.md
+          - migrate/import-airflow.md
           - migrate/cron.md
+          - migrate/import-crontab.md
           - migrate/maestro.md
   - Guides:
       - Build pipelines:
@@ -50,6 +52,7 @@ nav:
           - guide/java.md
           - guide/workflows.md
           - guide/schedules.md
+          - guide/pipelines.md
           - guide/passing-data.md
           - guide/files.md
           - guide/loops.md
