@@ -23,7 +23,8 @@ std::string hours_started(world& w, time_ms now) {
   std::string out;
   for (std::int64_t i = 1; w.run({i, 0, "wf"}) != "NC"; ++i) {
     const auto time = w.view({i, 0, "wf"}).at("initiator").at("trigger_time").as_int64();
-    out += (out.empty() ? "" : " ") + std::to_string((time - catchup_midnight_ms) / catchup_hour_ms);
+    out += (out.empty() ? "" : " ")
+           + std::to_string((time - catchup_midnight_ms) / catchup_hour_ms);
   }
   return out;
 }

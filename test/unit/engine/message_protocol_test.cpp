@@ -39,7 +39,8 @@ std::uint64_t newest_sent(const outcome& x) {
   return out;
 }
 
-const std::string two_iterations = R"({"id":"w","steps":[{"foreach":{"id":"f","params":{"loop_params":{
+const std::string two_iterations
+  = R"({"id":"w","steps":[{"foreach":{"id":"f","params":{"loop_params":{
   "type":"MAP","value":{"i":{"value":[1,2],"type":"LONG_ARRAY"}}}},"steps":[
   {"step":{"id":"a","type":"Shell","params":{"command":{"value":"x","type":"STRING"}}}}]}}]})";
 
