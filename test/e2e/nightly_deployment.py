@@ -122,10 +122,10 @@ class Engine:
 
     def initialize(self, name, token_file):
         assert self.exec(name, "tuttid --init-cluster")
-        token_file.write_text(eventually(lambda: self.exec(name, "tutti node token --uses 2")))
+        token_file.write_text(eventually(lambda: self.exec(name, "tutti node token --uses 2 -o text")))
 
     def check_cluster(self, name):
-        eventually(lambda: "64 of 64 shards fully replicated (3" in (self.exec(name, "tutti cluster status") or ""), PATIENCE)
+        eventually(lambda: "64 of 64 shards fully replicated (3" in (self.exec(name, "tutti cluster status -o text") or ""), PATIENCE)
         (self.volume(name) / "hello.yaml").write_text(WORKFLOW)
         eventually(lambda: self.exec(name, "tutti run /var/lib/tutti/hello.yaml"), PATIENCE)
         eventually(lambda: "42" in (self.exec(name, "tutti logs hello latest a") or ""))
