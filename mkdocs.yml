@@ -58,6 +58,9 @@ nav:
           - guide/loops.md
           - guide/backfills.md
           - guide/signals.md
+          - guide/start-on.md
+          - guide/partitions.md
+          - guide/lineage.md
           - guide/secrets.md
           - guide/connections.md
           - guide/sql.md
