@@ -33,9 +33,9 @@ TABLE = [
         check_right list_own_roles list_templates get_template get_caller begin_session end_session create_token list_tokens revoke_token
         renew_step_token"""),
     ("view on each workflow", USERS, """list_workflows list_runs list_active_runs list_late_runs get_attention
-        list_approvals list_planned_starts get_lineage stream_events get_changes list_failure_causes list_all_breakpoints"""),
+        list_approvals list_planned_starts get_lineage list_stale_runs stream_events get_changes list_failure_causes list_all_breakpoints"""),
     ("run on each workflow", USERS, "pause_workflows resume_workflows"),
-    ("view on each signal", USERS, "list_signal_names"),
+    ("view on each signal", USERS, "list_partitions list_signal_names"),
     ("view on each secret", USERS, "list_secrets"),
     ("view on workflow", from_role("view", *WORKFLOW) | {"owner"}, """validate_workflow validate_workflow_yaml get_version
         get_version_yaml list_versions get_overview get_timeline get_properties list_breakpoints list_paused_attempts
