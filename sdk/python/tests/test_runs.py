@@ -114,6 +114,19 @@ def test_signals_and_shell_steps(node):
     assert node.get_run(features.triggered).result(PATIENCE) == (time.date(), 4)
 
 
+def test_start_on_sets_the_arguments_and_a_backfill_sets_the_date(node):
+    @tutti.workflow(start_on={"py/a": ["day", "count"], "py/b": {"date": "$day", "kind": "full"}})
+    def joined(day: dt.date, count: int = 0) -> tuple[dt.date, int]:
+        return day, count
+
+    node.push(joined)
+    node.signal("py/b", date=20240301, kind="full")
+    node.signal("py/a", day=dt.date(2024, 3, 1), count=3)
+    eventually(lambda: node.get("/workflows/joined/instances?first=1")["elements"])
+    assert node.get_run(joined).result(PATIENCE) == (dt.date(2024, 3, 1), 3)
+    assert node.submit(joined, run_time=dt.datetime(2024, 2, 1, tzinfo=dt.timezone.utc)).result(PATIENCE) == (dt.date(2024, 2, 1), 0)
+
+
 def test_a_start_without_a_required_argument_is_rejected(node):
     node.push(control_flow.branches)
     with pytest.raises(errors.BadRequest, match="the argument n is required"):

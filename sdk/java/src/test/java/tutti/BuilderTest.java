@@ -169,6 +169,16 @@ class BuilderTest {
   }
 
   @Test
+  void serverAcceptsSignalTriggers() {
+    var workflow = Workflow.named("joined");
+    var day = workflow.param("day", "20260101");
+    workflow.startOn(Map.of("java/users", Map.of("date", day), "java/clicks", Map.of("day", day, "currency", "$"))).noop("build");
+    assertEquals("1", TestNode.CLIENT.push(workflow).version());
+    assertEquals("[{\"java/clicks\":{\"currency\":\"$$\",\"day\":\"$day\"},\"java/users\":{\"date\":\"$day\"}}]",
+        workflow.definition().getAsJsonObject("workflow").get("start_on").toString());
+  }
+
+  @Test
   void referencesThatEscapeTheirScopeAreRejected() {
     var workflow = Workflow.named("mistakes");
     var leaked = new ArrayList<Value<?>>();

@@ -1,0 +1,127 @@
+"""Missing and stale partitions, and reruns of the stale ones."""
+
+import json
+
+import pytest
+from harness import eventually
+from login_harness import LoginNode
+from partition_harness import DAY, push, send, start, wait_for_runs
+from role_harness import User
+
+DAYS = ("20250101", "20250102", "20250103")
+
+
+def states(node, signal, query=""):
+    return {entry["value"]: entry["state"] for entry in node.get(f"/partitions?signal={signal}{query}")["partitions"]}
+
+
+def stale(node, focus, query=""):
+    return [(run["workflow_id"], run["date"], run["state"]) for run in node.get(f"/stale-runs?focus={focus}{query}")["runs"]]
+
+
+def run_days(node, name, days=DAYS):
+    for day in days:
+        start(node, name, day=day)
+    wait_for_runs(node, name, len(days))
+
+
+def test_gaps_in_dates_are_missing_whatever_their_spelling(node):
+    for day in (20250227, "2025-03-02", "20250228"):
+        send(node, "gaps", table="orders", day=day)
+    assert list(states(node, "gaps").items()) == [("20250302", "present"), ("20250301", "missing"), ("20250228", "present"),
+                                                  ("20250227", "present")]
+    assert states(node, "gaps", "&from=2025-03-02&to=20250303") == {"20250303": "missing", "20250302": "present"}
+    assert states(node, "gaps", "&key=table") == {"orders": "present"}
+    assert node.get("/partitions?signal=gaps&first=3")["has_more"]
+    assert "2025-03-01  missing" in node.tutti("partitions", "gaps", "-o", "text").stdout
+
+
+def test_a_key_that_the_input_of_a_producer_has_is_missing(node):
+    for shard in (2, 10):
+        send(node, "raw-shards", shard=shard)
+    push(node, "sharder", {"announce": {"shards": {"shard": "$shard"}}}, start_on={"raw-shards": {"shard": "$shard"}}, shard=0)
+    send(node, "raw-shards", shard=9)
+    wait_for_runs(node, "sharder", 1)
+    assert list(states(node, "shards").items()) == [("10", "missing"), ("9", "present"), ("2", "missing")]
+
+
+@pytest.mark.parametrize(("path", "status", "message"), [
+    ("/partitions?signal=nothing", 404, "no events"), ("/partitions", 400, "signal"), ("/partitions?signal=one&key=x", 400, "param [x]"),
+    ("/partitions?signal=one&from=2025-02-30", 400, "from"), ("/partitions?signal=one&from=5&to=4", 400, "not before"),
+    ("/stale-runs?focus=one", 400, "signal:NAME"), ("/stale-runs?focus=workflow:nothing", 404, "nothing"),
+    ("/stale-runs?focus=signal:nothing", 404, "nothing")])
+def test_a_bad_query_says_what_is_wrong(node, path, status, message):
+    send(node, "one", path, day=1)
+    response = node.call("GET", path)
+    assert response.status == status
+    assert message in response.json["message"]
+
+
+def test_exactly_the_stale_runs_are_rerun_in_order_on_three_nodes(cluster):
+    node = cluster[0]
+    push(node, "extract", {"announce": {"raw": DAY}}, day="0")
+    push(node, "clean", {"wait_for": {"raw": DAY}}, {"announce": {"clean": DAY}}, day="0", dag="sequential")
+    push(node, "mart", {"announce": {"mart": DAY}}, start_on={"clean": DAY}, day="0")
+    push(node, "report", {"wait_for": {"mart": DAY, "raw": DAY}}, day="0")
+    for name in ("extract", "clean", "report"):
+        run_days(node, name)
+    wait_for_runs(node, "mart", 3)
+    assert stale(node, "signal:raw") == []
+
+    start(node, "extract", day=DAYS[1])
+    wait_for_runs(node, "extract", 4)
+    expected = [("clean", "2025-01-02", "ready"), ("mart", "2025-01-02", "waiting"), ("report", "2025-01-02", "waiting")]
+    assert stale(cluster[1], "signal:raw") == stale(node, "workflow:report") == expected
+    assert stale(node, "workflow:report", "&downstream=false") == expected[2:]
+    assert stale(node, "signal:raw", "&from=2025-01-03") == []
+    assert states(node, "mart") == dict(zip(DAYS, ("present", "stale", "present"), strict=True))
+    assert "To rerun 3 runs, add --yes" in node.tutti("partitions", "raw", "--rerun", "-o", "text").stdout
+
+    summary = json.loads(node.tutti("partitions", "raw", "--rerun", "--yes").stdout)
+    assert summary == {"refreshed": 3, "restarted": ["clean/2", "report/2"], "still_stale": []}
+    for name in ("clean", "mart", "report"):
+        assert wait_for_runs(node, name, 4) == ["SUCCEEDED"] * 4
+    assert stale(node, "signal:raw") == []
+
+
+def test_a_failed_rerun_leaves_its_consumers_alone(node, tmp_path):
+    check = {"type": "shell", "script": f"test ! -e {tmp_path}/broken", "retry": {"errors": 0}}
+    push(node, "fragile", check | {"wait_for": {"f/in": DAY}, "announce": {"f/out": DAY}}, day="0")
+    push(node, "after", {"wait_for": {"f/out": DAY}}, day="0")
+    send(node, "f/in", day=DAYS[0])
+    for name in ("fragile", "after"):
+        run_days(node, name, DAYS[:1])
+    (tmp_path / "broken").touch()
+    send(node, "f/in", "repaired", day=DAYS[0])
+    summary = json.loads(node.tutti("partitions", "f/in", "--rerun", "--yes", code=1).stdout)
+    assert (summary["restarted"], len(summary["still_stale"])) == (["fragile/1"], 2)
+    (tmp_path / "broken").unlink()
+    assert json.loads(node.tutti("partitions", "f/out", "--rerun", "--yes").stdout)["restarted"] == ["fragile/1", "after/1"]
+
+
+def test_a_backfilled_day_is_stale_after_an_event_that_its_trigger_missed(node):
+    push(node, "off", start_on={"o/in": {"day": "$RUN_DATE"}}, signal_trigger_disabled=True)
+    node.tutti("backfill", "off", "--from", "2025-01-01", "--to", "2025-01-02", "--wait")
+    wait_for_runs(node, "off", 2)
+    send(node, "o/in", day=20250102)
+    assert stale(node, "workflow:off") == [("off", "2025-01-02", "ready")]
+    assert "o/in day=20250102 is newer" in node.tutti("partitions", "workflow:off", "-o", "text").stdout
+
+
+def test_users_see_only_the_runs_and_datasets_that_they_may_view(tmp_path):
+    node = LoginNode(tmp_path, "--shards", 2)
+    try:
+        report = json.dumps({"params": {}, "artifacts": {"tutti_data": {"reads": [{"namespace": "db", "name": "orders"}]}}})
+        job = {"type": "shell", "script": f"echo '{report}' > $$TUTTI_OUTPUT", "wait_for": {"in": DAY}, "announce": {"out": DAY}}
+        send(node, "in", day=DAYS[0])
+        for name in ("shown", "hidden"):
+            node.push("workflow: " + json.dumps({"id": name, "day": "0", "jobs": [{"job": {"id": "a", **job}}]}))
+            run_days(node, name, DAYS[:1])
+        send(node, "in", "again", day=DAYS[0])
+        vera = User(node, "vera", "view workflow:shown", "view signal:in", "view signal:out")
+        for path in ("/stale-runs?focus=signal:in", "/partitions?signal=out", "/lineage?focus=orders&affected=true"):
+            eventually(lambda path=path: "hidden" in json.dumps(node.get(path)))
+            assert "hidden" not in json.dumps(vera.get(path))
+        assert User(node, "walt", "view workflow:shown").call("GET", "/partitions?signal=out").status == 404
+    finally:
+        node.stop()
