@@ -202,9 +202,8 @@ private:
         fmt::format("shard {} of backup {} differs from its history", shard, written.name));
   }
 
-  static void settle(life& node) {
+  static void settle(life& node, int events_per_round) {
     constexpr auto rounds = 8;
-    constexpr auto events_per_round = 1000;
     for (auto round = 0; round < rounds; ++round) {
       for (auto events = 0; events < events_per_round && node.step(); ++events) {
         // `step` does the work.
@@ -214,13 +213,14 @@ private:
   }
 
   void start(const std::shared_ptr<storage::memory_disk>& disk) {
+    constexpr auto paused_events_max = 100'000;
+    constexpr auto resumed_events_max = 500;
     life_options how;
     how.shards = options_.shards;
     how.kubernetes = true;
     life node{around_, disk, std::move(how)};
-    do
-      settle(node);
-    while (node.step());
+    // While it is paused, the node runs out of work long before this limit.
+    settle(node, paused_events_max);
     if (effects_ > 0)
       violations_.emplace_back("a restored node released effects while it was paused");
     for (shard_no sender = 0; sender < options_.shards; ++sender)
@@ -230,7 +230,7 @@ private:
                [this](const result<engine::answer>& response) {
                  resumed_shards_ += response ? 1 : 0;
                });
-    settle(node);
+    settle(node, resumed_events_max);
     if (resumed_shards_ != options_.shards || node.failures() != 0)
       violations_.emplace_back("a restored node could not be resumed");
     check_always(node.store(), options_.shards, violations_);
