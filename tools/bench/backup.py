@@ -1,0 +1,156 @@
+#!/usr/bin/env python3
+"""What continuous backup costs under load, and how long a restore takes.
+
+    tools/bench/backup.py --bin build/release/bin load --rate 1000 --seconds 60
+    tools/bench/backup.py --bin build/release/bin restore --runs 1000000 --nodes 1,3,5
+
+`load` sends starts to one node, first without and then with backup. It reports the latency of the starts, the largest
+age of the backup, and the size of the backup relative to the bytes written to the store. `restore` backs up a node with that many
+finished runs, restores it, and lets further nodes join. Both print one JSON object.
+"""
+# The modules history and nodes have no type annotations.
+# mypy: allow-untyped-calls
+import argparse
+import json
+import os
+import subprocess
+import tempfile
+import time
+from typing import Any
+
+import history
+import nodes
+
+WORKFLOWS = [f"chain{number}" for number in range(16)]
+DEFINITION = """workflow:
+  id: NAME
+  owner: bench
+  run_strategy: parallel
+  workflow_concurrency: 1000
+  jobs:
+    - job: {id: work, type: NoOp}
+"""
+
+
+class Deployment(nodes.Cluster):
+    """Nodes whose first one may be alone, or start on restored data."""
+
+    def __init__(self, bin_directory: str, folder: str, options: list[str], size: int = 1) -> None:
+        self.bin_directory, self.folder, self.options = bin_directory, folder, options
+        self.program = os.path.join(bin_directory, "tuttid")
+        self.nodes: list[nodes.Node] = []
+        self.seats = nodes.loopback_seats(size) if size > 1 else [nodes.Seat()]
+        os.makedirs(folder, exist_ok=True)
+
+    def __enter__(self) -> "Deployment":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for node in self.up():
+            node.kill()
+
+    def first_directory(self) -> str:
+        return os.path.join(self.folder, "node1")
+
+    def grow(self, size: int | None = None) -> None:
+        for seat in self.seats[len(self.nodes):size]:
+            self.add(seat)
+        if len(self.nodes) > 1:
+            self.wait_until_whole(1800)
+
+    def tutti(self, *words: str) -> Any:
+        server = ["--server", self.up()[0].address] if self.up() else []
+        done = subprocess.run([os.path.join(self.bin_directory, "tutti"), *words, *server, "-o", "json"],
+                              stdout=subprocess.PIPE, text=True, check=True)
+        return json.loads(done.stdout)
+
+    def push_workflows(self) -> None:
+        for name in WORKFLOWS:
+            status, text = self.any("POST", "/api/v3/workflows/yaml", DEFINITION.replace("NAME", name), "application/yaml")
+            assert status == 200, text
+
+    def metric(self, name: str) -> float:
+        lines = self.any("GET", "/metrics")[1].decode().splitlines()
+        return next(float(line.split()[1]) for line in lines if line.startswith(name + " "))
+
+
+def directory_bytes(path: str) -> int:
+    return sum(os.path.getsize(os.path.join(parent, name)) for parent, _, names in os.walk(path) for name in names)
+
+
+def run_load(args: argparse.Namespace, folder: str, place: str | None) -> dict[str, float]:
+    with Deployment(args.bin, folder, ["--backup-to", place] if place else []) as node:
+        node.grow()
+        node.push_workflows()
+        ages = [0.0]
+        load = history.Load(node, WORKFLOWS, args.rate, args.connections)
+        deadline = time.monotonic() + args.seconds
+        while time.monotonic() < deadline:
+            time.sleep(0.5)
+            ages.append(json.loads(node.any("GET", "/api/v3/backups/status")[1]).get("continuous", {}).get("age_ms", 0))
+        load.stop()
+        assert not load.errors, load.errors
+        latencies = sorted(answered - sent for *_, sent, answered in load.history)
+        result = {"starts_per_s": round(len(latencies) / args.seconds),
+                  "p50_ms": round(1000 * latencies[len(latencies) // 2], 1),
+                  "p99_ms": round(1000 * latencies[len(latencies) * 99 // 100], 1),
+                  "cpu_ms_per_start": round(1000 * node.metric("process_cpu_seconds_total") / len(latencies), 3)}
+        if place:
+            finished = time.time() * 1000
+            while node.tutti("backup", "status")["continuous"].get("last_backup_time", 0) < finished:
+                time.sleep(0.5)
+            result["age_max_s"] = max(ages) / 1000
+            result["backup_bytes_per_written_byte"] = round(
+                directory_bytes(place) / node.metric("tutti_store_written_bytes_total"), 3)
+        return result
+
+
+def measure_load(args: argparse.Namespace, folder: str) -> dict[str, Any]:
+    return {"without": run_load(args, os.path.join(folder, "without"), None),
+            "with": run_load(args, os.path.join(folder, "with"), os.path.join(folder, "backups"))}
+
+
+def measure_restore(args: argparse.Namespace, folder: str) -> dict[str, Any]:
+    place = os.path.join(folder, "backups")
+    with Deployment(args.bin, os.path.join(folder, "source"), []) as source:
+        source.grow()
+        source.push_workflows()
+        load = history.Load(source, WORKFLOWS, 100_000, args.connections)
+        while len(load.history) < args.runs and not load.errors:
+            time.sleep(0.2)
+        load.stop()
+        assert not load.errors, load.errors
+        began = time.monotonic()
+        written = source.tutti("backup", "--to", place)["backup"]["written_bytes"]
+        result = {"runs": len(load.history), "backup_s": round(time.monotonic() - began, 1), "backup_bytes": written}
+    for size in args.nodes:
+        with Deployment(args.bin, os.path.join(folder, f"restored{size}"), [], size) as target:
+            began = time.monotonic()
+            target.tutti("restore", "--from", place, "--data", target.first_directory())
+            target.grow(1)
+            target.tutti("cluster", "resume")
+            serving = time.monotonic() - began
+            target.grow()
+            result[f"nodes_{size}"] = {"serving_s": round(serving, 1), "replicated_s": round(time.monotonic() - began, 1),
+                                       "verified_replicas": target.tutti("verify")["replicas"]}
+            for name, _, instance, *_ in load.history[-100:]:
+                assert target.any("GET", f"/api/v3/workflows/{name}/instances/{instance}")[0] == 200
+    return result
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("measurement", choices=["load", "restore"])
+    parser.add_argument("--bin", default="build/release/bin")
+    parser.add_argument("--rate", type=float, default=1000, help="starts per second")
+    parser.add_argument("--seconds", type=float, default=60)
+    parser.add_argument("--connections", type=int, default=32)
+    parser.add_argument("--runs", type=int, default=1_000_000)
+    parser.add_argument("--nodes", type=lambda text: [int(size) for size in text.split(",")], default=[1, 3, 5])
+    args = parser.parse_args()
+    with tempfile.TemporaryDirectory(prefix="tutti-backup-") as folder:
+        print(json.dumps((measure_load if args.measurement == "load" else measure_restore)(args, folder)))
+
+
+if __name__ == "__main__":
+    main()
