@@ -343,10 +343,25 @@ def visit_login(call):
     call("revoke_token", tokenId=made["id"])
 
 
+def visit_backups(call):
+    def wait_for_task():
+        eventually(lambda: call.node.get("/backups/status")["task"]["state"] != "running")
+        call("get_backup_status")
+
+    place = call.node.folder / "backups"
+    call("start_backup", to=place)
+    wait_for_task()
+    call("list_backups", **{"from": place})
+    call("verify_replicas")
+    wait_for_task()
+    call("resume_cluster")
+
+
 def take_tour(node):
     tour = Tour(node)
     for visit in (visit_definitions, visit_run, visit_loop, visit_login, visit_roles, visit_waiting_runs, visit_workers,
-                  visit_services, visit_executors, visit_approvals, visit_blobs, visit_security, visit_sinks, visit_node):
+                  visit_services, visit_executors, visit_approvals, visit_blobs, visit_security, visit_sinks, visit_backups,
+                  visit_node):
         visit(tour)
     return tour
 

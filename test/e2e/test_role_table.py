@@ -63,10 +63,11 @@ TABLE = [
     ("edit on connection", from_role("edit", "connection"), "push_connection delete_connection"),
     ("run on step-type", from_role("run", "type"), "poll_jobs"),
     ("view on metrics", from_role("view", "cluster", "metrics"), "get_metrics get_metric_history"),
-    ("view on cluster", from_role("view", "cluster"), """get_node get_cluster list_tag_permits
+    ("view on cluster", from_role("view", "cluster"), """get_node get_cluster get_backup_status list_tag_permits
         get_tag_permit list_workers list_executors ask_shell"""),
     ("edit on cluster", from_role("edit", "cluster"), "set_tag_permit remove_tag_permit remove_tag_permit_by_query"),
-    ("admin on cluster", {"cluster-admin"}, """change_cluster_settings create_join_token change_node push_template
+    ("admin on cluster", {"cluster-admin"}, """list_backups start_backup verify_replicas resume_cluster
+        change_cluster_settings create_join_token change_node push_template
         push_template_yaml remove_template act_in_shell make_client_token list_clients revoke_client reseal_secrets
         list_sinks push_sink test_sink delete_sink
         make_executor_token drain_executor uncordon_executor list_audit_entries"""),
