@@ -1,7 +1,22 @@
-import { useState } from 'react';
+import { useState, type ComponentProps } from 'react';
 import { perform, type Action } from '../api/actions';
+import { useDenial, type Permission } from '../api/permissions';
 import { useCommands } from '../lib/commands';
-import { copy } from '../lib/feedback';
+import { copy, toast } from '../lib/feedback';
+
+/**
+ * A button that is disabled if the user lacks the permission that it `requires`. It stays focusable
+ * and explains itself when pressed, because keyboards and touch screens show no tooltips.
+ */
+export function Button({
+  requires,
+  className = '',
+  ...button
+}: ComponentProps<'button'> & { requires?: Permission }) {
+  const denial = useDenial(requires ?? false);
+  const denied = denial && { 'aria-disabled': true, title: denial, onClick: () => toast(denial) };
+  return <button type="button" className={`btn ${className}`} {...button} {...denied} />;
+}
 
 interface Props extends Action {
   label: string;
@@ -9,11 +24,14 @@ interface Props extends Action {
   cli?: string;
   className?: string;
   disabled?: boolean;
+  requires?: Permission;
   /** Lists the action in the palette; a text is also its key. */
   shortcut?: string | boolean;
 }
 
-export function ActionButton({ label, cli, className = '', disabled, shortcut, ...action }: Props) {
+export function ActionButton(props: Props) {
+  const { label, cli, className, disabled, requires, shortcut, ...action } = props;
+  const denial = useDenial(requires ?? false);
   const [busy, setBusy] = useState(false);
   const key = typeof shortcut === 'string' ? shortcut : undefined;
   const run = () => {
@@ -21,11 +39,11 @@ export function ActionButton({ label, cli, className = '', disabled, shortcut, .
     setBusy(true);
     void perform(action).finally(() => setBusy(false));
   };
-  useCommands([!!shortcut && !disabled && { label, key, run }]);
+  useCommands([!!shortcut && !disabled && !denial && { label, key, run }]);
   return (
-    <button
-      type="button"
-      className={`btn ${className}`}
+    <Button
+      className={className}
+      requires={requires}
       title={cli}
       disabled={disabled}
       aria-busy={busy}
@@ -33,7 +51,7 @@ export function ActionButton({ label, cli, className = '', disabled, shortcut, .
       onClick={run}
     >
       {label}
-    </button>
+    </Button>
   );
 }
 
