@@ -4,6 +4,8 @@ import pytest
 from harness import Node
 from operations_harness import push, restart, shell, start, summary
 
+PROBLEM = {"Accept": "application/json, application/problem+json"}
+
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
@@ -26,7 +28,7 @@ def test_a_note_is_replaced_and_removed_and_bad_ones_change_nothing(node):
     node.ok("PUT", path, {"text": ""})
     assert "note" not in summary(node, instance, status="SUCCEEDED")
     assert node.call("PUT", f"{instance}/runs/2/note", {"text": "x"}).status == 404
-    assert node.call("PUT", f"{instance}/runs/1/actions/acknowledge").json["reason"] == "invalid_state"
+    assert node.call("PUT", f"{instance}/runs/1/actions/acknowledge", headers=PROBLEM).json["reason"] == "invalid_state"
 
 
 def test_an_acknowledged_failure_leaves_attention_until_it_fails_again(node):
@@ -78,7 +80,7 @@ def test_a_run_at_a_breakpoint_is_waiting_and_cannot_be_retried(node):
     summary(node, instance, waiting=True, waits_for="breakpoint")
     assert node.get("/workflows?q=held")["elements"][0]["runs"][0]["waiting"]
     assert [(x["workflow_id"], x["step_id"]) for x in node.get("/breakpoints")["elements"]] == [("held", "a")]
-    assert node.call("PUT", f"{instance}/steps/a/actions/retry").json["reason"] == "invalid_state"
+    assert node.call("PUT", f"{instance}/steps/a/actions/retry", headers=PROBLEM).json["reason"] == "invalid_state"
 
 
 def test_a_resume_can_discard_the_queue(node):
