@@ -29,6 +29,13 @@ constexpr const char* content_security_policy
   = "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; "
     "object-src 'none'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
 
+/// The frame that shows a Metaflow card runs the card's scripts, so it gets an opaque origin and
+/// cannot load anything. Only the UI can embed it and give it content.
+constexpr const char* card_frame_policy
+  = "sandbox allow-scripts; default-src 'none'; script-src 'unsafe-inline' 'unsafe-eval'; "
+    "style-src 'unsafe-inline'; img-src data: blob:; font-src data:; base-uri 'none'; "
+    "form-action 'none'; frame-ancestors 'self'";
+
 const embedded_file* find_web_file(std::string_view name) {
   for (const auto& file : web_files())
     if (file.name == name)
@@ -76,7 +83,8 @@ std::optional<response> serve_web_file(const request& asked) {
   out.headers.emplace_back("Cache-Control", name.starts_with("assets/")
                                               ? "max-age=31536000, immutable"
                                               : "no-cache");
-  out.headers.emplace_back("Content-Security-Policy", content_security_policy);
+  out.headers.emplace_back("Content-Security-Policy",
+                           name == "card-frame.html" ? card_frame_policy : content_security_policy);
   out.headers.emplace_back("X-Content-Type-Options", "nosniff");
   if (asked.if_none_match.find(etag) != std::string::npos)
     out.status = 304;
