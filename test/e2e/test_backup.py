@@ -1,0 +1,229 @@
+"""Backup, restore and verification of a single node."""
+
+import json
+import random
+import shutil
+import time
+import types
+
+import pytest
+from backup_harness import back_up, backup_after, final_status, offline, restore, start
+from blob_harness import MANUAL, Blobs, content, metric, new_instance, run_instance
+from harness import Node, eventually
+from login_harness import LoginNode
+
+SMALL = ("--shards", 4)
+VALUE = content(1_500_000)
+SLEEPER = "workflow: {id: sleeper, owner: ana, jobs: [job: {id: work, type: shell, script: sleep 600}]}"
+
+
+def now_ms():
+    return time.time() * 1000
+
+
+def files_in(directory):
+    return sorted(path for path in directory.rglob("*") if path.is_file())
+
+
+@pytest.fixture(scope="module")
+def saved(tmp_path_factory):
+    """A running node with one instance and its blob, and one backup of that."""
+    node = Node(tmp_path_factory.mktemp("node"), *SMALL)
+    place = tmp_path_factory.mktemp("backups") / "with space"
+    scope = new_instance(node, "orders")
+    blob = Blobs(node, scope).store(VALUE)
+    yield types.SimpleNamespace(node=node, place=place, scope=scope, blob=blob, backup=back_up(node, place))
+    node.stop()
+
+
+def test_a_restored_node_has_runs_and_blobs_and_works_after_it_is_resumed(saved, start_node, tmp_path):
+    node = start_node(folder=restore(saved.place, tmp_path))
+    assert final_status(node, "orders", 1) == "SUCCEEDED"
+    assert Blobs(node, saved.scope).read(saved.blob) == VALUE
+    node.stop()
+    node = start_node(folder=tmp_path)
+    assert node.get("/backups/status") == {"paused": True}
+    rejected = node.call("POST", "/workflows/orders/versions/active/actions/start", MANUAL)
+    assert rejected.status == 412
+    assert "tutti cluster resume" in rejected.json["message"]
+    assert json.loads(node.tutti("cluster", "resume").stdout) == {"was_paused": True}
+    assert run_instance(node, "orders").endswith("/2")
+    assert node.ok("POST", "/cluster/resume") == {"was_paused": False}
+
+
+def test_a_later_backup_adds_only_new_data_and_at_selects_the_earlier_one(saved, start_node, tmp_path):
+    place = shutil.copytree(saved.place, tmp_path / "backups")
+    new_instance(saved.node, "later")
+    later = back_up(saved.node, place)
+    assert later["written_bytes"] < len(VALUE) // 10 < saved.backup["written_bytes"]
+    listed = json.loads(saved.node.tutti("backup", "list", "--from", place).stdout)["elements"]
+    assert listed == [later, saved.backup]
+    assert offline(tmp_path, "verify", place)["backups"] == 2
+    assert offline(tmp_path, "verify", place, "--at", saved.backup["name"])["name"] == saved.backup["name"]
+    assert saved.backup["name"] in offline(tmp_path, "verify", place, "--at", "2001-01-01", code=4)
+    node = start_node(folder=restore(place, tmp_path / "node", "--at", later["time"] - 1))
+    assert final_status(node, "orders", 1) == "SUCCEEDED"
+    assert node.call("GET", "/workflows/later/versions/latest").status == 404
+
+
+def flip_a_bit(path):
+    data = bytearray(path.read_bytes())
+    data[random.Random(path.parent.name).randrange(len(data))] ^= 1
+    path.write_bytes(data)
+
+
+DAMAGE = {"flipped": flip_a_bit,
+          "truncated": lambda path: path.write_bytes(path.read_bytes()[:-1]),
+          "emptied": lambda path: path.write_bytes(b""),
+          "extended": lambda path: path.write_bytes(path.read_bytes() + b"\n"),
+          "deleted": lambda path: path.unlink()}
+
+
+@pytest.mark.parametrize("damage", DAMAGE)
+@pytest.mark.parametrize("directory", ["manifests", "sets/1/rows", "sets/1/blobs"])
+def test_a_damaged_backup_is_rejected_with_the_name_of_the_file(saved, tmp_path, directory, damage):
+    place = shutil.copytree(saved.place, tmp_path / "backups")
+    victim = files_in(place / directory)[-1]
+    DAMAGE[damage](victim)
+    named = victim.parent if (directory, damage) == ("manifests", "deleted") else victim
+    assert str(named) in offline(tmp_path, "verify", place, code=4)
+    assert str(named) in offline(tmp_path, "restore", "--from", place, "--data", "data", code=4)
+    assert not files_in(tmp_path / "data")
+
+
+def test_a_new_backup_does_not_reuse_a_damaged_file(saved, tmp_path):
+    place = shutil.copytree(saved.place, tmp_path / "backups")
+    for path in files_in(place / "sets/1/rows"):
+        flip_a_bit(path)
+    name = back_up(saved.node, place)["name"]
+    assert offline(tmp_path, "verify", place, "--at", name)["blobs"] == 1
+
+
+def test_a_restore_does_not_touch_a_directory_with_files(saved, tmp_path):
+    (tmp_path / "notes").write_text("keep")
+    assert "not empty" in offline(tmp_path, "restore", "--from", saved.place, "--data", tmp_path, code=4)
+    assert [path.name for path in tmp_path.iterdir()] == ["notes"]
+
+
+def test_unusable_locations_are_rejected(saved, tmp_path):
+    node = saved.node
+    for query, hint in [("", "backup-to"), ("to=relative", "absolute"), ("to=gs://bucket/x", "s3://"),
+                        (f"to={node.data}/inner", "data directory"), (f"to={tmp_path}&retention=7", "30d"),
+                        (f"too={tmp_path}", "too")]:
+        response = node.call("POST", f"/backups?{query}")
+        assert (response.status, hint in response.json["message"]) == (400, True), response.body
+    (tmp_path / "file").touch()
+    assert str(tmp_path / "file") in node.tutti("backup", "--to", tmp_path / "file", code=4).stderr
+
+
+def test_verify_finds_damage_in_a_data_directory(saved, tmp_path):
+    assert "stop the node" in offline(tmp_path, "verify", saved.node.data, code=4)
+    data = restore(saved.place, tmp_path) / "data"
+    assert offline(tmp_path, "verify", data)["rows"] > 0
+    for pattern in (f"blobs/*/*/{saved.blob}", "store/*.sst"):
+        victim = max(data.glob(pattern), key=lambda path: path.stat().st_size)
+        intact = victim.read_bytes()
+        victim.write_bytes(intact[:100] + bytes(64) + intact[164:])
+        assert victim.name in offline(tmp_path, "verify", data, code=4)
+        victim.write_bytes(intact)
+
+
+def test_a_job_that_ran_during_the_backup_is_lost_after_the_restore(start_node, tmp_path):
+    attempt = "/workflows/sleeper/instances/1/runs/1/steps/work/attempts/1"
+    node = start_node(*SMALL, "--orphan-grace", "0s")
+    node.push(SLEEPER)
+    start(node, "sleeper")
+    eventually(lambda: node.get(attempt)["runtime_state"]["status"] == "RUNNING")
+    back_up(node, tmp_path / "backups")
+    node.stop()
+    node = start_node(folder=restore(tmp_path / "backups", tmp_path / "node"))
+    assert node.get(attempt)["runtime_state"]["status"] == "RUNNING"
+    node.tutti("cluster", "resume")
+    eventually(lambda: node.get(attempt)["runtime_state"]["status"] == "PLATFORM_FAILED")
+
+
+def test_authentication_and_secrets_survive_but_the_key_is_not_in_the_backup(tmp_path):
+    original = LoginNode(tmp_path, *SMALL)
+    try:
+        original.ok("PUT", "/secrets?name=password", {"value": "hunter2-hunter2"})
+        back_up(original, tmp_path / "backups")
+        token = original.admin_token
+    finally:
+        original.stop()
+    folder = tmp_path / "restored"
+    summary = offline(tmp_path, "restore", "--from", "backups", "--data", folder / "data")
+    assert summary["needs_secret_key"]
+    assert not (folder / "data/secret.key").exists()
+    node = Node(folder)
+    try:
+        assert node.call("GET", "/backups/status").status == 401
+        assert node.call("GET", "/backups/status", headers={"user": "", "Authorization": f"Bearer {token}"}).json["paused"]
+    finally:
+        node.stop()
+
+
+def test_continuous_backup_continues_in_the_same_location_after_a_restore(start_node, tmp_path):
+    place = tmp_path / "backups"
+    options = (*SMALL, "--backup-to", place, "--backup-interval", "1s")
+    node = start_node(*options)
+    new_instance(node, "kept")
+    backup_after(node, now_ms())
+    Blobs(node, "/workflows/kept/instances/1").store(VALUE)
+    backup_after(node, now_ms())
+    earlier = node.get("/backups?first=1")["elements"][0]
+    assert earlier["incremental"]
+    assert metric(node, "tutti_backup_age_seconds") >= 0
+    new_instance(node, "dropped")
+    backup_after(node, now_ms())
+    node.stop()
+
+    stranger = start_node(*options)
+    eventually(lambda: "another node" in stranger.get("/backups/status")["continuous"].get("error", ""))
+    assert metric(stranger, "tutti_backup_failures_total") >= 1
+    stranger.stop()
+
+    node = start_node(*options, folder=restore(place, tmp_path / "second", "--at", earlier["name"]))
+    eventually(lambda: "cluster resume" in node.get("/backups/status")["continuous"].get("error", ""))
+    node.tutti("cluster", "resume")
+    run_instance(node, "kept")
+    backup_after(node, now_ms())
+    node.stop()
+
+    assert offline(tmp_path, "verify", place)["blobs"] == 1
+    node = start_node(folder=restore(place, tmp_path / "third"))
+    assert final_status(node, "kept", 2) == "SUCCEEDED"
+    assert node.call("GET", "/workflows/dropped/versions/latest").status == 404
+
+    parent = files_in(place / "manifests")[0]
+    parent.unlink()
+    assert str(parent) in offline(tmp_path, "verify", place, code=4)
+
+
+def test_retention_deletes_old_sets_and_keeps_a_complete_backup(start_node, tmp_path):
+    node = start_node(*SMALL, "--backup-to", tmp_path, "--backup-interval", "1s", "--backup-retention", "1s")
+    Blobs(node, new_instance(node, "orders")).store(VALUE)
+    backup_after(node, now_ms())
+    newest = max(int(path.name) for path in (tmp_path / "sets").iterdir())
+    eventually(lambda: min(int(path.name) for path in (tmp_path / "sets").iterdir()) > newest)
+    node.stop()
+    assert offline(tmp_path, "verify", tmp_path)["blobs"] == 1
+
+
+def test_backups_and_blobs_in_s3(minio, start_node, tmp_path):
+    minio.make_bucket("tutti")
+    access = ("--s3-endpoint", minio.url, "--s3-credentials-file", minio.credentials)
+    node = start_node(*SMALL, *minio.options("tutti/live"))
+    scope = new_instance(node, "orders")
+    blob = Blobs(node, scope).store(VALUE)
+    assert "NoSuchBucket" in node.tutti("backup", "--to", "s3://absent/x", code=4).stderr
+
+    def first_set_is_deleted():
+        back_up(node, "s3://tutti/saved", "--retention", "1s")
+        return not minio.keys("tutti", "saved/sets/1/")
+
+    eventually(first_set_is_deleted)
+    restore("s3://tutti/saved", tmp_path, "--blob-store", "s3://tutti/restored", *access)
+    assert Blobs(start_node(*minio.options("tutti/restored"), folder=tmp_path), scope).read(blob) == VALUE
+    victim = [key for key in minio.keys("tutti", "saved/sets/") if "/rows/" in key][-1]
+    minio.request("DELETE", f"tutti/{victim}")
+    assert victim in offline(tmp_path, "verify", "s3://tutti/saved", *access, code=4)
