@@ -1,6 +1,6 @@
 import type { UseQueryResult } from '@tanstack/react-query';
 import { count, duration, plural, relative } from '../../lib/format';
-import { queryString, runHref, workflowHref } from '../../lib/links';
+import { queryString, runHref, signalHref, workflowHref } from '../../lib/links';
 import { statusOf, type Kind } from '../../lib/status';
 import { isLoop } from '../../lib/steps';
 import { hrefWith, useUrlQuery } from '../../lib/url';
@@ -24,6 +24,8 @@ function verdict(concern: Concern): [Kind, string] {
       ];
     case 'dropped_signal':
       return ['wait', 'Signal dropped'];
+    case 'source':
+      return ['fail', 'Source needs attention'];
     case 'retention':
       return ['wait', 'Retention shortened'];
     case 'late':
@@ -62,15 +64,16 @@ function When({
 }
 
 function ConcernRow({ concern, gone }: { concern: Concern; gone: boolean }) {
-  const { workflow_id, workflow_instance_id, step_id, step_type = '', message } = concern;
+  const { workflow_id, workflow_instance_id, step_id, step_type = '', message, source } = concern;
   const run = workflow_instance_id ? { workflow_id, workflow_instance_id } : undefined;
-  const name = run ? `${workflow_id}/${workflow_instance_id}` : workflow_id;
+  const name = run ? `${workflow_id}/${workflow_instance_id}` : (source ?? workflow_id);
+  const subjectHref = source ? signalHref(source) : workflowHref(workflow_id);
   const [kind, word] = gone ? ['idle', 'No longer listed'] : verdict(concern);
   return (
     <li className="a">
       <i className={`g ${kind}`} />
       <div className="grow">
-        <a className="strong" data-row href={run ? runHref(run) : workflowHref(workflow_id)}>
+        <a className="strong" data-row href={run ? runHref(run) : subjectHref}>
           {name}
         </a>{' '}
         <span className={`st ${kind}`}>{word}</span>{' '}
@@ -107,7 +110,7 @@ export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) 
   const { all, owner } = useUrlQuery();
   const { shown, area, notice } = useSteadyRows(
     query.data?.elements ?? [],
-    (each) => `${each.kind} ${each.workflow_id} ${each.workflow_instance_id}`,
+    (each) => `${each.kind} ${each.source ?? each.workflow_id} ${each.workflow_instance_id}`,
   );
   return (
     <div {...(query.isPlaceholderData ? {} : area)}>

@@ -29,8 +29,11 @@ export interface Concern extends Partial<ListedRun> {
     | 'breakpoint'
     | 'paused'
     | 'dropped_signal'
+    | 'source'
     | 'retention';
+  /** Empty for a source. */
   workflow_id: string;
+  source?: string;
   since?: number;
   count?: number;
   by?: string;
