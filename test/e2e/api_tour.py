@@ -95,7 +95,7 @@ class Tour:
         self.operations = {x[2].get("operationId"): x for x in operations(self.document)}
         self.exchanges = {}
 
-    def __call__(self, name, body=None, /, **given):
+    def __call__(self, name, body=None, extra_headers=None, /, **given):
         path, method, operation = self.operations[name]
         query = urllib.parse.urlencode({key: x for key, x in given.items() if f"{{{key}}}" not in path})
         target = f"{path.format(**USUAL | given)}?{query}"
@@ -107,7 +107,7 @@ class Tour:
             headers = {"Content-Type": "application/yaml"} if isinstance(body, str) else {}
             bare = {"text/plain", "application/octet-stream"} & operation["responses"].get("200", {}).get("content", {}).keys()
             headers["Accept"] = min(bare, default="application/json")
-            answer = self.node.call(method.upper(), target, body, headers, base="")
+            answer = self.node.call(method.upper(), target, body, headers | (extra_headers or {}), base="")
             assert answer.status < 300, (name, answer.body)
             content = answer.body.decode() if bare else json.loads(answer.body or "null")
         self.exchanges.setdefault(name, []).append(
@@ -301,6 +301,20 @@ def visit_sinks(call):
         call.each("test_sink list_sinks delete_sink")
 
 
+def visit_sources(call):
+    webhook = {"source": {"signal": "exports.done", "webhook": {"secret": "db/password", "verify": "bearer"}}}
+    call("push_source", webhook)
+    call("test_source_document", webhook)
+    call("deliver_webhook", {"day": "20260105"}, bearer("correct horse"), signalName="exports.done")
+    call("list_sources")
+    call.each("get_source test_source delete_source", signalName="exports.done")
+    call("push_source", {"source": {"signal": "tickets.opened", "type": "tickets", "tickets": {"project": "DATA"}}})
+    (check,) = call("poll_source_checks", {"take": 1}, stepType="tickets")["checks"]
+    call("poll_source_checks", {"take": 0, "reports": [{"check": check["check"], "cursor": 7, "events": [{"params": {"number": 7}}]}]},
+         stepType="tickets")
+    call("delete_source", signalName="tickets.opened")
+
+
 def visit_security(call):
     (call.node.data / "secret.key").write_text(call.node.tutti("secret", "keygen").stdout)
     call("set_secret", {"value": "correct horse"}, name="db/password")
@@ -309,6 +323,7 @@ def visit_security(call):
                                             "password": {"secret": "db/password"}}})
     call("list_connections")
     call("delete_connection", name="dwh")
+    visit_sources(call)
     call("delete_secret", name="db/password")
     # Steps have tokens only behind a login.
     folder = call.node.folder / "closed"

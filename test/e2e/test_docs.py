@@ -43,7 +43,7 @@ def complete_definition(text):
         return f"{head}  jobs:\n{indent(text, 4)}"
     if block is None or OTHER_FORMATS & block.keys():
         return None
-    if block.keys() & {"workflow", "connection", "sink"}:
+    if block.keys() & {"workflow", "connection", "source", "sink"}:
         return text
     dag = block["dag"] if isinstance(block.get("dag"), dict) else {}
     transitions = [*block.get("transition", []), *(target for targets in dag.values() for target in targets)]

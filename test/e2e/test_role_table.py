@@ -27,7 +27,7 @@ USERS = from_role("view", *SCOPES, "list") | {"owner", "stranger", "neighbour"}
 
 # The right that the document names, who gets through, and the operations.
 TABLE = [
-    ("none", USERS | {"anonymous", "step"}, """check_liveness check_health check_readiness list_step_keys
+    ("none", USERS | {"anonymous", "step"}, """check_liveness check_health check_readiness list_step_keys deliver_webhook
         get_login_methods start_oidc_login finish_oidc_login redeem_oidc_code"""),
     ("login", USERS, """get_openapi get_openapi_at_root get_yaml_schema get_run_actions get_step_actions list_grants
         check_right list_own_roles list_templates get_template get_caller begin_session end_session create_token list_tokens revoke_token
@@ -35,7 +35,7 @@ TABLE = [
     ("view on each workflow", USERS, """list_workflows list_runs list_active_runs list_late_runs get_attention
         list_approvals list_planned_starts get_lineage list_stale_runs stream_events get_changes list_failure_causes list_all_breakpoints"""),
     ("run on each workflow", USERS, "pause_workflows resume_workflows"),
-    ("view on each signal", USERS, "list_partitions list_signal_names"),
+    ("view on each signal", USERS, "list_partitions list_signal_names list_sources"),
     ("view on each secret", USERS, "list_secrets"),
     ("view on workflow", from_role("view", *WORKFLOW) | {"owner"}, """validate_workflow validate_workflow_yaml get_version
         get_version_yaml list_versions get_overview get_timeline get_properties list_breakpoints list_paused_attempts
@@ -57,11 +57,13 @@ TABLE = [
     ("admin on workflow", from_role("admin", *WORKFLOW) | {"owner"}, "delete_workflow"),
     ("admin on scope", from_role("admin", *WORKFLOW) | {"owner"}, "grant_role revoke_role"),
     ("view on signal", from_role("view", *SIGNAL), "list_signal_instances get_signal_instance"),
+    ("view on signal", from_role("view", *SIGNAL), "get_source"),
+    ("edit on signal", from_role("edit", *SIGNAL), "push_source test_source_document test_source delete_source"),
     ("run on signal", from_role("run", *SIGNAL), "announce_signal"),
     ("edit on secret", from_role("edit", "secret"), "set_secret delete_secret"),
     ("view on each connection", USERS, "list_connections"),
     ("edit on connection", from_role("edit", "connection"), "push_connection delete_connection"),
-    ("run on step-type", from_role("run", "type"), "poll_jobs"),
+    ("run on step-type", from_role("run", "type"), "poll_source_checks poll_jobs"),
     ("view on metrics", from_role("view", "cluster", "metrics"), "get_metrics get_metric_history"),
     ("view on cluster", from_role("view", "cluster"), """get_node get_cluster get_backup_status list_tag_permits
         get_tag_permit list_workers list_executors ask_shell"""),
@@ -87,6 +89,8 @@ BODIES = {
     "add_breakpoint": {"workflow_id": "shop.orders", "step_id": "load"},
     "upload_outputs": {"workflow_id": "shop.orders", "external_job_id": "pod"},
     "push_connection": {"connection": {"name": "shop.key", "url": "sqlite:///shop.db"}},
+    "push_source": {"source": {"signal": "shop.key", "type": "tickets"}},
+    "test_source_document": {"source": {"signal": "shop.key", "files": {"path": "/nonexistent"}}},
     "announce_signal": {"name": "shop.key"},
     "grant_role": {name: VALUES[name] for name in ("subject", "role", "scope")},
 }
