@@ -58,6 +58,7 @@ nav:
           - guide/loops.md
           - guide/backfills.md
           - guide/signals.md
+          - guide/sources.md
           - guide/start-on.md
           - guide/partitions.md
           - guide/lineage.md
