@@ -15,10 +15,11 @@ SECRET_KEY = "test/secret+123"
 
 
 class Minio:
-    def __init__(self, folder):
+    def __init__(self, folder, **variables):
         if not PROGRAM.exists():
             skips.missing_from_conda("MinIO")
         self.folder = folder
+        self.variables = variables
         self.address = free_address()
         self.url = f"http://{self.address}"
         self.credentials = folder / "credentials"
@@ -33,7 +34,7 @@ class Minio:
         with (self.folder / "log").open("a") as log:
             self.process = subprocess.Popen(
                 [PROGRAM, "--certs-dir", self.folder / "certs", "server", self.folder / "data", "--address", self.address],
-                env=variables, stdout=log, stderr=log)
+                env=variables | self.variables, stdout=log, stderr=log)
         try:
             eventually(self.is_ready, PATIENCE)
         except BaseException:

@@ -1,0 +1,74 @@
+"""Sources with a real Kafka, and with drivers that the node installs from PyPI."""
+
+import json
+
+import deltalake
+import pyarrow as pa
+import pytest
+from confluent_kafka import TopicPartition
+from harness import ROOT
+from kafka_harness import Kafka
+from source_harness import Source
+
+
+@pytest.fixture(scope="module")
+def kafka(node, tmp_path_factory):
+    started = Kafka(tmp_path_factory.mktemp("kafka"))
+    node.ok("POST", "/connections", started.connection())
+    yield started
+    started.stop()
+
+
+def send(producer, topic, *numbers):
+    for number in numbers:
+        producer.produce(topic, json.dumps({"n": number}), partition=number % 3)
+    producer.flush()
+
+
+def test_only_committed_messages_after_the_push_become_events(node, kafka):
+    kafka.create_topic("batches")
+    plain, transactional = kafka.producer(), kafka.producer(**{"transactional.id": "test"})
+    send(plain, "batches", 100)
+    transactional.init_transactions()
+    source = Source(node, "batches", kafka={"connection": "events", "topic": "batches"})
+    for numbers, end in [((1, 2, 3), transactional.commit_transaction), ((4, 5, 6), transactional.abort_transaction)]:
+        transactional.begin_transaction()
+        send(transactional, "batches", *numbers)
+        end()
+    for value in (b"\xff", None, b"x" * 300_000):
+        plain.produce("batches", value, key="key", partition=0)
+    send(plain, "batches", 7, 8, 9)
+    assert sorted(event["n"] for event in source.events(6)) == [1, 2, 3, 7, 8, 9]
+    source.when(health="ok", lag=0, unreadable_count=2)
+    source.delete()
+
+
+def test_cloudevents_in_headers(node, kafka):
+    kafka.create_topic("cloud")
+    producer = kafka.producer()
+    for identity in "112":
+        producer.produce("cloud", '{"n": 1}', partition=0, headers={"ce_id": identity, "ce_source": "s", "ce_type": "t", "ce_specversion": "1.0"})
+    producer.flush()
+    settings = {"connection": "events", "topic": "cloud", "format": "cloudevents", "params": {"n": "/data/n"}}
+    source = Source(node, "cloud", kafka=settings, **{"from": "beginning"})
+    assert source.events(2) == [{"source": "s", "type": "t", "n": 1}] * 2
+    source.delete()
+
+
+def test_deleted_messages_and_a_missing_topic_are_errors(node, kafka):
+    kafka.create_topic("short")
+    settings = {"connection": "events", "topic": "short"}
+    source = Source(node, "short", kafka=settings, every="300d")
+    source.when(health="ok")
+    send(kafka.producer(), "short", 0, 3)
+    for deletion in kafka.admin.delete_records([TopicPartition("short", 0, 1)]).values():
+        deletion.result()
+    source.push(kafka=settings)
+    assert "may be lost" in source.when(health="failing")["error"]
+    assert "missing" in Source(node, "missing", kafka=settings | {"topic": "missing"}).when(health="failing")["error"]
+
+
+def test_a_node_installs_the_driver_of_a_source(start_node, tmp_path):
+    node = start_node("--uv", ROOT / "build/python/bin/uv", python="/usr/bin/python3")
+    deltalake.write_deltalake(tmp_path / "table", pa.table({"day": [1], "n": [2]}), partition_by=["day"])
+    assert Source(node, "table", delta={"path": str(tmp_path / "table")}, **{"from": "beginning"}).events(1)[0]["day"] == 1

@@ -1,0 +1,84 @@
+"""Sources on a real node, and their checks without one."""
+
+import json
+import urllib.parse
+
+from harness import eventually
+
+from tutti._data.connection import Connection
+from tutti._data.sources.check import Check
+
+
+class Source:
+    """Pushes a source. `node` may also be a `role_harness.User`."""
+
+    def __init__(self, node, signal, **keys):
+        self.node = node
+        self.signal = signal
+        self.quoted = urllib.parse.quote(signal, safe="")
+        self.path = f"/sources/{self.quoted}"
+        self.push(**keys)
+
+    def push(self, **keys):
+        defaults = {} if "webhook" in keys else {"every": "1s"}
+        self.node.ok("POST", "/sources", {"source": {"signal": self.signal} | defaults | keys})
+
+    def when(self, **expected):
+        """Waits until these fields of the source have these values."""
+        seen = {}
+
+        def matches():
+            seen.update(self.node.get(self.path))
+            return expected.items() <= seen.items()
+
+        try:
+            eventually(matches)
+        except AssertionError:
+            raise AssertionError(f"expected {expected}, but the source is {seen}") from None
+        return seen
+
+    def events(self, count):
+        """The params of the last 20 events, oldest first. There must be exactly `count` in all."""
+        def page():
+            return self.node.get(f"/signals?name={self.quoted}&first=20")["elements"]
+
+        def newest():
+            return max((event["seq_id"] for event in page()), default=0)
+
+        try:
+            eventually(lambda: newest() >= count)
+        except AssertionError:
+            raise AssertionError(f"{newest()} of {count} events; the source is {self.node.get(self.path)}") from None
+        assert newest() == count
+        return [event.get("params", {}) for event in reversed(page())]
+
+    def delete(self):
+        self.node.ok("DELETE", self.path)
+
+
+class Poller:
+    """Runs the checks of a source type in this process, and drops repeated IDs as the server does."""
+
+    def __init__(self, run, settings, connection=None, **options):
+        self._run = run
+        self._options = {"settings": settings, "connection": connection and Connection(**connection), "from_beginning": True} | options
+        self.cursor = None
+        self.ids = set()
+        self.repeats = 0
+
+    def check(self):
+        report = json.loads(json.dumps(self._run(Check(cursor=self.cursor, **self._options)).report()))
+        self.cursor = report["cursor"]
+        return report
+
+    def drain(self):
+        """The params of the new events of all checks until there is nothing more."""
+        found = []
+        while True:
+            report = self.check()
+            for event in report["events"]:
+                self.repeats += event["id"] in self.ids
+                found += [] if event["id"] in self.ids else [event["params"]]
+                self.ids.add(event["id"])
+            if not report["more"]:
+                return found

@@ -1,0 +1,149 @@
+"""Webhook sources: verification, formats, limits, and MinIO's own notifications."""
+
+import datetime as dt
+import hashlib
+import hmac
+import json
+import random
+
+import pytest
+import standardwebhooks
+from harness import eventually
+from minio_harness import ACCESS_KEY, SECRET_KEY, Minio
+from source_harness import Source
+
+from tutti._data import s3
+from tutti._data.connection import Connection
+from tutti._data.sources.pattern import Pattern
+
+SECRET = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
+BEARER = {"Authorization": f"Bearer {SECRET}"}
+
+
+@pytest.fixture(scope="module", autouse=True)
+def secret(node):
+    node.tutti("secret", "set", "hooks/key", "--file", node.file(f"{SECRET}\n", "hook-key"))
+
+
+def webhook(node, signal, **settings):
+    return Source(node, signal, webhook={"secret": "hooks/key", "verify": "bearer"} | settings)
+
+
+def post(source, body, headers=BEARER):
+    return source.node.call("POST", f"/hooks/{source.signal}", body, headers)
+
+
+def signed(message_id, body, age=0):
+    time = dt.datetime.now(dt.timezone.utc) - dt.timedelta(seconds=age)
+    return {"webhook-id": message_id, "webhook-timestamp": str(int(time.timestamp())),
+            "Webhook-Signature": "v1,b2xk " + standardwebhooks.Webhook(SECRET).sign(message_id, time, body)}
+
+
+def s3_record(key, name="ObjectCreated:Put"):
+    return {"eventName": name, "s3": {"bucket": {"name": "b"}, "object": {"key": key, "size": 3, "eTag": "e"}}}
+
+
+def test_a_signed_delivery_starts_one_run_however_often_it_comes(node):
+    node.push("workflow: {id: hooked, owner: ana, n: 0, start_on: {hooks/signed: {n: $n}}, jobs: [job: {id: a, type: noop}]}")
+    source = webhook(node, "hooks/signed", verify="standard", params={"n": "/export/n"})
+    first, second = (json.dumps({"export": {"n": n}}) for n in (1, 2))
+    for headers in ({}, BEARER, signed("a", second), signed("a", first, age=400), signed("a", first) | {"webhook-id": "b"}):
+        assert post(source, first, headers).status == 401
+    for name, body in [("a", first), ("a", first), ("b", second)]:
+        assert post(source, body, signed(name, body)).json == {"accepted": 1, "unreadable": []}
+    assert source.events(2) == [{"n": 1}, {"n": 2}]
+    assert eventually(lambda: node.get("/workflows/hooked/instances/2/runs/1"))["params"]["n"]["evaluated_result"] == 2
+
+
+def test_an_hmac_header_and_an_id_header(node):
+    source = webhook(node, "hooks.hmac", verify="hmac", signature_header="X-Hub-Signature-256", id_header="X-Delivery")
+    body = '{"ref": "main", "forced": false, "share": 1.50, "commits": [], "base": null}'
+    headers = {"X-Hub-Signature-256": "sha256=" + hmac.new(SECRET.encode(), body.encode(), hashlib.sha256).hexdigest()}
+    assert post(source, body + " ", headers | {"X-Delivery": "1"}).status == 401
+    assert post(source, body, headers).json["accepted"] == 0
+    for delivery in "112":
+        assert post(source, body, headers | {"X-Delivery": delivery}).status == 200
+    assert source.events(2) == [{"ref": "main", "forced": "false", "share": "1.50"}] * 2
+
+
+def test_cloudevents_in_all_three_modes(node):
+    source = webhook(node, "hooks.cloud", format="cloudevents", params={"n": "/data/n"})
+    event = {"specversion": "1.0", "source": "/a b", "type": "done"}
+    binary = BEARER | {"ce-specversion": "1.0", "ce-source": "/a%20b", "ce-type": "done"}
+    post(source, event | {"id": "1", "data": {"n": 1}}, BEARER | {"Content-Type": "application/cloudevents+json"})
+    post(source, {"n": 1}, binary | {"ce-id": "1"})
+    post(source, {"n": 2}, binary | {"ce-id": "2"})
+    batch = post(source, [event | {"id": "3", "data": {"n": 3}}, event, event | {"id": "4", "data": {"n": 4}}]).json
+    assert (batch["accepted"], len(batch["unreadable"])) == (2, 1)
+    assert source.events(4) == [{"source": "/a b", "type": "done", "n": n} for n in (1, 2, 3, 4)]
+
+
+def test_unreadable_messages_are_counted_and_kept_and_block_nothing(node):
+    source = webhook(node, "hooks.unreadable", params={"n": "/n"})
+    bodies = ["", "{", '{"n": 1}\n{"n": 2}', "7", '{"m": 1}', '{"n": null}', '{"n": [1]}', '{"n": "\\u0000"}', json.dumps({"n": "x" * 5000})] * 3
+    for body in bodies:
+        assert len(post(source, body).json["unreadable"]) == 1, body
+    assert post(source, '\ufeff{"n": 5}\r\n').json["accepted"] == 1
+    assert source.events(1) == [{"n": 5}]
+    shown = source.when(unreadable_count=len(bodies), health="ok")
+    assert (len(shown["unreadable"]), len(shown["unreadable"][0]["body"]), shown["unreadable"][7]["body"]) == (20, 4096, "{")
+    assert "there is no value at /n" in node.tutti("source", "show", source.signal, "-o", "text").stdout
+    assert source.signal in [item.get("source") for item in node.get("/attention")["elements"]]
+    source.delete()
+    assert post(source, {"n": 1}).status == 404
+
+
+def test_the_size_and_the_rate_are_limited(node):
+    source = webhook(node, "hooks.limits", max_bytes=5000, max_rate=1)
+    assert post(source, {"text": "x" * 5000}).status == 413
+    assert post(source, json.dumps([{}] * 1001)).status == 413
+    assert eventually(lambda: (response := post(source, {})).status == 429 and response).headers["Retry-After"]
+    eventually(lambda: post(source, {}).status == 200)
+
+
+def test_a_missing_secret_makes_the_source_fail_until_it_is_set(node):
+    source = webhook(node, "hooks.secretless", secret="hooks/later")
+    assert post(source, {}).status == 503
+    assert "hooks/later" in source.when(health="failing")["error"]
+    node.tutti("source", "test", source.signal, code=1)
+    node.tutti("secret", "set", "hooks/later", "--file", node.file(SECRET, "hook-key"))
+    assert post(source, {}).status == 200
+    source.when(health="ok")
+
+
+def test_s3_notifications_of_aws_and_sns(node):
+    source = webhook(node, "hooks.aws", format="s3")
+    for body in [{"Event": "s3:TestEvent"}, {"Records": [s3_record("gone", "ObjectRemoved:Delete"), s3_record("a+b%2B%C3%A4")]},
+                 {"Type": "Notification", "Message": json.dumps({"Records": [s3_record("c")]})}]:
+        assert post(source, body).json["unreadable"] == []
+    assert [event["path"] for event in source.events(2)] == ["s3://b/a b+ä", "s3://b/c"]
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_the_server_and_the_host_match_patterns_alike(node, seed):
+    dice = random.Random(seed)
+    parts = [dice.choice(["*", "**", "**/", f"{{p{index}}}", f"{{p{index}}}"]) + dice.choice(["a", "/a", ".", "a/b"]) for index in range(2)]
+    pattern = "".join(parts)
+    keys = sorted({"".join(dice.choices(["a", "b", "/a", ".", "a/b"], k=dice.randint(2, 6))) for _ in range(600)})
+    expected = [{"key": key} | captures for key in keys if (captures := Pattern(pattern).match(key)) is not None]
+    assert 0 < len(expected) < len(keys), pattern
+    source = webhook(node, f"hooks.pattern{seed}", format="s3", pattern=pattern)
+    assert post(source, {"Records": [s3_record(key) for key in keys]}).json["accepted"] == len(expected)
+    assert [{name: value for name, value in event.items() if name in expected[0]} for event in source.events(len(expected))] == expected[-20:]
+
+
+def test_minio_notifies_a_webhook(node, tmp_path):
+    source = webhook(node, "hooks.minio", format="s3", pattern="in/{day}/*.csv")
+    minio = Minio(tmp_path, MINIO_NOTIFY_WEBHOOK_ENABLE_t="on", MINIO_NOTIFY_WEBHOOK_ENDPOINT_t=f"{node.url}/api/v3/hooks/hooks.minio",
+                  MINIO_NOTIFY_WEBHOOK_AUTH_TOKEN_t=SECRET, MINIO_NOTIFY_WEBHOOK_QUEUE_DIR_t=str(tmp_path / "queue"))
+    try:
+        minio.make_bucket("landing")
+        client = s3.client(Connection("s3", "s3", "s3://landing", {"endpoint": minio.url, "access_key": ACCESS_KEY, "secret_key": SECRET_KEY}))
+        client.put_bucket_notification_configuration(Bucket="landing", NotificationConfiguration={
+            "QueueConfigurations": [{"QueueArn": "arn:minio:sqs::t:webhook", "Events": ["s3:ObjectCreated:*"]}]})
+        for key in ("in/20260105/notes.txt", "in/20260105/a b+ä.csv"):
+            client.put_object(Bucket="landing", Key=key, Body=b"1,2")
+        (event,) = source.events(1)
+    finally:
+        minio.stop()
+    assert (event["day"], event["path"], event["size"]) == ("20260105", "s3://landing/in/20260105/a b+ä.csv", 3)
