@@ -12,6 +12,9 @@ namespace {
 
 constexpr std::chrono::milliseconds reconnect_backoff_min{50};
 constexpr std::chrono::milliseconds reconnect_backoff_max{1000};
+/// A handshake that fails later than this has timed out, so the members may be overloaded.
+constexpr std::chrono::seconds slow_handshake{4};
+constexpr std::size_t overload_jitter_ms = 8000;
 constexpr std::chrono::seconds welcome_timeout{15};
 /// The last piece of an upload waits until the whole blob is in the object store.
 constexpr std::chrono::minutes store_call_timeout{10};
@@ -52,6 +55,7 @@ bool member_link::is_connected() const {
 
 void member_link::dial() {
   dialed_ = hub_.dial(address());
+  dial_time_ = std::chrono::steady_clock::now();
   hub_.after(welcome_timeout, [this, dialed = dialed_] {
     if (!is_connected())
       on_down(dialed, "it did not respond");
@@ -70,6 +74,10 @@ void member_link::reconnect(const std::string& why) {
 void member_link::on_down(link::link_no from, const std::string& why) {
   if (from != dialed_ || from == 0)
     return;
+  // Hundreds of executors that retry together would keep each other's handshakes from finishing.
+  const auto timed_out = !is_connected()
+                         && std::chrono::steady_clock::now() - dial_time_ > slow_handshake;
+  const std::chrono::milliseconds jitter(timed_out ? random_index(overload_jitter_ms) : 0);
   hub_.close(std::exchange(dialed_, 0), why);
   set_accepted(0);
   const auto is_repeated = backoff_.count() > 0 && std::exchange(failure_logged_, true);
@@ -77,7 +85,7 @@ void member_link::on_down(link::link_no from, const std::string& why) {
              {{"member", address()}, {"why", why}});
   failure_logged_ = failure_logged_ && backoff_.count() > 0;
   current_ = (current_ + 1) % addresses_.size();
-  hub_.after(backoff_, [this] { dial(); });
+  hub_.after(backoff_ + jitter, [this] { dial(); });
   backoff_ = std::clamp(2 * backoff_, reconnect_backoff_min, reconnect_backoff_max);
 }
 

@@ -61,6 +61,7 @@ private:
   std::size_t current_ = 0;
   link::link_no dialed_ = 0;
   std::chrono::milliseconds backoff_{};
+  std::chrono::steady_clock::time_point dial_time_{};
   bool failure_logged_ = false;
   mutable std::mutex mutex_; ///< guards the next three
   link::link_no accepted_ = 0;
