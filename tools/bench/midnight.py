@@ -2,6 +2,7 @@
 """Many schedules on one second: how soon all runs have begun, with how much memory, and what other clients feel.
 
     tools/bench/midnight.py --schedules 50000 --lead 90 [--step sleep|shell] [--param-bytes N] [--down] [--restart]
+    tools/bench/midnight.py --schedules 100000 --lead 180 --members 3
 
 Prints one JSON object. Fails if a run is missing, or if the node ever needed more than --limit-mb.
 """
@@ -11,6 +12,7 @@ import concurrent.futures
 import datetime
 import json
 import pathlib
+import re
 import sys
 import tempfile
 import time
@@ -97,6 +99,7 @@ def measure(node: nodes.Node, asked: argparse.Namespace) -> dict[str, float]:
     slowest = wait_until_quiet(node, asked.schedules)
     seen = {"schedules": asked.schedules, "before_mb": before_mb, "peak_mb": peak_mb(node),
             "cpu_s": (get(node, "/node")["processor_ms"] - cpu_ms) / 1000, "slowest_other_write_s": round(slowest, 2)}
+    seen["cpu_ms_per_firing"] = round(seen["cpu_s"] * 1000 / asked.schedules, 3)
     starts = [get(node, f"/workflows/s{i}/instances/1/runs/1").get("start_time") for i in range(asked.schedules)]
     if None in starts:
         sys.exit(f"{starts.count(None)} runs have not begun")
@@ -109,6 +112,54 @@ def measure(node: nodes.Node, asked: argparse.Namespace) -> dict[str, float]:
     return seen
 
 
+def measure_cluster(cluster: Any, count: int, step: str, lead_s: int) -> dict[str, float]:
+    members = cluster.up()
+
+    def created_runs() -> int:
+        scrapes = "".join(node.call("GET", "/metrics", patience=PATIENCE_S)[1].decode() for node in members)
+        return sum(map(int, re.findall(r'^tutti_scheduling_delay_seconds_count\{trigger="time"\} (\d+)', scrapes, re.MULTILINE)))
+
+    due = int(time.time()) + lead_s
+    push_all(members[0], count, step, due)
+    time.sleep(max(0, due - 1 - time.time()))
+    cpu_s = sum(nodes.cpu_seconds(node.process) for node in members)
+    while created_runs() < count or any(get(node, "/node")["messages_under_way"] for node in members):
+        if time.time() > due + PATIENCE_S:
+            sys.exit(f"only {created_runs()} runs were created in {PATIENCE_S} s")
+        time.sleep(1)
+    cpu_s = sum(nodes.cpu_seconds(node.process) for node in members) - cpu_s
+    peak = max(map(peak_mb, members))
+
+    def start_time(number: int) -> Any:
+        return json.loads(cluster.any("GET", f"/api/v3/workflows/s{number}/instances/1/runs/1")[1]).get("start_time")
+
+    with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
+        starts = list(pool.map(start_time, range(count)))
+    if None in starts:
+        sys.exit(f"{starts.count(None)} runs have not begun")
+    return {"schedules": count, "all_begun_s": round(max(starts) / 1000 - due, 1), "peak_mb": peak,
+            "cpu_s": round(cpu_s, 1), "cpu_ms_per_firing": round(cpu_s * 1000 / count, 3)}
+
+
+def run_cluster(args: argparse.Namespace, directory: str) -> dict[str, float]:
+    cluster = nodes.Cluster(f"{args.bin}/tuttid", directory, [], nodes.loopback_seats(args.members))
+    try:
+        return measure_cluster(cluster, args.schedules, args.step, args.lead)
+    finally:
+        for node in cluster.up():
+            node.kill()
+
+
+def run_single_node(args: argparse.Namespace, directory: str) -> dict[str, float]:
+    node = nodes.Node(f"{args.bin}/tuttid", f"{directory}/node", nodes.Seat(), [])
+    node.start()
+    try:
+        return measure(node, args)
+    finally:
+        if node.process:
+            node.kill()
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--bin", default="build/release/bin")
@@ -119,15 +170,12 @@ def main() -> None:
     parser.add_argument("--down", action="store_true", help="the node is down at that second")
     parser.add_argument("--restart", action="store_true", help="kill the node afterwards, and measure its recovery")
     parser.add_argument("--limit-mb", type=int, default=500)
+    parser.add_argument("--members", type=int, default=1, help="more than one: a cluster with TLS")
     asked = parser.parse_args()
+    if asked.members > 1 and (asked.down or asked.restart or asked.param_bytes):
+        parser.error("--down, --restart and --param-bytes apply only to a single node")
     with tempfile.TemporaryDirectory(prefix="tutti-midnight-", ignore_cleanup_errors=True) as folder:
-        node = nodes.Node(f"{asked.bin}/tuttid", f"{folder}/node", nodes.Seat(), [])
-        node.start()
-        try:
-            seen = measure(node, asked)
-        finally:
-            if node.process:
-                node.kill()
+        seen = run_cluster(asked, folder) if asked.members > 1 else run_single_node(asked, folder)
     print(json.dumps(seen))
     if any(value > asked.limit_mb for name, value in seen.items() if name.endswith("_mb")):
         sys.exit(f"the node needed more than {asked.limit_mb} MB")

@@ -20,6 +20,11 @@ def free_port():
         return s.getsockname()[1]
 
 
+def cpu_seconds(process: subprocess.Popen[Any]) -> float:
+    """Of all its threads, without its children."""
+    return time.clock_gettime(~process.pid << 3 | 2)  # the CPU clock of another process
+
+
 @dataclasses.dataclass
 class Seat:
     """Where a node runs: what it listens on (nothing: it is alone), and what is put before its command line."""
