@@ -87,6 +87,7 @@ nav:
           - operate/install.md
           - operate/node.md
           - operate/cluster.md
+          - operate/executors.md
           - operate/sizing.md
           - operate/containers.md
           - operate/blob-store.md
