@@ -55,6 +55,12 @@ def _push_definition(api: Api, definition: dict[str, Any], user: str) -> Operati
     return int(response["workflow_definition"]["metadata"]["workflow_version_id"])
 
 
+def push_json(api: Api, definition: dict[str, Any], bundle: bytes | None, user: str) -> Operation[int]:
+    if bundle is not None:
+        yield from upload(api, {"workflow_id": definition["workflow"]["id"]}, io.BytesIO(bundle))
+    return (yield from _push_definition(api, {"properties": {}, **definition}, user))
+
+
 def push(api: Api, exported: list[Exported], user: str) -> Operation[int]:
     """Returns the version of the last workflow."""
     versions: dict[str, int] = {}

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, TypeVar, cas
 
 from tutti._api.workflow import Workflow
 from tutti._http.connection import Connection
-from tutti._http.protocol import Api
+from tutti._http.protocol import Api, Request
 from tutti._http.settings import load_settings
 from tutti.client import _workflows
 from tutti.client._display import live_display, progress_html
@@ -96,6 +96,10 @@ class Client:
 
         return self._connection.run(_workflows.push(self._api, export([workflow]), self._connection.settings.user))
 
+    def push_definition(self, definition: dict[str, Any], bundle: bytes | None = None) -> int:
+        """Pushes a definition in the JSON format, after the zip archive that its steps name as their `bundle`. Returns the version."""
+        return self._connection.run(_workflows.push_json(self._api, definition, bundle, self._connection.settings.user))
+
     @overload
     def start(self, workflow: Workflow[P, R], /, *args: P.args, **kwargs: P.kwargs) -> Run[R]: ...
     @overload
@@ -120,7 +124,15 @@ class Client:
 
     def get(self, path: str) -> Any:
         """Reads any route of the REST API, such as `/runs?status=failed`."""
-        return self._connection.run(self._api.call("GET", f"/api/v3/{path.lstrip('/')}"))
+        return self.request("GET", path)
+
+    def request(self, method: str, path: str, body: Any = None) -> Any:
+        """Calls any route of the REST API with a JSON body. The request is repeated after a transient failure, so it must be idempotent."""
+        return self._connection.run(self._api.call(method, f"/api/v3/{path.lstrip('/')}", body))
+
+    def download(self, url: str) -> bytes:
+        """The content of a step's file, by the `url` that the API lists for it."""
+        return self._connection.run(self._api.send(Request("GET", url))).body
 
     def close(self) -> None:
         self._connection.close()
