@@ -76,6 +76,8 @@ AMBIENT = re.compile(
     r"|(?<![\w.>:])::(?:time|clock|rand|getpid)(?=\s*\()")
 COMMENT_OR_TEXT = re.compile(r'//[^\n]*|/\*.*?\*/|"(?:[^"\\\n]|\\.)*"|\'(?:[^\'\\\n]|\\.)\'', re.S)
 SOURCES_PER_FOLDER_MAX = 60
+# A flat list, in which the name of a command is the name of its file.
+COMMANDS = pathlib.Path("tools/ctl/commands")
 ROOM = re.compile(r"runtime/engine/(\w+)/")
 OURS = re.compile(r'^#include "((?:\w+/)+\w+\.hpp)"', re.M)
 THEIRS = re.compile(r"^#\s*include <([\w+/-]+)[./]", re.M)
@@ -146,7 +148,7 @@ def room_problems(name: str) -> Iterator[str]:
 
 def crowded(files: list[pathlib.Path]) -> Iterator[str]:
     for folder, count in collections.Counter(path.parent for path in files).items():
-        if count > SOURCES_PER_FOLDER_MAX:
+        if count > SOURCES_PER_FOLDER_MAX and folder != COMMANDS:
             yield f"{folder}: has {count} sources, more than {SOURCES_PER_FOLDER_MAX}"
 
 def main():
