@@ -1,0 +1,1 @@
+"""Deploys Metaflow flows to Tutti."""

@@ -1,0 +1,39 @@
+"""The module that the steps of a flow call. The bundle has a copy outside this package, because Metaflow reads its settings on import.
+
+A warm parent preloads this module, so that each task starts with Metaflow imported."""
+
+from __future__ import annotations
+
+import importlib
+import json
+import os
+import sys
+from typing import Any
+
+_BUNDLE = os.environ["TUTTI_BUNDLE"]
+_CODE = os.path.join(_BUNDLE, ".mf_code")
+
+with open(os.path.join(_BUNDLE, ".tutti", "metaflow.json"), encoding="utf-8") as _file:
+    _SETTINGS = json.load(_file)
+
+os.environ.update({name: value for name, value in _SETTINGS["variables"].items() if name not in os.environ})
+# Cards are rendered by subprocesses, which must find the same Metaflow.
+os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [_CODE, os.environ.get("PYTHONPATH")]))
+sys.path.insert(0, _CODE)
+
+# Not the `init` command, which takes its options from the flow when it is imported.
+for _module in ("metaflow.cli", "metaflow.cli_components.step_cmd", "metaflow.runtime"):
+    importlib.import_module(_module)
+_deployed = importlib.import_module("metaflow_extensions.tutti.plugins.tutti.task").BundledFlow(_BUNDLE, _SETTINGS)
+
+
+def start_run(**arguments: Any) -> Any:
+    return _deployed.start_run(**arguments)
+
+
+def run_task(**arguments: Any) -> Any:
+    return _deployed.run_task(**arguments)
+
+
+def run_hook(**arguments: Any) -> None:
+    _deployed.run_hook(**arguments)

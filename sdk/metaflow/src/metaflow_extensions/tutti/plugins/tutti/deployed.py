@@ -1,0 +1,108 @@
+"""The objects that Metaflow's `Deployer` API returns."""
+
+from __future__ import annotations
+
+import atexit
+import json
+import os
+import sys
+import tempfile
+from collections.abc import Iterator
+from typing import Any
+
+from metaflow import Deployer
+from metaflow.runner.deployer import DeployedFlow, TriggeredRun, generate_fake_flow_file_contents
+from metaflow.runner.utils import get_lower_level_group, handle_timeout, temporary_fifo
+
+import tutti
+from tutti._http.settings import load_settings
+from tutti.errors import WaitTimeout
+
+from .deployment import TAG, UNFINISHED, Deployment, pages
+
+
+def _deployment_of(deployer: Any) -> Deployment:
+    """The deployer's `env` can name the server, as it does for the commands."""
+    settings = load_settings(environment=deployer.env_vars)
+    return Deployment(tutti.Client(settings.servers, token=settings.token, user=settings.user), deployer.name)
+
+
+class TuttiTriggeredRun(TriggeredRun):  # type: ignore[misc]
+    def __init__(self, deployer: Any, run_id: str) -> None:
+        super().__init__(deployer, json.dumps({"name": run_id, "metadata": deployer.metadata, "pathspec": f"{deployer.flow_name}/{run_id}"}))
+        self._deployment = _deployment_of(deployer)
+
+    @property
+    def status(self) -> str:
+        """PENDING, RUNNING, SUCCEEDED, FAILED, TIMED_OUT or ABORTED."""
+        return self._deployment.status(self.name)
+
+    @property
+    def is_running(self) -> bool:
+        return self.status in UNFINISHED
+
+    def wait_for_completion(self, check_interval: int = 5, timeout: int | None = None) -> None:
+        """The server reports the end, so `check_interval` is accepted only for compatibility."""
+        try:
+            self._deployment.run(self.name).wait(timeout)
+        except WaitTimeout as error:
+            raise TimeoutError(str(error)) from None
+
+    def terminate(self) -> bool:
+        self._deployment.run(self.name).stop()
+        return True
+
+    def resume(self, latest: bool = False) -> None:
+        """Restarts a failed or stopped run from the tasks that did not succeed."""
+        self._deployment.run(self.name).restart(version="latest" if latest else None)
+
+
+class TuttiDeployedFlow(DeployedFlow):  # type: ignore[misc]
+    TYPE = "tutti"
+
+    @classmethod
+    def from_deployment(cls, identifier: str, metadata: str | None = None) -> TuttiDeployedFlow:
+        info = Deployment(tutti.Client(), identifier).info
+        # Metaflow writes these into the source of a stand-in flow, so a definition must not be able to put code there.
+        parameters = {name: entry | {"description": ""} for name, entry in info["parameters"].items()}
+        words = [info["flow_name"], *(str(value) for entry in parameters.values() for value in entry.values())]
+        if not all(character.isalnum() or character in "_-" for word in words for character in word):
+            raise ValueError(f"the workflow {identifier} has an invalid flow name or parameter")
+        with tempfile.NamedTemporaryFile("w", suffix=".py", encoding="utf-8", delete=False) as file:
+            file.write(generate_fake_flow_file_contents(info["flow_name"], parameters))
+        atexit.register(os.remove, file.name)
+        deployer = Deployer(file.name, pylint=False).tutti(name=identifier)
+        deployer.name, deployer.flow_name, deployer.metadata = identifier, info["flow_name"], metadata or info["metadata"]
+        return cls(deployer)
+
+    @classmethod
+    def list_deployed_flows(cls, flow_name: str | None = None) -> Iterator[TuttiDeployedFlow]:
+        client = tutti.Client()
+        for workflow in pages(client, f"workflows?first=100&tag={TAG}"):
+            if flow_name in (None, Deployment(client, workflow["workflow_id"]).info["flow_name"]):
+                yield cls.from_deployment(workflow["workflow_id"])
+
+    @classmethod
+    def get_triggered_run(cls, identifier: str, run_id: str, metadata: str | None = None) -> TuttiTriggeredRun:
+        return TuttiTriggeredRun(cls.from_deployment(identifier, metadata).deployer, run_id)
+
+    @property
+    def production_token(self) -> str:
+        return str(_deployment_of(self.deployer).info["production_token"])
+
+    def list_runs(self, limit: int = 100) -> list[TuttiTriggeredRun]:
+        return [TuttiTriggeredRun(self.deployer, run_id) for run_id, _ in _deployment_of(self.deployer).runs(limit)]
+
+    def trigger(self, **parameters: Any) -> TuttiTriggeredRun:
+        deployer = self.deployer
+        with temporary_fifo() as (path, descriptor):
+            group = get_lower_level_group(deployer.api, deployer.top_level_kwargs, deployer.TYPE, deployer.deployer_kwargs)
+            command = [sys.executable, *group.trigger(deployer_attribute_file=path, **parameters)]
+            process = deployer.spm.get(deployer.spm.run_command(command, env=deployer.env_vars, cwd=deployer.cwd, show_output=deployer.show_output))
+            attributes = json.loads(handle_timeout(descriptor, process, deployer.file_read_timeout))
+            process.sync_wait()
+        return TuttiTriggeredRun(deployer, attributes["pathspec"].partition("/")[2])
+
+    def delete(self) -> bool:
+        _deployment_of(self.deployer).delete()
+        return True

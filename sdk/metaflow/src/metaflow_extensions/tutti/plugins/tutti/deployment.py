@@ -1,0 +1,69 @@
+"""A flow that is deployed as a workflow, as the REST API shows it."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterator
+from typing import Any
+
+from metaflow.exception import MetaflowException
+
+import tutti
+from tutti.errors import NotFound
+
+# The names that Metaflow's other deployers use.
+_STATUSES = {"CREATED": "PENDING", "IN_PROGRESS": "RUNNING", "PAUSED": "RUNNING", "STOPPED": "ABORTED"}
+UNFINISHED = ("PENDING", "RUNNING")
+TAG = "metaflow"
+
+
+def pages(client: tutti.Client, path: str) -> Iterator[dict[str, Any]]:
+    page = client.get(path)
+    yield from page["elements"]
+    while page["page_info"]["has_next_page"]:
+        page = client.get(f"{path}&cursor={page['page_info']['end_cursor']}")
+        yield from page["elements"]
+
+
+def read_info(client: tutti.Client, workflow_id: str) -> dict[str, Any] | None:
+    """What `create` stored with the workflow. None if the workflow does not exist."""
+    try:
+        metadata = client.get(f"workflows/{workflow_id}/versions/default")["metadata"]
+    except NotFound:
+        return None
+    if "metaflow" not in metadata:
+        raise MetaflowException(f"The workflow *{workflow_id}* exists on Tutti, but is not a Metaflow flow. Choose another name with --name.")
+    return dict(metadata["metaflow"])
+
+
+class Deployment:
+    def __init__(self, client: tutti.Client, workflow_id: str) -> None:
+        info = read_info(client, workflow_id)
+        if info is None:
+            raise MetaflowException(f"*{workflow_id}* is not deployed on Tutti. Deploy it with: tutti create")
+        self._client = client
+        self.workflow_id = workflow_id
+        self.info = info
+
+    def run(self, run_id: str) -> tutti.Run[Any]:
+        """Accepts Metaflow's run ID or Tutti's instance number."""
+        instance = run_id.removeprefix(self.info["run_prefix"])
+        if not instance.isdecimal():
+            raise MetaflowException(f"*{run_id}* is not a run of *{self.workflow_id}*, whose run IDs start with {self.info['run_prefix']}")
+        return self._client.get_run(self.workflow_id, int(instance))
+
+    def status(self, run_id: str) -> str:
+        status = self.run(run_id).status()
+        return _STATUSES.get(status, status)
+
+    def trigger(self, params: dict[str, str]) -> str:
+        return f"{self.info['run_prefix']}{self._client.submit(self.workflow_id, params).instance_id}"
+
+    def runs(self, limit: int) -> list[tuple[str, str]]:
+        """The ID and status of the newest runs."""
+        instances = itertools.islice(pages(self._client, f"workflows/{self.workflow_id}/instances?first=100"), limit)
+        found = sorted(((instance["workflow_instance_id"], instance["status"]) for instance in instances), reverse=True)
+        return [(f"{self.info['run_prefix']}{number}", _STATUSES.get(status, status)) for number, status in found]
+
+    def delete(self) -> None:
+        self._client.request("DELETE", f"workflows/{self.workflow_id}")

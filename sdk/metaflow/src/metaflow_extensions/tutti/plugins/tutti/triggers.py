@@ -1,0 +1,62 @@
+"""Translates `@schedule`, `@trigger` and `@trigger_on_finish`."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from metaflow import current
+from metaflow.exception import MetaflowException
+
+from .parameters import flow_parameters
+
+
+def finish_signal(*names: str | None) -> str:
+    return ".".join(filter(None, ("metaflow", *names, "end")))
+
+
+def time_triggers(flow: Any) -> list[dict[str, str]]:
+    triggers = []
+    for decorator in flow._flow_decorators.get("schedule", []):
+        if decorator.schedule:
+            # Six fields are EventBridge's form, which is Quartz without the seconds.
+            cron = f"0 {decorator.schedule}" if len(decorator.schedule.split()) == 6 else decorator.schedule
+            triggers.append({"type": "CRON", "cron": cron, "timezone": decorator.timezone or "UTC"})
+    return triggers
+
+
+def _declared_events(flow: Any, name: str) -> list[dict[str, Any]]:
+    events = []
+    for decorator in flow._flow_decorators.get(name, []):
+        if decorator.options:
+            raise MetaflowException(f"The options of *@{name}* are not supported on Tutti.")
+        decorator.format_deploytime_value()
+        events += decorator.triggers
+    return events
+
+
+def _finish_event(event: dict[str, Any]) -> dict[str, Any]:
+    project, branch = event.get("project") or current.get("project_name"), event.get("branch") or current.get("branch_name")
+    if bool(project) != bool(branch):
+        raise MetaflowException(f"*@trigger_on_finish* names {event['flow']} with only one of project and project_branch. Set both.")
+    return {"name": finish_signal(project, branch, event["flow"]), "type": "run", "parameters": {}}
+
+
+def events(flow: Any) -> list[dict[str, Any]]:
+    """The signals that together start a run. `parameters` maps a parameter of the flow to a parameter of the signal."""
+    names = [parameter.name.lower() for parameter in flow_parameters(flow).values()]
+    declared = _declared_events(flow, "trigger")
+    found = []
+    for event in declared:
+        mapping = {name.lower(): key for name, key in (event.get("parameters") or {}).items()}
+        if unknown := sorted(set(mapping) - set(names)):
+            raise MetaflowException(f"*@trigger* sets the parameter *{unknown[0]}*, which the flow does not have.")
+        if len(declared) == 1 and not mapping:
+            mapping = dict(zip(names, names, strict=True))
+        found.append({"name": event["name"], "type": "event", "parameters": mapping})
+    found += map(_finish_event, _declared_events(flow, "trigger_on_finish"))
+    for event in found:
+        for name in (event["name"], *event["parameters"].values()):
+            if not re.fullmatch(r"[\w./@-]+", name, re.ASCII):
+                raise MetaflowException(f"The name *{name}* in a trigger may contain only letters, digits and the characters _ . / @ -")
+    return found

@@ -1,0 +1,107 @@
+"""Flows that are deployed and run with real Metaflow."""
+
+import json
+
+import pytest
+from harness import eventually
+from metaflow import Deployer, Flow, Run, namespace
+from metaflow.cards import get_cards
+from metaflow.runner.deployer import DeployedFlow
+
+namespace(None)
+
+
+def deploy(flows, name):
+    return Deployer(str(flows / name), cwd=str(flows), pylint=False).tutti().create()
+
+
+def errors(node, triggered):
+    return node.tutti("errors", triggered.deployer.name, triggered.name.rpartition("-")[2], "-o", "text", code=None).stdout
+
+
+def finished(node, triggered, status="SUCCEEDED"):
+    triggered.wait_for_completion(timeout=120)
+    assert triggered.status == status, errors(node, triggered)
+    return triggered.run
+
+
+@pytest.fixture(scope="module")
+def producer(flows):
+    return deploy(flows, "producer.py")
+
+
+def test_switches_and_loops_inside_branches_and_loops(node, flows):
+    run = finished(node, deploy(flows, "shapes.py").trigger())
+    assert run.data.labels == ["small 1", "large 3", "detour"]
+    assert len(list(run["count"])) == 4
+
+
+def test_parameters_and_decorators(node, flows, command, tmp_path):
+    node.ok("PUT", "/secrets?name=db/password", {"value": "hunter22"})
+    node.ok("PUT", "/secrets?name=db/login", {"value": '{"LOGIN": "analyst"}'})
+    assert "does not reserve cpu" in command("decorated.py", "create", "--tag", "nightly").stderr
+    command("decorated.py", "trigger", "--learning-rate", "0.25", "--note", "", "--run-id-file", tmp_path / "id")
+    run_id = (tmp_path / "id").read_text()
+    run = finished(node, DeployedFlow.get_triggered_run("Decorated", run_id, impl="tutti"))
+    start = run["start"].task
+    assert [start.data.owner, start.data.rate, start.data.grid, start.data.missing, start.data.note] == ["$HOME ${x}", 0.25, {"a": 1}, None, ""]
+    assert start.data.source == (flows / "decorated.py").read_text()
+    assert start.data.seen == ["$prod", 8, 7, True]
+    assert start.stdout == "hello from start\n"
+    assert run.data.problems == ["FailureHandledByCatch", "TimeoutException"]
+    assert "nightly" in run.tags
+    assert "<html" in get_cards(start)[0].get()
+    assert [file["name"] for file in node.get("/workflows/Decorated/instances/1/runs/1/files")["files"]] == ["card-1-blank.html"]
+    [trigger] = node.get("/workflows/Decorated/versions/active")["workflow"]["time_triggers"]
+    assert (trigger["cron"], trigger["timezone"]) == ("0 0 3 29 2 ? *", "Europe/Berlin")
+    assert command("decorated.py", "list-runs", "--succeeded").stdout == f"{run_id} SUCCEEDED\n"
+
+
+def test_a_failed_run_restarts_from_the_failed_task(node, producer, command, tmp_path):
+    (tmp_path / "broken-b").touch()
+    triggered = producer.trigger(directory=str(tmp_path))
+    finished(node, triggered, "FAILED")
+    assert "ValueError: cannot process b" in errors(node, triggered)
+    (tmp_path / "broken-b").unlink()
+    command("producer.py", "resume", triggered.name)
+    eventually(lambda: triggered.status == "SUCCEEDED", 120)
+    assert triggered.run.data.done == ["a", "b"]
+    assert sorted((tmp_path / "calls").read_text().split()) == ["a", "b", "b"]
+    assert (tmp_path / "hooks").read_text().split() == ["False", "True"]
+
+
+def test_an_event_starts_a_flow_whose_end_starts_another(node, flows, producer, tmp_path):
+    deploy(flows, "consumer.py")
+    node.ok("POST", "/signals", {"name": "orders.ready", "params": {"directory": str(tmp_path)}})
+    eventually(lambda: node.get("/workflows/Consumer/instances/1/runs/1/status")["status"] == "SUCCEEDED", 120)
+    consumer = Flow("Consumer").latest_run
+    assert consumer.data.upstream == ["a", "b"]
+    assert Run(consumer.trigger.run.pathspec).trigger.event.name == "orders.ready"
+
+
+def test_terminate_and_delete(node, flows, command, tmp_path):
+    (tmp_path / "wait").touch()
+    deployed = Deployer(str(flows / "producer.py"), cwd=str(flows), pylint=False).tutti(name="stoppable").create()
+    recovered = DeployedFlow.from_deployment("stoppable", impl="tutti")
+    assert recovered.production_token == deployed.production_token
+    triggered = recovered.trigger(directory=str(tmp_path))
+    eventually((tmp_path / "calls").exists, 120)
+    assert triggered.is_running
+    triggered.terminate()
+    finished(node, triggered, "ABORTED")
+    eventually(lambda: "stoppable" in [flow.name for flow in DeployedFlow.list_deployed_flows("Producer", impl="tutti")])
+    eventually(lambda: node.get("/runs?workflow=stoppable&status=stopped")["elements"])
+    assert deployed.delete()
+    assert "not deployed" in command("producer.py", "--name", "stoppable", "status", triggered.name, code=1).stderr
+
+
+def test_an_unsupported_feature_is_rejected_by_name(node, command):
+    assert "num_parallel, which is not supported" in command("gang.py", "create", code=1).stderr
+    assert node.call("GET", "/workflows/Gang/versions/latest").status == 404
+
+
+def test_only_json_prints_a_valid_definition(node, command, tmp_path):
+    definition = json.loads(command("dag/nested_foreach_flow.py", "create", "--only-json").stdout)
+    definition["properties"]["owner"] = "ana"
+    node.tutti("validate", node.file(json.dumps(definition), "flow.json"))
+    assert node.call("GET", "/workflows/Nested/versions/latest").status == 404

@@ -1,0 +1,3 @@
+# shellcheck shell=bash
+# Metaflow and its compliance kit, in build/metaflow.
+make_environment metaflow
