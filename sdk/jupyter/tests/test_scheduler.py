@@ -1,0 +1,107 @@
+"""The requests of JupyterLab's forms, against a real Jupyter server and a node that requires authentication."""
+
+import pytest
+from harness import eventually
+from lab_harness import PAPERMILL, running_lab, write_notebook
+from login_harness import LoginNode
+from role_harness import User
+
+FORM = {"name": "Sales report", "input_uri": "report.ipynb", "runtime_environment_name": "default", "output_formats": ["ipynb", "html"]}
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    started = LoginNode(tmp_path_factory.mktemp("node"), "--papermill", PAPERMILL, "--sandbox", "off")
+    yield started
+    started.stop()
+
+
+@pytest.fixture(scope="module")
+def root(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("lab") / "root"
+    directory.mkdir()
+    write_notebook(directory / "report.ipynb", "region = 'none'\nlimit = 0", "print('result', region, limit + 1)\nassert limit >= 0")
+    write_notebook(directory / "endless.ipynb", "pass", "import time\ntime.sleep(600)")
+    return directory
+
+
+@pytest.fixture(scope="module")
+def lab(node, root):
+    with running_lab(root, TUTTI_SERVER=node.url, TUTTI_TOKEN=User(node, "bob", "edit namespace:jupyter.bob.").token) as started:
+        yield started
+
+
+def job_with_status(lab, job_id, *statuses):
+    def probe():
+        job = lab.call("GET", f"jobs/{job_id}")[1]
+        return job if job.get("status") in statuses else None
+
+    return eventually(probe, 180)
+
+
+def downloaded(lab, root, job_id, text):
+    """The formats whose file contains the text, once both have it."""
+    lab.ok("GET", f"jobs/{job_id}/download_files")
+
+    def formats():
+        files = lab.ok("GET", f"jobs/{job_id}")["job_files"]
+        found = [file["file_format"] for file in files if file["file_path"] and text in (root / file["file_path"]).read_text()]
+        return found if len(found) == 2 else None
+
+    return eventually(formats)
+
+
+def listed(lab, query=""):
+    return [job["job_id"] for job in lab.ok("GET", f"jobs?{query}")["jobs"]]
+
+
+def test_a_job_runs_once_with_its_parameters_and_can_be_deleted(lab, root):
+    form = FORM | {"parameters": {"region": "north $HOME", "limit": "41"}, "idempotency_token": "once"}
+    job_id = lab.ok("POST", "jobs", form)["job_id"]
+    assert lab.ok("POST", "jobs", form)["job_id"] == job_id
+    job = job_with_status(lab, job_id, "COMPLETED", "FAILED")
+    assert (job["status"], job["name"], job["parameters"]) == ("COMPLETED", "Sales report", form["parameters"]), job["status_message"]
+    assert downloaded(lab, root, job_id, "result north $HOME 42") == ["ipynb", "html"]
+    eventually(lambda: job_id in listed(lab, "status=completed"))
+    lab.ok("DELETE", f"jobs/{job_id}")
+    eventually(lambda: job_id not in listed(lab))
+
+
+def test_a_job_can_be_stopped(lab):
+    job_id = lab.ok("POST", "jobs", FORM | {"input_uri": "endless.ipynb"})["job_id"]
+    job_with_status(lab, job_id, "IN_PROGRESS")
+    lab.ok("PATCH", f"jobs/{job_id}", {"status": "STOPPED"})
+    assert job_with_status(lab, job_id, "STOPPED")["end_time"]
+
+
+def test_a_definition_can_be_paused_started_and_deleted(lab, node, root):
+    form = FORM | {"schedule": "0 3 29 2 *", "timezone": "Europe/Berlin", "parameters": {"limit": "1"}}
+    key = lab.ok("POST", "job_definitions", form)["job_definition_id"]
+    active = f"/workflows/jupyter.bob.{key}/versions/active"
+    assert node.get(active)["workflow"]["time_triggers"][0]["timezone"] == "Europe/Berlin"
+    lab.ok("PATCH", f"job_definitions/{key}", {"active": False})
+    assert "time_triggers" not in node.get(active)["workflow"]
+    [described] = eventually(lambda: lab.ok("GET", "job_definitions")["job_definitions"])
+    assert (described["job_definition_id"], described["active"], described["schedule"]) == (key, False, "0 3 29 2 *")
+
+    job_id = lab.ok("POST", f"job_definitions/{key}/jobs", {"parameters": {"limit": "-5"}})["job_id"]
+    job = job_with_status(lab, job_id, "COMPLETED", "FAILED")
+    assert (job["status"], job["parameters"], job["job_definition_id"]) == ("FAILED", {"limit": "-5"}, key)
+    assert downloaded(lab, root, job_id, "result none -4") == ["ipynb", "html"]
+    eventually(lambda: listed(lab, f"job_definition_id={key}") == [job_id])
+    lab.ok("DELETE", f"job_definitions/{key}")
+    assert node.call("GET", active).status == 404
+
+
+@pytest.mark.parametrize("schedule", ["* * * * *", "5 * * * *", "0 9 * * *", "0 9 * * 0", "0 9 * * MON-FRI", "0 9 31 * *"])
+def test_each_interval_of_the_form_is_accepted(lab, schedule):
+    key = lab.ok("POST", "job_definitions", FORM | {"schedule": schedule, "timezone": "UTC"})["job_definition_id"]
+    lab.ok("DELETE", f"job_definitions/{key}")
+
+
+@pytest.mark.parametrize(("change", "message"), [({"input_uri": "absent.ipynb"}, "absent.ipynb"), ({"parameters": {"ids": "[1, 'a']"}}, "ids"),
+                                                 ({"runtime_environment_name": "locked"}, "uv.lock")])
+def test_an_invalid_form_is_explained(lab, change, message):
+    status, response = lab.call("POST", "jobs", FORM | change)
+    assert status == 500
+    assert message in response["message"]

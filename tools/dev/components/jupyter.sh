@@ -1,0 +1,3 @@
+# shellcheck shell=bash
+# JupyterLab with jupyter-scheduler, in build/jupyter.
+make_environment jupyter
