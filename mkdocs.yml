@@ -50,6 +50,8 @@ nav:
       - Build pipelines:
           - guide/python.md
           - guide/java.md
+          - guide/metaflow.md
+          - guide/jupyter.md
           - guide/workflows.md
           - guide/schedules.md
           - guide/pipelines.md
@@ -81,6 +83,7 @@ nav:
       - Extend:
           - guide/workers.md
           - guide/services.md
+          - guide/agents.md
           - guide/sinks.md
   - Operate:
       - Deploy:

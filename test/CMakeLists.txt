@@ -112,6 +112,13 @@ if(Python3_FOUND)
            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(java_sdk PROPERTIES LABELS e2e TIMEOUT 1800 COST 150
     ENVIRONMENT TUTTI_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  foreach(name metaflow jupyter)
+    add_test(NAME ${name}
+             COMMAND build/${name}/bin/pytest -q -rsf -p no:cacheprovider sdk/${name}/tests
+             WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+    set_tests_properties(${name} PROPERTIES LABELS e2e TIMEOUT 1800 COST 100 RESOURCE_LOCK cluster
+      ENVIRONMENT TUTTI_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  endforeach()
   # Two cores bear only one of these beside e2e.
   set_tests_properties(python_sdk data_steps java_sdk PROPERTIES RESOURCE_LOCK cluster)
   add_executable(tutti-test-service e2e/service/main.cpp)

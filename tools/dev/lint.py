@@ -19,6 +19,7 @@ from concurrent.futures import ThreadPoolExecutor
 EXEMPT = pathlib.Path("tools/dev/lint_exempt.txt")
 BUILD = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else "build/dev")
 TOOLS = pathlib.Path("build/lint/bin")
+EXTENSIONS = ("sdk/metaflow/src/", "sdk/jupyter/src/")
 SDK_USERS = ("sdk/python/src/", "examples/python/")
 # clang-tidy walks a syntax tree of gigabytes; huge pages save most of its page faults.
 HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}
@@ -105,7 +106,8 @@ def lint_cpp(files: list[str]) -> list[str]:
 
 
 def lint_python(files: list[str]) -> list[str]:
-    folders = grouped([x for x in files if not x.startswith(("test/", *SDK_USERS, "sdk/python/tests/", "sdk/java/tests/"))], os.path.dirname)
+    sources = [x for x in files if not re.match(r"test/|sdk/\w+/tests/", x)]
+    folders = grouped([x for x in sources if not x.startswith(SDK_USERS + EXTENSIONS)], os.path.dirname)
     calls = [["ruff", "check", "--quiet", "--no-cache", *files]] if files else []
     calls += [["mypy", "--strict", "--no-error-summary", "--ignore-missing-imports", "--follow-imports=silent",
                "--scripts-are-modules", "--untyped-calls-exclude=nodes", "--cache-dir=/dev/null", *x]
@@ -114,7 +116,13 @@ def lint_python(files: list[str]) -> list[str]:
     if package := [x for x in files if x.startswith(SDK_USERS)]:
         calls.append(["mypy", "--strict", "--no-error-summary", "--python-executable=build/python/bin/python",
                       "--disable-error-code=import-untyped", f"--cache-dir={BUILD}/lint/mypy", *package])
-    done = [subprocess.run([str(TOOLS / x[0]), *x[1:]], capture_output=True, text=True, check=False) for x in calls]
+    # Metaflow and jupyter-scheduler have no usable types.
+    if extensions := [x for x in files if x.startswith(EXTENSIONS)]:
+        calls.append(["mypy", "--strict", "--no-error-summary", "--ignore-missing-imports", "--allow-untyped-decorators",
+                      "--explicit-package-bases", f"--cache-dir={BUILD}/lint/mypy-extensions", *extensions])
+    variables = os.environ | {"MYPYPATH": os.pathsep.join(["sdk/python/src", *EXTENSIONS])}
+    done = [subprocess.run([str(TOOLS / x[0]), *x[1:]], env=variables if "--explicit-package-bases" in x else None,
+                           capture_output=True, text=True, check=False) for x in calls]
     return [x.stdout + x.stderr for x in done if x.returncode != 0]
 
 
