@@ -53,6 +53,27 @@ bool is_unreadable(const shaped_key& key, const entry& item, const node& map, co
   return !trial.empty() || (key.read && !trial.hints().empty());
 }
 
+/// The expansion of an alias keeps the positions of the keys below its anchor.
+// NOLINTNEXTLINE(misc-no-recursion): the depth of a document is limited
+bool has_key_between(const node& tree, place first, place last) {
+  auto found = false;
+  for (const auto& item : tree.items)
+    found = found || has_key_between(item, first, last);
+  for (const auto& item : tree.entries)
+    found = found || (first < item.key.at && item.key.at <= last)
+            || (item.key.text != "defaults" && has_key_between(item.value, first, last));
+  return found;
+}
+
+/// Whether jobs take their keys from `defaults` through an alias, as in `<<: *defaults`.
+bool is_anchor_for_jobs(const entry& defaults, const node& owner) {
+  const auto* jobs = owner.find("jobs");
+  const auto* last = &defaults;
+  while (!last->value.entries.empty())
+    last = &last->value.entries.back();
+  return jobs != nullptr && has_key_between(jobs->value, defaults.key.at, last->key.at);
+}
+
 } // namespace
 
 bool json_members::take(const entry& item, param_collector& params) {
@@ -71,6 +92,13 @@ bool json_members::take(const entry& item, param_collector& params) {
     in_.out.hint(item.key.at, path{where_, key->name},
                  "the document reads a param of this name, so this is only that param, and not the "
                  "setting; put a type in its key, or rename the param");
+    params.add(item, where_);
+    return true;
+  }
+  if (key->home == member_home::defaults && is_anchor_for_jobs(item, map_)) {
+    in_.out.hint(item.key.at, path{where_, key->name},
+                 "jobs refer to an anchor in this map, so it is an ordinary param and applies only "
+                 "to those jobs; to apply it to all jobs, remove the aliases");
     params.add(item, where_);
     return true;
   }

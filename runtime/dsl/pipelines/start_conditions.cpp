@@ -7,11 +7,24 @@
 
 namespace tutti::dsl {
 
+namespace {
+
+/// Such as `in.csv`, `data/in` or `s3://bucket/in`, none of which can be true or false.
+bool looks_like_file_name(std::string_view text) {
+  constexpr auto npos = std::string_view::npos;
+  return text.find_first_of("./") != npos && text.find_first_of(" ()[]<>=!&|?$'\"") == npos
+         && text.find("__") == npos && !text.starts_with("params.")
+         && !text.starts_with("Boolean.");
+}
+
+} // namespace
+
 bool is_condition(const node& value) {
   const auto kind = value.kind == node_kind::scalar ? resolve(value).kind : scalar_kind::none;
   // A path is the input file of dd, and cannot start an expression.
   return kind == scalar_kind::boolean
-         || (kind == scalar_kind::text && !value.text.starts_with('/'));
+         || (kind == scalar_kind::text && !value.text.starts_with('/')
+             && !looks_like_file_name(value.text));
 }
 
 boost::json::value read_condition(const node& value, const path& where, const form_context& ctx) {
