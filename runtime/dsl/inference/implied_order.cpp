@@ -20,11 +20,13 @@ constexpr std::string_view reference_letters
 /// Finds the jobs whose outputs the params of one job always read.
 class output_references {
 public:
-  output_references(const model::param_map& own, std::string_view condition, const reading& in)
+  output_references(const model::step& step, const model::param_map& own, const reading& in)
     : own_(own),
       in_(in) {
-    add_params(own);
-    add_expression(condition);
+    // A job that waits for a signal evaluates its params later, and may rely on that for its order.
+    if (!step.signal_dependencies)
+      add_params(own);
+    add_expression(step.run_if.value_or(""));
   }
 
   const std::set<std::string>& job_ids() const { return job_ids_; }
@@ -122,10 +124,9 @@ void add_implied_order(std::vector<job>& jobs, const reading& in) {
     auto& step = x.step;
     if (step.runs_on)
       continue;
-    // A job that waits for a signal evaluates its params later, and may rely on that for its order.
-    if (step.params && !step.signal_dependencies) {
+    if (step.params) {
       const auto params = model::step_types::params_with_references(step);
-      const output_references read{params, step.run_if.value_or(""), in};
+      const output_references read{step, params, in};
       for (const auto& id : read.job_ids())
         if (const auto source = earlier.find(id);
             source != earlier.end() && !in.trigger_signals.contains(id))
