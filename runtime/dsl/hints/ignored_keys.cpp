@@ -62,6 +62,9 @@ std::string ignored_setting_text(const entry& item, std::optional<model::step_ki
   if (key == "wait_timeout" && kind)
     return "this is an ordinary param; next to wait_for or depends_on_past, it takes a duration "
            "such as 6h";
+  if (key == "approval" && (item.value.find("prompt") || item.value.find("approvers")))
+    return "here the key is an ordinary param, so NOBODY is asked; write the approval as a job of "
+           "its own, without a type";
   if (kind == model::step_kind::step) {
     const auto cause = key == "retry" ? unknown_field_text(item.value, retry_words)
                        : key == "retry_policy"
