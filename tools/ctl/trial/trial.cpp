@@ -48,13 +48,22 @@ void redirect_subworkflows(std::vector<model::step>& steps, const std::set<std::
   }
 }
 
+/// Loops contain the notifications of their approvals.
+// NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
+void remove_hooks(std::vector<model::step>& steps) {
+  std::erase_if(steps, [](const model::step& step) { return step.runs_on.has_value(); });
+  for (auto& step : steps)
+    if (step.steps)
+      remove_hooks(*step.steps);
+}
+
 /// The triggers stay in the definition, because the dates of a run depend on them.
 void isolate_trial(model::workflow_create_request& request, const std::string& user) {
   constexpr std::int64_t concurrent_trials = 20;
   auto& workflow = request.workflow;
   workflow.id = trial_id(workflow.id, user);
   workflow.trial = true;
-  std::erase_if(workflow.steps, [](const model::step& step) { return step.runs_on.has_value(); });
+  remove_hooks(workflow.steps);
   for (auto& step : workflow.steps) {
     step.depends_on_past.reset();
     if (!step.signal_dependencies)
