@@ -36,13 +36,21 @@ status workflow_processor::on(const check_past_step& request) {
   if (!summary)
     return summary.error();
   // An instance that retention has removed holds nothing up.
-  if (!*summary || (*summary)->status == model::run_status::succeeded)
+  if (!*summary || (*summary)->status == model::run_status::succeeded) {
     send(request.step, past_step_checked{.step_uuid = request.step_uuid, .complete = true});
-  else if ((*summary)->queued) // It may need the slot of the run that would wait for it.
+    return unit{};
+  }
+  auto [instance, run_id] = **run;
+  // A queued run may need the slot of the run that would wait for it. An older instance cannot be
+  // waiting for it, and frees a slot; a resumed workflow may have a free one.
+  const auto is_older = [&](run_ref other) { return other.first < request.instance_id; };
+  if ((*summary)->queued && !mem_.state.paused && std::ranges::none_of(mem_.running, is_older))
+    --run_id; // The run before the restart decides.
+  if (run_id == 0)
     send(request.step,
          past_step_checked{.step_uuid = request.step_uuid, .failure = "is still queued"});
   else
-    send(instance_entity(mem_.state.workflow_id, (*run)->first, (*run)->second), request);
+    send(instance_entity(mem_.state.workflow_id, instance, run_id), request);
   return unit{};
 }
 
