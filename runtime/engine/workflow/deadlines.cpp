@@ -90,7 +90,7 @@ status workflow_processor::report_late_run(const late_run& late) {
     return found.error();
   auto& summary = *found;
   if (!summary || summary->reported_late || is_terminal(summary->status)
-      || (summary->queued && late.due_time == watch.queued_due))
+      || (summary->queued && late.due_time <= watch.queued_due))
     return unit{};
   const auto definition = definition_of(summary->version_id);
   if (!definition)
@@ -101,7 +101,8 @@ status workflow_processor::report_late_run(const late_run& late) {
     const auto started = start_alert_run(late.alert);
     if (!started || !*started)
       return started ? status{unit{}} : status{started.error()};
-    watch.queued_due = late.due_time;
+    if (summary->queued)
+      watch.queued_due = late.due_time;
   }
   summary->reported_late = true;
   summaries_[run] = std::move(*summary);

@@ -33,7 +33,7 @@ public:
       if (const auto end_time = check_run(active, 0); next_free == 0 || end_time < next_free)
         next_free = end_time;
     for (const auto& queued : unfinished_runs('Q', state_.queue_floor))
-      if (queued.summary.due_time != state_.deadlines.queued_due)
+      if (queued.summary.due_time > state_.deadlines.queued_due)
         check_run(queued, next_free);
     check_missing_run();
     if (state_.active_count + state_.queued_count > 0)
