@@ -98,14 +98,13 @@ void run_processor::start_hooks() {
   const auto overall = overall_result(own);
   const auto& spec = mem_.run->spec;
   const auto nothing_new = spec.start_steps.empty() && spec.baseline_status == overall;
-  if (nothing_new)
-    return;
   std::int64_t timeout_ms = 0;
   for (std::size_t at = 0; at < mem_.steps.size(); ++at) {
     const auto& hook = definition_at(at);
     const auto starts_earlier = hook.hook_for || hook.runs_on == model::run_result::late;
-    if (starts_earlier ? !mem_.steps[at].started
-                       : !model::hook_runs_on(hook, hook_condition_of(overall)))
+    // With nothing new, no hook starts, but one that an event has started still gets its deadline.
+    if (starts_earlier || nothing_new ? !mem_.steps[at].started
+                                      : !model::hook_runs_on(hook, hook_condition_of(overall)))
       continue;
     timeout_ms = std::max(timeout_ms, hook_deadline_ms(hook, *mem_.run));
     if (!mem_.steps[at].started)
