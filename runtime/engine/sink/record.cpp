@@ -49,6 +49,9 @@ event_path event_path_of(const run_context& run, std::string step_id, std::int64
 
 std::optional<logged_event> event_of_run(const run_context& run, event_path path,
                                          const surroundings& ctx) {
+  // Instance 0 only holds the `on_late` hooks of runs that have not started.
+  if (!run.loop && run.spec.instance_id == 0)
+    return std::nullopt;
   if (std::ranges::none_of(ctx.sinks->sinks,
                            [&](const auto& sink) { return selects_scope(sink, path); }))
     return std::nullopt;
