@@ -1,5 +1,6 @@
 #include "runtime/engine/purge/tables.hpp"
 
+#include "runtime/engine/rows/row_key.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/tables.hpp"
 #include "runtime/model/ids.hpp"
@@ -46,6 +47,15 @@ void add_iteration_ranges(std::vector<key_range>& ranges, rows::table_id table,
                         prefix + model::range_key(span.last + 1));
 }
 
+/// Instance 0 has no blobs of its own: those with that number are the workflow's bundles.
+std::vector<key_range> ranges_of_alert_run(const std::string& workflow_id, std::int64_t run_id) {
+  std::vector<key_range> ranges;
+  for (const auto table : run_expiry_order)
+    ranges.push_back(rows::range_of_prefix(
+      rows::key_builder{table}.text(workflow_id).number(std::int64_t{0}).number(run_id).key));
+  return ranges;
+}
+
 } // namespace
 
 std::vector<key_range> ranges_of_workflow(std::span<const rows::table_info> tables,
@@ -78,6 +88,9 @@ std::vector<key_range> ranges_of_loops(std::int64_t internal_id, const instance_
 std::vector<key_range> ranges_of_instances(std::span<const rows::table_info> tables,
                                            const std::string& workflow_id, std::int64_t internal_id,
                                            const instance_span& span, bool has_iterations) {
+  // Instances count from 1. This span stands for the run `last` of instance 0.
+  if (span.first == 0)
+    return ranges_of_alert_run(workflow_id, span.last);
   std::vector<key_range> ranges;
   for (const auto table : run_expiry_order)
     ranges.push_back(range_of_runs(table, workflow_id, span));

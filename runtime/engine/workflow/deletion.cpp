@@ -79,6 +79,7 @@ void workflow_processor::begin_deletion(const std::string& author) {
   left.internal_id = state.internal_id;
   left.deleted_instance_id = left.latest_instance_id = state.latest_instance_id;
   left.has_schedule_entity = state.has_schedule_entity;
+  left.deadlines.alert_runs = state.deadlines.alert_runs;
   left.retention.removed_end_time = last_end;
   left.deletion
     = workflow_deletion{.author = author, .begin_time = ctx_.now, .internal_id = state.internal_id};

@@ -282,8 +282,16 @@ result<instance_runs> workflow_processor::runs_of(slice_budget& budget,
   }
 }
 
-/// Looks at an instance below the cursor, which may be gone by now.
+/// Looks at an instance below the cursor, which may be gone by now. A negative number stands for
+/// that run of instance 0, which has expired.
 status workflow_processor::revisit(retention_sweep& sweep, std::int64_t instance) {
+  if (instance < 0) {
+    const auto run = instance_entity(mem_.state.workflow_id, 0, -instance);
+    sweep.budget.spend(0);
+    sweep.requests[shard_of(run, ctx_.options->shards)].spans.push_back(
+      {.first = 0, .last = run.run_id});
+    return unit{};
+  }
   const auto runs = runs_of(sweep.budget, instance);
   if (!runs)
     return runs.error();

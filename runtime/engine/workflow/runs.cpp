@@ -8,9 +8,22 @@
 /// The life of a run as its workflow records it: admitted, launched, ended, forgotten.
 namespace tutti::engine {
 
+namespace {
+
+/// The runs of instance 0 are in no list, so they expire even if the workflow keeps all others.
+constexpr time_ms alert_run_age_max_ms = time_ms{7} * 86'400'000;
+
+} // namespace
+
 status workflow_processor::on(const run_ended& x) {
-  if (x.instance_id == 0 && x.hooks_failed.value_or(false) && mem_.state.latest_version != 0)
-    note("maestro", "The on_late hook failed, so nobody may have been notified");
+  if (x.instance_id == 0 && mem_.state.latest_version != 0) {
+    if (x.hooks_failed.value_or(false))
+      note("maestro", "The on_late hook failed, so nobody may have been notified");
+    const auto expiry = ctx_.now
+                        + std::min(mem_.state.retention.policy.max_age_ms, alert_run_age_max_ms);
+    remind(-x.run_id, expiry);
+    plan_sweep(expiry);
+  }
   auto summary = summary_of({x.instance_id, x.run_id});
   if (!summary)
     return summary.error();
