@@ -304,8 +304,7 @@ void executor::on_look_around() {
 }
 
 void executor::doubt_queue() {
-  for (auto& one : queue_.take_all())
-{
+  for (auto& one : queue_.take_all()) {
     if (is_superseded(one))
       continue;
     if (one.job.awaits_placement)
