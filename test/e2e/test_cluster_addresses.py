@@ -103,7 +103,7 @@ def test_a_cluster_is_created_once_and_survives_new_addresses_and_a_lost_disk(de
     eventually(lambda: "tutti node remove 1" in deployment.log(0))
     deployment[1].ok("POST", "/cluster/nodes/1/actions/remove")
     assert deployment[0].get("/node")["node"] == 4
-    assert [workflow["workflow_id"] for workflow in deployment[0].get("/workflows?partial=false")["elements"]] == ["kept"]
+    assert [workflow["workflow_id"] for workflow in deployment[0].get("/workflows")["elements"]] == ["kept"]
 
 
 def test_a_node_whose_join_list_has_only_itself_does_not_create_a_cluster(tmp_path):

@@ -1,6 +1,7 @@
 """Six nodes in three zones: two replica groups, so every node reads half of the shards from others."""
 
 import contextlib
+import json
 import signal
 
 import pytest
@@ -34,7 +35,7 @@ def is_settled(nodes):
 def all_pages(node, path):
     elements, cursor = [], ""
     while True:
-        page = node.get(f"{path}&partial=false&cursor={cursor}")
+        page = node.get(f"{path}&cursor={cursor}")
         elements += page["elements"]
         if not page["page_info"]["has_next_page"]:
             return elements
@@ -71,7 +72,7 @@ def test_each_replica_group_has_one_node_in_each_zone(nodes):
     status = nodes[0].get("/cluster")
     assert sorted((member["group"], member["zone"]) for member in status["nodes"]) == [
         (group, zone) for group in (0, 1) for zone in "abc"]
-    assert status["warnings"] == []
+    eventually(lambda: nodes[0].get("/cluster")["warnings"] == [])
 
 
 @pytest.mark.parametrize("size", [3, 200])
@@ -85,7 +86,7 @@ def test_lists_are_complete_and_ordered_in_both_groups(nodes, size):
         assert len({(run["workflow_id"], run["workflow_instance_id"]) for run in runs}) == len(runs)
         assert len(runs) == len(WORKFLOWS) + BUSY_RUNS
         assert [run["end_time"] for run in runs] == sorted((run["end_time"] for run in runs), reverse=True)
-        assert node.get("/workflows?first=1&partial=false")["total_count"] == len(WORKFLOWS)
+        assert node.get("/workflows?first=1")["total_count"] == len(WORKFLOWS)
 
 
 def test_a_bad_value_of_partial_is_rejected(nodes):
@@ -100,23 +101,30 @@ def test_the_loss_of_a_zone_stops_no_shard(nodes):
 
 
 def test_without_a_quorum_lists_name_the_missing_shards_and_the_status_names_the_nodes(nodes):
-    victims = members(nodes, group=1)[:2]
-    with killed(nodes, victims):
-        def outages(node):
-            shards = node.get("/cluster")["shards"]
-            return len(shards["without_leader"]) == 4 and 0 not in shards["without_leader"] and shards["unavailable"]
+    *victims, last_of_group = members(nodes, group=1)
+    node = nodes[members(nodes, group=0)[0]]
 
+    def missing_shards(reader):
+        outages = reader.get("/cluster")["shards"].get("unavailable", [])
+        found = [(outage["nodes"], outage["needed"], len(outage["shards"])) for outage in outages]
+        return found == [([victim + 1 for victim in victims], 1, 4)] and outages[0]["shards"]
+
+    with killed(nodes, victims):
         # One reader has a replica of the missing shards, and the other has none.
-        for group in (1, 0):
-            node = nodes[members(nodes, group=group, up=True)[0]]
-            [outage] = eventually(lambda node=node: outages(node))
-            assert (outage["nodes"], outage["needed"]) == ([victim + 1 for victim in victims], 1)
-            for path in LISTS if group == 0 else LISTS[:1]:
-                eventually(lambda node=node, path=path, outage=outage: node.get(path).get("missing_shards") == outage["shards"])
-        listed = {workflow["workflow_id"] for workflow in node.get("/workflows")["elements"]}
+        for reader, paths in ((nodes[last_of_group], LISTS[:1]), (node, LISTS)):
+            missing = eventually(lambda reader=reader: missing_shards(reader))
+            for path in paths:
+                eventually(lambda reader=reader, path=path, missing=missing:
+                           reader.get(f"{path}?partial=true").get("missing_shards") == missing)
+        listed = {workflow["workflow_id"] for workflow in node.get("/workflows?partial=true")["elements"]}
         assert set() < listed < set(WORKFLOWS)
-        for query in ("partial=false", f"workflow={min(set(WORKFLOWS) - listed)}"):
+        # A client that does not know `missing_shards` must not get a partial list.
+        for query in ("", "partial=false", "stale=true", f"partial=true&workflow={min(set(WORKFLOWS) - listed)}"):
             assert node.call_once("GET", f"/api/v3/runs?{query}", None, None).status == 503
-        assert "the list is incomplete" in node.tutti("ps").stderr
+        assert node.get("/workflows?stale=true&partial=true")["missing_shards"]
+        for command in (("ps", "--all"), ("runs",)):
+            done = node.tutti(*command, "-o", "json", code=5)
+            assert "the list is incomplete" in done.stderr
+            assert json.loads(done.stdout)["elements"]
         assert f"bring back 1 of nodes {victims[0] + 1}, {victims[1] + 1}" in node.tutti("cluster", "status").stdout
-    eventually(lambda: "missing_shards" not in node.get("/workflows"))
+    eventually(lambda: "missing_shards" not in node.get("/workflows?partial=true"))

@@ -36,7 +36,7 @@ def is_placed(cluster):
 
 
 def serves(node):
-    status, body = node.call("GET", "/api/v3/workflows?first=200&partial=false")
+    status, body = node.call("GET", "/api/v3/workflows?first=200")
     return node.call("GET", "/readyz")[0] == status == 200 and len(json.loads(body)["elements"]) == WORKFLOWS
 
 

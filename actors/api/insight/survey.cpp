@@ -264,7 +264,8 @@ json_result run_survey(const api_deps& deps, param_reader& params, survey_view v
   return out;
 }
 
-/// In a cluster, a list names the shards that it could not read and returns the rest.
+/// With `partial=true`, a list names the shards that it could not read and returns the rest.
+/// Otherwise it fails, because clients that ignore `missing_shards` would miss rows.
 json_result run_list(const api_deps& deps, param_reader& params, survey_view view, bool is_paged) {
   filter_reader filters{params.asked(), 0};
   const auto partial = lower(filters.text("partial"));
@@ -283,7 +284,7 @@ json_result run_list(const api_deps& deps, param_reader& params, survey_view vie
   if (missing->empty() || (!out && out.error().code == ec::bad_request))
     return out;
   // Any other error may be due to the rows that are missing.
-  if (!out || partial == "false" || missing->size() == deps.rows.shards)
+  if (!out || partial != "true" || missing->size() == deps.rows.shards)
     return error{ec::unavailable,
                  fmt::format("shards [{}] have no leader that this node can reach; try again",
                              fmt::join(*missing, ", "))};

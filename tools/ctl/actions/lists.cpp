@@ -2,6 +2,7 @@
 
 #include "config/options/values.hpp"
 #include "tools/ctl/actions/bulk.hpp"
+#include "tools/ctl/actions/show.hpp"
 #include "tools/ctl/api/paging.hpp"
 #include "tools/ctl/output/pages.hpp"
 
@@ -57,9 +58,10 @@ exit_code show_list(const invocation& call, std::string_view verb_name, std::str
   const auto footer = list_footer(*answer);
   if (!footer.empty())
     form.when_empty = "No matches so far.";
-  print(call, *answer,
-        list_text(elements_of(*answer, "elements"), form, call.how) + footer + form.remarks);
-  return exit_code::ok;
+  const auto page = [&](const json_value& list) {
+    return list_text(elements_of(list, "elements"), form, call.how) + footer + form.remarks;
+  };
+  return show(call, answer, page, "");
 }
 
 exit_code list_failed_runs(const invocation& call) {

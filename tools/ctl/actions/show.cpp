@@ -10,7 +10,8 @@ exit_code show(const invocation& call, const result<json_value>& answer,
   if (!answer)
     return report(call, answer.error(), next);
   print(call, *answer, call.json ? std::string{} : page(*answer));
-  return exit_code::ok;
+  // A script must not take a partial list for a complete one.
+  return member(*answer, "missing_shards").is_null() ? exit_code::ok : exit_code::server_error;
 }
 
 std::string triggers_text(const invocation& call, const std::string& workflow_id) {

@@ -4,18 +4,33 @@
 
 namespace tutti::ctl {
 
+namespace {
+
+/// A partial list is requested only after a failure, because older servers reject the parameter.
+result<json_value> get_page_or_part(const server_link& link, const std::string& target) {
+  auto complete = link.get(target);
+  if (complete || complete.error().code != ec::internal)
+    return complete;
+  auto partial = link.get(target + "&partial=true");
+  return partial ? std::move(partial) : std::move(complete);
+}
+
+} // namespace
+
 result<json_value> get_list(const server_link& link, const std::string& target, std::int64_t count,
                             std::string cursor) {
   const auto get_page = [&](std::int64_t size) {
-    return link.get(target + (target.find('?') == std::string::npos ? "?first=" : "&first=")
-                    + std::to_string(size)
-                    + (cursor.empty() ? "" : "&cursor=" + client::percent_encode(cursor)));
+    const auto query = "first=" + std::to_string(size)
+                       + (cursor.empty() ? "" : "&cursor=" + client::percent_encode(cursor));
+    return get_page_or_part(link,
+                            target + (target.find('?') == std::string::npos ? "?" : "&") + query);
   };
   auto all = get_page(count);
   if (!all || !member(*all, "elements").is_array() || !member(*all, "page_info").is_object())
     return all;
   auto& elements = all->as_object().at("elements").as_array();
   auto& info = all->as_object().at("page_info");
+  auto missing_shards = member(*all, "missing_shards");
   constexpr std::int64_t pages_max = 200;
   for (std::int64_t pages = 1; pages < pages_max && std::ssize(elements) < count; ++pages) {
     auto next = text_of(info, "end_cursor");
@@ -29,7 +44,11 @@ result<json_value> get_list(const server_link& link, const std::string& target, 
       elements.push_back(x);
     for (const auto* name : {"end_cursor", "has_next_page"})
       info.as_object()[name] = member(member(*page, "page_info"), name);
+    if (missing_shards.is_null())
+      missing_shards = member(*page, "missing_shards");
   }
+  if (!missing_shards.is_null())
+    all->as_object()["missing_shards"] = std::move(missing_shards);
   return all;
 }
 

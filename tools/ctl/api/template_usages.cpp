@@ -129,6 +129,8 @@ status for_each_element(const server_link& link, const std::string& target,
     const auto page = get_list(link, target, page_size, cursor);
     if (!page)
       return page.error();
+    if (!member(*page, "missing_shards").is_null())
+      return error{ec::internal, "server unavailable: some shards have no leader; try again"};
     for (const auto& element : elements_of(*page, "elements"))
       if (auto visited = visit(element); !visited)
         return visited;
