@@ -17,6 +17,7 @@ constexpr std::chrono::milliseconds sink_scan_interval{250};
 constexpr std::chrono::milliseconds sink_idle_interval{1000};
 constexpr std::chrono::milliseconds sink_backoff_min{1000};
 constexpr std::chrono::milliseconds sink_backoff_max{60'000};
+constexpr long sink_status_bad_request = 400;
 
 /// Other statuses, even 400, also result from a wrong secret or URL, which an operator can fix.
 bool rejects_event_permanently(long status_code) {
@@ -158,17 +159,43 @@ void sink_sender::send_next(const lane_id& id) {
 }
 
 void sink_sender::on_response(const lane_id& id, const sink_response& response) {
-  auto& state = lanes_.at(id);
-  const auto is_skipped = rejects_event_permanently(response.status);
-  if (is_skipped)
-    log::warning("sink-event-rejected", {{"sink", state.endpoint.request.owner},
-                                         {"event", state.batch.requests.front().id},
-                                         {"why", response.error}});
-  if (response.error.empty() || is_skipped)
-    state.batch.complete_request(!is_skipped);
-  else
-    state.batch.report.error = response.error;
-  send_next(id);
+  const auto finish = [this, id](const sink_response& last, bool is_event_invalid) {
+    auto& state = lanes_.at(id);
+    const auto is_skipped = is_event_invalid || rejects_event_permanently(last.status);
+    if (is_skipped)
+      log::warning("sink-event-rejected", {{"sink", state.endpoint.request.owner},
+                                           {"event", state.batch.requests.front().id},
+                                           {"why", last.error}});
+    if (last.error.empty() || is_skipped)
+      state.batch.complete_request(!is_skipped);
+    else
+      state.batch.report.error = last.error;
+    send_next(id);
+  };
+  const auto list = node_.sinks_of(id.first).get();
+  const auto* sink = sink_with_id(list.get(), id.second);
+  if (response.status != sink_status_bad_request || lanes_.at(id).stored_error.empty() || !sink)
+    return finish(response, false);
+  // A retry got 400. The event is at fault only if the receiver accepts a test event and then
+  // rejects this one again.
+  const auto send = [this, id](const engine::sink_request& request,
+                               const sink_client::response_handler& next) {
+    client_.send(lanes_.at(id).endpoint, request, wall_ms(),
+                 [next, queue = queue_](const sink_response& received) {
+                   queue->post([next, received] { next(received); });
+                 });
+  };
+  const engine::batch_context context{.origin = {client_.cluster_name(), list->salt},
+                                      .shard = id.first,
+                                      .now = wall_ms()};
+  send(engine::sink_test_request(*sink, context),
+       [this, id, response, finish, send](const sink_response& tested) {
+         if (!tested.error.empty())
+           return finish(response, false);
+         send(lanes_.at(id).batch.requests.front(), [finish](const sink_response& repeated) {
+           finish(repeated, repeated.status == sink_status_bad_request);
+         });
+       });
 }
 
 void sink_sender::commit(const lane_id& id) {
