@@ -15,15 +15,18 @@ namespace {
 /// By the name of a param, the key param of `start_on` whose string it contains.
 using key_taints = std::map<std::string, std::string>;
 
-/// The key param that the value of `param` contains; null if there is none.
-const std::string* pasted_key(const model::param& param, const key_taints& taints) {
-  if (!param.literal)
-    return nullptr;
-  std::vector<std::string> texts;
-  if (const auto* text = param.literal->as<std::string>())
-    texts.push_back(*text);
-  else if (const auto* list = param.literal->as<std::vector<std::string>>())
-    texts = *list;
+/// The value of a string or of a list of strings; else nothing.
+std::vector<std::string> literal_strings(const model::param* param) {
+  if (!param || !param->literal)
+    return {};
+  if (const auto* text = param->literal->as<std::string>())
+    return {*text};
+  const auto* list = param->literal->as<std::vector<std::string>>();
+  return list ? *list : std::vector<std::string>{};
+}
+
+/// The key param that one of the strings contains; null if there is none.
+const std::string* pasted_key(const std::vector<std::string>& texts, const key_taints& taints) {
   for (const auto& text : texts)
     for (const auto& name : params::references_in(text))
       if (const auto found = taints.find(name); found != taints.end())
@@ -36,7 +39,7 @@ void spread_key_taints(const std::optional<model::param_map>& all, key_taints& t
   constexpr auto levels_max = 4;
   for (auto level = 0; all && !taints.empty() && level < levels_max; ++level)
     for (const auto& [name, param] : *all)
-      if (const auto* key = pasted_key(param, taints))
+      if (const auto* key = pasted_key(literal_strings(&param), taints))
         taints.emplace(name, *key);
 }
 
@@ -56,15 +59,40 @@ key_taints unchecked_keys(const model::workflow& definition) {
   return taints;
 }
 
-/// The params of a step that a shell interprets, by their path.
-std::vector<std::pair<std::string, const model::param*>> script_params(const model::step& step) {
+/// The script in a list of arguments such as `[bash, -ec, SCRIPT]`. Other arguments stay data.
+std::vector<std::string> script_argument(const std::vector<std::string>& arguments) {
+  auto has_interpreter = false;
+  for (std::size_t i = 0; i + 1 < arguments.size(); ++i) {
+    const auto& word = arguments[i];
+    if (has_interpreter && word.starts_with('-') && !word.starts_with("--") && word.ends_with('c'))
+      return {arguments[i + 1]};
+    const auto program = word.substr(word.rfind('/') + 1);
+    has_interpreter = has_interpreter || program.ends_with("sh") || program.starts_with("python");
+  }
+  return {};
+}
+
+/// The strings of a step that an interpreter runs, by the name of their param.
+std::map<std::string, std::vector<std::string>> step_scripts(const model::step& step) {
   if (!step.params)
     return {};
-  if (step.type == model::step_type::shell)
-    return {{"script", step.params->find("script")}, {"command", step.params->find("command")}};
+  std::map<std::string, std::vector<std::string>> scripts;
+  if (step.type == model::step_type::shell) {
+    scripts["script"] = literal_strings(step.params->find("script"));
+    const auto command = literal_strings(step.params->find("command"));
+    scripts["command"] = command.size() == 1 ? command : script_argument(command);
+    return scripts;
+  }
   const auto* pod = step.params->find("kubernetes");
   const auto* settings = pod && pod->literal ? pod->literal->as<model::param_map>() : nullptr;
-  return {{"kubernetes", settings ? settings->find("entrypoint") : nullptr}};
+  if (!settings)
+    return {};
+  auto arguments = literal_strings(settings->find("command"));
+  for (auto& argument : literal_strings(settings->find("args")))
+    arguments.push_back(std::move(argument));
+  const auto* entrypoint = settings->find("entrypoint");
+  scripts["kubernetes"] = entrypoint ? literal_strings(entrypoint) : script_argument(arguments);
+  return scripts;
 }
 
 /// False only if a fixed value of the output rules out the trigger.
@@ -107,9 +135,8 @@ void add_step_trigger_hints(const model::workflow& definition,
   for (const auto& step : steps) {
     auto taints = outer;
     spread_key_taints(step.params, taints);
-    for (const auto& [name, param] : script_params(step))
-      if (const auto* key = param ? pasted_key(*param, taints) : nullptr;
-          key && hints.size() < dsl::hint_limit)
+    for (const auto& [name, script] : step_scripts(step))
+      if (const auto* key = pasted_key(script, taints); key && hints.size() < dsl::hint_limit)
         hints.push_back("step [" + step.id + "], param [" + name + "]: $" + *key
                         + " comes from a signal and is pasted into the script, so a value such as "
                           "a file name can run commands; pass it with env: {VALUE: $"
