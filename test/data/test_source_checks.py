@@ -7,10 +7,12 @@ import shutil
 import sqlite3
 import time
 
+import confluent_kafka
 import deltalake
 import psycopg
 import pyarrow as pa
 import pytest
+from harness import PATIENCE, eventually
 from minio_harness import ACCESS_KEY, SECRET_KEY
 from pyiceberg.catalog import load_catalog
 from source_harness import Poller
@@ -18,7 +20,7 @@ from source_harness import Poller
 from tutti._data import s3
 from tutti._data.connection import Connection
 from tutti._data.errors import DataError
-from tutti._data.sources import delta, files, iceberg, sql
+from tutti._data.sources import delta, files, iceberg, kafka, sql
 from tutti._data.sources.check import Check, Findings
 
 
@@ -102,6 +104,40 @@ def test_files_in_a_bucket(minio):
     assert column(poller.drain(), "path") == ["s3://source-files/root/in/1/a.csv", "s3://source-files/root/in/2/ä b.csv"]
     client.put_object(Bucket="source-files", Key="root/in/1/a.csv", Body=b"changed")
     assert column(poller.drain(), "day") == ["1"]
+
+
+def test_a_marker_that_is_written_again_is_a_new_event(minio):
+    connection = bucket_connection(minio, "source-markers")
+    client = s3.client(Connection(**connection))
+    poller = Poller(files.run, {"pattern": "{day}/_SUCCESS"}, connection)
+
+    def write_and_check():
+        client.put_object(Bucket="source-markers", Key="root/1/_SUCCESS", Body=b"")
+        return poller.drain()
+
+    first = write_and_check()
+    assert (len(first), poller.drain()) == (1, [])
+    assert eventually(write_and_check) == first
+
+
+def test_a_kafka_topic_that_is_created_again_has_new_ids():
+    def first_id(timestamp):
+        # Each producer has its own in-process broker. The nightly tests use a real one.
+        producer = confluent_kafka.Producer({"test.mock.num.brokers": 1})
+        producer.produce("batches", b"{}", partition=0, timestamp=timestamp)
+        assert producer.flush(PATIENCE) == 0
+        (broker,) = producer.list_topics(timeout=PATIENCE).brokers.values()
+        connection = {"name": "events", "kind": "kafka", "url": f"kafka://{broker.host}:{broker.port}", "options": {}}
+        poller = Poller(kafka.run, {"topic": "batches"}, connection)
+        return eventually(lambda: poller.check()["messages"])[0]["id"]
+
+    assert first_id(1000) == first_id(1000) != first_id(2000)
+
+
+def test_a_numeric_cursor_has_a_lookback(postgres):
+    settings = {"query": "select n::numeric as id from generate_series(1, 3) n where n > :cursor", "cursor": "id", "start": 0, "lookback": 1}
+    poller = Poller(sql.run, settings, postgres.connection())
+    assert (len(poller.drain()), poller.drain(), poller.cursor["value"]) == (3, [], 3)
 
 
 def test_a_row_that_commits_late_is_found_within_the_lookback(postgres):

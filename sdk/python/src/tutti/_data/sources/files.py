@@ -125,5 +125,6 @@ def _list_bucket(check: Check, bucket: str, prefix: str, pattern: Pattern) -> It
                 key = item["Key"]
                 if not key.endswith("/") and (captures := pattern.match(key.removeprefix(prefix))) is not None:
                     path, etag, time_ms = f"s3://{bucket}/{key}", item["ETag"].strip('"'), int(item["LastModified"].timestamp() * 1000)
-                    yield File(time_ms, f"{path} {etag}",
+                    # A marker such as _SUCCESS has the same ETag each time it is written.
+                    yield File(time_ms, f"{path} {etag} {time_ms}",
                                {"bucket": bucket, "key": key, "path": path, "size": item["Size"], "etag": etag, **captures})

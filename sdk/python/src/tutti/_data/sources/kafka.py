@@ -78,4 +78,5 @@ def _check_ranges(topic: str, offsets: dict[int, int], ranges: dict[int, tuple[i
 def _add_message(findings: Findings, message: Any) -> None:
     if message.value() is not None:  # A tombstone has no value.
         headers = {name: (value or b"").decode(errors="replace") for name, value in message.headers() or () if name.startswith("ce_")}
-        findings.add_message(f"{message.topic()}/{message.partition()}/{message.offset()}", message.value(), headers)
+        # A topic that is created again reuses its offsets, so the timestamp is part of the ID.
+        findings.add_message(f"{message.topic()}/{message.partition()}/{message.offset()}/{message.timestamp()[1]}", message.value(), headers)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import datetime as dt
+import decimal
 import heapq
 import threading
 from collections.abc import Iterator
@@ -120,6 +121,9 @@ def _query(check: Check, database: Database, value: Any) -> Iterator[Row]:
 
 
 def _to_json(position: Any) -> Any:
+    # Some databases return all integers as NUMERIC.
+    if isinstance(position, decimal.Decimal) and position.is_finite() and position == int(position) and abs(position) < 2**63:
+        return int(position)
     return position if isinstance(position, int | float) else to_text(position)
 
 
