@@ -98,7 +98,7 @@ def test_a_failing_source_shows_everywhere_and_recovers(node, tmp_path):
     metrics = node.call("GET", "/metrics", base="").body.decode()
     assert float(metrics.split('tutti_source_failures{signal="flaky/files"} ')[1].split()[0]) >= 1
     root.mkdir()
-    (root / "b").write_text("x")
+    (root / "b").touch()
     assert source.events(1)[0]["key"] == "b"
     assert "message" not in source.when(health="ok")
     source.delete()
