@@ -145,6 +145,7 @@ result<bool> workflow_processor::start_alert_run(const start_event_hooks& alert)
   std::ignore = evaluate_run(*spec, inputs, ctx_);
   spec->version_id = version;
   spec->run_id = ++state.deadlines.alert_runs;
+  pin_if_old(version, -spec->run_id);
   spec->create_time = ctx_.now;
   spec->correlation_id = request.uuid;
   spec->timeout_ms = 0;

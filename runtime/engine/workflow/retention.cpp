@@ -43,6 +43,25 @@ result<std::vector<std::string>> first_keys(const row_reader& reader, const std:
   return keys;
 }
 
+/// The key by which an instance pins its version; empty if it has none. Reads at most two rows for
+/// each version that is pinned.
+result<std::string> find_version_pin(const row_reader& reader, const workflow_state& state,
+                                     std::int64_t instance) {
+  const auto& id = state.workflow_id;
+  const auto end = rows::version_pin(id, state.latest_version + 1, 0);
+  for (auto version = state.retention.lowest_copy; version <= state.latest_version;) {
+    const auto keys = first_keys(reader, rows::version_pin(id, version, instance), end, 1);
+    if (!keys)
+      return keys.error();
+    if (keys->empty())
+      break;
+    if (rows::number_at(keys->front(), 1) == instance)
+      return keys->front();
+    version = std::max(version + 1, rows::number_at(keys->front(), 0));
+  }
+  return std::string{};
+}
+
 } // namespace
 
 /// What one sweep has found so far.
@@ -287,6 +306,11 @@ result<instance_runs> workflow_processor::runs_of(slice_budget& budget,
 status workflow_processor::revisit(retention_sweep& sweep, std::int64_t instance) {
   if (instance < 0) {
     const auto run = instance_entity(mem_.state.workflow_id, 0, -instance);
+    const auto pin = find_version_pin(*ctx_.rows, mem_.state, instance);
+    if (!pin)
+      return pin.error();
+    if (!pin->empty())
+      erase_row(*pin);
     sweep.budget.spend(0);
     sweep.requests[shard_of(run, ctx_.options->shards)].spans.push_back(
       {.first = 0, .last = run.run_id});
