@@ -132,7 +132,7 @@ if(Python3_FOUND)
     set_tests_properties(web_check PROPERTIES COST 600)
     # The browser takes both cores, so it follows the tests that run in real time. Those that only compute yield to it.
     set_tests_properties(web_browser PROPERTIES COST 500 DEPENDS
-      "e2e;python_sdk;data_steps;java_sdk;web_check;cluster_test_0;cluster_test_1;replay_test_0;replay_test_1;replay_test_2;replay_test_3")
+      "e2e;python_sdk;data_steps;java_sdk;metaflow;jupyter;web_check;cluster_test_0;cluster_test_1;replay_test_0;replay_test_1;replay_test_2;replay_test_3")
     tutti_label(web tuttid tutti tutti-step)
   endif()
   add_test(NAME layers
