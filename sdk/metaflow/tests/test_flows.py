@@ -57,6 +57,14 @@ def test_parameters_and_decorators(node, flows, command, tmp_path):
     assert command("decorated.py", "list-runs", "--succeeded").stdout == f"{run_id} SUCCEEDED\n"
 
 
+def test_a_project_branch_and_a_config_reach_the_tasks(node, flows):
+    config = [("cfg_default_value", {"a": {"project_name": "shop", "b": "7"}})]
+    deployed = Deployer(str(flows / "config/config_simple.py"), pylint=False, branch="trial", config_value=config).tutti().create()
+    run = finished(node, deployed.trigger())
+    assert (deployed.name, run.data.config_val_2) == ("shop.test.trial.Configured", "7")
+    assert "project_branch:test.trial" in run.tags
+
+
 def test_a_failed_run_restarts_from_the_failed_task(node, producer, command, tmp_path):
     (tmp_path / "broken-b").touch()
     triggered = producer.trigger(directory=str(tmp_path))

@@ -21,9 +21,11 @@ os.environ.update({name: value for name, value in _SETTINGS["variables"].items()
 os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [_CODE, os.environ.get("PYTHONPATH")]))
 sys.path.insert(0, _CODE)
 
-# Not the `init` command, which takes its options from the flow when it is imported.
 for _module in ("metaflow.cli", "metaflow.cli_components.step_cmd", "metaflow.runtime"):
     importlib.import_module(_module)
+# This module takes options such as `--branch` from the flow when it is imported, so only its own imports can be preloaded.
+del sys.modules["metaflow.cli"]
+delattr(sys.modules["metaflow"], "cli")
 _deployed = importlib.import_module("metaflow_extensions.tutti.plugins.tutti.task").BundledFlow(_BUNDLE, _SETTINGS)
 
 
