@@ -11,7 +11,7 @@ from playwright.sync_api import sync_playwright
 def schedule_every_minute(page, lab):
     page.goto(f"{lab.url}lab?token={TOKEN}")
     page.get_by_text("report.ipynb", exact=True).click(button="right")
-    page.get_by_role("menuitem", name="Create Notebook Job").click()
+    page.get_by_role("menuitem", name="Create Job").click()
     page.get_by_label("Run on a schedule").check()
     page.get_by_label("Interval").click()
     page.get_by_role("option", name="Minute").click()
@@ -34,7 +34,7 @@ def test_a_scheduled_notebook_runs_while_jupyterlab_is_stopped(tmp_path):
         eventually(lambda: len(node.get("/runs?status=succeeded")["elements"]) > known, 300)
         with running_lab(root, TUTTI_SERVER=node.url, TUTTI_USER="ana") as lab:
             page.goto(f"{lab.url}lab?token={TOKEN}&reset")
-            page.locator(".jp-LauncherCard", has_text="Notebook Jobs").click()
+            page.locator(".jp-LauncherCard", has_text="Jobs").click()
             page.get_by_role("row").filter(has_text="Completed").first.get_by_role("button", name="Download Job Files").click()
             eventually(lambda: [path for path in root.glob("jobs/*/*.html") if "result 21" in path.read_text()], 120)
         node.tutti("pause", node.get("/workflows?first=1")["elements"][0]["workflow_id"])
