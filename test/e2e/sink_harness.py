@@ -8,7 +8,7 @@ import subprocess
 import threading
 
 import pytest
-from harness import PATIENCE, ROOT
+from harness import PATIENCE, ROOT, eventually
 
 SIGNING_SECRET = "whsec_c2lua3Mgc2lnbiB3aXRoIHRoaXMga2V5"
 LOOPBACK = ("--http-step-hosts", "127.0.0.1")
@@ -82,6 +82,10 @@ def push_sink(node, name, kind, url, **settings):
 
 def sink_status(node, name):
     return next(sink for sink in node.get("/sinks")["elements"] if sink["name"] == name)
+
+
+def wait_for_status(node, name, **expected):
+    return eventually(lambda: (status := sink_status(node, name)).items() >= expected.items() and status)
 
 
 def check_with_peer(check, given):

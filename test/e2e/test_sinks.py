@@ -10,7 +10,7 @@ import pytest
 from blob_harness import metric
 from harness import PATIENCE, Node, eventually
 from secret_harness import MANUAL, set_secret
-from sink_harness import LOOPBACK, SIGNING_SECRET, Receiver, check_with_peer, push_sink, sink_status
+from sink_harness import LOOPBACK, SIGNING_SECRET, Receiver, check_with_peer, push_sink, sink_status, wait_for_status
 
 TWO_STEPS = "workflow: {id: pair, owner: ana, run_strategy: parallel, dag: sequential, jobs: [job: {id: a, type: noop}, job: {id: b, type: noop}]}"
 PAIR_EVENTS = ["IN_PROGRESS", "a", "b", "SUCCEEDED"]
@@ -55,10 +55,6 @@ def events_by_run(receiver):
     for event in receiver.events():
         runs[event.get("workflow_instance_id")].append(event.get("new_status") or event.get("step_id"))
     return runs
-
-
-def wait_for_status(node, name, **expected):
-    return eventually(lambda: (status := sink_status(node, name)).items() >= expected.items() and status)
 
 
 def sink_concerns(node):
@@ -144,17 +140,16 @@ def test_an_event_that_the_receiver_cannot_process_is_counted_and_blocks_nothing
     assert [concern["sink"] for concern in sink_concerns(node)] == ["picky"]
 
 
-def test_a_full_log_drops_the_oldest_events_and_counts_them(start_node, receiver):
-    node = start_node("--shards", 1, *LOOPBACK)
-    receiver.respond = lambda text: 503 if '"many.each.' in text else 200
-    push_sink(node, "slow", "otlp", receiver.url, iterations=True)
-    steps = ", ".join(f"job: {{id: s{number}, type: noop}}" for number in range(49))
-    node.run(f"workflow: {{id: many, owner: ana, jobs: [foreach: {{id: each, ranges: {{n: {{from: 0, to: 1001}}}}, jobs: [{steps}]}}]}}")
-    wait_for_status(node, "slow", lag=50_000, missed_count=52)
-    # The same sink, now without iterations, passes the backlog quickly.
-    push_sink(node, "slow", "otlp", receiver.url)
-    wait_for_status(node, "slow", health="missed", lag=0, missed_count=52, delivered_count=2)
-    assert metric(node, 'tutti_sink_missed_events{sink="slow"}') == 52
+def test_status_400_skips_an_event_only_if_the_receiver_accepts_others(node, receiver):
+    receiver.respond = lambda _: 400
+    push_sink(node, "strict", "maestro", receiver.url, secret="signing")
+    instance = run_pair(node)
+    eventually(lambda: any("tutti.sink-test" in delivery.text for delivery in list(receiver.deliveries)))
+    assert wait_for_status(node, "strict", health="failing", lag=4)["missed_count"] == 0
+    receiver.respond = lambda text: 400 if '"step_id":"a"' in text else 200
+    push_sink(node, "strict", "maestro", receiver.url, secret="signing")
+    wait_for_status(node, "strict", health="missed", lag=0, delivered_count=3, missed_count=1)
+    assert events_by_run(receiver)[instance] == ["IN_PROGRESS", "b", "SUCCEEDED"]
 
 
 def test_the_test_command_sends_a_valid_event_in_each_format(node, receiver):
