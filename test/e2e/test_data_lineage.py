@@ -40,9 +40,9 @@ def test_links_follow_the_latest_run_the_definition_and_a_deletion(node):
     wait_for_runs(node, "files", 2)
     assert node.get("/lineage?focus=dataset:file//out/2.csv")["focus"] == "dataset:file//out/2.csv"
     push(node, "files")
-    assert datasets(node, "files") == {"/out/2.csv"}
+    eventually(lambda: datasets(node, "files") == {"/out/2.csv"})
     node.ok("DELETE", "/workflows/files")
-    assert node.call("GET", "/lineage?focus=/out/2.csv").status == 404
+    eventually(lambda: node.call("GET", "/lineage?focus=/out/2.csv").status == 404)
 
 
 def test_a_name_in_two_namespaces_is_ambiguous(node):

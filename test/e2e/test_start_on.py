@@ -136,6 +136,8 @@ def test_a_bad_trigger_is_rejected_with_its_line(node, start_on, message):
 @pytest.mark.parametrize(("job", "keys", "hint"), [
     ({"script": "cat $file"}, {}, "$file comes from a signal"), ({"script": "cat $path"}, {"path": "in/$file"}, "$file comes from a signal"),
     ({"script": 'cat "$$FILE" $day', "env": {"FILE": "$file"}}, {}, None), ({"script": "cat $file"}, {"file": 1}, None),
+    ({"command": ["bash", "-ec", "cat $file"]}, {}, "$file comes from a signal"), ({"command": ["wc", "-c", "$file"]}, {}, None),
+    ({"type": "kubernetes", "kubernetes": {"image": "alpine", "command": ["/bin/sh", "-c"], "args": ["cat $file"]}}, {}, "$file comes from a signal"),
     ({"script": "true", "announce": {"w/files": {"kind": "raw"}}}, {}, "triggers this workflow itself"),
     ({"script": "true", "announce": {"w/files": {"kind": "clean"}}}, {}, None)])
 def test_a_push_warns_of_pasted_params_and_of_a_workflow_that_triggers_itself(node, job, keys, hint):
