@@ -15,6 +15,20 @@ namespace {
 
 constexpr std::size_t linked_workflows_max = 200;
 
+/// Adds the workflows that the steps call by a fixed ID.
+// NOLINTNEXTLINE(misc-no-recursion): the depth of a definition is limited
+void add_called_workflows(const std::vector<model::step>& steps, std::vector<std::string>& ids) {
+  for (const auto& step : steps) {
+    const auto* param = step.type == model::step_type::subworkflow && step.params
+                          ? step.params->find("subworkflow_id")
+                          : nullptr;
+    if (const auto* id = param && param->literal ? param->literal->as<std::string>() : nullptr)
+      ids.push_back(*id);
+    if (step.steps)
+      add_called_workflows(*step.steps, ids);
+  }
+}
+
 /// Walks the signal links of the catalog.
 class link_walker {
 public:
@@ -54,15 +68,37 @@ public:
   /// Appends all workflows downstream of those in `ids`, nearest first.
   void add_downstream(std::vector<std::string>& ids) {
     for (std::size_t i = 0; i < ids.size(); ++i)
-      for (const auto& signal : signals(ids[i], true))
-        add_consumers(signal, ids);
+      for (const auto& producer : with_subworkflows(ids[i]))
+        for (const auto& signal : signals(producer, true))
+          add_consumers(signal, ids);
   }
 
   bool incomplete() const { return incomplete_; }
 
 private:
+  /// The workflow and those that it calls at any depth, except those of earlier results.
+  std::vector<std::string> with_subworkflows(const std::string& workflow_id) {
+    constexpr auto expanded_max = 5 * linked_workflows_max;
+    std::vector<std::string> found;
+    for (std::vector<std::string> open{workflow_id}; !open.empty();) {
+      const auto id = std::move(open.back());
+      open.pop_back();
+      incomplete_ = incomplete_ || expanded_.size() == expanded_max;
+      if (expanded_.size() == expanded_max || !read_.entry(id) || !expanded_.insert(id).second)
+        continue;
+      found.push_back(id);
+      const auto state = read_.workflow(id).value_or(workflow_state{});
+      const auto number = state.active_version != 0 ? state.active_version : state.latest_version;
+      if (const auto version = read_.row<model::workflow_version>(workflow_entity(id),
+                                                                  rows::version(id, number)))
+        add_called_workflows(version->workflow.steps, open);
+    }
+    return found;
+  }
+
   reader& read_;
   std::set<std::string> visited_;
+  std::set<std::string> expanded_;
   bool incomplete_ = false;
 };
 
