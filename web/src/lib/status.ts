@@ -21,6 +21,7 @@ const STATUSES: Record<string, [Kind, string]> = {
   TIMED_OUT: ['fail', 'Timed out'],
   COMPLETED_WITH_ERROR: ['fail', 'Failed, ignored'],
   PAUSED: ['pause', 'Paused'],
+  STOPPING: ['pause', 'Stopping'],
   STOPPED: ['pause', 'Stopped'],
   SKIPPED: ['skip', 'Skipped'],
   UNSATISFIED: ['skip', 'Condition not met'],
@@ -38,6 +39,10 @@ export function statusOf(status: string, of: Subject = 'run'): { kind: Kind; wor
   const [kind, word] = STATUSES[status] ?? ['idle', status];
   return kind === 'retry' && of === 'past' ? { kind: 'fail', word: 'Failed' } : { kind, word };
 }
+
+/** A run in progress that is blocked appears as Waiting. */
+export const shownStatus = ({ status, waiting }: { status: string; waiting?: boolean }) =>
+  waiting && status === 'IN_PROGRESS' ? 'WAITING' : status;
 
 export const hasEnded = (status: string) =>
   status === 'STOPPED' || ['ok', 'fail', 'skip'].includes(statusOf(status).kind);

@@ -82,3 +82,21 @@ export function SelectField({
     </Field>
   );
 }
+
+export function CheckField({
+  label,
+  onChange,
+  ...input
+}: {
+  label: string;
+  checked: boolean;
+  disabled?: boolean;
+  onChange: (checked: boolean) => void;
+}) {
+  return (
+    <label className="row">
+      <input type="checkbox" {...input} onChange={(event) => onChange(event.target.checked)} />
+      {label}
+    </label>
+  );
+}

@@ -6,8 +6,11 @@ import { ErrorNote } from './states';
 interface Props {
   title: string;
   className?: string;
+  /** The label of the button that submits. */
+  verb?: string;
   /** Why the user may not save. */
   denial?: string;
+  disabled?: boolean;
   /** Returns the text of the toast, or nothing if the user decided against the change. */
   save: () => Promise<string | undefined>;
   onClose: () => void;
@@ -15,7 +18,16 @@ interface Props {
 }
 
 /** A form in a dialog. It stays open, with its input, until the change has been made. */
-export function FormDialog({ title, className = '', denial, save, onClose, children }: Props) {
+export function FormDialog({
+  title,
+  className = '',
+  verb = 'Save',
+  denial,
+  disabled,
+  save,
+  onClose,
+  children,
+}: Props) {
   const [state, setState] = useState<{ busy?: boolean; error?: unknown }>({});
   const denialId = useId();
   async function run() {
@@ -49,11 +61,11 @@ export function FormDialog({ title, className = '', denial, save, onClose, child
           </button>
           <button
             className="btn primary"
-            disabled={!!denial}
+            disabled={disabled || !!denial}
             aria-busy={state.busy}
             aria-describedby={denialId}
           >
-            Save
+            {verb}
           </button>
         </div>
       </form>

@@ -3,6 +3,13 @@ import type { Remedy, RunRef, TimeTrigger } from '../../api/types';
 export interface ListedRun extends RunRef, Remedy {
   status: string;
   owner?: string;
+  /** The date that the run processes. */
+  run_date?: string;
+  /** In progress, but blocked. */
+  waiting?: boolean;
+  note?: { text: string; author: string };
+  acknowledged?: { by: string; time: number };
+  failed_hooks?: { step_id: string }[];
   start_time?: number;
   end_time?: number;
   /** A later run of the instance exists. */
@@ -29,14 +36,37 @@ export interface Concern extends Partial<ListedRun> {
     | 'breakpoint'
     | 'paused'
     | 'dropped_signal'
+    | 'retention'
+    | 'approval'
     | 'source'
-    | 'retention';
-  /** Empty for a source. */
+    | 'sink';
+  /** Empty for a source or a sink. */
   workflow_id: string;
   source?: string;
+  sink?: string;
+  forecast_time?: number;
   since?: number;
   count?: number;
   by?: string;
+}
+
+export interface FailedRun extends RunRef, Pick<ListedRun, 'status' | 'run_date' | 'note'> {
+  /** The innermost step that failed. */
+  failed_step?: RunRef & { step_id: string };
+  restarts_with_parent?: boolean;
+}
+
+export interface Cause {
+  id: string;
+  message: string;
+  last_time: number;
+  /** Newest first. */
+  runs: FailedRun[];
+}
+
+export interface Causes {
+  incomplete: boolean;
+  causes: Cause[];
 }
 
 export interface Attention {

@@ -1,32 +1,35 @@
 import { duration } from '../../lib/format';
 import { placeHref } from '../../lib/links';
 import { plain } from '../../lib/plain';
+import { shownStatus } from '../../lib/status';
 import { Status } from '../../ui/status';
 import { Time } from '../../ui/Time';
 import type { ListedRun } from '../home/types';
-import { BULK_ACTIONS, runName } from './bulk';
+import { isSelectable, runName } from './bulk';
+import { NoteButton, NoteText } from './RunNote';
 
 export const runKey = (run: ListedRun) => `${runName(run)}.${run.workflow_run_id}`;
 
-export const isSelectable = (run: ListedRun) =>
-  Object.values(BULK_ACTIONS).some(({ appliesTo }) => appliesTo(run));
-
 interface Props {
   runs: ListedRun[];
-  selected: Set<string>;
-  onToggle: (key: string) => void;
+  selected: Map<string, ListedRun>;
+  onSelect: (runs: ListedRun[], selected: boolean) => void;
 }
 
-export function RunTable({ runs, selected, onToggle }: Props) {
+export function RunTable({ runs, selected, onSelect }: Props) {
   return (
     <table className="records">
       <thead>
         <tr>
           <th>Run</th>
+          <th>Run date</th>
           <th>Status</th>
           <th>Started</th>
           <th>Duration</th>
           <th>Details</th>
+          <th>
+            <span className="sr">Note</span>
+          </th>
         </tr>
       </thead>
       <tbody>
@@ -47,21 +50,31 @@ export function RunTable({ runs, selected, onToggle }: Props) {
                   aria-label={`Select ${key}`}
                   disabled={!isSelectable(run)}
                   checked={isSelectable(run) && selected.has(key)}
-                  onChange={() => onToggle(key)}
+                  onChange={(event) => onSelect([run], event.target.checked)}
                 />
                 <a className="strong" href={href} data-row>
                   {run.restarted || run.workflow_run_id > 1 ? key : runName(run)}
                 </a>
               </td>
+              <td className="short">{run.run_date}</td>
               <td className="short">
-                <Status status={run.status} />
+                <Status status={shownStatus(run)} />
                 {run.restarted && <span className="dim">, restarted</span>}
+                {run.acknowledged && (
+                  <span className="dim" title={`By ${run.acknowledged.by}`}>
+                    , acknowledged
+                  </span>
+                )}
               </td>
               <td className="short soft">{start && <Time at={start} />}</td>
               <td className="short soft">{start && end && duration(end - start)}</td>
               <td className="soft">
                 {run.step_id && <code>{run.step_id} </code>}
                 {run.summary ?? (run.message && plain(run.message))}
+                <NoteText run={run} />
+              </td>
+              <td className="note-action">
+                <NoteButton run={run} />
               </td>
             </tr>
           );

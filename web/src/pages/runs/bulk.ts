@@ -1,10 +1,21 @@
-import { instancePath, newRequestId, request, runPath } from '../../api/client';
+import { get, instancePath, newRequestId, request, runPath } from '../../api/client';
+import type { Paged } from '../../api/types';
 import { confirm } from '../../lib/feedback';
 import { count, plural } from '../../lib/format';
+import type { Query } from '../../lib/links';
 import { hasEnded } from '../../lib/status';
 import type { ListedRun } from '../home/types';
 
+const NAMES_SHOWN = 50;
+const SEARCH_REQUESTS_MAX = 50;
+export const SELECTION_MAX = 1000;
+
 export const runName = (run: ListedRun) => `${run.workflow_id}/${run.workflow_instance_id}`;
+
+export const isOpenFailure = (run: ListedRun) =>
+  !run.restarted &&
+  !run.acknowledged &&
+  (['FAILED', 'TIMED_OUT'].includes(run.status) || !!run.failed_hooks?.length);
 
 export const BULK_ACTIONS = {
   Restart: {
@@ -23,14 +34,39 @@ export const BULK_ACTIONS = {
     done: 'Stopping',
     apply: (run: ListedRun) => request('PUT', `${runPath(run)}/actions/stop`),
   },
+  Acknowledge: {
+    appliesTo: isOpenFailure,
+    effect: 'The runs keep their status, but no longer appear under Needs attention.',
+    done: 'Acknowledged',
+    apply: (run: ListedRun) => request('PUT', `${runPath(run)}/actions/acknowledge`),
+  },
 };
 
 export type BulkVerb = keyof typeof BULK_ACTIONS;
 
+export const isSelectable = (run: ListedRun) =>
+  Object.values(BULK_ACTIONS).some(({ appliesTo }) => appliesTo(run));
+
+/** The selectable runs on all pages of a search. `complete` is false if a limit ended the search. */
+export async function findSelectable(filter: Query) {
+  const runs: ListedRun[] = [];
+  let cursor: string | null | undefined;
+  for (let i = 0; i < SEARCH_REQUESTS_MAX && runs.length < SELECTION_MAX; i++) {
+    const first = Math.min(200, SELECTION_MAX - runs.length);
+    const page = await get<Paged<ListedRun>>('/runs', { ...filter, first, cursor });
+    runs.push(...page.elements.filter(isSelectable));
+    if (!page.page_info.has_next_page) return { runs, complete: true };
+    cursor = page.page_info.end_cursor;
+  }
+  return { runs, complete: false };
+}
+
 export function confirmBulk(verb: BulkVerb, runs: ListedRun[]) {
+  const names = runs.slice(0, NAMES_SHOWN).map(runName).join(', ');
+  const rest = runs.length > NAMES_SHOWN ? ` and ${count(runs.length - NAMES_SHOWN)} more` : '';
   return confirm({
     title: `${verb} ${plural(runs.length, 'run')}?`,
-    text: `${BULK_ACTIONS[verb].effect} The runs: ${runs.map(runName).join(', ')}.`,
+    text: `${BULK_ACTIONS[verb].effect} The runs: ${names}${rest}.`,
     verb,
   });
 }

@@ -1,0 +1,130 @@
+import { useState } from 'react';
+import { useDenial, type Permission } from '../../api/permissions';
+import { failure, toast } from '../../lib/feedback';
+import { count, plural } from '../../lib/format';
+import type { Query } from '../../lib/links';
+import { ActionButton } from '../../ui/actions';
+import { Empty } from '../../ui/states';
+import type { ListedRun } from '../home/types';
+import {
+  applyBulk,
+  BULK_ACTIONS,
+  confirmBulk,
+  findSelectable,
+  isSelectable,
+  type BulkVerb,
+} from './bulk';
+import { runKey, RunTable } from './RunTable';
+
+const byKey = (runs: ListedRun[]) => new Map(runs.map((run) => [runKey(run), run]));
+
+interface Props {
+  runs: ListedRun[];
+  filter: Query;
+  hasOtherPages: boolean;
+}
+
+/** One page of runs, and the actions for a selection that can span pages. */
+export function RunSelection({ runs, filter, hasOtherPages }: Props) {
+  const [selection, setSelection] = useState(byKey([]));
+  const [errors, setErrors] = useState<string[]>([]);
+  const [searching, setSearching] = useState(false);
+  const onPage = byKey(runs);
+  const selected = [...selection].map(([key, run]) => onPage.get(key) ?? run).filter(isSelectable);
+  const selectable = runs.filter(isSelectable);
+  const hasAll = selectable.length > 0 && selectable.every((run) => selection.has(runKey(run)));
+  const workflows = [...new Set(selected.map((run) => run.workflow_id))];
+  const denial = useDenial(...workflows.map((id): Permission => ['run', `workflow:${id}`]));
+
+  const select = (changed: ListedRun[], isSelected: boolean) =>
+    setSelection((before) => {
+      const after = new Map(before);
+      for (const run of changed)
+        if (isSelected) after.set(runKey(run), run);
+        else after.delete(runKey(run));
+      return after;
+    });
+  const selectAllPages = () => {
+    setSearching(true);
+    findSelectable(filter)
+      .then((found) => {
+        setSelection(byKey(found.runs));
+        if (!found.complete)
+          toast(`Selected the first ${plural(found.runs.length, 'run')}. More may match.`);
+      })
+      .catch((error: unknown) => failure.set({ error, retry: selectAllPages }))
+      .finally(() => setSearching(false));
+  };
+  const button = (verb: BulkVerb) => {
+    const targets = selected.filter(BULK_ACTIONS[verb].appliesTo);
+    const run = async () => {
+      if (!(await confirmBulk(verb, targets))) return 'Nothing has changed';
+      const result = await applyBulk(verb, targets);
+      setErrors(result.errors);
+      setSelection(byKey([]));
+      return result.message;
+    };
+    return (
+      <ActionButton
+        className="small"
+        label={targets.length ? `${verb} ${plural(targets.length, 'run')}…` : `${verb}…`}
+        disabled={!targets.length || !!denial}
+        shortcut
+        run={run}
+      />
+    );
+  };
+  return (
+    <>
+      <header>
+        <label className="name">
+          <input
+            type="checkbox"
+            disabled={!selectable.length}
+            checked={hasAll}
+            onChange={() => select(selectable, !hasAll)}
+          />
+          Select all
+        </label>
+        {hasOtherPages && (
+          <button className="btn small quiet" aria-busy={searching} onClick={selectAllPages}>
+            Select on all pages
+          </button>
+        )}
+        {button('Restart')}
+        {button('Stop')}
+        {button('Acknowledge')}
+        <span className="mistake" role="status">
+          {denial}
+        </span>
+        {selected.length > 0 && (
+          <span className="aside">
+            {count(selected.length)} selected
+            <button className="btn small quiet" onClick={() => setSelection(byKey([]))}>
+              Clear selection
+            </button>
+          </span>
+        )}
+      </header>
+      <BulkErrors errors={errors} />
+      {runs.length ? (
+        <RunTable runs={runs} selected={selection} onSelect={select} />
+      ) : (
+        <Empty title="No run matches">
+          <a href="/runs">Show all runs</a>
+        </Empty>
+      )}
+    </>
+  );
+}
+
+export function BulkErrors({ errors }: { errors: string[] }) {
+  if (!errors.length) return null;
+  return (
+    <div className="pad mistake" role="alert">
+      {errors.map((error) => (
+        <p key={error}>{error}</p>
+      ))}
+    </div>
+  );
+}
