@@ -1,143 +1,104 @@
 import type { UseQueryResult } from '@tanstack/react-query';
-import { count, duration, plural, relative } from '../../lib/format';
-import { queryString, runHref, signalHref, workflowHref } from '../../lib/links';
-import { statusOf, type Kind } from '../../lib/status';
-import { isLoop } from '../../lib/steps';
+import { Fragment, useState, type ReactNode } from 'react';
+import { useApi } from '../../api/queries';
+import type { Paged } from '../../api/types';
+import { queryString } from '../../lib/links';
 import { hrefWith, useUrlQuery } from '../../lib/url';
 import { Panel } from '../../ui/Panel';
-import { RemedyButton } from '../../ui/RemedyButton';
 import { Empty, Loaded } from '../../ui/states';
 import { useSteadyRows } from '../../ui/steadyRows';
-import { Time } from '../../ui/Time';
-import type { Attention, Concern } from './types';
+import { approvalKey, type Approval } from '../approvals/types';
+import { useAtState } from '../run/queries';
+import { BulkErrors } from '../runs/RunSelection';
+import { ApprovalRow } from './ApprovalRow';
+import { CauseRow } from './CauseRow';
+import { ConcernRow } from './ConcernRow';
+import type { Attention, Causes, Concern } from './types';
 
-function verdict(concern: Concern): [Kind, string] {
-  switch (concern.kind) {
-    case 'failed':
-      return ['fail', statusOf(concern.status ?? 'FAILED').word];
-    case 'hook_failed':
-      return ['fail', 'Hook failed'];
-    case 'failing':
-      return [
-        'fail',
-        `${plural(concern.count ?? 0, concern.progress?.unit === 'iterations' ? 'iteration' : 'step')} failed`,
-      ];
-    case 'dropped_signal':
-      return ['wait', 'Signal dropped'];
-    case 'source':
-      return ['fail', 'Source needs attention'];
-    case 'retention':
-      return ['wait', 'Retention shortened'];
-    case 'late':
-      return ['wait', 'Late'];
-    case 'no_worker':
-      return ['wait', 'No worker'];
-    case 'breakpoint':
-      return ['pause', 'At a breakpoint'];
-    case 'paused':
-      return ['pause', 'Paused'];
-  }
+/** The number of causes, of approvals and of other entries, until the user asks for all. */
+const ROWS_SHOWN = 8;
+
+interface Row {
+  key: string;
+  render: (gone: boolean) => ReactNode;
 }
 
-function When({
-  concern: { kind, since, by, due_time, usual_ms, count: runs = 1 },
-}: {
-  concern: Concern;
-}) {
-  if (kind === 'failing') return 'still running';
-  if (!since) return null;
-  if (kind === 'hook_failed') return <Time at={since} format={relative} />;
-  if (kind === 'failed')
-    return (
-      <>
-        <Time at={since} format={relative} />
-        {runs > 1 && `, and ${plural(runs - 1, 'earlier run')}`}
-      </>
-    );
-  return (
-    <>
-      {since === due_time ? 'was due' : 'since'} <Time at={since} />
-      {by && `, by ${by}`}
-      {usual_ms && `, usually takes ${duration(usual_ms)}`}
-    </>
-  );
-}
-
-function ConcernRow({ concern, gone }: { concern: Concern; gone: boolean }) {
-  const { workflow_id, workflow_instance_id, step_id, step_type = '', message, source } = concern;
-  const run = workflow_instance_id ? { workflow_id, workflow_instance_id } : undefined;
-  const name = run ? `${workflow_id}/${workflow_instance_id}` : (source ?? workflow_id);
-  const subjectHref = source ? signalHref(source) : workflowHref(workflow_id);
-  const [kind, word] = gone ? ['idle', 'No longer listed'] : verdict(concern);
-  return (
-    <li className="a">
-      <i className={`g ${kind}`} />
-      <div className="grow">
-        <a className="strong" data-row href={run ? runHref(run) : subjectHref}>
-          {name}
-        </a>{' '}
-        <span className={`st ${kind}`}>{word}</span>{' '}
-        <span className="note when">
-          <When concern={concern} />
-        </span>
-        <p className="cause" title={message}>
-          {step_id && (
-            <>
-              <code>{step_id}</code>:{' '}
-            </>
-          )}
-          {concern.summary ?? message}
-        </p>
-      </div>
-      <div className="row" style={{ visibility: gone ? 'hidden' : undefined }}>
-        {run && step_id && concern.kind.startsWith('fail') && (
-          <a className="btn small" href={runHref(run, step_id)}>
-            {isLoop(step_type) ? 'See causes' : 'Open log'}
-          </a>
-        )}
-        {!run && concern.kind === 'late' && (
-          <a className="btn small" href={`/s${queryString({ workflow: workflow_id })}`}>
-            See signals
-          </a>
-        )}
-        <RemedyButton remedy={concern} subject={name} />
-      </div>
-    </li>
-  );
-}
+const concernKey = ({ kind, workflow_id, workflow_instance_id, source, sink }: Concern) =>
+  `${kind} ${source ?? sink ?? workflow_id} ${workflow_instance_id}`;
 
 export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) {
   const { all, owner } = useUrlQuery();
-  const { shown, area, notice } = useSteadyRows(
-    query.data?.elements ?? [],
-    (each) => `${each.kind} ${each.source ?? each.workflow_id} ${each.workflow_instance_id}`,
+  const [errors, setErrors] = useState<string[]>([]);
+  const { elements = [], counts } = query.data ?? {};
+  const first = all ? 200 : ROWS_SHOWN;
+  const failures = elements.filter(({ kind }) => kind === 'failed');
+  // Grouping reads the steps of many runs, so it is repeated only when the failures change.
+  const causes = useAtState<Causes>(
+    failures.length > 0 && '/failures',
+    [
+      counts?.attention,
+      ...failures.map((run) => `${concernKey(run)} ${run.end_time} ${run.count}`),
+    ].join(),
+    { owner, first },
   );
+  const approvals = useApi<Paged<Approval>>('/approvals', {
+    query: { owner, first },
+    everyMs: 30_000,
+  }).data;
+  const others = elements.filter(
+    ({ kind }) => kind !== 'failed' && !(kind === 'approval' && approvals),
+  );
+  const rows: Row[] = [
+    ...(causes.data?.causes ?? []).map((cause) => ({
+      key: `cause ${cause.id}`,
+      render: (gone: boolean) => (
+        <CauseRow cause={cause} failures={failures} gone={gone} onErrors={setErrors} />
+      ),
+    })),
+    ...(approvals?.elements ?? []).map((approval) => ({
+      key: approvalKey(approval),
+      render: (gone: boolean) => <ApprovalRow approval={approval} gone={gone} />,
+    })),
+    ...others.slice(0, first).map((concern) => ({
+      key: concernKey(concern),
+      render: (gone: boolean) => <ConcernRow concern={concern} gone={gone} />,
+    })),
+  ];
+  const { shown, area, notice } = useSteadyRows(rows, (row) => row.key);
+  const hasMore =
+    others.length > first ||
+    (counts?.attention ?? 0) > elements.length ||
+    causes.data?.incomplete ||
+    approvals?.page_info.has_next_page;
   return (
     <div {...(query.isPlaceholderData ? {} : area)}>
-      <Panel title="Needs attention" aside={notice || 'worst first'}>
+      <Panel title="Needs attention" aside={notice || 'failures grouped by cause'}>
+        <BulkErrors errors={errors} />
         <Loaded query={query}>
-          {({ counts, elements, incomplete }) => (
+          {({ incomplete }) => (
             <>
-              {!shown.length && (
+              {failures.length > 0 && <Loaded query={causes}>{() => null}</Loaded>}
+              {!shown.length && !elements.length && (
                 <Empty title="No problems">
-                  Runs that fail or are late, breakpoints and paused workflows appear here.
+                  Runs that fail or are late, approvals, breakpoints and paused workflows appear
+                  here.
                 </Empty>
               )}
               <ul>
                 {shown.map(({ key, row, gone }) => (
-                  <ConcernRow key={key} concern={row} gone={gone} />
+                  <Fragment key={key}>{row.render(gone)}</Fragment>
                 ))}
               </ul>
-              {counts.attention > elements.length && (
+              {hasMore && (
                 <a
                   className="more"
                   href={
                     all
-                      ? `/w${queryString({ owner, status: 'failed,timed_out' })}`
+                      ? `/runs${queryString({ owner, status: 'failed,timed_out' })}`
                       : hrefWith({ all: 1 })
                   }
                 >
-                  {count(counts.attention - elements.length)} more
+                  {all ? 'Show all failed runs' : 'Show more'}
                 </a>
               )}
               {incomplete && (

@@ -33,7 +33,8 @@ export default function HomePage() {
   const seesMetrics = useMayView('metrics');
   const now = useNow(10_000);
   const attention = useApi<Attention>('/attention', {
-    query: { owner, first: all ? 200 : 8 },
+    // Failures come first, and many of them can share one row.
+    query: { owner, first: all ? 200 : 50 },
     everyMs: 30_000,
     keep: true,
   });
@@ -42,7 +43,10 @@ export default function HomePage() {
     query: { owner, until: '1h', first: 1 },
     ...slowly,
   }).data;
-  const starts = useApi<Starts>('/starts', { query: { owner, until: '7d', first: 12 }, ...slowly });
+  const starts = useApi<Starts>('/starts', {
+    query: { owner, until: '7d', first: 12, next_only: true },
+    ...slowly,
+  });
   const seen = [...(attention.data?.elements ?? []), ...(starts.data?.elements ?? [])];
   const owners = [...new Set([me, owner, ...seen.map((each) => each.owner)])]
     .filter(Boolean)

@@ -15,6 +15,7 @@ const WAITS: Record<string, string> = {
   permit: 'waiting for permit',
   retry: 'waiting for retry',
   breakpoint: 'at a breakpoint',
+  approval: 'waiting for approval',
   process: 'waiting for a slot',
   worker: 'waiting for a worker',
 };
@@ -24,14 +25,16 @@ const nameOf = (run: ListedRun) => `${run.workflow_id}/${run.workflow_instance_i
 function RunRow({ run, gone, now }: { run: ListedRun; gone: boolean; now: number }) {
   const { total = 0, done = 0, running = 0, failed = 0 } = run.progress ?? {};
   const label = total < 100 ? `${done + failed} of ${total}` : percent(done + failed, total);
-  const wait = run.waits_since ? WAITS[run.waits_for ?? ''] : undefined;
-  const end = run.start_time && run.usual_ms && !wait ? run.start_time + run.usual_ms : 0;
+  const wait = run.waits_since || run.waiting ? WAITS[run.waits_for ?? ''] : undefined;
+  const end =
+    run.start_time && run.usual_ms && !wait && !run.waiting ? run.start_time + run.usual_ms : 0;
   return (
     <tr>
       <td className="cut">
         <a className="strong" data-row href={runHref(run)} title={nameOf(run)}>
           {nameOf(run)}
-        </a>
+        </a>{' '}
+        <span className="note">{run.run_date}</span>
       </td>
       <td className="soft cut wide" title={run.message}>
         {gone ? (
@@ -104,7 +107,7 @@ export function RunningPanel({ owner, counts }: { owner?: string; counts?: Atten
           }
         </Loaded>
         {query.data?.page_info.has_next_page && others > 0 && (
-          <a className="more" href={`/w${queryString({ owner, status: 'running' })}`}>
+          <a className="more" href={`/runs${queryString({ owner, status: 'running' })}`}>
             {plural(others, 'more run')}
           </a>
         )}

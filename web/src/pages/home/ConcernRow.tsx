@@ -1,0 +1,116 @@
+import { duration, plural, relative } from '../../lib/format';
+import { queryString, runHref, workflowHref } from '../../lib/links';
+import type { Kind } from '../../lib/status';
+import { isLoop } from '../../lib/steps';
+import { CommandLine } from '../../ui/actions';
+import { RemedyButton } from '../../ui/RemedyButton';
+import { Time } from '../../ui/Time';
+import { AttentionRow } from './AttentionRow';
+import type { Concern } from './types';
+
+function verdict(concern: Concern): [Kind, string] {
+  switch (concern.kind) {
+    case 'failed':
+      return ['fail', 'Failed'];
+    case 'hook_failed':
+      return ['fail', 'Hook failed'];
+    case 'failing':
+      return [
+        'fail',
+        `${plural(concern.count ?? 0, concern.progress?.unit === 'iterations' ? 'iteration' : 'step')} failed`,
+      ];
+    case 'dropped_signal':
+      return ['wait', 'Signal dropped'];
+    case 'retention':
+      return ['wait', 'Retention shortened'];
+    case 'late':
+      return ['wait', concern.forecast_time ? 'Expected to be late' : 'Late'];
+    case 'approval':
+      return ['wait', 'Waiting for approval'];
+    case 'source':
+      return ['fail', 'Source problem'];
+    case 'sink':
+      return ['fail', 'Sink problem'];
+    case 'no_worker':
+      return ['wait', 'No worker'];
+    case 'breakpoint':
+      return ['pause', 'At a breakpoint'];
+    case 'paused':
+      return ['pause', 'Paused'];
+  }
+}
+
+function When({
+  concern: { kind, since, by, due_time, usual_ms, forecast_time },
+}: {
+  concern: Concern;
+}) {
+  if (kind === 'failing') return 'still running';
+  if (forecast_time)
+    return (
+      <>
+        estimated end <Time at={forecast_time} />
+      </>
+    );
+  if (!since) return null;
+  if (kind === 'hook_failed') return <Time at={since} format={relative} />;
+  return (
+    <>
+      {since === due_time ? 'was due' : 'since'} <Time at={since} />
+      {by && `, by ${by}`}
+      {usual_ms && `, usually takes ${duration(usual_ms)}`}
+    </>
+  );
+}
+
+export function ConcernRow({ concern, gone }: { concern: Concern; gone: boolean }) {
+  const {
+    workflow_id,
+    workflow_instance_id,
+    step_id,
+    step_type = '',
+    message,
+    source,
+    sink,
+    command,
+  } = concern;
+  const run = workflow_instance_id ? { workflow_id, workflow_instance_id } : undefined;
+  const name = run ? `${workflow_id}/${workflow_instance_id}` : (source ?? sink ?? workflow_id);
+  let href = run ? runHref(run) : workflowHref(workflow_id);
+  if (!workflow_id) href = source ? '/admin/sources' : '/admin/sinks';
+  return (
+    <AttentionRow
+      name={name}
+      href={href}
+      runDate={concern.run_date}
+      verdict={verdict(concern)}
+      when={<When concern={concern} />}
+      gone={gone}
+      actions={
+        <>
+          {run && step_id && concern.kind === 'failing' && (
+            <a className="btn small" href={runHref(run, step_id)}>
+              {isLoop(step_type) ? 'See causes' : 'Open log'}
+            </a>
+          )}
+          {!run && concern.kind === 'late' && (
+            <a className="btn small" href={`/s${queryString({ workflow: workflow_id })}`}>
+              See signals
+            </a>
+          )}
+          {!workflow_id && command && <CommandLine text={command} />}
+          <RemedyButton remedy={concern} subject={name} />
+        </>
+      }
+    >
+      <p className="cause" title={message}>
+        {step_id && (
+          <>
+            <code>{step_id}</code>:{' '}
+          </>
+        )}
+        {concern.forecast_time ? message : (concern.summary ?? message)}
+      </p>
+    </AttentionRow>
+  );
+}
