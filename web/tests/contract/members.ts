@@ -1,10 +1,23 @@
 // The type check fails here if a page reads a member that the API does not have.
 import type { Caller, Progress, Reason, Iteration, Workflow } from '../../src/api/types';
+import type { Approval } from '../../src/pages/approvals/types';
+import type {
+  Backfill,
+  BackfillPreview,
+  Calendar,
+  StaleRuns,
+} from '../../src/pages/calendar/types';
 import type { Cluster, NodeStatus } from '../../src/pages/cluster/model';
 import type { StepType } from '../../src/pages/cluster/Workers';
 import type { Connection } from '../../src/pages/connections/types';
 import type { Validation } from '../../src/pages/editor/validation';
-import type { Attention, DelayHistory, ListedRun, Starts } from '../../src/pages/home/types';
+import type {
+  Attention,
+  Causes,
+  DelayHistory,
+  ListedRun,
+  Starts,
+} from '../../src/pages/home/types';
 import type { ListedWorkflow } from '../../src/pages/list/WorkflowTable';
 import type { Failures } from '../../src/pages/loop/types';
 import type { FileList } from '../../src/pages/results/types';
@@ -43,6 +56,12 @@ export type Checks = [
   None<Extra<NodeStatus, Api['Node']>>,
   None<Extra<Omit<Validation, 'text'>, Api['Validation']>>,
   None<Extra<Attention, Api['Attention']>>,
+  None<Extra<Causes, Api['FailureCauses']>>,
+  None<Extra<Approval, Api['Approval']>>,
+  None<Extra<Calendar, Api['Calendar']>>,
+  None<Extra<StaleRuns, Api['StaleRunList']>>,
+  None<Extra<Backfill, Api['StoredBackfill']>>,
+  None<Extra<BackfillPreview, Api['Backfill']>>,
   None<Extra<DelayHistory, Api['MetricHistory']>>,
   None<Extra<ListedRun, Api['RunSummary']>>,
   None<Extra<Starts, Api['PlannedStarts']>>,

@@ -7,20 +7,36 @@ import { toJson } from '../../lib/json';
 import { signalHref } from '../../lib/links';
 import { describeTrigger, everyMorning, triggerOf, type Schedule } from '../../lib/schedule';
 import { timeZone } from '../../lib/settings';
-import { ActionButton } from '../../ui/actions';
+import { ActionButton, Button } from '../../ui/actions';
 import { Panel } from '../../ui/Panel';
 import { ScheduleFields } from '../../ui/ScheduleFields';
 import { Loaded } from '../../ui/states';
 import { Time } from '../../ui/Time';
 import type { Version } from './types';
 
+/** The other fields of a version's metadata are its `extra_info`. */
+const METADATA_FIELDS = [
+  'workflow_id',
+  'workflow_version_id',
+  'create_time',
+  'version_author',
+  'git_info',
+];
+
 /** Triggers are part of the definition, so this pushes a version. It builds on a fresh read. */
 async function replaceTrigger(id: string, old: TimeTrigger, ...added: TimeTrigger[]) {
-  const { workflow, is_active } = await get<Version>(path`/workflows/${id}/versions/default`);
+  const { workflow, is_active, metadata } = await get<Version>(
+    path`/workflows/${id}/versions/default`,
+  );
   const key = (trigger: TimeTrigger) => toJson(Object.entries(trigger).sort());
   const kept = workflow.time_triggers?.filter((trigger) => key(trigger) !== key(old)) ?? [];
+  const extraInfo = Object.entries(metadata).filter(([name]) => !METADATA_FIELDS.includes(name));
   await request('POST', '/workflows', {
-    body: { is_active, workflow: { ...workflow, time_triggers: [...kept, ...added] } },
+    body: {
+      ...Object.fromEntries(extraInfo),
+      is_active,
+      workflow: { ...workflow, time_triggers: [...kept, ...added] },
+    },
   });
 }
 
@@ -52,6 +68,7 @@ export function NextStarts({ version: { workflow } }: { version: Version }) {
             <ActionButton
               className="small quiet"
               label="Remove…"
+              requires={['edit', `workflow:${id}`]}
               confirm={{
                 title: 'Remove this schedule?',
                 text: `${id} gets a new version without "${describeTrigger(trigger)}".`,
@@ -110,13 +127,13 @@ function NewSchedule({ id }: { id: string }) {
   };
   return (
     <>
-      <button
-        className="btn"
+      <Button
+        requires={['edit', `workflow:${id}`]}
         aria-expanded={!!schedule}
         onClick={() => setSchedule(schedule ? undefined : everyMorning())}
       >
         {schedule ? 'Cancel' : 'Add a schedule'}
-      </button>
+      </Button>
       {schedule && (
         <>
           <ScheduleFields value={schedule} onChange={setSchedule} />

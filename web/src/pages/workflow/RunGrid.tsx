@@ -83,7 +83,7 @@ export function RunGrid({ grid, hasRun }: { grid: Grid; hasRun: boolean }) {
           </span>
           {runs.map((run) => {
             const { kind, word } = statusOf(run.status);
-            const label = `Run ${run.workflow_instance_id}: ${word}, ${moment(run.start_time ?? run.create_time)}, ${duration(took(run))}`;
+            const label = `Run ${run.workflow_instance_id}: ${word}, ${moment(run.start_time ?? run.create_time)}, ${duration(took(run))}${run.run_date ? `, run date ${run.run_date}` : ''}`;
             return (
               <a
                 key={run.workflow_instance_id}
@@ -134,6 +134,14 @@ export function RunGrid({ grid, hasRun }: { grid: Grid; hasRun: boolean }) {
           {runs.map((run, i) => (
             <span key={i}>
               {(runs.length - 1 - i) % labelEvery === 0 && run.workflow_instance_id}
+            </span>
+          ))}
+        </div>
+        <div className="line numbers dates">
+          <div>Run date</div>
+          {runs.map((run, i) => (
+            <span key={i} title={run.run_date}>
+              {(runs.length - 1 - i) % Math.max(labelEvery, 3) === 0 && run.run_date?.slice(5)}
             </span>
           ))}
         </div>

@@ -1,7 +1,8 @@
 import { useRef, useState } from 'react';
 import { perform } from '../../api/actions';
-import { newRequestId, path, request } from '../../api/client';
-import type { RunRef } from '../../api/types';
+import { get, newRequestId, path, request } from '../../api/client';
+import { useDenial } from '../../api/permissions';
+import type { Params, RunRef } from '../../api/types';
 import { cli } from '../../lib/cli';
 import { useCommands } from '../../lib/commands';
 import { plural } from '../../lib/format';
@@ -9,9 +10,11 @@ import { valueText } from '../../lib/json';
 import { runHref } from '../../lib/links';
 import { readParams, type Texts } from '../../lib/params';
 import { navigate } from '../../lib/url';
+import { TextField } from '../../ui/Field';
 import { Panel } from '../../ui/Panel';
 import { ParamFields } from '../../ui/ParamFields';
 import { ErrorNote } from '../../ui/states';
+import type { BackfillPreview } from '../calendar/types';
 import type { Overview, Version } from './types';
 import { brokenValidators, dryRun, withValues } from './validators';
 
@@ -30,6 +33,20 @@ function outlook({
   return `A new run queues after ${plural(ahead, 'run')}.`;
 }
 
+/** RUN_TS for a date: its first scheduled time, or else the time that a daily backfill would use. */
+async function paramsForDate(id: string, date: string): Promise<Params> {
+  if (!date) return {};
+  for (const daily of [false, true]) {
+    const { runs } = await get<BackfillPreview>(path`/workflows/${id}/backfill`, {
+      from: date,
+      to: date,
+      daily,
+    });
+    if (runs[0]) return { RUN_TS: { type: 'LONG', value: runs[0].run_ts } };
+  }
+  throw new Error(`${id} cannot run for ${date}.`);
+}
+
 export function StartForm({
   overview,
   version: { workflow, metadata },
@@ -40,7 +57,11 @@ export function StartForm({
   const { id, params = {} } = workflow;
   const form = useRef<HTMLFormElement>(null);
   // The same values keep their request id, so a second click starts no second run.
-  const [draft, setDraft] = useState(() => ({ texts: {} as Texts, requestId: newRequestId() }));
+  const [draft, setDraft] = useState(() => ({
+    texts: {} as Texts,
+    date: '',
+    requestId: newRequestId(),
+  }));
   const [problems, setProblems] = useState<{ fields?: Texts; refusal?: unknown }>({});
   const { values, errors } = readParams(params, draft.texts);
   useCommands([
@@ -58,12 +79,13 @@ export function StartForm({
     if (!Object.keys(fields).length) await perform({ run, onError });
   };
   const start = async () => {
+    const run_params = { ...(await paramsForDate(id, draft.date)), ...values };
     const run = await request<RunRef>(
       'POST',
       path`/workflows/${id}/versions/${metadata.workflow_version_id}/actions/start`,
       {
         query: { existing_ids: true },
-        body: { initiator: { type: 'manual' }, request_id: draft.requestId, run_params: values },
+        body: { initiator: { type: 'manual' }, request_id: draft.requestId, run_params },
       },
     );
     // The answer to a second click must not fetch the user back.
@@ -79,7 +101,8 @@ export function StartForm({
     id,
     ...Object.entries(values).flatMap(([name, { value }]) => ['-p', `${name}=${valueText(value)}`]),
   );
-  const note = outlook(overview);
+  const denial = useDenial(['run', `workflow:${id}`]);
+  const note = denial ?? outlook(overview);
   return (
     <Panel
       title="Start a run"
@@ -101,11 +124,22 @@ export function StartForm({
           params={params}
           texts={draft.texts}
           errors={problems.fields}
-          onChange={(texts) => setDraft({ texts, requestId: newRequestId() })}
+          onChange={(texts) => setDraft({ ...draft, texts, requestId: newRequestId() })}
+        />
+        <TextField
+          label="Run date"
+          help="Optional. The date that the run processes."
+          type="date"
+          value={draft.date}
+          onChange={(date) => setDraft({ ...draft, date, requestId: newRequestId() })}
         />
         {!!problems.refusal && <ErrorNote error={problems.refusal} />}
         <div className="row">
-          <button className="btn primary grow" title={command}>
+          <button
+            className="btn primary grow"
+            title={draft.date ? undefined : command}
+            disabled={!!denial}
+          >
             Start
           </button>
           <button type="button" className="btn" onClick={() => submit(evaluate).catch(onError)}>

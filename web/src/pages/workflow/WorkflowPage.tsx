@@ -12,8 +12,11 @@ import { ActionButton } from '../../ui/actions';
 import { ResumeButton } from '../../ui/Resume';
 import { Loaded } from '../../ui/states';
 import { Status } from '../../ui/status';
+import { Backfills } from '../calendar/Backfills';
+import { CalendarTab } from '../calendar/CalendarTab';
 import { DefinitionGraph } from './DefinitionGraph';
 import { Changes, Definition, Versions } from './history';
+import { Lifecycle } from './Lifecycle';
 import { NextStarts } from './NextStarts';
 import { RunGrid } from './RunGrid';
 import { StartForm } from './StartForm';
@@ -28,8 +31,11 @@ export default function WorkflowPage() {
     live: false,
     keep: true,
   });
+  const about = version.data?.workflow.description?.trim() || version.data?.workflow.name;
   const command =
-    tab === 'runs' ? cli('runs', id) : cli('get', id, '--definition', shown && '--version', shown);
+    tab === 'runs' || tab === 'calendar'
+      ? cli('runs', id)
+      : cli('get', id, '--definition', shown && '--version', shown);
   const tabLink = (name: string) => ({
     href: workflowHref(id, name === 'runs' ? {} : { tab: name }),
     'aria-current': tab === name ? ('page' as const) : undefined,
@@ -46,8 +52,10 @@ export default function WorkflowPage() {
           <Summary overview={overview.data} version={version.data} />
         )}
       </div>
+      {about && about !== id && <p className="soft about">{about}</p>}
       <nav className="tabs" aria-label="Parts">
         <a {...tabLink('runs')}>Runs</a>
+        <a {...tabLink('calendar')}>Calendar</a>
         <a {...tabLink('definition')}>Definition</a>
         <a {...tabLink('versions')}>Versions</a>
         <a href={`/s${queryString({ workflow: id })}`}>Lineage</a>
@@ -55,6 +63,7 @@ export default function WorkflowPage() {
       </nav>
       <Loaded query={overview}>
         {(overview) => {
+          if (tab === 'calendar') return <CalendarTab id={id} workflow={version.data?.workflow} />;
           if (tab === 'definition')
             return <Definition id={id} version={shown ?? overview.default_version_id} />;
           if (tab === 'versions')
@@ -76,12 +85,11 @@ interface Props {
   version: Version;
 }
 
-function Summary({ overview, version: { workflow, metadata } }: Props) {
+function Summary({ overview, version: { metadata } }: Props) {
   const { workflow_id: id, paused } = overview;
   const { CREATED: queued = 0, IN_PROGRESS: running = 0 } = overview.nonterminal_instances ?? {};
   const pinned = useStore(pins).split(' ').includes(id);
-  const about = (workflow.description ?? workflow.name)?.trim() ?? '';
-  const text = `Owner ${nameOf(overview.properties_snapshot.owner)}, version ${metadata.workflow_version_id} of ${day(metadata.create_time)}. ${about}`;
+  const text = `Owner ${nameOf(overview.properties_snapshot.owner)}, version ${metadata.workflow_version_id} of ${day(metadata.create_time)}`;
   const act = (verb: string, toast: string) => async () => {
     await request('PUT', path`/workflows/${id}/actions/${verb}`);
     return toast;
@@ -111,9 +119,11 @@ function Summary({ overview, version: { workflow, metadata } }: Props) {
         <button className="btn quiet" onClick={() => togglePin(id)}>
           {pinned ? 'Unpin' : 'Pin'}
         </button>
+        <Lifecycle overview={overview} />
         {running + queued > 1 && (
           <ActionButton
             label="Stop all…"
+            requires={['run', `workflow:${id}`]}
             cli={cli('stop', id, '--all')}
             shortcut
             confirm={{
@@ -129,6 +139,7 @@ function Summary({ overview, version: { workflow, metadata } }: Props) {
         ) : (
           <ActionButton
             label="Pause"
+            requires={['run', `workflow:${id}`]}
             cli={cli('pause', id)}
             shortcut
             run={act('pause', 'New runs wait in the queue until you resume')}
@@ -157,6 +168,7 @@ function Runs({ overview, version }: Props) {
         <DefinitionGraph version={version} grid={grid.data} />
       </div>
       <div>
+        <Backfills id={overview.workflow_id} activeOnly />
         <StartForm overview={overview} version={version} />
         <NextStarts version={version} />
       </div>

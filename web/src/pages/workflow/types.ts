@@ -37,6 +37,7 @@ export interface GridRun {
   start_time?: number;
   end_time?: number;
   due_time?: number;
+  run_date?: string;
   cells: (Cell | null)[];
 }
 

@@ -1,0 +1,148 @@
+import { useState } from 'react';
+import { newRequestId, path, request } from '../../api/client';
+import { useDenial } from '../../api/permissions';
+import { useApi } from '../../api/queries';
+import type { Workflow } from '../../api/types';
+import { count, plural } from '../../lib/format';
+import { runHref } from '../../lib/links';
+import { readParams, type Texts } from '../../lib/params';
+import { CheckField, TextField } from '../../ui/Field';
+import { FormDialog } from '../../ui/FormDialog';
+import { ParamFields } from '../../ui/ParamFields';
+import { Loaded } from '../../ui/states';
+import type { DateRange } from './dates';
+import type { BackfillPreview, Day } from './types';
+
+const LINKS_MAX = 5;
+
+interface Props {
+  workflow: Workflow;
+  initial: DateRange;
+  days: Day[];
+  onClose: () => void;
+}
+
+export function BackfillDialog({ workflow, initial, days, onClose }: Props) {
+  const { id, params = {} } = workflow;
+  const [range, setRange] = useState(initial);
+  const [restartFailed, setRestartFailed] = useState(true);
+  const [rerun, setRerun] = useState(false);
+  const [concurrency, setConcurrency] = useState('');
+  const [texts, setTexts] = useState<Texts>({});
+  const { values, errors } = readParams(params, texts);
+  const hasParams = Object.keys(values).length > 0;
+  // Under a name of its own, a backfill also runs the times that already have a run.
+  const [rerunName] = useState(() => `rerun-${newRequestId().slice(0, 8)}`);
+  const name = rerun || hasParams ? rerunName : undefined;
+  const hasRange = !!range.from && !!range.to;
+  const preview = useApi<BackfillPreview>(hasRange && path`/workflows/${id}/backfill`, {
+    query: { ...range, name },
+  });
+  const { missing = 0, failed = 0 } = preview.data?.counts ?? {};
+  const starts = missing + (restartFailed ? failed : 0);
+  const inRange = days.filter(({ date }) => range.from <= date && date <= range.to);
+  const stale = inRange.filter(({ state }) => state === 'stale').length;
+  const save = async () => {
+    await request('POST', path`/workflows/${id}/actions/backfill`, {
+      body: {
+        ...range,
+        name,
+        run_params: hasParams ? values : undefined,
+        restart_failed: restartFailed,
+        concurrency: concurrency ? Number(concurrency) : undefined,
+      },
+    });
+    return `Started the backfill of ${id} from ${range.from} to ${range.to}`;
+  };
+  return (
+    <FormDialog
+      title={`Backfill ${id}`}
+      verb={starts ? `Start ${plural(starts, 'run')}` : 'Nothing to start'}
+      denial={useDenial(['run', `workflow:${id}`])}
+      disabled={!starts || Object.keys(errors).length > 0}
+      save={save}
+      onClose={onClose}
+    >
+      <div className="two">
+        {(['from', 'to'] as const).map((end) => (
+          <TextField
+            key={end}
+            label={end === 'from' ? 'First date' : 'Last date'}
+            type="date"
+            required
+            value={range[end]}
+            onChange={(date) => setRange({ ...range, [end]: date })}
+          />
+        ))}
+      </div>
+      <RunLinks id={id} days={inRange} />
+      {hasRange && <Loaded query={preview}>{(data) => <Preview preview={data} />}</Loaded>}
+      {stale > 0 && !name && (
+        <p className="soft">
+          {plural(stale, 'day is', 'days are')} stale. A rerun refreshes stale days.
+        </p>
+      )}
+      {failed > 0 && (
+        <CheckField
+          label="Restart failed and stopped runs"
+          checked={restartFailed}
+          onChange={setRestartFailed}
+        />
+      )}
+      <CheckField
+        label="Rerun dates that already have runs"
+        checked={!!name}
+        disabled={hasParams}
+        onChange={setRerun}
+      />
+      <TextField
+        label="Maximum concurrent runs"
+        help="Optional. The workflow's run strategy also applies."
+        type="number"
+        min={1}
+        value={concurrency}
+        onChange={setConcurrency}
+      />
+      <ParamFields params={params} texts={texts} errors={errors} onChange={setTexts} />
+    </FormDialog>
+  );
+}
+
+/** A link to one run of each day, failures first. */
+function RunLinks({ id, days }: { id: string; days: Day[] }) {
+  return days
+    .filter((day) => day.workflow_instance_id)
+    .sort((a, b) => Number(b.state === 'failed') - Number(a.state === 'failed'))
+    .slice(0, LINKS_MAX)
+    .map(({ date, state, workflow_instance_id: newest = 0, failed_instance_id = newest }) => {
+      const instance = state === 'failed' ? failed_instance_id : newest;
+      return (
+        <p key={date} className="soft">
+          {date}: {state},{' '}
+          <a href={runHref({ workflow_id: id, workflow_instance_id: instance })}>
+            {id}/{instance}
+          </a>
+        </p>
+      );
+    });
+}
+
+function Preview({ preview }: { preview: BackfillPreview }) {
+  const states = Object.entries(preview.counts).flatMap(([state, n]) =>
+    n ? `${count(n)} ${state}` : [],
+  );
+  return (
+    <div>
+      <p className="strong">
+        {preview.total
+          ? `${plural(preview.total, 'run')} in this backfill: ${states.join(', ')}`
+          : 'The schedule has no time in this range.'}
+      </p>
+      {preview.warnings?.map((warning) => (
+        <p key={warning} className="mistake">
+          {warning}
+        </p>
+      ))}
+    </div>
+  );
+}

@@ -1,0 +1,52 @@
+import { account, path, request } from '../../api/client';
+import { navigate } from '../../lib/url';
+import { ActionButton } from '../../ui/actions';
+import { nameOf, type Overview } from './types';
+
+/** The buttons that deactivate, reactivate and delete a workflow. */
+export function Lifecycle({ overview }: { overview: Overview }) {
+  const { workflow_id: id, latest_version_id: latest } = overview;
+  const route = path`/workflows/${id}`;
+  const isOwner = account.get()?.user === nameOf(overview.properties_snapshot.owner);
+  return (
+    <>
+      <ActionButton
+        className="quiet"
+        label="Delete…"
+        requires={isOwner ? undefined : ['admin', `workflow:${id}`]}
+        confirm={{
+          title: `Delete ${id}?`,
+          text: 'All its versions, runs and logs are deleted permanently. Stop any queued or running runs first.',
+          verb: 'Delete workflow',
+        }}
+        run={async () => {
+          await request('DELETE', route);
+          navigate('/w');
+          return `Deleted ${id}`;
+        }}
+      />
+      {overview.active_version_id ? (
+        <ActionButton
+          className="quiet"
+          label="Deactivate…"
+          requires={['edit', `workflow:${id}`]}
+          confirm={{
+            title: `Deactivate ${id}?`,
+            text: 'Its schedules and signals start no runs until you activate or push a version. Missed times are skipped, not queued.',
+            verb: 'Deactivate',
+          }}
+          run={() => request('PUT', `${route}/actions/deactivate`).then(() => `Deactivated ${id}`)}
+        />
+      ) : (
+        <ActionButton
+          label={`Activate version ${latest}`}
+          requires={['edit', `workflow:${id}`]}
+          run={async () => {
+            await request('PUT', `${route}/versions/${latest}/actions/activate`);
+            return `New runs of ${id} use version ${latest}`;
+          }}
+        />
+      )}
+    </>
+  );
+}

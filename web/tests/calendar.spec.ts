@@ -1,0 +1,85 @@
+import { writeFile } from 'node:fs/promises';
+import { button, expect, expectAccessible, expectFitsPhone, link, region, test } from './support';
+
+test('the calendar shows the state of each day, and a dragged range is backfilled', async ({
+  page,
+  node,
+}) => {
+  await node.push(`workflow: {id: daily_orders, owner: dates, description: "<b>Loads</b> the orders of a day", jobs: [job: {id: load,
+    type: shell, retry: {errors: 0}, wait_for: {raw/orders: {day: $RUN_DATE}}, script: "test $RUN_DATE != 20200303 -o -e ${node.folder}/fixed"}]}`);
+  const announce = (day: number, revision = 1) =>
+    node.call('POST', '/signals', {
+      name: 'raw/orders',
+      params: { day: `2020030${day}`, revision },
+    });
+  for (const day of [2, 3, 4]) await announce(day);
+  await page.goto('/w/daily_orders?tab=calendar&month=2020-03');
+  const day = (number: number) => page.locator(`[data-date="2020-03-0${number}"]`);
+
+  await day(4).hover();
+  await page.mouse.down();
+  await day(2).hover();
+  await expect(day(3)).toHaveAttribute('aria-pressed', 'true');
+  await page.mouse.up();
+  await expect(page.getByLabel('First date')).toHaveValue('2020-03-02');
+  await button(page, 'Start 3 runs').click();
+  await expect(region(page, 'Backfills')).toContainText('2 of 3 done, 1 failed');
+  await expect(day(3)).toHaveAccessibleName('2020-03-03: failed');
+
+  await announce(4, 2);
+  await expect
+    .poll(async () => (await node.get('/stale-runs?focus=workflow:daily_orders')).runs)
+    .toHaveLength(1);
+  await page.reload();
+  await expect(day(4)).toHaveAccessibleName('2020-03-04: stale');
+  await expect(day(2)).toHaveAccessibleName('2020-03-02: done');
+  await expect(page.getByText('<b>Loads</b> the orders of a day')).toBeVisible();
+  await expectAccessible(page);
+  await expectFitsPhone(page);
+
+  await writeFile(`${node.folder}/fixed`, '');
+  await day(3).click();
+  await expect(link(page, 'daily_orders/2')).toBeVisible();
+  await expectAccessible(page);
+  await expectFitsPhone(page);
+  await button(page, 'Start 1 run').click();
+  await expect(day(3)).toHaveAccessibleName('2020-03-03: done');
+
+  await day(4).click();
+  await expect(button(page, 'Nothing to start')).toBeDisabled();
+  await page.getByLabel('Rerun dates that already have runs').check();
+  await button(page, 'Start 1 run').click();
+  await expect(region(page, 'Backfills').getByRole('listitem').first()).toContainText(
+    '1 of 1 done',
+  );
+  await expect(day(4)).toHaveAccessibleName('2020-03-04: done');
+
+  // These days have no signal, so their backfill stays in progress.
+  await expect(page.getByRole('dialog')).toBeHidden();
+  await day(4).focus();
+  for (const key of ['ArrowRight', 'Shift+ArrowDown', 'Shift+ArrowLeft', 'Enter'])
+    await page.keyboard.press(key);
+  await expect(page.getByLabel('Last date')).toHaveValue('2020-03-11');
+  await button(page, 'Start 7 runs').press('Enter');
+  await expect(region(page, 'Backfills')).toContainText('0 of 7 done');
+  await button(page, 'Stop…').click();
+  await button(page, 'Stop backfill').click();
+  await expect(region(page, 'Backfills')).toContainText('0 of 7 done, 7 stopped');
+  await button(page, 'Resume backfill').click();
+  await expect(button(page, 'Stop…')).toBeVisible();
+  await node.call('PUT', '/workflows/daily_orders/actions/stop');
+});
+
+test('scheduled days without a run are missing', async ({ page, node }) => {
+  await node.push(
+    'workflow: {id: leap_day, owner: dates, run_strategy: LAST_ONLY, schedule: {cron: "0 6 29 2 *", timezone: Asia/Tokyo}, jobs: [job: {id: a, type: noop}]}',
+  );
+  await page.goto('/w/leap_day?tab=calendar&month=2020-09');
+  await link(page, 'Earlier').click();
+  await expect(button(page, '2020-02-29: missing')).toBeVisible();
+  await expect(button(page, '2020-02-28: no runs')).toBeVisible();
+  await page.goto('/w/leap_day');
+  await page.getByLabel('Run date', { exact: true }).fill('2020-02-29');
+  await button(page, 'Start').click();
+  await expect(region(page, 'Progress')).toContainText('Run date2020-02-29');
+});
