@@ -14,7 +14,7 @@ export const LIMIT_EFFECT =
 /** What to confirm. Only an action that continues a run as it was defined needs no confirmation. */
 function questionFor({ label, path }: Action, subject: string): Question | undefined {
   const question = (text: string) => ({ title: `${label}?`, text, verb: label });
-  if (/\/actions\/(restart|resume)$/.test(path)) return undefined;
+  if (/\/actions\/(restart|resume|retry)$/.test(path)) return undefined;
   if (path.endsWith('/actions/bypass'))
     return question(
       `${subject} starts without the signals that it waits for, so its input data may be missing. To start it with its input, send the signal instead.`,

@@ -10,19 +10,22 @@ async function resume(id: string) {
   const route = path`/workflows/${id}`;
   const overview = await request<Overview>('GET', `${route}/overview`);
   const { CREATED: queued = 0, IN_PROGRESS: running = 0 } = overview.nonterminal_instances ?? {};
+  let discard = false;
   if (queued) {
     const choice = await choose({
       title: `Resume ${id}?`,
       text:
         `The queue holds ${plural(queued, 'run')}, which will start when you resume.` +
-        (running ? ` Stopping all also stops ${plural(running, 'run')} in progress.` : ''),
+        (running ? ' Discarding the queue does not affect runs in progress.' : ''),
       verb: 'Resume and run the queue',
-      alternative: running ? 'Stop all and resume' : 'Discard the queue and resume',
+      alternative: 'Discard the queue and resume',
     });
     if (!choice) return `${id} stays paused`;
-    if (choice === 'alternative') await request('PUT', `${route}/actions/stop`);
+    discard = choice === 'alternative';
   }
-  await request('PUT', `${route}/actions/resume`);
+  await request('PUT', `${route}/actions/resume`, {
+    query: { discard_queued: discard || undefined },
+  });
   return `Resumed ${id}`;
 }
 

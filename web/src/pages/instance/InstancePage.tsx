@@ -8,18 +8,21 @@ import { useCommands } from '../../lib/commands';
 import { count } from '../../lib/format';
 import { useNow } from '../../lib/hooks';
 import { below, placeCrumbs, placeHref, placeName, placeWords } from '../../lib/links';
-import { hasEnded, statusOf } from '../../lib/status';
+import { hasEnded, shownStatus, statusOf } from '../../lib/status';
 import { edgesOf } from '../../lib/steps';
 import { navigate, useUrlQuery } from '../../lib/url';
 import { Panel } from '../../ui/Panel';
 import { Loaded } from '../../ui/states';
 import { Status } from '../../ui/status';
+import { RunApprovals } from '../approvals/RunApprovals';
+import type { ListedRun } from '../home/types';
 import { RunResults } from '../results/RunResults';
 import { ParamList, paramsOf } from '../run/ParamList';
 import { useDetails } from '../run/queries';
 import type { RunView } from '../run/resolve';
 import { Why } from '../run/Why';
 import { mediansOf, type Grid } from '../workflow/types';
+import { Annotations } from './Annotations';
 import { Comparison } from './Comparison';
 import { estimate, hasFailures } from './estimate';
 import { Origin, Summary } from './header';
@@ -42,6 +45,11 @@ export default function InstancePage(view: RunView) {
       everyMs: !ended && 5000,
     }).data?.reasons ?? [];
   useLastRead(`${runPath(run)}/why`, ended);
+  const summary = useApi<ListedRun>(!loop && `${runPath(run)}/summary`, {
+    everyMs: !ended && 5000,
+  }).data;
+  useLastRead(`${runPath(run)}/summary`, ended);
+  const waiting = summary?.waiting;
   const now = Math.max(run.now, useNow(!ended && 1000));
   const forecast = estimate(
     run,
@@ -71,11 +79,19 @@ export default function InstancePage(view: RunView) {
     >
       <div className="title">
         <h1>{placeName(place)}</h1>
-        <Status badge status={run.status} />
+        <Status badge status={shownStatus({ status: run.status, waiting })} />
         {details.data && <Origin {...view} details={details.data} />}
         <RunActions {...view} />
       </div>
-      <Summary run={run} grid={grid} now={now} end={forecast.end} />
+      <Summary
+        run={run}
+        grid={grid}
+        now={now}
+        end={waiting ? undefined : forecast.end}
+        runDate={summary?.run_date}
+      />
+      {summary && <Annotations run={summary} />}
+      {!ended && <RunApprovals workflow={place.workflow} run={run} />}
       <Reasons {...view} reasons={reasons} />
       {compare && <Comparison run={run} other={Number(compare)} />}
       <div className="panel">
@@ -102,6 +118,7 @@ const REASONS_MAX = 4;
 function Reasons({ place, run, reasons }: RunView & { reasons: Reason[] }) {
   const steps = new Map(run.steps.map((step) => [step.step_id, step]));
   const lines = reasons
+    .filter((reason) => reason.waits_for !== 'approval')
     .flatMap((reason) => {
       const step = steps.get(reason.step_id ?? '');
       const { kind } = statusOf(step?.status ?? run.status, step ? 'step' : 'run');

@@ -6,9 +6,11 @@ import { hasEnded } from '../../lib/status';
 import { hrefWith, useUrlQuery } from '../../lib/url';
 import { ActionButton } from '../../ui/actions';
 import { LatestRun } from '../run/LatestRun';
-import { useNewerVersion } from '../run/queries';
+import { paramsOf } from '../run/ParamList';
+import { useDetails, useNewerVersion } from '../run/queries';
 import type { RunView } from '../run/resolve';
 import { restart } from '../run/restart';
+import { RestartWithParams } from '../run/RestartWithParams';
 
 export function RunActions(view: RunView) {
   const { compare } = useUrlQuery();
@@ -37,6 +39,7 @@ function Stop({ place, run }: RunView) {
     : 'The run is removed from the queue before it starts.';
   return (
     <ActionButton
+      requires={['run', `workflow:${place.workflow}`]}
       label="Stop…"
       shortcut
       cli={cli('stop', run.workflow_id, run.workflow_instance_id)}
@@ -51,22 +54,34 @@ function Stop({ place, run }: RunView) {
 function Restarts(view: RunView) {
   const { place, run } = view;
   const version = useNewerVersion(view);
+  const details = useDetails(view).data;
   const route = instancePath(run);
   const words = ['restart', ...placeWords(place)];
   const newer = version ? ['--version', version] : [];
   const label = run.status === 'STOPPED' ? 'Restart the rest' : 'Restart failures';
   const all = (
-    <ActionButton
-      label="Restart all…"
-      shortcut
-      cli={cli(...words, '--from-beginning', ...newer)}
-      confirm={{
-        title: `Run all of ${placeName(place)} again?`,
-        text: `This repeats ${plural(run.steps.length, 'step')}${version ? ` with version ${version}` : ''}, including the successful ones.`,
-        verb: 'Restart all',
-      }}
-      run={() => restart(route, place, { restart_policy: 'RESTART_FROM_BEGINNING', version })}
-    />
+    <>
+      {!view.loop && (
+        <RestartWithParams
+          route={route}
+          place={place}
+          params={paramsOf(details)}
+          target={run.status === 'SUCCEEDED' ? 'successful run' : 'unfinished run'}
+        />
+      )}
+      <ActionButton
+        requires={['run', `workflow:${place.workflow}`]}
+        label="Restart all…"
+        shortcut
+        cli={cli(...words, '--from-beginning', ...newer)}
+        confirm={{
+          title: `Run all of ${placeName(place)} again?`,
+          text: `This repeats ${plural(run.steps.length, 'step')}${version ? ` with version ${version}` : ''}, including the successful ones.`,
+          verb: 'Restart all',
+        }}
+        run={() => restart(route, place, { restart_policy: 'RESTART_FROM_BEGINNING', version })}
+      />
+    </>
   );
   if (run.status === 'SUCCEEDED') return all;
   return (
@@ -76,6 +91,7 @@ function Restarts(view: RunView) {
       </a>
       {all}
       <ActionButton
+        requires={['run', `workflow:${place.workflow}`]}
         label={label}
         className={version ? '' : 'primary'}
         shortcut={!!version || 'r'}
@@ -84,6 +100,7 @@ function Restarts(view: RunView) {
       />
       {version && (
         <ActionButton
+          requires={['run', `workflow:${place.workflow}`]}
           label={`${label} with version ${version}`}
           className="primary"
           shortcut="r"

@@ -75,11 +75,13 @@ export function Summary({
   grid,
   now,
   end,
+  runDate,
 }: {
   run: Progress;
   grid?: Grid;
   now: number;
   end?: number;
+  runDate?: string;
 }) {
   const { steps, start_time, end_time } = run;
   const shares = runShares(run);
@@ -95,8 +97,8 @@ export function Summary({
         <p>
           <b>{done}</b>{' '}
           <span className="dim">
-            {count(steps.filter((step) => hasEnded(step.status)).length)} of{' '}
-            {plural(steps.length, 'step')}
+            {count(steps.filter(({ status }) => hasEnded(status) && status !== 'STOPPED').length)}{' '}
+            of {plural(steps.length, 'step')}
             {loop?.foreach &&
               `, and ${count(endedOf(loopShares(loop.foreach)))} of ${plural(loop.foreach.total, 'iteration')} of ${loop.step_id}`}
           </span>
@@ -104,6 +106,7 @@ export function Summary({
         <ProgressBar shares={shares} label={done} />
       </div>
       <dl className="facts">
+        {runDate && <Fact name="Run date">{runDate}</Fact>}
         <Fact name={!start_time ? 'Queued for' : end_time ? 'Duration' : 'Running for'}>
           {duration((end_time ?? now) - (start_time ?? run.create_time))}
         </Fact>

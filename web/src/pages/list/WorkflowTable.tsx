@@ -1,6 +1,6 @@
 import { duration, moment } from '../../lib/format';
 import { runHref, workflowHref } from '../../lib/links';
-import { statusOf } from '../../lib/status';
+import { shownStatus, statusOf } from '../../lib/status';
 import { hrefWith } from '../../lib/url';
 import { Status } from '../../ui/status';
 import { useSteadyRows } from '../../ui/steadyRows';
@@ -9,6 +9,8 @@ import { Time } from '../../ui/Time';
 interface PastRun {
   workflow_instance_id: number;
   status: string;
+  waiting?: boolean;
+  run_date?: string;
   create_time: number;
   start_time?: number;
   end_time?: number;
@@ -34,7 +36,7 @@ const took = ({ start_time, end_time }: PastRun) =>
 
 /** A bar for each run. Failures are taller, so that colour is not their only mark. */
 function RunStrip({ runs }: { runs: PastRun[] }) {
-  const words = runs.map(({ status }) => statusOf(status).word);
+  const words = runs.map((run) => statusOf(shownStatus(run)).word);
   const label = [...new Set(words)]
     .map((word) => `${words.filter((each) => each === word).length} ${word}`)
     .join(', ');
@@ -43,8 +45,8 @@ function RunStrip({ runs }: { runs: PastRun[] }) {
       {runs.map((run, i) => (
         <i
           key={run.workflow_instance_id}
-          className={statusOf(run.status).kind}
-          title={`${run.workflow_instance_id}: ${words[i]}, ${moment(run.create_time)} ${took(run)}`}
+          className={statusOf(shownStatus(run)).kind}
+          title={`${run.workflow_instance_id}${run.run_date ? ` for ${run.run_date}` : ''}: ${words[i]}, ${moment(run.create_time)} ${took(run)}`}
         />
       ))}
     </span>
@@ -81,7 +83,7 @@ function WorkflowRow({ workflow }: { workflow: ListedWorkflow }) {
       <td className="cut">
         {last ? (
           <a href={runHref({ workflow_id, ...last })}>
-            <Status status={last.status} />{' '}
+            <Status status={shownStatus(last)} />{' '}
             <span className="note">
               <Time at={last.end_time ?? last.create_time} />
             </span>

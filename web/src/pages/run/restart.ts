@@ -1,4 +1,5 @@
 import { newRequestId, request } from '../../api/client';
+import type { Params } from '../../api/types';
 import { placeHref, placeName, type Place } from '../../lib/links';
 import { navigate } from '../../lib/url';
 
@@ -6,7 +7,12 @@ import { navigate } from '../../lib/url';
 export async function restart(
   route: string,
   place: Place,
-  options: { version?: number; restart_policy?: string } = {},
+  options: {
+    version?: number;
+    restart_policy?: string;
+    run_params?: Params;
+    step_run_params?: Params;
+  } = {},
 ) {
   await request('POST', `${route}/actions/restart`, {
     body: { restart_policy: 'RESTART_FROM_INCOMPLETE', request_id: newRequestId(), ...options },

@@ -7,11 +7,13 @@ import { editorHref, placeWords } from '../../lib/links';
 import { hasEnded, statusOf } from '../../lib/status';
 import { ActionButton } from '../../ui/actions';
 import { SKIP_EFFECT } from '../../ui/RemedyButton';
+import { StepApproval } from '../approvals/RunApprovals';
 import { blocksSuccessors } from '../instance/estimate';
 import { LatestRun } from '../run/LatestRun';
 import { useNewerVersion } from '../run/queries';
 import type { StepView } from '../run/resolve';
 import { restart } from '../run/restart';
+import { RestartWithParams } from '../run/RestartWithParams';
 import { localScript } from './localScript';
 
 export function StepActions({ params, ...view }: StepView & { params: Params }) {
@@ -30,11 +32,13 @@ export function StepActions({ params, ...view }: StepView & { params: Params }) 
   const open = !hasEnded(step.status);
   const failed = blocksSuccessors(step) || statusOf(step.status).kind === 'fail';
   const runnable = step.type === 'Shell' && (params.script ?? params.command)?.evaluated_result;
+  const restartable = blocksSuccessors(step) || hasEnded(run.status);
   const iterations = step.foreach?.counts.IN_PROGRESS;
   const end = (verb: string, effect: string) => {
     const action = verb.toLowerCase();
     return (
       <ActionButton
+        requires={['run', `workflow:${place.workflow}`]}
         label={`${verb}…`}
         shortcut
         cli={cli(action, run.workflow_id, run.workflow_instance_id, id)}
@@ -57,6 +61,7 @@ export function StepActions({ params, ...view }: StepView & { params: Params }) 
     const main = failed && chosen === version;
     return (
       <ActionButton
+        requires={['run', `workflow:${place.workflow}`]}
         label={
           (failed ? 'Retry' : 'Run again') +
           (chosen ? ` with version ${chosen}` : '') +
@@ -96,7 +101,13 @@ export function StepActions({ params, ...view }: StepView & { params: Params }) 
       {(open || blocksSuccessors(step)) && end('Skip', SKIP_EFFECT)}
       {open && end('Kill', 'The step fails, and its failure mode applies.')}
       {open && end('Stop', 'The step is stopped, and its downstream steps do not start.')}
-      {(blocksSuccessors(step) || hasEnded(run.status)) && again()}
+      {step.status === 'RUNNING' && step.type === 'Approval' && (
+        <StepApproval workflow={place.workflow} run={run} step={id} />
+      )}
+      {restartable && (
+        <RestartWithParams route={route} place={place} params={params} target="step" />
+      )}
+      {restartable && again()}
       {version && again(version)}
     </div>
   );

@@ -1,0 +1,35 @@
+import { request, runPath } from '../../api/client';
+import { ActionButton } from '../../ui/actions';
+import { Time } from '../../ui/Time';
+import type { ListedRun } from '../home/types';
+import { isOpenFailure } from '../runs/bulk';
+import { NoteButton, NoteText } from '../runs/RunNote';
+
+/** The note of a run, and who has acknowledged its failure. */
+export function Annotations({ run }: { run: ListedRun }) {
+  const { acknowledged } = run;
+  const action = acknowledged ? 'unacknowledge' : 'acknowledge';
+  return (
+    <div className="row wrap">
+      <NoteText run={run} />
+      <NoteButton run={run} />
+      {acknowledged && (
+        <span className="note">
+          Acknowledged by {acknowledged.by}, <Time at={acknowledged.time} />
+        </span>
+      )}
+      {(acknowledged || isOpenFailure(run)) && (
+        <ActionButton
+          className="small quiet"
+          label={acknowledged ? 'Undo acknowledgement' : 'Acknowledge'}
+          requires={['run', `workflow:${run.workflow_id}`]}
+          shortcut
+          run={async () => {
+            await request('PUT', `${runPath(run)}/actions/${action}`);
+            return acknowledged ? 'Removed the acknowledgement' : 'Acknowledged the failure';
+          }}
+        />
+      )}
+    </div>
+  );
+}
