@@ -1,7 +1,6 @@
 """Backup, restore and verification of a single node."""
 
 import json
-import random
 import shutil
 import time
 import types
@@ -67,8 +66,9 @@ def test_a_later_backup_adds_only_new_data_and_at_selects_the_earlier_one(saved,
 
 
 def flip_a_bit(path):
+    """In the last byte, because some bits in the middle of compressed data have no effect."""
     data = bytearray(path.read_bytes())
-    data[random.Random(path.parent.name).randrange(len(data))] ^= 1
+    data[-1] ^= 1
     path.write_bytes(data)
 
 

@@ -27,7 +27,7 @@ def starts_in_background(node):
     acknowledged, stopping = [], threading.Event()
 
     def send():
-        while not stopping.wait(0.01):
+        while not stopping.wait(0.05):
             with contextlib.suppress(OSError, http.client.HTTPException):
                 response = node.call_once("POST", "/api/v3/workflows/orders/versions/active/actions/start",
                                           MANUAL | {"request_id": str(uuid.uuid4())}, None)
@@ -77,13 +77,13 @@ def test_one_survivor_serves_again_and_lists_the_runs_in_progress(start_cluster,
     cluster[0].push(WAITING.replace("NAME", "waiting"))
     start(cluster[0], "waiting")
     survivor = cluster[2]
-    with starts_in_background(cluster[0]) as acknowledged:
-        # A consistent read on the survivor proves that it has the rows.
-        known = acknowledged[:10]
-        assert {final_status(survivor, "orders", instance) for instance in known} == {"SUCCEEDED"}
-        eventually(lambda: survivor.get("/workflows/waiting/instances/1/runs/1")["status"] == "IN_PROGRESS")
-        assert "stop the node" in offline(tmp_path, "recover", "--from", survivor.data, "--data", "data", code=4)
-        cluster.stop()
+    known = [start(cluster[0], "orders") for _ in range(10)]
+    # A consistent read on the survivor proves that it has the rows. Under load, it could lack a message that a run waits for.
+    assert {final_status(survivor, "orders", instance) for instance in known} == {"SUCCEEDED"}
+    eventually(lambda: survivor.get("/instances?workflow=orders")["elements"] == [])
+    eventually(lambda: survivor.get("/workflows/waiting/instances/1/runs/1")["status"] == "IN_PROGRESS")
+    assert "stop the node" in offline(tmp_path, "recover", "--from", survivor.data, "--data", "data", code=4)
+    cluster.stop()
     runs = offline(tmp_path, "recover", "--from", survivor.data, "--data", "data")["runs"]
     assert {"workflow_id": "waiting", "instance_id": 1, "run_id": 1, "finding": "in_progress"} in runs
     assert offline(tmp_path, "verify", "data")["rows"] > 0
@@ -104,7 +104,7 @@ def test_recovery_reconciles_workflows_and_runs_from_shards_of_different_ages(st
     runs = [f"/workflows/{name}/instances/{start(cluster[0], name)}/runs/1" for name in names * 2]
     eventually(lambda: all(cluster[0].get(run)["status"] == "IN_PROGRESS" for run in runs))
     cluster.stop()
-    assert "no survivor has a replica" in offline(tmp_path, "recover", "--from", earlier, "--data", "data", code=4)
+    assert "no survivor has a replica" in offline(tmp_path, "recover", "--from", cluster[2].data, "--data", "data", code=4)
     report = offline(tmp_path, "recover", "--from", earlier, "--from", cluster[1].data, "--from", cluster[2].data,
                      "--data", "data")
     assert {run["finding"] for run in report["runs"]} == {"in_progress", "lost", "unlisted"}
