@@ -216,10 +216,10 @@ def test_steps_survive_the_loss_of_the_member_that_their_executor_uses(tmp_path,
         # Two run, and the others wait at the leaders of all shards.
         runs = [Run(survivor, gate.job()) for _ in range(12)]
         eventually(lambda: len(gate.starts()) == 2 and survivor.get("/executors")["queue"]["waiting"] == 10)
-        assert "1 executor, " in survivor.tutti("cluster", "status", "-o", "text").stdout
+        eventually(lambda: "1 executor, " in survivor.tutti("cluster", "status", "-o", "text", code=None).stdout)
         gateway.stop(signal.SIGKILL)
         gate.open()
-        assert [run.succeeded().log() for run in runs] == ["waiting\ndone\n"] * 12
+        assert [log_piece(run.succeeded())["text"] for run in runs] == ["waiting\ndone\n"] * 12
         assert len(gate.starts()) == 12
     finally:
         cluster.stop()
