@@ -62,3 +62,16 @@ test('an answer that no page shows is outdated by events too', async ({ page, no
   await page.goBack();
   await expect(page.locator('.title')).toContainText('Succeeded');
 });
+
+test('a partial list is shown with a warning', async ({ page, node }) => {
+  await node.push('workflow: {id: partly, owner: frame, jobs: [job: {id: a, type: noop}]}');
+  await page.route(/\/api\/v3\/workflows\?/, async (route) => {
+    if (!route.request().url().includes('partial=true')) return route.fulfill({ status: 503 });
+    const list = (await (await route.fetch()).json()) as object;
+    return route.fulfill({ json: { ...list, missing_shards: [3] } });
+  });
+  await page.goto('/w?q=partly');
+  await expect(page.getByText('Lists and counts are incomplete')).toBeVisible();
+  await expect(page.getByRole('main').getByRole('link', { name: 'partly' }).first()).toBeVisible();
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
+});

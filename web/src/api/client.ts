@@ -69,6 +69,20 @@ function noteAge(seconds: number) {
   staleTimer = setTimeout(() => staleSince.set(undefined), 12_000);
 }
 
+/** Whether a recent list lacked the data of some shards. */
+export const listsIncomplete = createStore(false);
+let incompleteTimer: ReturnType<typeof setTimeout>;
+
+function noteIncompleteList() {
+  listsIncomplete.set(true);
+  clearTimeout(incompleteTimer);
+  incompleteTimer = setTimeout(() => listsIncomplete.set(false), 12_000);
+}
+
+/** The routes that accept `partial`. */
+const PARTIAL_LISTS =
+  /^\/(workflows|runs|instances|late|attention|failures|breakpoints|starts|lineage|signal-names)$/;
+
 interface Options {
   query?: Query;
   /** A text goes as YAML, anything else as JSON. */
@@ -109,8 +123,8 @@ export async function request<T>(
   return (json ? parseJson(text) : text || null) as T;
 }
 
-/** Reads, and falls back to the node's own copies while a shard has no leader. */
-export async function get<T>(route: string, query?: Query, signal?: AbortSignal) {
+/** Reads, and falls back to the node's own copies and partial lists while a shard has no leader. */
+export async function get<T>(route: string, query?: Query, signal?: AbortSignal): Promise<T> {
   if (!lostSince.get() && !staleSince.get()) {
     try {
       return await request<T>('GET', route, { query, signal });
@@ -118,7 +132,14 @@ export async function get<T>(route: string, query?: Query, signal?: AbortSignal)
       if (!(error instanceof ApiError && error.status === 503)) throw error;
     }
   }
-  return request<T>('GET', route, { query: { ...query, stale: true }, signal });
+  if (!PARTIAL_LISTS.test(route))
+    return request<T>('GET', route, { query: { ...query, stale: true }, signal });
+  const list = await request<T & { missing_shards?: number[] }>('GET', route, {
+    query: { ...query, stale: true, partial: true },
+    signal,
+  });
+  if (list.missing_shards) noteIncompleteList();
+  return list;
 }
 
 /** A random UUID. `crypto.randomUUID` is missing on pages that come over plain HTTP. */

@@ -1,5 +1,5 @@
 import { Fragment, useEffect, useRef, type ReactNode } from 'react';
-import { lostSince, staleSince } from '../api/client';
+import { listsIncomplete, lostSince, staleSince } from '../api/client';
 import { changesWhilePaused } from '../api/live';
 import { paused } from '../api/queries';
 import { useCommands } from '../lib/commands';
@@ -98,6 +98,14 @@ function OldData() {
   const lost = useStore(lostSince);
   const since = useStore(staleSince) ?? lost;
   const now = useNow(!!since && 1000);
+  const incomplete = useStore(listsIncomplete);
+  if (incomplete) {
+    return (
+      <p className="old-data">
+        <b role="status">Part of the cluster is not responding.</b> Lists and counts are incomplete.
+      </p>
+    );
+  }
   if (!since || now - since < 2500) return null;
   return (
     <p className="old-data">
