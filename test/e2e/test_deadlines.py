@@ -6,7 +6,8 @@ import json
 import pytest
 from harness import Node, eventually
 from role_harness import MANUAL
-from secret_harness import serving
+from secret_harness import serving, set_secret
+from sink_harness import SIGNING_SECRET, Receiver, push_sink
 
 # Long enough for a deadline to be missed in a forecast well before it passes.
 USUAL_SECONDS = 6
@@ -112,6 +113,41 @@ def test_a_queued_run_is_reported_once(node, receiver):
     node.tutti("resume", "queued")
     finish(node, "queued", instance)
     assert len(own_alerts()) == 1
+
+
+def test_a_queue_gets_one_alert_for_each_deadline(node, receiver):
+    url, alerts = receiver
+    keys = {"schedule": NEVER, "on_late": {"webhook": url}}
+    push(node, "backlog", NOOP, **keys)
+    node.tutti("pause", "backlog")
+
+    def reported():
+        return {body["text"].split()[0] for body in alerts("backlog")}
+
+    followers = set()
+    for _ in range(3):
+        first, second = push_with_deadline(node, "backlog", 3, NOOP, then=lambda: [f"backlog/{start(node, 'backlog')}" for _ in range(2)], **keys)
+        followers.add(second)
+        eventually(lambda first=first: first in reported())
+    assert not followers & reported()
+
+
+def test_the_hook_for_a_missing_run_reaches_no_sink_and_expires(node, receiver):
+    url, alerts = receiver
+    with Receiver() as sink:
+        set_secret(node, "signing", SIGNING_SECRET)
+        push_sink(node, "events", "maestro", sink.url, secret="signing")
+        push_with_deadline(node, "brief", 3, NOOP, on_late={"webhook": url})
+        hook = "/workflows/brief/instances/0/runs/1/steps/on_late/attempts/1"
+        eventually(lambda: node.get(hook)["runtime_state"]["status"] == "SUCCEEDED")
+        push_with_deadline(node, "brief", 3, NOOP, on_late={"webhook": url}, retention={"max_age": "1s"})
+        eventually(lambda: len(alerts("brief")) >= 2)
+        eventually(lambda: node.call("GET", hook.replace("runs/1", f"runs/{len(alerts('brief'))}")).status == 404)
+        assert node.call("GET", hook).status == 200
+        start(node, "brief")
+        eventually(lambda: any(event.get("workflow_id") == "brief" and event.get("new_status") == "SUCCEEDED" for event in sink.events()))
+        assert 0 not in [event.get("workflow_instance_id") for event in sink.events()]
+        node.ok("DELETE", "/sinks/events")
 
 
 def test_a_run_in_time_starts_no_hook(node, receiver):

@@ -141,6 +141,7 @@ def test_defaults_in_json(node):
     ('schedule: "@daily"\ncatchup: none\nx: $catchup', "", "catchup"),
     ('schedule: {cron: "0 9 * * *", catchup: false}', "", "schedule"),
     ("", ", if: /dev/zero", "if"),
+    ("", ", if: data/in.csv", "if"),
     ("", ", if: eth0, x: $if", "if"),
     ("", ", wait_timeout: 30", "wait_timeout"),
     ("", ", depends_on_past: true, x: $depends_on_past", "depends_on_past"),
@@ -151,6 +152,24 @@ def test_a_new_key_stays_a_param_in_older_files(node, workflow_keys, job_keys, n
     assert name in (job if job_keys else definition)["params"]
     assert not job.keys() & {"if", "wait_timeout", "depends_on_past", "timeout"}
     assert not any("catchup" in trigger for trigger in definition.get("time_triggers", []))
+
+
+@pytest.mark.parametrize(("keys", "timeouts"), [
+    ("defaults: &d {timeout: 5min}\njobs: [job: {<<: *d, id: a, type: noop}, job: {id: b, type: noop}]", [True, False]),
+    ("x: &d {timeout: 5min}\ndefaults: *d\njobs: [job: {<<: *d, id: a, type: noop}, job: {id: b, type: noop}]", [True, True]),
+])
+def test_defaults_that_only_hold_an_anchor_reach_no_other_job(node, keys, timeouts):
+    assert ["timeout" in job["step"] for job in stored(node, workflow("anchored", keys))["steps"]] == timeouts
+
+
+def test_a_condition_orders_a_job_that_also_waits_for_a_signal(node):
+    jobs = "jobs: [job: {id: a, type: noop, rows: 1}, job: {id: b, type: noop, if: a__rows > 0, wait_for: {ready: {}}}]"
+    assert "b" in stored(node, workflow("ordered", jobs))["steps"][0]["step"]["transition"]["successors"]
+
+
+@pytest.mark.parametrize("job", ["job: {id: a, type: shell, script: ./deploy, GATE}", "subworkflow: {id: a, subworkflow_id: deploy, GATE}"])
+def test_an_approval_on_another_kind_of_job_gets_a_warning(node, job):
+    assert "NOBODY is asked" in warnings(node, workflow("ungated", f"jobs: [{job.replace('GATE', 'approval: {prompt: Deploy}')}]"))
 
 
 @pytest.mark.parametrize(("keys", "message"), [
@@ -314,6 +333,41 @@ def test_a_step_fails_until_its_previous_run_is_repaired(node):
     await_run(node, "past-fails", 1, "SUCCEEDED")
     node.tutti("restart", "past-fails", "2")
     await_run(node, "past-fails", 2, "SUCCEEDED")
+
+
+QUEUED_PAST = """
+go: now
+ok: true
+jobs:
+  - job: {id: gate, type: noop, wait_for: {$workflow_id: {go: $go}}, transition: [totals]}
+  - job: {id: totals, type: noop, depends_on_past: true, transition: [publish]}
+  - job: {id: publish, type: shell, retry: {errors: 0}, script: $ok}
+"""
+
+
+def test_a_queued_restart_keeps_the_step_that_it_has_completed(node):
+    node.push(workflow("past-kept", QUEUED_PAST))
+    node.tutti("signal", "past-kept", "-p", "go=now")
+    node.tutti("run", "past-kept", "-p", "ok=false", code=1)
+    node.tutti("run", "past-kept", "-p", "go=later", "--detach")
+    await_step(node, "past-kept", 2, "gate", "WAITING_FOR_SIGNALS")
+    node.tutti("restart", "past-kept", "1")
+    node.tutti("signal", "past-kept", "-p", "go=later")
+    await_run(node, "past-kept", 2, "SUCCEEDED")
+
+
+def test_a_step_waits_for_a_queued_restart_that_will_get_a_slot(node):
+    node.push(workflow("past-queued", PAST))
+    node.tutti("signal", "past-queued", "-p", "go=now")
+    node.tutti("run", "past-queued", "-p", "ok=false", code=1)
+    node.tutti("run", "past-queued", "-p", "go=later", "--detach")
+    await_step(node, "past-queued", 2, "gate", "WAITING_FOR_SIGNALS")
+    node.tutti("pause", "past-queued")
+    node.tutti("skip", "past-queued", "1", "totals")
+    node.tutti("signal", "past-queued", "-p", "go=later")
+    await_step(node, "past-queued", 2, "totals", "WAITING_FOR_SIGNALS")
+    node.tutti("resume", "past-queued")
+    await_run(node, "past-queued", 2, "SUCCEEDED")
 
 
 # -- hooks -------------------------------------------------------------------------------------------

@@ -123,3 +123,18 @@ def test_strict_validation_fails_on_a_warning(node):
     file = node.file(noop("misspelled", "timout: 5,"))
     assert "warning" in node.tutti("validate", file).stderr
     assert 'error: unknown key is treated as a param; did you mean "timeout"' in node.tutti("validate", "--strict", file, code=4).stderr
+
+
+def test_a_trial_notifies_nobody_of_an_approval_in_a_loop(node):
+    node.tutti("run", "--trial", "--detach", node.file("""
+workflow:
+  id: rollout
+  owner: ana
+  jobs:
+    - foreach:
+        id: each
+        ranges: {i: {to: 1}}
+        jobs: [job: {id: ship, approval: {prompt: Ship, notify: {job: {type: noop}}}}]
+"""))
+    (loop,) = node.get("/workflows/rollout.trial-ana/versions/latest")["workflow"]["steps"]
+    assert [inner["step"]["id"] for inner in loop["foreach"]["steps"]] == ["ship"]
