@@ -99,6 +99,20 @@ def test_a_failed_rerun_leaves_its_consumers_alone(node, tmp_path):
     assert json.loads(node.tutti("partitions", "f/out", "--rerun", "--yes").stdout)["restarted"] == ["fragile/1", "after/1"]
 
 
+def test_a_rerun_follows_a_signal_that_a_subworkflow_announces(node):
+    push(node, "publish", {"announce": {"s/out": DAY}}, day="0")
+    call = {"subworkflow": {"id": "call", "subworkflow_id": "publish", "subworkflow_version": "default", "day": "$day"}}
+    jobs = [{"job": {"id": "read", "type": "noop", "wait_for": {"s/in": DAY}}}, call]
+    node.push("workflow: " + json.dumps({"id": "caller", "owner": "ana", "day": "0", "dag": "sequential", "jobs": jobs}))
+    push(node, "reader", {"wait_for": {"s/out": DAY}}, day="0")
+    send(node, "s/in", day=DAYS[0])
+    for name in ("caller", "reader"):
+        run_days(node, name, DAYS[:1])
+    send(node, "s/in", "repaired", day=DAYS[0])
+    summary = json.loads(node.tutti("partitions", "s/in", "--rerun", "--yes").stdout)
+    assert (summary["restarted"], summary["still_stale"]) == (["caller/1", "reader/1"], [])
+
+
 def test_a_backfilled_day_is_stale_after_an_event_that_its_trigger_missed(node):
     push(node, "off", start_on={"o/in": {"day": "$RUN_DATE"}}, signal_trigger_disabled=True)
     node.tutti("backfill", "off", "--from", "2025-01-01", "--to", "2025-01-02", "--wait")
