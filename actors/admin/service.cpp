@@ -22,7 +22,6 @@
 #include "actors/node/monitoring/node_status.hpp"
 #include "actors/node/monitoring/sample_saver.hpp"
 #include "actors/node/proxy_settings.hpp"
-#include "actors/node/proxy_settings.hpp"
 #include "actors/node/security/credential_part.hpp"
 #include "actors/node/security/login_part.hpp"
 #include "actors/node/sinks/sink_sender.hpp"
@@ -33,6 +32,7 @@
 #include "actors/node/uuid.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
 #include "runtime/base/log.hpp"
+#include "runtime/engine/census/pause.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "storage/rocks/rocks_store.hpp"
 
@@ -96,11 +96,11 @@ public:
     deps.rights.credential_valid = also_for_services(client_registry{deps.records},
                                                      deps.rights.credential_valid);
     sources_.emplace(*node_, deps.secrets);
-    sinks_.emplace(*node_, sink_client::settings{
-                             .cluster_name = options_.cluster_name,
-                             .allowed_hosts = ::tutti::config::http_step_hosts_of(options_),
-                             .proxy = proxy_of(options_),
-                             .secrets = deps.secrets});
+    sinks_.emplace(*node_, sink_client::settings{.cluster_name = options_.cluster_name,
+                                                 .allowed_hosts
+                                                 = ::tutti::config::http_step_hosts_of(options_),
+                                                 .proxy = proxy_of(options_),
+                                                 .secrets = deps.secrets});
     deps.more_routes.emplace_back(
       [this, shared = std::make_shared<const http::api_deps>(deps)](auto& table) {
         http::add_source_routes(table, shared, *sources_);
@@ -362,6 +362,9 @@ private:
   }
 
   std::string describe_slots() const override {
+    // From the local replica, because a list calls this for each of its runs.
+    if (const auto pause = node_->store().get(0, engine::pause_key); pause && *pause)
+      return "the cluster is paused after a restore; resume it with 'tutti cluster resume'";
     if (options_.executor_listen.empty())
       return describe_own_slots();
     const std::string hint = "'tutti executor list' shows the executors and the queue";
