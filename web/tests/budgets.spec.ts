@@ -65,7 +65,7 @@ test('a run of 1,000 steps has a whole graph and a list of at most 400 rows, als
   expect(await page.locator('[data-row]').count()).toBeLessThan(400);
   expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(390);
   expect(await memoryOf(page)).toBeLessThan(200e6);
-  await page.getByRole('searchbox').fill('table_999');
+  await page.getByLabel('Find steps by name or status').fill('table_999');
   await expect(region(page, 'Steps and timeline').locator('a')).toHaveText([/table_999/]);
   await node.call('PUT', '/workflows/thousand/actions/stop');
 });

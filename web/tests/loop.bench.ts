@@ -6,6 +6,7 @@ import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Progress } from '../src/api/types';
 import { expect, Node, test } from './support';
+import { clickToContent, report } from './support/timing';
 
 const STORES = 500;
 const SKUS = Math.ceil(Number(process.env.TUTTI_ITERATIONS ?? 1_000_000) / STORES);
@@ -46,35 +47,6 @@ workflow:
   }
 }
 
-/** From a click on a link to the frame after `content` is there and nothing is loading. */
-const clickToContent = (page: Page, href: string, content: string[]) =>
-  page.evaluate(
-    async ({ href, content }) => {
-      const link = document.body.appendChild(Object.assign(document.createElement('a'), { href }));
-      const begin = performance.now();
-      link.click();
-      link.remove();
-      await new Promise<void>((there, fail) => {
-        setTimeout(
-          fail,
-          20_000,
-          new Error(`${href} shows no content. Has the loop ended already?`),
-        );
-        const observer = new MutationObserver(() => {
-          if (!content.every((x) => document.querySelector(x))) return;
-          if (document.querySelector('[aria-busy=true]')) return;
-          observer.disconnect();
-          there();
-        });
-        observer.observe(document.body, { childList: true, subtree: true });
-      });
-      await new Promise(requestAnimationFrame);
-      await new Promise((painted) => setTimeout(painted));
-      return performance.now() - begin;
-    },
-    { href, content },
-  );
-
 /**
  * Script, style and layout of each frame while keys zoom all the way in and out, with the pictures
  * that a worker has delivered in it.
@@ -114,15 +86,6 @@ async function tabMegabytes(browser: Browser) {
     renderers.map(({ id }) => readFile(`/proc/${id}/status`, 'utf8')),
   );
   return Math.max(...texts.map((text) => Number(/RssAnon:\s*(\d+)/.exec(text)?.[1]) / 1024));
-}
-
-function report(what: string, values: number[], budget: number, quantile = 0.5) {
-  const at = (part: number) =>
-    values.toSorted((a, b) => a - b)[Math.floor(part * (values.length - 1))] ?? NaN;
-  const spread =
-    values.length > 1 ? `, median ${at(0.5).toFixed(1)}, worst ${at(1).toFixed(1)}` : '';
-  console.log(`${what}: ${at(quantile).toFixed(1)} (budget ${budget}${spread})`);
-  expect.soft(at(quantile), what).toBeLessThan(budget);
 }
 
 for (const [pace, job] of Object.entries(JOBS))

@@ -33,3 +33,24 @@ export function longestWay(edges: Edge[], durations: Map<string, number | undefi
     steps.set(way.id, way.before.id);
   return steps;
 }
+
+export type Direction = 'upstream' | 'downstream';
+
+/** The direct predecessors or successors of each node. */
+export function neighborsOf(edges: Edge[], direction: Direction) {
+  const neighbors = new Map<string, string[]>();
+  for (const { from, to } of edges) {
+    const [node, neighbor] = direction === 'downstream' ? [from, to] : [to, from];
+    if (!neighbors.has(node)) neighbors.set(node, []);
+    neighbors.get(node)?.push(neighbor);
+  }
+  return neighbors;
+}
+
+/** A node and all nodes upstream or downstream of it. The graph may have cycles. */
+export function reachableFrom(id: string, edges: Edge[], direction: Direction) {
+  const neighbors = neighborsOf(edges, direction);
+  const reached = new Set([id]);
+  for (const node of reached) neighbors.get(node)?.forEach((next) => reached.add(next));
+  return reached;
+}

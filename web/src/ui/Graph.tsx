@@ -1,6 +1,10 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
-import type { ReactNode } from 'react';
-import { useSize } from '../lib/hooks';
+import { useState, type ReactNode } from 'react';
+import { reachableFrom } from '../lib/dag';
+import { useUrlQuery } from '../lib/url';
+import { Dialog } from './Dialog';
+import { Finder, matchesOf } from './graph/Finder';
+import { GraphView } from './graph/GraphView';
 import { edgeId, layOut } from './graphLayout';
 import { Loaded } from './states';
 
@@ -25,8 +29,8 @@ export interface GraphEdge {
   className?: string;
 }
 
-/** A graph shrinks to fit down to this scale, and scrolls beyond it. */
-const SCALE_MIN = 0.75;
+/** A graph with more nodes gets search, focus, zoom buttons and a minimap. */
+const SMALL_NODES_MAX = 15;
 
 function sizeOf({ id, title = id, icon, width, height = 46 }: GraphNode) {
   return {
@@ -35,40 +39,38 @@ function sizeOf({ id, title = id, icon, width, height = 46 }: GraphNode) {
   };
 }
 
-/** Beyond so many boxes, Tab passes over the graph; the list beside it has the same links. */
-const TAB_STOPS_MAX = 50;
-
-/** Scrolls a graph that is larger than its panel to the box that matters most. */
-function showMainBox(graph: HTMLElement | null) {
-  const view = graph?.parentElement;
-  const box = ['.n-on', '.n-fail', '.n-wait', '.n-run', '.node']
-    .map((kind) => graph?.querySelector(kind))
-    .find(Boolean)
-    ?.getBoundingClientRect();
-  if (!view || !box) return;
-  const room = view.getBoundingClientRect();
-  view.scrollBy(
-    box.x - room.x - (room.width - box.width) / 2,
-    box.y - room.y - (room.height - box.height) / 2,
-  );
-}
-
-/** Boxes and lines. The layout is kept for as long as ids, sizes and edges stay the same. */
-export function Graph({
-  label,
-  ...given
-}: {
+interface Props {
   label: string;
   nodes: GraphNode[];
   edges: GraphEdge[];
-}) {
-  const byId = new Map(given.nodes.map((node) => [node.id, node]));
-  const nodes = [...byId.values()];
+}
+
+/** The ids that remain if the graph is narrowed to one side of a node, or to `both`. */
+function focusOn(id: string, edges: GraphEdge[], only: string) {
+  const sides = (['upstream', 'downstream'] as const).filter((side) =>
+    [side, 'both'].includes(only),
+  );
+  return new Set([id, ...sides.flatMap((side) => [...reachableFrom(id, edges, side)])]);
+}
+
+/** The layout is kept for as long as ids, sizes and edges stay the same. */
+export function Graph({ label, ...given }: Props) {
+  // `q` is the filter of the list of steps beside the graph.
+  const { node, find, q, only } = useUrlQuery();
+  const [isFullScreen, setFullScreen] = useState(false);
+  const byId = new Map(given.nodes.map((each) => [each.id, each]));
+  const all = [...byId.values()];
+  const isLarge = all.length > SMALL_NODES_MAX;
+  const selected = isLarge
+    ? (byId.get(node ?? '') ?? matchesOf(all, find ?? q ?? '')[0])
+    : undefined;
+  const shown = selected && only ? focusOn(selected.id, given.edges, only) : byId;
+  const nodes = all.filter(({ id }) => shown.has(id));
   const edges = [...new Map(given.edges.map((edge) => [edgeId(edge), edge])).values()].filter(
-    ({ from, to }) => byId.has(from) && byId.has(to),
+    ({ from, to }) => [from, to].every((id) => byId.has(id) && shown.has(id)),
   );
   const shape = {
-    nodes: nodes.map((node) => ({ id: node.id, ...sizeOf(node) })),
+    nodes: nodes.map((each) => ({ id: each.id, ...sizeOf(each) })),
     edges: edges.map(({ from, to }) => ({ from, to })),
     gap: edges.some((edge) => edge.label) ? 56 : undefined,
   };
@@ -79,59 +81,35 @@ export function Graph({
     gcTime: 600_000,
     placeholderData: keepPreviousData,
   });
-  const [ref, room] = useSize();
   return (
-    <div ref={ref} className="graph-view scroll" role="group" aria-label={label} tabIndex={0}>
-      <Loaded query={layout}>
-        {({ width, height, corners, lines }) => (
-          <div
-            // Another width scales the graph, so its main box is looked for again.
-            key={Math.round(room.width / 100)}
-            ref={room.width ? showMainBox : undefined}
-            className="graph"
-            style={{
-              width,
-              height,
-              zoom: Math.max(SCALE_MIN, Math.min(1, room.width / (width + 1))),
-            }}
-          >
-            <svg className="e" aria-hidden="true">
-              {edges.map((edge) => (
-                <path key={edgeId(edge)} className={edge.className} d={lines.get(edgeId(edge))} />
-              ))}
-            </svg>
-            {edges
-              .filter((edge) => edge.label && lines.has(edgeId(edge)))
-              .map((edge) => (
-                <span
-                  key={edgeId(edge)}
-                  className={`el ${edge.className ?? ''}`}
-                  style={{ offsetPath: `path('${lines.get(edgeId(edge))}')` }}
-                >
-                  {edge.label}
-                </span>
-              ))}
-            {nodes
-              .filter(({ id }) => corners.has(id))
-              .map((node) => (
-                <a
-                  key={node.id}
-                  className={`node ${node.className ?? ''}`}
-                  href={node.href}
-                  tabIndex={nodes.length > TAB_STOPS_MAX ? -1 : undefined}
-                  title={node.title ?? node.id}
-                  style={{ ...corners.get(node.id), ...sizeOf(node) }}
-                >
-                  {node.icon}
-                  <span>
-                    <b>{node.title ?? node.id}</b>
-                    {node.detail && <small>{node.detail}</small>}
-                  </span>
-                </a>
-              ))}
-          </div>
-        )}
-      </Loaded>
-    </div>
+    <Loaded query={layout}>
+      {(data) => {
+        const view = (inDialog: boolean) => (
+          <GraphView
+            label={label}
+            layout={data}
+            nodes={nodes}
+            edges={edges}
+            selected={selected?.id}
+            finder={isLarge && <Finder nodes={all} selected={selected} />}
+            screenButton={
+              <button className="btn small" onClick={() => setFullScreen(!inDialog)}>
+                {inDialog ? 'Exit full screen' : 'Full screen'}
+              </button>
+            }
+          />
+        );
+        return (
+          <>
+            {view(false)}
+            {isFullScreen && (
+              <Dialog label={label} className="graph-dialog" onClose={() => setFullScreen(false)}>
+                {view(true)}
+              </Dialog>
+            )}
+          </>
+        );
+      }}
+    </Loaded>
   );
 }

@@ -5,8 +5,14 @@ import { setQuery, useUrlQuery } from '../lib/url';
 export function SearchField({
   name,
   label,
+  resets = 'after',
   ...rest
-}: { name: string; label: string } & ComponentProps<'input'>) {
+}: {
+  name: string;
+  label: string;
+  /** Another member of the query, which a new search removes. */
+  resets?: string;
+} & ComponentProps<'input'>) {
   const value = useUrlQuery()[name] ?? '';
   const input = useRef<HTMLInputElement>(null);
   const pending = useRef(0);
@@ -22,7 +28,7 @@ export function SearchField({
       pending.current = 0;
       // The field outlives its address while the next page is read.
       if (location.pathname === pathname)
-        setQuery({ [name]: text, after: '' }, { replace: value !== '' });
+        setQuery({ [name]: text, [resets]: '' }, { replace: value !== '' });
     }, 200);
   };
   return (

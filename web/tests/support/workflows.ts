@@ -1,5 +1,5 @@
-/** A tree of steps, each with up to three successors. The root has the given keys. */
-export function manySteps(id: string, count: number, root: object = {}) {
+/** A tree of steps, each with up to three successors. One step, by default the root, has the given keys. */
+export function manySteps(id: string, count: number, keys: object = {}, index = 0) {
   const jobs = Array.from({ length: count }, (_, i) => {
     const next = [1, 2, 3].map((k) => 3 * i + k).filter((n) => n < count);
     return {
@@ -7,7 +7,7 @@ export function manySteps(id: string, count: number, root: object = {}) {
         id: `table_${i}`,
         type: 'noop',
         transition: next.map((n) => `table_${n}`),
-        ...(i === 0 && root),
+        ...(i === index && keys),
       },
     };
   });

@@ -5,7 +5,7 @@ import { statusOf } from '../../lib/status';
 import { edgesOf } from '../../lib/steps';
 import { Graph, type GraphNode } from '../../ui/Graph';
 import { Glyph, Ring } from '../../ui/status';
-import { endedOf, loopShares } from './estimate';
+import { endedOf, hasFailures, loopShares } from './estimate';
 
 function nodeOf(step: StepProgress): GraphNode {
   const { step_id: id, status, start_time, end_time, foreach } = step;
@@ -17,7 +17,7 @@ function nodeOf(step: StepProgress): GraphNode {
   // A foreach has its size before it begins, so that the layout holds for the whole run.
   const node = {
     id,
-    className: `n-${kind}`,
+    className: hasFailures(step) ? 'n-fail' : `n-${kind}`,
     ...(step.type === 'foreach' && { width: 240, height: 84 }),
   };
   if (!foreach) return { ...node, icon: <Glyph status={status} of="step" />, detail: state };

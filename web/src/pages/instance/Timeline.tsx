@@ -9,7 +9,7 @@ import { SearchField } from '../../ui/SearchField';
 import { Status } from '../../ui/status';
 import { VirtualRows } from '../../ui/VirtualRows';
 import type { RunView } from '../run/resolve';
-import { endedOf, loopShares, type Span } from './estimate';
+import { endedOf, hasFailures, loopShares, type Span } from './estimate';
 
 const TICK_SECONDS = [
   1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21_600, 86_400, 172_800, 604_800,
@@ -46,6 +46,8 @@ export function Timeline({
   const steps = run.steps.filter((step) =>
     `${step.step_id} ${statusOf(step.status, 'step').word}`.toLowerCase().includes(q.toLowerCase()),
   );
+  const isLong = run.steps.length > 15;
+  if (isLong) steps.sort((a, b) => Number(hasFailures(b)) - Number(hasFailures(a)));
 
   const row = ({ step_id, type, status, attempt, start_time, end_time, foreach }: StepProgress) => {
     const { kind, word } = statusOf(status, 'step');
@@ -85,7 +87,7 @@ export function Timeline({
       aria-label="Steps and timeline"
       style={{ '--ids': `${idColumnPx(run.steps, 168)}px` } as CSSProperties}
     >
-      {(run.steps.length > 15 || q) && (
+      {(isLong || q) && (
         <header>
           <SearchField name="q" label="Find steps by name or status" />
           <span className="aside">
