@@ -1,6 +1,7 @@
 import type { Param, Params } from '../../api/types';
 import { bytes } from '../../lib/format';
 import { valueText } from '../../lib/json';
+import { Linked } from '../../ui/Linked';
 import type { RunDetails } from './types';
 
 /** A value without a note stands in the definition as it is. */
@@ -80,11 +81,18 @@ function Rows({ params }: { params: [string, Param][] }) {
 }
 
 function Value({ text }: { text: string }) {
-  if (text.length <= SHORT) return <code>{text.trimEnd() || '""'}</code>;
+  if (text.length <= SHORT)
+    return (
+      <code>
+        <Linked text={text.trimEnd() || '""'} />
+      </code>
+    );
   return (
     <details>
       <summary className="mono cut">{text.slice(0, SHORT)}</summary>
-      <code>{text}</code>
+      <code>
+        <Linked text={text} />
+      </code>
     </details>
   );
 }

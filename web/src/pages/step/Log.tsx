@@ -5,7 +5,7 @@ import { stepPath } from '../../api/client';
 import { paused } from '../../api/queries';
 import { useCommands } from '../../lib/commands';
 import { download, toast } from '../../lib/feedback';
-import { bytes, clockSeconds, count, plural } from '../../lib/format';
+import { bytes, count, plural } from '../../lib/format';
 import { statusOf } from '../../lib/status';
 import { useStore } from '../../lib/store';
 import { browserHistory, hrefWith, navigate, setQuery, useUrlQuery } from '../../lib/url';
@@ -13,13 +13,14 @@ import { SearchField } from '../../ui/SearchField';
 import { Empty, Loaded } from '../../ui/states';
 import { VirtualRows } from '../../ui/VirtualRows';
 import type { Attempt } from '../run/types';
+import { LineText } from './LineText';
 import {
+  contextOf,
   linesOf,
   readWhole,
   readWindow,
   search,
   WINDOW_BYTES,
-  type Line,
   type Match,
   type Piece,
 } from './logWindow';
@@ -84,11 +85,15 @@ function ProcessLog({ attempt }: { attempt: Attempt }) {
     if (next !== undefined) navigate(lineHref(next), { replace: true });
   };
   const firstError = () =>
-    search(route, streams, { errors: true, first: 1 }).then(([match]) => {
-      if (!match) return toast('No line looks like an error');
-      const at = partial ? -1 : lines.findIndex(({ text }) => text.includes(match.text));
-      navigate(at < 0 ? matchHref(match) : lineHref(at));
-    }, tell);
+    search(route, streams, { errors: true, first: 1 })
+      .then(async ([match]) => {
+        if (!match) return toast('No line looks like an error');
+        const at = partial ? -1 : lines.findIndex(({ text }) => text.includes(match.text));
+        if (at >= 0) return navigate(lineHref(at));
+        const { offset, line } = await contextOf(route, match);
+        navigate(`${hrefWith({ stream: match.stream, from: offset })}#L${line}`);
+      })
+      .catch(tell);
   const follow = () => {
     setAtEnd(!following);
     setQuery({ q: null, from: null });
@@ -157,6 +162,7 @@ function ProcessLog({ attempt }: { attempt: Attempt }) {
                     aria-current={i === linked || undefined}
                   >
                     <a href={lineHref(i)} tabIndex={-1}>
+                      {pieces.some(({ offset }) => offset > 0) && '+'}
                       {i + 1}
                     </a>
                     <LineText line={line} find={q} />
@@ -168,18 +174,6 @@ function ProcessLog({ attempt }: { attempt: Attempt }) {
           )
         }
       </Loaded>
-    </>
-  );
-}
-
-function LineText({ line: { text, time }, find }: { line: Line; find: string }) {
-  const parts = find
-    ? text.split(new RegExp(`(${find.replace(/[^\w\s]/g, '\\$&')})`, 'i'))
-    : [text];
-  return (
-    <>
-      <time>{time > 0 && `${clockSeconds(time)}.${String(time % 1000).padStart(3, '0')}`}</time>
-      <span>{parts.map((part, i) => (i % 2 ? <mark key={i}>{part}</mark> : part))}</span>
     </>
   );
 }

@@ -107,3 +107,13 @@ export async function search(
   );
   return found.flat().sort((a, b) => (a.time ?? 0) - (b.time ?? 0));
 }
+
+const CONTEXT_BYTES = 4096;
+
+/** The start of a window with some lines before a match, and the line of the match in it. */
+export async function contextOf(route: string, { stream, offset }: Match) {
+  const limit = Math.min(offset, CONTEXT_BYTES);
+  if (!limit) return { offset, line: 1 };
+  const before = await get<Piece>(route, { stream, offset: offset - limit, limit });
+  return { offset: before.offset, line: before.text.split('\n').length };
+}
