@@ -28,6 +28,7 @@ import { estimate, hasFailures } from './estimate';
 import { Origin, Summary } from './header';
 import { RunActions } from './RunActions';
 import { RunGraph } from './RunGraph';
+import { RunLog } from './RunLog';
 import { Timeline } from './Timeline';
 
 export default function InstancePage(view: RunView) {
@@ -102,6 +103,7 @@ export default function InstancePage(view: RunView) {
         </Loaded>
       </div>
       <Timeline {...view} reasons={reasons} now={now} spans={forecast.spans} />
+      <RunLog {...view} />
       <RunResults {...view} />
       {details.data?.params && (
         <Panel title="Params" aside="value and source">
