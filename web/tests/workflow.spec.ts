@@ -56,7 +56,7 @@ test('removing a schedule makes a version, and the former one can be activated a
   await button(page, 'Remove').click();
   await link(page, 'What changed since 1').click();
   await expect(page.locator('del', { hasText: '0 6 1 1 *' })).toBeVisible();
-  await button(page, 'Activate').click();
+  await button(page, 'Roll back').click();
   await expect(page.locator('.title')).toContainText('Owner tim, version 1');
   expect(await node.get('/workflows/timed/overview')).toMatchObject({
     properties_snapshot: { run_strategy: { rule: 'LAST_ONLY' } },

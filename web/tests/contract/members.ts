@@ -18,13 +18,14 @@ import type {
   ListedRun,
   Starts,
 } from '../../src/pages/home/types';
+import type { MergedLog } from '../../src/pages/instance/RunLog';
 import type { ListedWorkflow } from '../../src/pages/list/WorkflowTable';
 import type { Failures } from '../../src/pages/loop/types';
 import type { FileList } from '../../src/pages/results/types';
 import type { Attempt, RunDetails } from '../../src/pages/run/types';
 import type { Secret } from '../../src/pages/secrets/types';
 import type { Lineage } from '../../src/pages/signals/lineage';
-import type { Grid, Overview, Version } from '../../src/pages/workflow/types';
+import type { Grid, Overview, Version, VersionSource } from '../../src/pages/workflow/types';
 import type { components } from './openapi';
 
 type Api = components['schemas'];
@@ -73,6 +74,8 @@ export type Checks = [
   None<Extra<Grid, Api['Grid']>>,
   None<Extra<Overview, Api['WorkflowOverviewResponse']>>,
   None<Extra<Version, Api['WorkflowDefinition']>>,
+  None<Extra<VersionSource, Api['VersionSource']>>,
+  None<Extra<MergedLog, Api['RunLog']>>,
   None<Extra<FileList, Api['StepFiles']>>,
   None<Extra<Connection, Api['Connection']>>,
   None<Extra<Secret, Api['Secret']>>,

@@ -6,6 +6,7 @@ import { statusOf, type Kind } from '../../lib/status';
 import { idColumnPx, isLoop } from '../../lib/steps';
 import { hrefWith, navigate, useUrlQuery } from '../../lib/url';
 import { Panel } from '../../ui/Panel';
+import { SearchField } from '../../ui/SearchField';
 import { Empty } from '../../ui/states';
 import { VirtualRows } from '../../ui/VirtualRows';
 import type { Cell, Grid, GridRun } from './types';
@@ -30,9 +31,23 @@ function lookOf(cell?: Cell | null): { kind: Kind; word: string } {
     : look;
 }
 
+/** A grid with more steps gets a filter, and shows the steps that failed first. */
+const SHORT_STEPS_MAX = 15;
+
+/** The steps that match, each with the index of its cells. */
+function rowsOf({ steps, runs }: Grid, filter: string) {
+  const rows = steps
+    .map((step, index) => {
+      const newestFailure = runs.findIndex(({ cells }) => lookOf(cells[index]).kind === 'fail');
+      return { ...step, index, rank: newestFailure < 0 ? runs.length : newestFailure };
+    })
+    .filter(({ step_id }) => step_id.toLowerCase().includes(filter.toLowerCase()));
+  return steps.length > SHORT_STEPS_MAX ? rows.sort((a, b) => a.rank - b.rank) : rows;
+}
+
 /** Runs from left to right, steps from top to bottom. The keyboard reaches runs by their bars. */
 export function RunGrid({ grid, hasRun }: { grid: Grid; hasRun: boolean }) {
-  const { cursor } = useUrlQuery();
+  const { cursor, q = '' } = useUrlQuery();
   const href = (run: GridRun, step?: string) =>
     runHref({ ...run, workflow_id: grid.workflow_id }, step);
   const failed = grid.runs.find((run) => statusOf(run.status).kind === 'fail');
@@ -67,6 +82,11 @@ export function RunGrid({ grid, hasRun }: { grid: Grid; hasRun: boolean }) {
   const labelEvery = Math.ceil(runs.length / 5);
   return (
     <Panel title={title} hint="bar height shows duration" aside={<Tally runs={runs} />}>
+      {(grid.steps.length > SHORT_STEPS_MAX || q) && (
+        <div className="grid-filter">
+          <SearchField name="q" label="Filter steps" />
+        </div>
+      )}
       <div
         className="run-grid"
         style={
@@ -83,7 +103,7 @@ export function RunGrid({ grid, hasRun }: { grid: Grid; hasRun: boolean }) {
           </span>
           {runs.map((run) => {
             const { kind, word } = statusOf(run.status);
-            const label = `Run ${run.workflow_instance_id}: ${word}, ${moment(run.start_time ?? run.create_time)}, ${duration(took(run))}${run.run_date ? `, run date ${run.run_date}` : ''}`;
+            const label = `Run ${run.workflow_instance_id}: ${word}, ${moment(run.start_time ?? run.create_time)}, ${duration(took(run))}${run.partial ? ' for the restarted steps' : ''}${run.run_date ? `, run date ${run.run_date}` : ''}`;
             return (
               <a
                 key={run.workflow_instance_id}
@@ -92,13 +112,18 @@ export function RunGrid({ grid, hasRun }: { grid: Grid; hasRun: boolean }) {
                 title={label}
                 data-row
               >
-                <i className={kind} style={{ height: `${100 * Math.min(1, took(run) / top)}%` }} />
+                <i
+                  className={run.partial ? `${kind} partial` : kind}
+                  style={{
+                    height: run.partial ? '100%' : `${100 * Math.min(1, took(run) / top)}%`,
+                  }}
+                />
               </a>
             );
           })}
         </div>
-        <VirtualRows rows={grid.steps} rowHeight={24}>
-          {({ step_id, type }, i) => (
+        <VirtualRows rows={rowsOf(grid, q)} rowHeight={24}>
+          {({ step_id, type, index: i }) => (
             <div key={step_id} className="line">
               <a
                 className={`cut ${isLoop(type) ? 'strong' : 'soft'}`}

@@ -15,6 +15,7 @@ import { Status } from '../../ui/status';
 import { Backfills } from '../calendar/Backfills';
 import { CalendarTab } from '../calendar/CalendarTab';
 import { DefinitionGraph } from './DefinitionGraph';
+import { Durations } from './Durations';
 import { Changes, Definition, Versions } from './history';
 import { Lifecycle } from './Lifecycle';
 import { NextStarts } from './NextStarts';
@@ -56,6 +57,7 @@ export default function WorkflowPage() {
       <nav className="tabs" aria-label="Parts">
         <a {...tabLink('runs')}>Runs</a>
         <a {...tabLink('calendar')}>Calendar</a>
+        <a {...tabLink('durations')}>Durations</a>
         <a {...tabLink('definition')}>Definition</a>
         <a {...tabLink('versions')}>Versions</a>
         <a href={`/s${queryString({ workflow: id })}`}>Lineage</a>
@@ -66,8 +68,8 @@ export default function WorkflowPage() {
           if (tab === 'calendar') return <CalendarTab id={id} workflow={version.data?.workflow} />;
           if (tab === 'definition')
             return <Definition id={id} version={shown ?? overview.default_version_id} />;
-          if (tab === 'versions')
-            return <Versions id={id} version={Number(shown) || overview.latest_version_id} />;
+          if (tab === 'versions') return <Versions overview={overview} />;
+          if (tab === 'durations') return <Durations id={id} />;
           if (tab === 'changes') return <Changes id={id} />;
           return (
             <Loaded query={version}>

@@ -1,55 +1,103 @@
 import { path, request } from '../../api/client';
 import { useApi } from '../../api/queries';
 import type { Paged } from '../../api/types';
-import { download } from '../../lib/feedback';
-import { hrefWith, useUrlQuery } from '../../lib/url';
+import { hrefWith, setQuery, useUrlQuery } from '../../lib/url';
 import { ActionButton } from '../../ui/actions';
 import { Diff } from '../../ui/Diff';
 import { Panel } from '../../ui/Panel';
 import { Loaded } from '../../ui/states';
 import { Time } from '../../ui/Time';
-import { nameOf, type Version } from './types';
+import { Source } from './Source';
+import { nameOf, type Overview, type Version, type VersionSource } from './types';
 
-const useYaml = (id: string, version: string | number) =>
-  useApi<{ yaml: string }>(!!version && path`/workflows/${id}/versions/${version}/yaml`, {
-    live: false,
-  });
+const useSource = (id: string, version: string | number) =>
+  useApi<VersionSource>(path`/workflows/${id}/versions/${version}/source`, { live: false });
+
+const useYaml = (id: string, version: number) =>
+  useApi<{ yaml: string }>(path`/workflows/${id}/versions/${version}/yaml`, { live: false });
 
 export function Definition({ id, version }: { id: string; version: string | number }) {
+  return <Loaded query={useSource(id, version)}>{(source) => <Source source={source} />}</Loaded>;
+}
+
+interface Range {
+  id: string;
+  from: number;
+  to: number;
+}
+
+function DefinitionDiff({ id, from, to }: Range) {
+  const before = useYaml(id, from);
+  const after = useYaml(id, to);
   return (
-    <Loaded query={useYaml(id, version)}>
-      {({ yaml }) => (
-        <Panel
-          title={`Version ${version}`}
-          aside={
-            <button className="btn small" onClick={() => download(`${id}.yaml`, yaml)}>
-              Download
-            </button>
-          }
-        >
-          <pre className="source">{yaml}</pre>
-        </Panel>
+    <Loaded query={before}>
+      {(old) => (
+        <Loaded query={after}>{({ yaml }) => <Diff before={old.yaml} after={yaml} />}</Loaded>
       )}
     </Loaded>
   );
 }
 
-export function VersionDiff({ id, from, to }: { id: string; from: number; to: number }) {
-  const before = useYaml(id, from);
-  const after = useYaml(id, to);
+/** Compares the authors' texts if both versions have one in the same language, and they differ. */
+export function VersionDiff(range: Range) {
+  const { id, from, to } = range;
+  const { diff } = useUrlQuery();
+  const before = useSource(id, from);
+  const after = useSource(id, to);
+  const [a, b] = [before.data, after.data];
+  const hasSources =
+    !!a && !!b && !a.generated && !b.generated && a.language === b.language && a.text !== b.text;
   return (
-    <Panel title={`From version ${from} to ${to}`}>
-      <Loaded query={before}>
-        {(old) => (
-          <Loaded query={after}>{({ yaml }) => <Diff before={old.yaml} after={yaml} />}</Loaded>
-        )}
+    <Panel
+      title={`From version ${from} to ${to}`}
+      aside={
+        hasSources && (
+          <button
+            className="btn small"
+            aria-pressed={!!diff}
+            onClick={() => setQuery({ diff: diff ? '' : 'definitions' })}
+          >
+            Stored definitions
+          </button>
+        )
+      }
+    >
+      <Loaded query={a ? after : before}>
+        {() =>
+          hasSources && !diff ? (
+            <Diff before={a.text} after={b.text} />
+          ) : (
+            <DefinitionDiff {...range} />
+          )
+        }
       </Loaded>
     </Panel>
   );
 }
 
-export function Versions({ id, version }: { id: string; version: number }) {
-  const { cursor } = useUrlQuery();
+function VersionSelect(props: { label: string; name: string; value: number; latest: number }) {
+  const { label, name, value, latest } = props;
+  return (
+    <label className="row">
+      {label}
+      <select
+        className="btn small"
+        value={value}
+        onChange={({ target }) => setQuery({ [name]: target.value })}
+      >
+        {Array.from({ length: latest }, (_, i) => (
+          <option key={i}>{latest - i}</option>
+        ))}
+      </select>
+    </label>
+  );
+}
+
+export function Versions({ overview }: { overview: Overview }) {
+  const { workflow_id: id, latest_version_id: latest, active_version_id: active = 0 } = overview;
+  const { cursor, ...query } = useUrlQuery();
+  const version = Number(query.version) || latest;
+  const from = Number(query.from) || Math.max(1, version - 1);
   const versions = useApi<Paged<Version>>(path`/workflows/${id}/versions/pagination`, {
     query: { first: 20, cursor },
     live: false,
@@ -62,8 +110,14 @@ export function Versions({ id, version }: { id: string; version: number }) {
   return (
     <div className="cols">
       <div>
-        {version > 1 ? (
-          <VersionDiff id={id} from={version - 1} to={version} />
+        {latest > 1 && (
+          <div className="row wrap">
+            <VersionSelect label="Compare version" name="from" value={from} latest={latest} />
+            <VersionSelect label="with version" name="version" value={version} latest={latest} />
+          </div>
+        )}
+        {from !== version ? (
+          <VersionDiff id={id} from={from} to={version} />
         ) : (
           <Definition id={id} version={version} />
         )}
@@ -90,7 +144,7 @@ export function Versions({ id, version }: { id: string; version: number }) {
                   <div key={number} className="entry row">
                     <a
                       className="grow cut"
-                      href={hrefWith({ version: number })}
+                      href={hrefWith({ version: number, from: null })}
                       aria-current={number === version}
                       data-row
                     >
@@ -104,7 +158,8 @@ export function Versions({ id, version }: { id: string; version: number }) {
                     ) : (
                       <ActionButton
                         className="small"
-                        label="Activate"
+                        label={number < active ? 'Roll back' : 'Activate'}
+                        requires={['edit', `workflow:${id}`]}
                         run={() => activate(number)}
                       />
                     )}

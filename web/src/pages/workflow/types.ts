@@ -24,9 +24,21 @@ export interface Version {
   is_active: boolean;
 }
 
+export interface VersionSource {
+  workflow_id: string;
+  workflow_version_id: number;
+  language: 'yaml' | 'python';
+  text: string;
+  name?: string;
+  /** No source is stored, so the text is YAML made from the definition. */
+  generated: boolean;
+}
+
 export interface Cell {
   status: string;
   attempts?: number;
+  /** A loop or subworkflow that continued the work of an earlier run. */
+  partial?: boolean;
   duration_ms?: number;
 }
 
@@ -38,6 +50,8 @@ export interface GridRun {
   end_time?: number;
   due_time?: number;
   run_date?: string;
+  /** A restart that kept some steps, so its duration is not that of a whole run. */
+  partial?: boolean;
   cells: (Cell | null)[];
 }
 

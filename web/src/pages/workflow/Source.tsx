@@ -1,0 +1,21 @@
+import { download } from '../../lib/feedback';
+import { Panel } from '../../ui/Panel';
+import type { VersionSource } from './types';
+
+export function Source({ source }: { source: VersionSource }) {
+  const { workflow_id, workflow_version_id, language, name, text, generated } = source;
+  const file = name?.split('/').pop() ?? `${workflow_id}.${language === 'python' ? 'py' : 'yaml'}`;
+  return (
+    <Panel
+      title={`Version ${workflow_version_id}`}
+      hint={generated ? 'generated from the stored definition' : `${file}, as it was pushed`}
+      aside={
+        <button className="btn small" onClick={() => download(file, text)}>
+          Download
+        </button>
+      }
+    >
+      <pre className="source">{text}</pre>
+    </Panel>
+  );
+}
