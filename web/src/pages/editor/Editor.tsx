@@ -1,4 +1,5 @@
 import { useRef, useState } from 'react';
+import type { Permission } from '../../api/permissions';
 import { useApi } from '../../api/queries';
 import type { Workflow } from '../../api/types';
 import { cli } from '../../lib/cli';
@@ -67,7 +68,7 @@ export function Editor({ id, draftKey, stored }: { id?: string; draftKey: string
 
   async function send(andRun: boolean) {
     if (!(await mayPush(draft, id))) return 'Nothing was pushed';
-    const made = await push(draft.text);
+    const made = await push(draft.text, !!stored.base && draft.text !== stored.text);
     saveDraft(draftKey);
     setDraft(({ text }) => ({ text, base: made.workflow_version_id }));
     navigate(andRun ? runHref(await start(made)) : editorHref(made.workflow_id));
@@ -76,6 +77,7 @@ export function Editor({ id, draftKey, stored }: { id?: string; draftKey: string
 
   const replace = (text: string) => editor.current?.replace(text);
   const file = `${workflow?.id ?? 'workflow'}.yaml`;
+  const permission: Permission | undefined = workflow && ['edit', `workflow:${workflow.id}`];
   const refused = current && !validation.valid;
   const stepIds = unwrapSteps(workflow?.steps ?? []).flatMap((step) =>
     step.runs_on ? [] : step.id,
@@ -93,7 +95,7 @@ export function Editor({ id, draftKey, stored }: { id?: string; draftKey: string
               Use a form instead
             </a>
           )}
-          {draft.text !== stored.text && !validation?.unchanged && (
+          {draft.text !== stored.text && (
             <button className="btn quiet" onClick={() => replace(stored.text)}>
               Discard edits
             </button>
@@ -112,6 +114,7 @@ export function Editor({ id, draftKey, stored }: { id?: string; draftKey: string
           </button>
           <ActionButton
             label="Push"
+            requires={permission}
             cli={cli('push', file)}
             shortcut
             disabled={refused}
@@ -119,6 +122,7 @@ export function Editor({ id, draftKey, stored }: { id?: string; draftKey: string
           />
           <ActionButton
             label="Push and run"
+            requires={permission}
             cli={cli('run', file)}
             className="primary"
             shortcut

@@ -6,10 +6,11 @@ import { workflowHref } from '../../lib/links';
 import { userName } from '../../lib/settings';
 import { useSegments, useUrlQuery } from '../../lib/url';
 import { Loaded } from '../../ui/states';
+import { Source } from '../workflow/Source';
+import type { VersionSource } from '../workflow/types';
 import { toYaml } from './documents';
 import type { Draft } from './draft';
 import { Editor } from './Editor';
-import type { Version } from './validation';
 
 function firstDraft(id = 'my_workflow'): Draft {
   const jobs = [{ job: { id: 'greet', type: 'shell', script: 'echo hello ${who}' } }];
@@ -20,14 +21,16 @@ function firstDraft(id = 'my_workflow'): Draft {
   };
 }
 
-async function open(id?: string, version?: string): Promise<Draft> {
+async function open(id?: string, version?: string): Promise<Draft & { python?: VersionSource }> {
   if (!id) return firstDraft();
   const read = (which: string) =>
-    get<Version & { yaml: string }>(path`/workflows/${id}/versions/${which}/yaml`);
+    get<VersionSource>(path`/workflows/${id}/versions/${which}/source`);
   try {
     const inForce = await read('default');
+    const source = version ? await read(version) : inForce;
     return {
-      text: (version ? await read(version) : inForce).yaml,
+      text: source.text,
+      python: source.language === 'python' ? source : undefined,
       base: inForce.workflow_version_id,
     };
   } catch (error) {
@@ -54,9 +57,21 @@ export default function EditorPage() {
       cli={cli('push', `${id ?? 'my_workflow'}.yaml`)}
       live={false}
     >
-      {!stored.data && <h1>{id ?? 'New workflow'}</h1>}
+      {(!stored.data || stored.data.python) && <h1>{id ?? 'New workflow'}</h1>}
       <Loaded query={stored}>
-        {(data) => <Editor key={key} id={id} draftKey={key} stored={data} />}
+        {(data) =>
+          data.python ? (
+            <>
+              <p className="soft">
+                This workflow is written in Python, so it is read-only here. To change it, edit the
+                file and run <code>tutti push</code>.
+              </p>
+              <Source source={data.python} />
+            </>
+          ) : (
+            <Editor key={key} id={id} draftKey={key} stored={data} />
+          )
+        }
       </Loaded>
     </Page>
   );

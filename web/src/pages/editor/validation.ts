@@ -81,11 +81,12 @@ export interface Version {
   workflow_version_id: number;
 }
 
-export async function push(text: string) {
+/** With `always`, a version is stored even if only comments or formatting differ. */
+export async function push(text: string, always = false) {
   const answer = await request<{ workflow_definition: { metadata: Version } }>(
     'POST',
     '/workflows/yaml',
-    { query: { if_changed: true }, body: text },
+    { query: { if_changed: !always }, body: text },
   );
   return answer.workflow_definition.metadata;
 }
