@@ -6,7 +6,8 @@ import { hrefWith, navigate, useUrlQuery } from '../../lib/url';
 import { ActionButton } from '../../ui/actions';
 import { Empty } from '../../ui/states';
 import { Time } from '../../ui/Time';
-import { hrefOf, paramsText } from './iteration';
+import { CauseLink } from './CauseLink';
+import { paramsText } from './iteration';
 import type { Cause, Failures } from './types';
 
 export interface RetryTarget {
@@ -113,10 +114,7 @@ function Facts({ cause, place }: { cause: Cause; place: Place }) {
             <code>{cause.place}</code>,{' '}
           </>
         )}
-        step{' '}
-        <a href={hrefOf(place, cause.samples[0])}>
-          <code>{cause.step_id}</code>
-        </a>
+        step <CauseLink loop={place} cause={cause} />
       </p>
       <p>
         {common && (

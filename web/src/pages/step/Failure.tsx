@@ -14,6 +14,7 @@ import { ActionButton } from '../../ui/actions';
 import { hasFailures } from '../instance/estimate';
 import { useNewerVersion } from '../run/queries';
 import type { StepView } from '../run/resolve';
+import { ChildFailure } from './ChildFailure';
 
 interface Cause {
   id: string;
@@ -97,6 +98,7 @@ export function Failure(view: StepView) {
     <section className="panel reason" aria-label="Reason">
       <div className="grow">
         <h2>{last ?? plain(step.message ?? statusOf(step.status).word)}</h2>
+        {step.subworkflow && <ChildFailure child={step.subworkflow} />}
         <p className="soft">
           {cause && cause.place !== step.step_id && (
             <>
