@@ -31,7 +31,7 @@ export const test = base.extend<{ user: string }, { node: Node }>({
     });
     if (user)
       await page.addInitScript((name) => {
-        if (location.host) localStorage.setItem('tutti-user', name);
+        if (window.origin !== 'null') localStorage.setItem('tutti-user', name);
       }, user);
     await use(page);
     expect(errors).toEqual([]);

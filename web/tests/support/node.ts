@@ -120,7 +120,7 @@ async function serveLocalBuild(target: string) {
       host: '127.0.0.1',
       port: 0,
       headers: { 'Content-Security-Policy': policy },
-      proxy: { '^/(api|auth)/': { target, agent } },
+      proxy: { '^/(api/|auth/|card-frame)': { target, agent } },
     },
   });
   const { port } = server.httpServer.address() as AddressInfo;

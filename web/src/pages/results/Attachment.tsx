@@ -2,12 +2,16 @@ import { useQuery } from '@tanstack/react-query';
 import { request } from '../../api/client';
 import { bytes } from '../../lib/format';
 import { Loaded } from '../../ui/states';
+import { Card } from './Card';
 import type { StepFile } from './types';
 
 /** Larger files can only be downloaded, because rendering them would freeze the page. */
 const maxBytes = ({ kind }: StepFile) => (kind === 'markdown' ? 1e6 : 20e6);
 
-export const isViewable = ({ kind }: StepFile) => ['markdown', 'image', 'notebook'].includes(kind);
+const isCard = ({ kind, name }: StepFile) => kind === 'file' && /^card-\d+-.+\.html$/.test(name);
+
+export const isViewable = (file: StepFile) =>
+  ['markdown', 'image', 'notebook'].includes(file.kind) || isCard(file);
 
 interface Props {
   file: StepFile;
@@ -29,7 +33,13 @@ function TextAttachment({ file, files }: Props) {
   });
   return (
     <Loaded query={content}>
-      {({ Document, text }) => <Document file={file} text={text} files={files} />}
+      {({ Document, text }) =>
+        isCard(file) ? (
+          <Card key={file.url} name={file.name} html={text} />
+        ) : (
+          <Document file={file} text={text} files={files} />
+        )
+      }
     </Loaded>
   );
 }
