@@ -85,7 +85,7 @@ const PARTIAL_LISTS =
 
 interface Options {
   query?: Query;
-  /** A text goes as YAML, anything else as JSON. */
+  /** A string goes as YAML, a blob as it is, anything else as JSON. */
   body?: unknown;
   signal?: AbortSignal;
   token?: string;
@@ -109,7 +109,9 @@ export async function request<T>(
   if (method !== 'GET') {
     headers.set('Content-Type', typeof body === 'string' ? 'application/yaml' : 'application/json');
   }
-  const sent = body === undefined || typeof body === 'string' ? body : toJson(body);
+  if (body instanceof Blob) headers.set('Content-Type', 'application/octet-stream');
+  const sent =
+    body === undefined || typeof body === 'string' || body instanceof Blob ? body : toJson(body);
   const response = await fetch(apiUrl(route, query), { method, headers, body: sent, signal }).catch(
     (error: unknown) => {
       throw signal?.aborted ? error : new ApiError(0, { detail: 'The server is not responding.' });

@@ -26,7 +26,7 @@ export const idFrom = (name: string) =>
     .replace(/^[_.]+|_$/g, '');
 
 /** Pushes a new workflow, and never over one that exists. Nothing if its author thinks again. */
-async function create(text: string) {
+async function create(text: string, upload: () => Promise<void> | undefined) {
   const { errors, hints, base_version_id, unchanged, definition } = await validate(text);
   if (errors.length) throw new Error(errors.map(plainMessage).join('. '));
   if (base_version_id && !unchanged)
@@ -36,7 +36,9 @@ async function create(text: string) {
     text: hints.map(plainMessage).join('. '),
     verb: 'Continue',
   };
-  return !hints.length || (await confirm(question)) ? push(text) : undefined;
+  if (hints.length && !(await confirm(question))) return undefined;
+  await upload();
+  return push(text);
 }
 
 interface Props {
@@ -48,6 +50,8 @@ interface Props {
   complete?: boolean;
   /** What the steps of the workflow need. */
   permissions?: Permission[];
+  /** Stores the files that the definition refers to. */
+  upload?: (id: string) => Promise<void>;
   /** Renders the settings. `tried` is true once the user has submitted the form. */
   children: (form: { id: string; tried: boolean }) => ReactNode;
 }
@@ -59,6 +63,7 @@ export function CreateForm({
   definition,
   complete = true,
   permissions = [],
+  upload,
   children,
 }: Props) {
   const { when = defaultWhen } = useUrlQuery();
@@ -81,10 +86,20 @@ export function CreateForm({
     });
 
   async function run() {
-    const made = await create(yaml());
+    const made = await create(yaml(), () => upload?.(id));
     if (!made) return 'Nothing was created';
     navigate(trigger ? workflowHref(id) : runHref(await start(made)));
     return trigger ? `${id} is scheduled: ${describeTrigger(trigger)}` : `Started ${id}`;
+  }
+
+  async function continueInEditor() {
+    try {
+      await upload?.(id);
+    } catch (error) {
+      return setState({ error });
+    }
+    saveDraft('', { text: yaml() });
+    navigate('/edit');
   }
 
   async function submit() {
@@ -141,14 +156,7 @@ export function CreateForm({
               <button className="btn primary" disabled={!!denial} aria-busy={state.busy}>
                 {trigger ? 'Schedule' : 'Start now'}
               </button>
-              <button
-                type="button"
-                className="btn quiet"
-                onClick={() => {
-                  saveDraft('', { text: yaml() });
-                  navigate('/edit');
-                }}
-              >
+              <button type="button" className="btn quiet" onClick={() => void continueInEditor()}>
                 Continue in the editor
               </button>
             </div>

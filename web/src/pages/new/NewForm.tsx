@@ -5,6 +5,8 @@ import { Panel } from '../../ui/Panel';
 import { ParamFields } from '../../ui/ParamFields';
 import { jobOf, paramKeys } from '../editor/documents';
 import { CreateForm, idFrom } from './CreateForm';
+import { uploadBundle, type Bundle } from './notebookBundle';
+import { NotebookField } from './NotebookField';
 import { readOwnParams } from './ownParams';
 
 export function NewForm({ template, params }: { template: string; params: Params }) {
@@ -13,6 +15,15 @@ export function NewForm({ template, params }: { template: string; params: Params
   const [lines, setLines] = useState('');
   const { values, errors } = readParams(params, texts);
   const own = readOwnParams(lines);
+  const [bundle, setBundle] = useState<Bundle>();
+  const files: Params = bundle
+    ? { bundle: { type: 'STRING', value: `blob:sha256:${bundle.digest}` } }
+    : {};
+  const chooseNotebook = (chosen?: Bundle) => {
+    setBundle(chosen);
+    if (chosen || bundle)
+      setTexts((before) => ({ ...before, 'notebook.input_path': chosen?.name ?? '' }));
+  };
   return (
     <CreateForm
       defaultId={
@@ -22,13 +33,15 @@ export function NewForm({ template, params }: { template: string; params: Params
       defaultWhen={isNotebook ? 'schedule' : 'now'}
       definition={{
         workflow_params: lines.trim() ? paramKeys(own.params) : undefined,
-        jobs: [jobOf('run', template, values)],
+        jobs: [jobOf('run', template, { ...values, ...files })],
       }}
+      upload={bundle && ((id) => uploadBundle(id, bundle))}
       complete={!Object.keys(errors).length && !own.error}
     >
       {({ tried }) => (
         <Panel title="Settings">
           <div className="form">
+            {isNotebook && <NotebookField onChange={chooseNotebook} />}
             <ParamFields
               params={params}
               texts={texts}
