@@ -5,31 +5,37 @@ import { Empty } from '../../ui/states';
 import { Status } from '../../ui/status';
 import { standing, type Lineage, type LineageNode } from './lineage';
 
-export function Dependants({ lineage: { nodes, edges } }: { lineage: Lineage }) {
-  const all = nodes.filter(({ kind, depth }) => kind === 'workflow' && depth > 0);
-  const indirect = all.filter(({ depth }) => depth > 2);
+/** The workflows downstream at any distance, by owner. The nearest come first. */
+export function Dependants({ lineage: { affected = [], edges } }: { lineage: Lineage }) {
+  const owners = [...new Set(affected.map(({ owner }) => owner))];
   const gaps = edges.filter(({ missing }) => missing);
   const row = (node: LineageNode) => {
     const { status, words } = standing(node, edges);
     return (
       <a key={node.id} data-row href={workflowHref(node.name)} title={node.name}>
         <b className="cut">{node.name}</b>
-        <span className="dim cut">{node.owner}</span>
+        <span className="dim cut">{node.due && `due ${node.due}`}</span>
         <Status status={status}>{words}</Status>
       </a>
     );
   };
   return (
-    <Panel title={plural(all.length, 'consumer')}>
+    <Panel
+      title="Affected if this is late"
+      aside={`${plural(affected.length, 'workflow')}, ${plural(owners.length, 'owner')}`}
+    >
       <div className="who">
-        {!all.length && (
+        {!affected.length && (
           <Empty title="No consumers">
-            Workflows that it starts, or that wait for it, appear here.
+            Workflows that it starts, or that wait for it or read it, appear here.
           </Empty>
         )}
-        {all.filter(({ depth }) => depth <= 2).map(row)}
-        {indirect.length > 0 && <h3>Further downstream</h3>}
-        {indirect.map(row)}
+        {owners.map((owner = '') => (
+          <div key={owner}>
+            <h3 className="cut">{owner ? `Owner ${owner}` : 'No owner'}</h3>
+            {affected.filter((node) => (node.owner ?? '') === owner).map(row)}
+          </div>
+        ))}
         {gaps.length > 0 && <h3>Missing</h3>}
         {gaps.map(({ from, to, kind, missing }) => (
           <p key={`${from} ${to} ${kind}`} className="soft">

@@ -1,6 +1,6 @@
 import { Icon } from '../../frame/Icon';
 import { valueText } from '../../lib/json';
-import { signalHref, workflowHref } from '../../lib/links';
+import { queryString, signalHref, workflowHref } from '../../lib/links';
 import { statusOf } from '../../lib/status';
 import { Graph, type GraphNode } from '../../ui/Graph';
 import { Panel } from '../../ui/Panel';
@@ -9,7 +9,7 @@ import { Glyph } from '../../ui/status';
 import { shortTime, standing, type Lineage, type LineageNode } from './lineage';
 
 function box(node: LineageNode, { focus, nodes, edges }: Lineage): GraphNode {
-  const { id, name, last_event, last_run } = node;
+  const { id, name, last_event } = node;
   const column = nodes.filter(({ depth }) => depth === node.depth);
   const shared = {
     id,
@@ -28,32 +28,40 @@ function box(node: LineageNode, { focus, nodes, edges }: Lineage): GraphNode {
         ? Object.values(last_event.params).map(valueText).join(', ')
         : 'no events yet',
     };
+  if (node.kind !== 'workflow')
+    return {
+      ...shared,
+      className: `data ${me}`,
+      href: `/s${queryString({ focus: id })}`,
+      icon: <Icon name={node.kind === 'dataset' ? 'database' : 'list'} />,
+      detail: node.namespace ?? [`${node.type} source`, node.owner].filter(Boolean).join(', '),
+    };
   const { status, words } = standing(node, edges);
   return {
     ...shared,
     className: `n-${statusOf(status).kind} ${me}`,
     href: workflowHref(name),
     icon: <Glyph status={status} />,
-    detail: last_run ? `${last_run.workflow_instance_id}, ${words}` : words,
+    detail: [node.owner, words].filter(Boolean).join(', '),
   };
 }
 
 export function LineagePanel({ lineage }: { lineage: Lineage }) {
   const { focus, nodes, edges, incomplete } = lineage;
-  const lines = edges.map(({ from, to, missing, disabled, last_time }) =>
+  const lines = edges.map(({ from, to, missing, disabled, last_time, step_id }) =>
     missing
       ? { from, to, className: 'bad', label: 'missing' }
       : {
           from,
           to,
           className: !disabled && [from, to].includes(focus) ? 'hot' : '',
-          label: last_time ? shortTime(last_time) : '',
+          label: last_time ? shortTime(last_time) : step_id?.replace(/^(.{9}).{2,}/, '$1…'),
         },
   );
   return (
     <Panel
       title="Producers and consumers"
-      hint={incomplete ? 'only the nearest are shown' : 'times are the last event on each line'}
+      hint={incomplete ? 'only the nearest are shown' : 'lines show their last event or their step'}
       aside={
         <>
           <i className="dashes" />
@@ -65,8 +73,8 @@ export function LineagePanel({ lineage }: { lineage: Lineage }) {
         <Graph label="Lineage" nodes={nodes.map((node) => box(node, lineage))} edges={lines} />
       ) : (
         <Empty title="Nothing is linked to it">
-          Links come from <code>announce</code>, <code>wait_for</code> and{' '}
-          <code>signal_triggers</code> in workflows.
+          Links come from <code>announce</code>, <code>wait_for</code> and <code>start_on</code> in
+          workflows, from sources, and from the tables that steps read and write.
         </Empty>
       )}
     </Panel>

@@ -2,7 +2,7 @@ import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { count } from '../../lib/format';
 import { signalHref } from '../../lib/links';
-import { useUrlQuery } from '../../lib/url';
+import { setQuery, useUrlQuery } from '../../lib/url';
 import { Pager, useSearchPage } from '../../ui/Pager';
 import { SearchField } from '../../ui/SearchField';
 import { Empty, Loaded } from '../../ui/states';
@@ -22,6 +22,15 @@ export function SignalList() {
         <h1>Signals</h1>
         <div className="acts">
           <SearchField name="q" label="Search by name" />
+          <input
+            className="field"
+            aria-label="Lineage of a table"
+            placeholder="Lineage of a table"
+            title="Enter the full name of a table or file, and press Enter"
+            onKeyDown={({ key, currentTarget }) =>
+              key === 'Enter' && setQuery({ focus: currentTarget.value.trim() })
+            }
+          />
         </div>
       </div>
       <section className="panel" aria-label="Signals">

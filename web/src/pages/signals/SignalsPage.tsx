@@ -14,17 +14,22 @@ import { SignalList } from './SignalList';
 import './signals.css';
 
 export default function SignalsPage() {
-  const { workflow, name } = useUrlQuery();
+  const { workflow, name, focus } = useUrlQuery();
   const signal = useSegments().join('/') || name;
-  if (signal) return <LineagePage key={signal} kind="signal" name={signal} />;
-  return workflow ? <LineagePage kind="workflow" name={workflow} /> : <SignalList />;
+  const target = signal ? `signal:${signal}` : workflow ? `workflow:${workflow}` : focus;
+  return target ? <LineagePage key={target} focus={target} /> : <SignalList />;
 }
 
-function LineagePage({ kind, name }: { kind: string; name: string }) {
+/** `focus` is the id of a node, or its name. */
+function LineagePage({ focus }: { focus: string }) {
   const { hops = '2', event } = useUrlQuery();
-  const focus = `${kind}:${name}`;
-  const query = useApi<Lineage>('/lineage', { query: { focus, hops, event }, keep: true });
-  const own = query.data?.nodes.find(({ id }) => id === focus);
+  const query = useApi<Lineage>('/lineage', {
+    query: { focus, hops, event, datasets: true, affected: true },
+    keep: true,
+  });
+  const own = query.data?.nodes.find(({ id }) => id === query.data.focus);
+  const name = own?.name ?? focus.replace(/^(signal|workflow|dataset|source):/, '');
+  const isSignal = focus.startsWith('signal:') || own?.kind === 'signal';
   return (
     <Page
       className="p-signals tight"
@@ -33,6 +38,7 @@ function LineagePage({ kind, name }: { kind: string; name: string }) {
     >
       <div className="title">
         <h1>{name}</h1>
+        {own?.namespace && <span className="soft cut">{own.namespace}</span>}
         {own?.last_event && (
           <span className="soft">
             Last sent <Time at={own.last_event.time} format={relative} />.
@@ -51,7 +57,7 @@ function LineagePage({ kind, name }: { kind: string; name: string }) {
               </option>
             ))}
           </select>
-          {kind === 'signal' && <Announce name={name} like={own?.last_event} />}
+          {isSignal && <Announce name={name} like={own?.last_event} />}
         </div>
       </div>
       <Loaded query={query}>

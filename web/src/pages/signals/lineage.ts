@@ -19,7 +19,12 @@ export interface SignalSummary {
 
 export interface LineageNode extends SignalSummary {
   id: string;
-  kind: 'signal' | 'workflow';
+  kind: 'signal' | 'workflow' | 'dataset' | 'source';
+  /** Of a dataset. */
+  namespace?: string;
+  /** Of a source. */
+  type?: string;
+  due?: string;
   /** Negative upstream of the focus. */
   depth: number;
   owner?: string;
@@ -30,7 +35,8 @@ export interface LineageNode extends SignalSummary {
 export interface LineageEdge {
   from: string;
   to: string;
-  kind: 'announces' | 'triggers' | 'awaited';
+  kind: 'announces' | 'triggers' | 'awaited' | 'reads' | 'writes' | 'watches';
+  step_id?: string;
   last_time?: number;
   disabled?: boolean;
   missing?: { message: string };
@@ -41,6 +47,7 @@ export interface Lineage {
   incomplete: boolean;
   nodes: LineageNode[];
   edges: LineageEdge[];
+  affected?: LineageNode[];
   events?: SignalEvent[];
 }
 

@@ -1,0 +1,108 @@
+import { button, expect, expectAccessible, expectFitsPhone, link, region, test } from './support';
+import { manySteps } from './support/workflows';
+
+test('a large graph opens on its failure, and can be searched, focused and zoomed', async ({
+  page,
+  node,
+}) => {
+  const failing = { type: 'shell', script: 'exit 1', retry: { errors: 0 } };
+  await node.push(manySteps('wide_graph', 150, failing, 130));
+  expect(await node.run('wide_graph')).toBe('FAILED');
+  await page.goto('/w/wide_graph/1');
+  const boxes = page.locator('.node');
+  const selected = page.locator('.node[aria-current]');
+  await expect(boxes).toHaveCount(150);
+  await expect(page.locator('.node.n-fail')).toBeInViewport();
+  await expect(region(page, 'Steps and timeline').locator('a').first()).toContainText('table_130');
+
+  const search = page.getByLabel('Find in graph');
+  await search.fill('table_14');
+  await expect(page.getByText('11 found')).toBeVisible();
+  await expect(selected).toHaveAttribute('title', 'table_14');
+  await expect(selected).toBeInViewport();
+  await search.press('Enter');
+  await expect(selected).toHaveAttribute('title', /table_14\d/);
+  await button(page, 'Next failure (1)').press('Enter');
+  await expect(selected).toHaveAttribute('title', 'table_130');
+
+  await test.step('zoom, minimap and full screen', async () => {
+    const root = page.locator('.node[title=table_0]');
+    await page.getByRole('group', { name: 'Graph' }).press('0');
+    for (const box of [root, selected]) await expect(box).toBeInViewport({ ratio: 0.9 });
+    for (let i = 0; i < 4; i++) await button(page, 'Zoom in').click();
+    await page.locator('.minimap').click({ position: { x: 140, y: 5 } });
+    await expect(root).not.toBeInViewport();
+    await page.locator('.minimap').click({ position: { x: 5, y: 55 } });
+    await expect(root).toBeInViewport();
+    await button(page, 'Full screen').click();
+    await expect(page.getByRole('dialog').locator('.node[aria-current]')).toBeInViewport();
+    await expectFitsPhone(page);
+    await button(page, 'Exit full screen').press('Escape');
+    await expect(button(page, 'Full screen')).toBeFocused();
+  });
+
+  await page.getByLabel('Focus').selectOption('upstream');
+  await expect(boxes).toHaveCount(6);
+  await page.locator('.node[title=table_14]').click();
+  await expect(link(page, 'Open table_14')).toBeVisible();
+  await page.getByLabel('Focus').selectOption('downstream');
+  await expect(boxes).toHaveCount(13);
+  await page.reload();
+  await expect(boxes).toHaveCount(13);
+  await expectAccessible(page);
+  await expectFitsPhone(page);
+  await selected.click();
+  await expect(page).toHaveURL('/w/wide_graph/1/table_14');
+
+  await page.goto('/w/wide_graph');
+  const rows = page.locator('.run-grid .scroll .line');
+  await expect(rows.first()).toHaveText('table_130');
+  await page.getByLabel('Filter steps').fill('table_77');
+  await expect(rows).toHaveText(['table_77']);
+});
+
+test('lineage joins tables, signals and workflows, and lists the affected owners', async ({
+  page,
+  node,
+}) => {
+  const table = { namespace: 'postgres://db:5432', name: 'shop.public.<b>orders' };
+  const reports = (data: object) => ({
+    id: 'run',
+    type: 'shell',
+    script: `echo '${JSON.stringify({ params: {}, artifacts: { tutti_data: data } })}' > "$$TUTTI_OUTPUT"`,
+  });
+  const push = (id: string, owner: string, job: object, more = {}) =>
+    node.push(JSON.stringify({ workflow: { id, owner, jobs: [{ job }], ...more } }));
+  await push('lin_load', 'etl', reports({ writes: [table] }));
+  await push('lin_mart', 'bi', { ...reports({ reads: [table] }), announce: { lin_ready: {} } });
+  await push('lin_mail', 'finance', { id: 'a', type: 'noop', wait_for: { lin_ready: {} } });
+  await node.call(
+    'POST',
+    '/sources',
+    JSON.stringify({
+      source: { signal: 'lin_ready', owner: 'etl', files: { path: node.folder, pattern: '*.csv' } },
+    }),
+  );
+  await Promise.all([node.run('lin_load'), node.run('lin_mart')]);
+  await expect
+    .poll(() => node.get('/lineage?focus=workflow:lin_load&datasets=true&affected=true'))
+    .toHaveProperty('affected.length', 2);
+
+  await page.goto('/s');
+  await page.getByLabel('Lineage of a table').fill(table.name);
+  await page.getByLabel('Lineage of a table').press('Enter');
+  await expect(page.locator('h1')).toHaveText(table.name);
+  await expect(region(page, 'Affected if this is late')).toContainText(
+    /Owner bi.*lin_mart.*Owner finance.*lin_mail/,
+  );
+  const graph = page.getByRole('group', { name: 'Lineage' });
+  await expect(graph.getByRole('link', { name: /lin_load/ })).toContainText('etl');
+  await graph.getByRole('link', { name: /^lin_ready/ }).press('Enter');
+  await expect(graph).toContainText('files source');
+  await expectAccessible(page);
+  await expectFitsPhone(page);
+  await graph.getByRole('link', { name: /files source/ }).click();
+  await expect(page).toHaveURL(/focus=source/);
+  await expect(region(page, 'Affected if this is late')).toContainText('lin_mail');
+  await node.call('DELETE', '/sources/lin_ready');
+});
