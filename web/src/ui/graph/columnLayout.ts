@@ -2,7 +2,7 @@ import { neighborsOf } from '../../lib/dag';
 import type { Box, Shape } from '../graphLayout';
 
 const ROW_GAP = 16;
-const LAYER_GAP = 120;
+const LAYER_GAP = 160;
 
 /** Groups nodes by their longest distance from a root. Nodes in or after a cycle come last. */
 function layersOf({ nodes, edges }: Shape) {
@@ -26,42 +26,30 @@ function layersOf({ nodes, edges }: Shape) {
 
 /**
  * Places a large graph in one pass, which does not minimize crossings. Each layer is sorted by the
- * positions of its predecessors, and wraps into several columns if it is very tall.
+ * positions of its predecessors and spread over the whole height, which keeps edges flat.
  */
 export function placeInColumns(shape: Shape) {
   const predecessors = neighborsOf(shape.edges, 'upstream');
-  const rowsMax = Math.ceil(2 * Math.sqrt(shape.nodes.length));
-  const ranks = new Map<string, number>();
-  const columns = layersOf(shape).flatMap((layer) => {
-    const sorted = layer
-      .map((node) => {
-        const before = (predecessors.get(node.id) ?? []).map((id) => ranks.get(id) ?? 0);
-        return { node, rank: before.reduce((sum, rank) => sum + rank, 0) / (before.length || 1) };
-      })
-      .sort((a, b) => a.rank - b.rank)
-      .map(({ node }) => node);
-    sorted.forEach(({ id }, i) => ranks.set(id, (i + 0.5) / sorted.length));
-    const parts = Math.ceil(sorted.length / rowsMax);
-    // Neighbors stay side by side, so the edges of one step end at the same height.
-    return Array.from({ length: parts }, (_, part) => ({
-      nodes: sorted.filter((_, i) => i % parts === part),
-      gap: part === parts - 1 ? LAYER_GAP : ROW_GAP,
-    }));
-  });
-
-  const heights = columns.map(({ nodes }) =>
-    nodes.reduce((sum, node) => sum + node.height + ROW_GAP, -ROW_GAP),
-  );
-  const height = Math.max(0, ...heights);
+  const layers = layersOf(shape);
+  const heightOf = (layer: Shape['nodes']) =>
+    layer.reduce((sum, node) => sum + node.height + ROW_GAP, 0);
+  const height = Math.max(0, ...layers.map(heightOf));
   const boxes = new Map<string, Box>();
   let left = 0;
-  columns.forEach(({ nodes, gap }, i) => {
-    let top = (height - (heights[i] ?? 0)) / 2;
-    for (const node of nodes) {
+  for (const layer of layers) {
+    const sorted = layer
+      .map((node) => {
+        const tops = (predecessors.get(node.id) ?? []).map((id) => boxes.get(id)?.top ?? 0);
+        return { ...node, rank: tops.reduce((sum, top) => sum + top, 0) / (tops.length || 1) };
+      })
+      .sort((a, b) => a.rank - b.rank);
+    const gap = ROW_GAP + (height - heightOf(layer)) / layer.length;
+    let top = gap / 2;
+    for (const node of sorted) {
       boxes.set(node.id, { left, top, width: node.width, height: node.height });
-      top += node.height + ROW_GAP;
+      top += node.height + gap;
     }
-    left += Math.max(...nodes.map(({ width }) => width)) + gap;
-  });
+    left += Math.max(...layer.map(({ width }) => width)) + LAYER_GAP;
+  }
   return { width: Math.max(0, left - LAYER_GAP), height, boxes };
 }
