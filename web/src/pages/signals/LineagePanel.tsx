@@ -15,7 +15,7 @@ function box(node: LineageNode, { focus, nodes, edges }: Lineage): GraphNode {
     id,
     title: name,
     height: 44,
-    width: Math.min(220, Math.max(142, ...column.map((each) => 52 + each.name.length * 8.2))),
+    width: Math.min(220, Math.max(172, ...column.map((each) => 52 + each.name.length * 8.2))),
   };
   const me = id === focus ? 'n-on' : '';
   if (node.kind === 'signal')
@@ -48,14 +48,18 @@ function box(node: LineageNode, { focus, nodes, edges }: Lineage): GraphNode {
 
 export function LineagePanel({ lineage }: { lineage: Lineage }) {
   const { focus, nodes, edges, incomplete } = lineage;
-  const lines = edges.map(({ from, to, missing, disabled, last_time, step_id }) =>
+  const lines = edges.map(({ from, to, missing, disabled, last_time, kind, step_id }) =>
     missing
       ? { from, to, className: 'bad', label: 'missing' }
       : {
           from,
           to,
           className: !disabled && [from, to].includes(focus) ? 'hot' : '',
-          label: last_time ? shortTime(last_time) : step_id?.replace(/^(.{9}).{2,}/, '$1…'),
+          label: ['reads', 'writes'].includes(kind)
+            ? step_id?.replace(/^(.{7}).{2,}/, '$1…')
+            : last_time
+              ? shortTime(last_time)
+              : '',
         },
   );
   return (
