@@ -79,6 +79,7 @@ def test_a_restored_node_keeps_executor_logs_and_does_nothing_until_it_is_resume
         assert node.get("/workflows/queued/instances/1/runs/1/status?wait_ms=2000")["status"] == "IN_PROGRESS"
         assert node.call("GET", "/workflows/load/instances/1/runs/1").status == 404
         assert receiver.events() == []
+        assert "tutti cluster resume" in node.tutti("why", "queued").stdout
 
         node.tutti("cluster", "resume")
         assert final_status(node, "queued", 1) == "SUCCEEDED"
