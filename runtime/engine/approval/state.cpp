@@ -39,9 +39,11 @@ error no_open_approval(const entity_id& step) {
 }
 
 error approval_not_skippable(const std::string& step_id) {
-  return with_reason(bad_request(fmt::format(
-                       "cannot skip step [{}]: an approval must be approved or rejected", step_id)),
-                     error_reason::invalid_state);
+  return with_reason(
+    bad_request(fmt::format(
+      "cannot skip step [{}]: it is or contains an approval, which must be approved or rejected",
+      step_id)),
+    error_reason::invalid_state);
 }
 
 } // namespace tutti::engine

@@ -2,6 +2,7 @@
 
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"
+#include "runtime/engine/approval/nested.hpp"
 #include "runtime/engine/approval/state.hpp"
 #include "runtime/engine/step/processor.hpp"
 
@@ -59,8 +60,7 @@ void step_processor::on(const act_on_step& x) {
                                         + to_string(mem_.id) + " as it is in a terminal state ["
                                         + std::string{model::to_string(status)} + "]"},
                                      error_reason::invalid_state));
-  if (x.action == step_instance_action::skip
-      && mem_.definition().type == model::step_types::approval::type_id)
+  if (x.action == step_instance_action::skip && contains_approval(mem_.definition()))
     return refuse_client(x.client, approval_not_skippable(mem_.id.step_id));
   // The stop of a pod on an unreachable machine does not finish by itself for minutes.
   const auto escalates = (mem_.state.pod || is_cancelling())

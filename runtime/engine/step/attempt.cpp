@@ -1,7 +1,7 @@
+#include "runtime/engine/approval/nested.hpp"
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/retry.hpp"
-#include "runtime/model/step_types/approval/approval.hpp"
 #include "runtime/params/coerce.hpp"
 
 #include <algorithm>
@@ -62,8 +62,7 @@ void step_processor::begin_by_hand(const start_step& x) {
 bool step_processor::is_skipped() const {
   auto* skipped = skipped_steps(*mem_.run, mem_.state.again);
   // Skipping an approval would bypass its approvers, so it asks again.
-  return skipped && skipped->contains(mem_.id.step_id)
-         && mem_.definition().type != model::step_types::approval::type_id;
+  return skipped && skipped->contains(mem_.id.step_id) && !contains_approval(mem_.definition());
 }
 
 /// Takes a CREATED attempt as far as it gets (spec 04b §3.2).

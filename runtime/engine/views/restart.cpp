@@ -1,3 +1,4 @@
+#include "runtime/engine/approval/nested.hpp"
 #include "runtime/engine/approval/state.hpp"
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/views/restart_point.hpp"
@@ -151,8 +152,7 @@ result<skip_point> find_skip_point(const shard_reader& from, model::restart_conf
   if (!status)
     return status.error();
   if (const auto at = view->run->workflow->position(*node.step_id);
-      at != compiled_workflow::npos
-      && view->steps()[at].type == model::step_types::approval::type_id)
+      at != compiled_workflow::npos && contains_approval(view->steps()[at]))
     return approval_not_skippable(*node.step_id);
   auto name = "[" + view->name.workflow_id + "][" + std::to_string(view->name.instance_id) + "]["
               + *node.step_id + "]";
