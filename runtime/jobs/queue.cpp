@@ -1,6 +1,7 @@
 #include "runtime/jobs/queue.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace tutti::jobs {
@@ -14,6 +15,17 @@ std::size_t order_bytes(const launch_order& what) {
   for (const auto& [name, value] : what.job.env)
     size += name.size() + value.size();
   return size;
+}
+
+/// As with priorities, aging claims at most one start in ten, so a backlog cannot block the others.
+constexpr std::int64_t passes_before_reservation = 9;
+constexpr engine::time_ms first_reservation_ms = 300'000;
+
+/// A running job may itself wait for one that the reservation holds back, so a reservation pauses.
+/// Periods and pauses grow, so that one period outlasts any job that finishes.
+bool is_reservation_period(engine::time_ms overdue_ms) {
+  return overdue_ms >= 0
+         && std::bit_width(static_cast<std::uint64_t>(overdue_ms / first_reservation_ms)) % 2 == 0;
 }
 
 } // namespace
@@ -117,6 +129,34 @@ std::optional<launch_order> queue::remove(const std::string& uuid) {
   if (lane->second.empty())
     lanes_.erase(lane);
   return out;
+}
+
+void queue::record_start(const needs& started, const node_room& here) {
+  if (started.memory_mb == 0)
+    return;
+  const waiting* oldest = nullptr;
+  for (const auto& [wanted, lines] : lanes_) {
+    if (wanted.memory_mb == 0 || !could_run(wanted, here))
+      continue;
+    for (const auto& line : lines)
+      if (oldest == nullptr || line.second.front().number < oldest->number)
+        oldest = &line.second.front();
+  }
+  auto uuid = oldest != nullptr ? oldest->what.job.step_uuid : std::string{};
+  passes_ = oldest != nullptr && uuid == passed_uuid_ ? passes_ + 1 : 1;
+  passed_uuid_ = std::move(uuid);
+}
+
+bool queue::may_reserve() const {
+  return passes_ >= passes_before_reservation && !empty();
+}
+
+std::int64_t queue::reserved_memory_mb(const needs& what, engine::time_ms now) const {
+  const auto* passed = may_reserve() ? find(passed_uuid_) : nullptr;
+  if (passed == nullptr || what.memory_mb == 0 || what.is_hook || what == passed->job.needs)
+    return 0;
+  const auto since = passed->job.share.promote_time;
+  return since != 0 && is_reservation_period(now - since) ? passed->job.needs.memory_mb : 0;
 }
 
 std::vector<launch_order> queue::take_all() {

@@ -25,7 +25,7 @@ struct lane_summary {
 };
 
 /// Jobs that wait for a slot, in the order of `fair_shares`. One that fits nowhere at present holds
-/// up only those that ask for the same.
+/// up only those that ask for the same, until memory is reserved for it.
 class queue {
 public:
   std::size_t size() const { return positions_.size(); }
@@ -68,6 +68,15 @@ public:
 
   std::optional<launch_order> remove(const std::string& uuid);
 
+  /// Counts a start on the node `here` against the oldest job that waits for its memory.
+  void record_start(const needs& started, const node_room& here);
+
+  /// Whether `reserved_memory_mb` can change without an event, so that jobs must be checked again.
+  bool may_reserve() const;
+
+  /// The memory that a job with these needs must leave free for one that was passed for too long.
+  std::int64_t reserved_memory_mb(const needs& what, engine::time_ms now) const;
+
   std::vector<launch_order> take_all();
   void clear();
 
@@ -96,6 +105,8 @@ private:
   std::size_t bytes_ = 0;
   std::uint64_t last_number_ = 0;
   std::uint64_t taken_number_ = 0;
+  std::string passed_uuid_; ///< the oldest job that needs memory, as of the last `record_start`
+  std::int64_t passes_ = 0;
 };
 
 } // namespace tutti::jobs

@@ -225,7 +225,9 @@ std::vector<jobs::node_room> executor::rooms_abroad() const {
 }
 
 jobs::node_no executor::place_for(const jobs::needs& what) const {
-  const auto here = room();
+  auto here = room();
+  if (queue_.may_reserve())
+    here.memory_used_mb += queue_.reserved_memory_mb(what, deps_.now());
   return here.open && can_run(what, here) ? here.node : choose_node(what, here, rooms_abroad());
 }
 
@@ -383,6 +385,7 @@ status executor::launch_here(const launch_order& what) {
     return ok;
   }
   places_.take(what.job.step_uuid, what.job.needs);
+  queue_.record_start(what.job.needs, places_.own(true));
   deps_.slots->take(what.job.step_uuid, what.step);
   room_later();
   look_later();

@@ -254,7 +254,7 @@ void executor::on_order(const wire::job_order& x) {
 void executor::look_later() {
   const auto is_idle = searches_.empty() && steps_.empty() && untold_.empty() && offers_.empty()
                        && queue_.empty();
-  if (looking_ || (survivors_.empty() && (!deps_.peers || is_idle)))
+  if (looking_ || (survivors_.empty() && !queue_.may_reserve() && (!deps_.peers || is_idle)))
     return;
   looking_ = true;
   look_planned_ = clock().now();
@@ -263,6 +263,8 @@ void executor::look_later() {
 
 void executor::on_look_around() {
   review_survivors();
+  if (queue_.may_reserve())
+    start_waiting();
   const auto given_up = may_be_given_up();
   looking_ = false;
   if (!deps_.peers)
