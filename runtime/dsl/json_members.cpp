@@ -95,6 +95,16 @@ bool json_members::take(const entry& item, param_collector& params) {
     params.add(item, where_);
     return true;
   }
+  // `if: NAME` counts as a mention only if the document has a key NAME.
+  if (key->name == "if" && !in_.exact && is_bare_name(item.value)
+      && !in_.mentioned.contains(item.value.text)) {
+    in_.out.hint(item.key.at, path{where_, key->name},
+                 "the value names no param, so this is an ordinary param and the job ALWAYS runs; "
+                 "for a condition, declare that param or write ${"
+                   + item.value.text + "}");
+    params.add(item, where_);
+    return true;
+  }
   if (key->home == member_home::defaults && is_anchor_for_jobs(item, map_)) {
     in_.out.hint(item.key.at, path{where_, key->name},
                  "jobs refer to an anchor in this map, so it is an ordinary param and applies only "

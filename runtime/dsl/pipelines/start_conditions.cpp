@@ -27,6 +27,15 @@ bool is_condition(const node& value) {
              && !looks_like_file_name(value.text));
 }
 
+bool is_bare_name(const node& value) {
+  constexpr std::string_view letters
+    = "abcdefghijklmnopqrstuvwxyz_ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
+  const std::string_view text = value.text;
+  return value.kind == node_kind::scalar && resolve(value).kind == scalar_kind::text
+         && !text.empty() && text.find_first_not_of(letters) == std::string_view::npos
+         && text.find("__") == std::string_view::npos && text != "true" && text != "false";
+}
+
 boost::json::value read_condition(const node& value, const path& where, const form_context& ctx) {
   const auto text = plain_text(value);
   std::string expression;

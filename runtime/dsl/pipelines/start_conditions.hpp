@@ -7,6 +7,9 @@ namespace tutti::dsl {
 
 bool is_condition(const node& value);
 
+/// A single identifier such as `eth0`: not a boolean, and not an output such as `check__ok`.
+bool is_bare_name(const node& value);
+
 /// References such as `${rows@extract}` become the variables that they stand for.
 boost::json::value read_condition(const node& value, const path& where, const form_context& ctx);
 
