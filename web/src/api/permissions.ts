@@ -1,8 +1,38 @@
 import { useQueries } from '@tanstack/react-query';
 import { account } from './client';
-import { apiQuery } from './queries';
+import { apiQuery, useApi } from './queries';
+import type { Paged } from './types';
 
 export type Permission = [role: 'view' | 'run' | 'edit' | 'admin', scope: string];
+
+export interface Grant {
+  subject: string;
+  role: Permission[0];
+  scope: string;
+  author: string;
+  create_time: number;
+}
+
+/** The grants of a user who is no administrator. Undefined for others, and while it is unknown. */
+export function useOwnGrants(enabled: boolean) {
+  const me = account.get();
+  const { data } = useApi<Paged<Grant>>(enabled && me?.admin === false && '/grants', {
+    live: false,
+  });
+  if (!enabled || !me || !data || data.page_info.has_next_page) return undefined;
+  const subjects = ['everyone', `user:${me.user}`, ...me.groups.map((name) => `group:${name}`)];
+  return data.elements.filter(({ subject }) => subjects.includes(subject));
+}
+
+/** Undefined while it is unknown. Checking before a read keeps denials out of the audit log. */
+export function useAllowed(permission?: Permission) {
+  const isLimited = !!permission && account.get()?.admin === false;
+  const { data, isError } = useApi<{ allowed: boolean }>(isLimited && '/grants/check', {
+    query: { role: permission?.[0], scope: permission?.[1] },
+    live: false,
+  });
+  return !isLimited || (data?.allowed ?? (isError || undefined));
+}
 
 /**
  * Says which of these permissions the user lacks. Returns nothing while that is unknown, because
@@ -17,5 +47,11 @@ export function useDenial(...permissions: (Permission | false)[]) {
     ),
   });
   const missing = required.find((_, i) => checks[i]?.data?.allowed === false);
-  return missing && `Requires the ${missing[0]} role on ${missing[1]}.`;
+  const namespaces = useOwnGrants(missing?.[0] === 'edit' && missing[1].startsWith('workflow:'))
+    ?.filter(({ role, scope }) => ['edit', 'admin'].includes(role) && /^namespace:/.test(scope))
+    .map(({ scope }) => `"${scope.replace('namespace:', '')}"`);
+  const hint = namespaces?.length
+    ? ` You can edit workflows whose IDs start with ${namespaces.join(' or ')}.`
+    : '';
+  return missing && `Requires the ${missing[0]} role on ${missing[1]}.${hint}`;
 }

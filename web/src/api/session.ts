@@ -1,7 +1,7 @@
 import { failure } from '../lib/feedback';
 import { userName } from '../lib/settings';
 import { account, request } from './client';
-import { useApi } from './queries';
+import { useAllowed } from './permissions';
 import type { Caller } from './types';
 
 export async function learnCaller() {
@@ -36,12 +36,5 @@ export function signOut() {
   );
 }
 
-/** For what a page shows by the way. Asking first keeps refusals out of the audit log. */
-export function useMayView(scope: 'cluster' | 'metrics') {
-  const limited = account.get()?.admin === false;
-  const { data, isError } = useApi<{ allowed: boolean }>(limited && '/grants/check', {
-    query: { role: 'view', scope },
-    live: false,
-  });
-  return !limited || (data?.allowed ?? isError);
-}
+/** For what a page shows by the way. */
+export const useMayView = (scope: 'cluster' | 'metrics') => !!useAllowed(['view', scope]);

@@ -1,4 +1,5 @@
 import { request } from '../api/client';
+import type { Permission } from '../api/permissions';
 import type { Remedy } from '../api/types';
 import type { Question } from '../lib/feedback';
 import { ActionButton } from './actions';
@@ -28,6 +29,15 @@ function questionFor({ label, path }: Action, subject: string): Question | undef
   return question(`This changes ${subject} and cannot be undone.`);
 }
 
+function permissionFor({ path }: Action): Permission | undefined {
+  if (path.endsWith('/tag-permits')) return ['edit', 'cluster'];
+  // The iterations of a loop have generated IDs, on which no role is granted.
+  const workflow = /\/workflows\/(?:steps\/breakpoints\/)?(?!maestro_|steps\/)([^/]+)\//.exec(
+    path,
+  )?.[1];
+  return workflow ? ['run', `workflow:${workflow}`] : undefined;
+}
+
 /** The button for the action that the server proposes. `subject` names what it applies to. */
 export function RemedyButton({ remedy, subject }: { remedy: Remedy; subject: string }) {
   const { action, command } = remedy;
@@ -42,6 +52,7 @@ export function RemedyButton({ remedy, subject }: { remedy: Remedy; subject: str
       // The command for a signal sends it, while the action bypasses it.
       cli={path.endsWith('/actions/bypass') ? undefined : command}
       className="small"
+      requires={permissionFor(action)}
       confirm={question}
       run={async () => {
         await request(method, path, { body });

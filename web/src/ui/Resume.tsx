@@ -36,5 +36,13 @@ interface Props {
 }
 
 export function ResumeButton({ id, ...button }: Props) {
-  return <ActionButton label="Resume" cli={cli('resume', id)} run={() => resume(id)} {...button} />;
+  return (
+    <ActionButton
+      label="Resume"
+      cli={cli('resume', id)}
+      requires={['run', `workflow:${id}`]}
+      run={() => resume(id)}
+      {...button}
+    />
+  );
 }

@@ -7,6 +7,7 @@ import { useNow } from '../../lib/hooks';
 import { userName } from '../../lib/settings';
 import { useStore } from '../../lib/store';
 import { setQuery, useUrlQuery } from '../../lib/url';
+import { NoAccess } from '../../ui/NoAccess';
 import { AttentionPanel } from './AttentionPanel';
 import { DelayPanel } from './DelayPanel';
 import './home.css';
@@ -81,6 +82,7 @@ export default function HomePage() {
           </a>
         </div>
       </div>
+      <NoAccess />
       <div className="cols">
         <div key={owner}>
           <AttentionPanel key={all} query={attention} />

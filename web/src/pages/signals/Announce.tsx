@@ -4,6 +4,7 @@ import { request } from '../../api/client';
 import { cli, operand } from '../../lib/cli';
 import { useCommands } from '../../lib/commands';
 import { userName } from '../../lib/settings';
+import { Button } from '../../ui/actions';
 import { Dialog } from '../../ui/Dialog';
 import { ErrorNote } from '../../ui/states';
 import { readSignalParams, writeSignalParams } from './signalParams';
@@ -20,13 +21,14 @@ export function Announce({ className = 'primary', ...props }: Props) {
   useCommands([{ label: 'Send signal…', run: () => setOpen(true) }]);
   return (
     <>
-      <button
-        className={`btn ${className}`}
+      <Button
+        className={className}
+        requires={['run', `signal:${props.name}`]}
         title={cli('signal', ...operand(props.name))}
         onClick={() => setOpen(true)}
       >
         Send signal…
-      </button>
+      </Button>
       {open && <AnnounceForm {...props} close={() => setOpen(false)} />}
     </>
   );
