@@ -8,8 +8,9 @@ const PAGE_SIZE = 50;
 const REQUESTS_MAX = 20;
 
 /** One page of a search. The server ends a page when it has read enough, so this asks on. */
-export function useSearchPage<T>(route: string, query: Query) {
+export function useSearchPage<T>(route: string, query: Query, enabled = true) {
   return useQuery({
+    enabled,
     queryKey: [route, 'search', query],
     queryFn: async ({ signal }) => {
       const page = await get<Paged<T>>(route, { ...query, first: PAGE_SIZE }, signal);

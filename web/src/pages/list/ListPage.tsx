@@ -1,12 +1,19 @@
+import { useState } from 'react';
+import { account } from '../../api/client';
+import { useApi } from '../../api/queries';
+import type { Paged } from '../../api/types';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { plural } from '../../lib/format';
 import { setQuery, useUrlQuery } from '../../lib/url';
+import { NoAccess } from '../../ui/NoAccess';
 import { Pager, useSearchPage } from '../../ui/Pager';
 import { SearchField } from '../../ui/SearchField';
+import { ShowMore, useLimit } from '../../ui/ShowMore';
 import { Empty, Loaded } from '../../ui/states';
 import { BulkPause } from './BulkPause';
 import './list.css';
+import { ownerOf, SORT_ORDERS, useSortedWorkflows } from './sorting';
 import { WorkflowTable, type ListedWorkflow } from './WorkflowTable';
 
 const STATUSES: Record<string, string> = {
@@ -20,13 +27,45 @@ const STATUSES: Record<string, string> = {
   inactive: 'No active version',
 };
 
+/** Owners and tags match exactly, so their fields suggest those of the first 200 workflows. */
+function OwnerAndTagFields() {
+  const [isUsed, setUsed] = useState(false);
+  const workflows =
+    useApi<Paged<ListedWorkflow>>(isUsed && '/workflows', {
+      query: { first: 200, runs: 0 },
+      live: false,
+    }).data?.elements ?? [];
+  const field = (name: string, label: string, values: (string | undefined)[]) => (
+    <>
+      <SearchField name={name} label={label} list={`${name}s`} onFocus={() => setUsed(true)} />
+      <datalist id={`${name}s`}>
+        {[...new Set(values)].sort().map((value) => value && <option key={value} value={value} />)}
+      </datalist>
+    </>
+  );
+  return (
+    <>
+      {field('owner', 'Owner', workflows.map(ownerOf))}
+      {field(
+        'tag',
+        'Tag',
+        workflows.flatMap(({ tags = [] }) => tags),
+      )}
+    </>
+  );
+}
+
 export default function ListPage() {
-  const { q, owner, tag, status = '', after } = useUrlQuery();
+  const { q, owner, tag, status = '', sort = '', after } = useUrlQuery();
   const filter = { q: q?.trim(), owner: owner?.trim(), tag: tag?.trim(), status };
   const flags = Object.entries(filter).flatMap(([name, value]) =>
     value ? [name === 'q' ? '--match' : `--${name}`, value] : [],
   );
-  const query = useSearchPage<ListedWorkflow>('/workflows', { ...filter, cursor: after });
+  const sortKey = SORT_ORDERS.get(sort)?.[1];
+  const sorted = useSortedWorkflows(filter, sortKey);
+  const byId = useSearchPage<ListedWorkflow>('/workflows', { ...filter, cursor: after }, !sortKey);
+  const query = sortKey ? sorted : byId;
+  const limit = useLimit(50);
   const total = query.data?.total_count;
   return (
     <Page
@@ -51,10 +90,10 @@ export default function ListPage() {
           </a>
         </div>
       </div>
+      <NoAccess />
       <div className="filters">
         <SearchField name="q" label="Search by id or name" />
-        <SearchField name="owner" label="Owner" />
-        <SearchField name="tag" label="Tag" />
+        <OwnerAndTagFields />
         <select
           className="field"
           aria-label="Status"
@@ -69,6 +108,19 @@ export default function ListPage() {
             ),
           )}
         </select>
+        <select
+          className="field"
+          aria-label="Sort order"
+          value={sort}
+          onChange={(event) => setQuery({ sort: event.target.value, after: '' })}
+        >
+          <option value="">Sorted by ID</option>
+          {[...SORT_ORDERS].map(([value, [label]]) => (
+            <option key={value} value={value}>
+              {label}
+            </option>
+          ))}
+        </select>
       </div>
       <section className="panel" aria-label="Workflows">
         <Loaded query={query}>
@@ -76,19 +128,32 @@ export default function ListPage() {
             <>
               {page.elements.length ? (
                 <WorkflowTable
-                  key={[...flags, after, query.isPlaceholderData].join()}
-                  workflows={page.elements}
+                  key={[...flags, sort, limit.value, after, query.isPlaceholderData].join()}
+                  workflows={page.elements.slice(0, limit.value)}
                 />
               ) : flags.length || after ? (
                 <Empty title="No workflow matches">
                   Owner and tag must match exactly. <a href="/w">Show all</a>
                 </Empty>
               ) : (
-                <Empty title="No workflows yet">
+                <Empty
+                  title={
+                    account.get()?.admin === false
+                      ? 'No workflows that you can view'
+                      : 'No workflows yet'
+                  }
+                >
                   <a href="/new">Create one</a>, or push a file with <code>tutti push FILE</code>.
                 </Empty>
               )}
-              <Pager page={page} />
+              <ShowMore limit={limit} total={page.elements.length} />
+              {!sortKey && <Pager page={page} />}
+              {sortKey && page.page_info.has_next_page && (
+                <p className="pad note">
+                  Only the first {plural(page.elements.length, 'workflow')} by ID are sorted. Use a
+                  filter to reach the others.
+                </p>
+              )}
             </>
           )}
         </Loaded>

@@ -5,6 +5,7 @@ import { hrefWith } from '../../lib/url';
 import { Status } from '../../ui/status';
 import { useSteadyRows } from '../../ui/steadyRows';
 import { Time } from '../../ui/Time';
+import { ownerOf } from './sorting';
 
 interface PastRun {
   workflow_instance_id: number;
@@ -61,7 +62,7 @@ function NextStart({ workflow }: { workflow: ListedWorkflow }) {
 
 function WorkflowRow({ workflow }: { workflow: ListedWorkflow }) {
   const { workflow_id, name, tags = [], runs = [] } = workflow;
-  const owner = typeof workflow.owner === 'object' ? workflow.owner.name : workflow.owner;
+  const owner = ownerOf(workflow);
   const [last] = runs;
   return (
     <tr>
