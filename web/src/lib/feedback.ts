@@ -49,7 +49,7 @@ export async function askUserName() {
   return userName.get();
 }
 
-export async function copy(text: string) {
+export async function copy(text: string, message = `Copied: ${text}`) {
   try {
     await navigator.clipboard.writeText(text);
   } catch {
@@ -63,7 +63,7 @@ export async function copy(text: string) {
     document.removeEventListener('copy', put);
     if (!copied) return toast(`The browser did not allow copying: ${text}`);
   }
-  toast(`Copied: ${text}`);
+  toast(message);
 }
 
 export function download(name: string, ...parts: BlobPart[]) {

@@ -21,7 +21,13 @@ export function AddNode({ cluster }: { cluster: Cluster }) {
   };
   return (
     <>
-      <ActionButton label="Add a node…" cli="tutti node join" shortcut run={run} />
+      <ActionButton
+        label="Add a node…"
+        cli="tutti node join"
+        requires={['admin', 'cluster']}
+        shortcut
+        run={run}
+      />
       {command && (
         <Dialog label="Add a node" onClose={() => setCommand('')}>
           <div className="form">

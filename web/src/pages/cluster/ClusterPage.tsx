@@ -5,6 +5,7 @@ import { useUrlQuery } from '../../lib/url';
 import { ErrorNote, Loading } from '../../ui/states';
 import { AddNode } from './AddNode';
 import './cluster.css';
+import { AddExecutors, Executors } from './Executors';
 import { Limits } from './Limits';
 import { clusterOfOne, headline, type Cluster, type NodeStatus } from './model';
 import { Nodes } from './Nodes';
@@ -37,9 +38,10 @@ export default function ClusterPage() {
               : `${plural(cluster.nodes.length, 'node')}, ${plural(cluster.replicas_wanted, 'replica', 'replicas')} of each shard, as reported by n${cluster.node}.`}
           </span>
         )}
-        {cluster && !alone && (
+        {cluster && (
           <div className="acts">
-            <AddNode cluster={cluster} />
+            <AddExecutors />
+            {!alone && <AddNode cluster={cluster} />}
           </div>
         )}
       </div>
@@ -52,6 +54,7 @@ export default function ClusterPage() {
         <>
           <Trends node={selected} />
           <Nodes nodes={cluster.nodes} selected={selected} alone={alone} />
+          <Executors />
           <Workers />
           <div className="cols">
             <div>

@@ -9,13 +9,7 @@ import { Panel } from '../../ui/Panel';
 import { LIMIT_EFFECT } from '../../ui/RemedyButton';
 import { Empty, Loaded } from '../../ui/states';
 import { Meter } from './Meter';
-
-interface Tag {
-  tag: string;
-  max_allowed?: number;
-  running: number;
-  waiting: number;
-}
+import { isDefinedByWorkflow, type Tag } from './model';
 
 const busiestFirst = (a: Tag, b: Tag) => Math.sign(b.waiting) - Math.sign(a.waiting);
 
@@ -33,7 +27,8 @@ export function Limits() {
       aside={
         <>
           {cursor && <a href={hrefWith({ cursor: undefined })}>First tags</a>}{' '}
-          {page?.has_next_page && <a href={hrefWith({ cursor: page.end_cursor })}>More tags</a>}
+          {page?.has_next_page && <a href={hrefWith({ cursor: page.end_cursor })}>More tags</a>}{' '}
+          <a href="/admin/limits">Edit limits</a>
         </>
       }
     >
@@ -69,9 +64,7 @@ export function Limits() {
               </tbody>
             </table>
           ) : (
-            <Empty title="No concurrency limits">
-              Tags appear here when they have a limit: tutti permits TAG 5
-            </Empty>
+            <Empty title="No concurrency limits">Tags appear here when they have a limit.</Empty>
           )
         }
       </Loaded>
@@ -79,9 +72,9 @@ export function Limits() {
   );
 }
 
-function Raise({ tag, max_allowed }: Tag) {
-  // These tags stand for limits in the definitions of workflows, and change with those.
-  if (max_allowed === undefined || tag.startsWith('maestro_')) return null;
+function Raise(row: Tag) {
+  const { tag, max_allowed } = row;
+  if (max_allowed === undefined || isDefinedByWorkflow(row)) return null;
   const raised = max_allowed + 1;
   return (
     <ActionButton
@@ -92,6 +85,7 @@ function Raise({ tag, max_allowed }: Tag) {
         verb: 'Raise',
       }}
       className="small"
+      requires={['edit', 'cluster']}
       cli={cli('permits', ...operand(tag), String(raised))}
       run={async () => {
         await request('POST', '/tag-permits', { body: { tag, max_allowed: raised } });

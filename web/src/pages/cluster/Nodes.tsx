@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import { path, request } from '../../api/client';
+import type { Permission } from '../../api/permissions';
 import { cli } from '../../lib/cli';
 import { bytes, plural } from '../../lib/format';
 import { hrefWith } from '../../lib/url';
@@ -31,6 +32,7 @@ export function Nodes({
             <th className="num">Free disk</th>
             {!alone && (
               <>
+                <th>Zone</th>
                 <th>Labels</th>
                 <th className="num">Actions</th>
               </>
@@ -81,12 +83,15 @@ function Row({ x, selected, alone }: { x: Member; selected: boolean; alone: bool
       <td className="num">{x.free_disk_bytes !== undefined && bytes(x.free_disk_bytes)}</td>
       {!alone && (
         <>
+          <td>{x.zone}</td>
           <td>
-            {x.labels.map((label) => (
-              <span key={label} className="tag">
-                {label}
-              </span>
-            ))}
+            {x.labels
+              .filter((label) => !label.startsWith('zone='))
+              .map((label) => (
+                <span key={label} className="tag">
+                  {label}
+                </span>
+              ))}
           </td>
           <td className="num">
             <Changes x={x} />
@@ -118,6 +123,7 @@ function CPU({ uptime, used }: { uptime: number; used: number }) {
 function Changes({ x }: { x: Member }) {
   const change = (action: string, result: string) => ({
     className: 'small',
+    requires: ['admin', 'cluster'] satisfies Permission,
     cli: cli('node', action, x.node),
     run: async () => {
       const { warning } = await request<{ warning?: string }>(

@@ -35,6 +35,7 @@ export interface Member extends Partial<Gauges> {
   http: string;
   version: string;
   labels: string[];
+  zone?: string;
   leads: number;
   replicas: number;
   jobs: number;
@@ -57,6 +58,16 @@ export interface Cluster {
     leaders: (number | null)[];
   };
 }
+
+export interface Tag {
+  tag: string;
+  max_allowed?: number;
+  running: number;
+  waiting: number;
+}
+
+/** Such a tag stands for a limit in a definition, and changes with it. */
+export const isDefinedByWorkflow = ({ tag }: Tag) => tag.startsWith('maestro_');
 
 /** Describes a node that is alone in the terms of a cluster. */
 export function clusterOfOne(x: NodeStatus): Cluster {
