@@ -27,10 +27,12 @@ add_custom_command(OUTPUT ${packages}
 
 set(dist ${CMAKE_CURRENT_BINARY_DIR}/dist)
 file(GLOB_RECURSE web_sources CONFIGURE_DEPENDS src/* public/*)
+file(GLOB manual CONFIGURE_DEPENDS ../docs/*.md ../docs/*.svg
+  ../docs/guide/*.md ../docs/migrate/*.md ../docs/operate/*.md ../docs/reference/*.md)
 add_custom_command(OUTPUT ${dist}/index.html.gz
   COMMAND ${NPM} run --silent build -- --outDir ${dist} --emptyOutDir --logLevel warn
   COMMAND gzip --best --keep --no-name --recursive ${dist}
-  DEPENDS ${packages} ${web_sources} index.html vite.config.ts
+  DEPENDS ${packages} ${web_sources} ${manual} index.html vite.config.ts
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
   COMMENT "Building the web interface"
   VERBATIM)

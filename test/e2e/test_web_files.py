@@ -11,7 +11,7 @@ def fetch(node, path, **headers):
 
 
 @pytest.mark.parametrize("path", ["/", "/w", "/w/a.b/212.2/fit/store=318/model", "/s/sales/daily", "/cluster",
-                                  "/runs", "/move", "/connections", "/secrets"])
+                                  "/runs", "/move", "/connections", "/secrets", "/admin/roles", "/docs/guide/web"])
 def test_the_url_of_each_page_can_be_opened_directly(node, path):
     page = fetch(node, path)
     assert page.status == 200

@@ -2,10 +2,10 @@ import {
   createRootRoute,
   createRoute,
   createRouter,
-  lazyRouteComponent,
   type RouteComponent,
 } from '@tanstack/react-router';
 import { Frame } from './frame/Frame';
+import { lazyPage } from './frame/lazyPage';
 import { queryString } from './lib/links';
 import { browserHistory, segmentsOf } from './lib/url';
 import { Page } from './frame/Page';
@@ -47,26 +47,34 @@ export const router = createRouter({
     // These three bring the editor and a YAML library.
     page(
       '/edit/$',
-      lazyRouteComponent(() => import('./pages/editor/EditorPage')),
+      lazyPage(() => import('./pages/editor/EditorPage')),
     ),
     page(
       '/new/$',
-      lazyRouteComponent(() => import('./pages/new/NewPage')),
+      lazyPage(() => import('./pages/new/NewPage')),
     ),
     page(
       '/move',
-      lazyRouteComponent(() => import('./pages/move/MovePage')),
+      lazyPage(() => import('./pages/move/MovePage')),
     ),
     page(
       '/connections',
-      lazyRouteComponent(() => import('./pages/connections/ConnectionsPage')),
+      lazyPage(() => import('./pages/connections/ConnectionsPage')),
     ),
     page(
       '/secrets',
-      lazyRouteComponent(() => import('./pages/secrets/SecretsPage')),
+      lazyPage(() => import('./pages/secrets/SecretsPage')),
     ),
     page('/runs', RunsPage),
     page('/cluster', ClusterPage),
+    page(
+      '/admin/$',
+      lazyPage(() => import('./pages/admin/AdminPage')),
+    ),
+    page(
+      '/docs/$',
+      lazyPage(() => import('./pages/docs/DocsPage')),
+    ),
   ]),
   parseSearch: (text) => Object.fromEntries(new URLSearchParams(text)),
   stringifySearch: queryString,

@@ -1,5 +1,7 @@
-import { expect, expectAccessible, Node, test } from './support';
-import { freeAddress } from './support/node';
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { button, expect, expectAccessible, expectFitsPhone, Node, region, test } from './support';
+import { BIN, freeAddress } from './support/node';
 
 test('a node alone shows its disk, and raising a limit lets a step go on', async ({
   page,
@@ -53,5 +55,75 @@ test('a node joins by the command on the page, is drained, and is missed when it
   } finally {
     await second?.stop();
     await first.stop();
+  }
+});
+
+test('an executor joins with a token from the page, empties the queue, and is drained', async ({
+  page,
+}) => {
+  const address = await freeAddress();
+  const node = await Node.launch(
+    '--shards',
+    '4',
+    '--executor-listen',
+    address,
+    '--process-slots',
+    '0',
+  );
+  let executor: { process: ChildProcess; exited: Promise<unknown> } | undefined;
+  try {
+    await node.push(
+      'workflow: {id: queued, owner: ana, jobs: [job: {id: a, type: shell, script: "true"}]}',
+    );
+    const instance = await node.start('queued');
+    await page.goto(`${node.url}/cluster`);
+    await expect(region(page, 'Executors')).toContainText('1 step waits for a slot');
+    await button(page, 'Add executors…').click();
+    const token = await page.getByLabel('Token', { exact: true }).inputValue();
+    await page.keyboard.press('Escape');
+    const process = spawn(
+      `${BIN}/tuttid`,
+      [
+        ...['--role', 'executor', '--data', `${node.folder}/executor`, '--join', address],
+        ...['--token', token, '--executor-name', 'gpu-7', '--process-slots', '3'],
+      ],
+      { stdio: 'ignore' },
+    );
+    executor = { process, exited: once(process, 'exit') };
+    expect(await node.ended('queued', instance)).toBe('SUCCEEDED');
+    await expect(region(page, 'Executors')).toContainText('1 connected, 0 draining, 0 of 3 slots');
+    await button(page, 'Drain').click();
+    await expect(page.getByRole('row', { name: /gpu-7/ })).toContainText('Drained');
+    await expectAccessible(page);
+    await expectFitsPhone(page);
+    await page.goto(`${node.url}/admin/tokens`);
+    await expect(region(page, 'Tokens of services and executors')).toContainText('Executors');
+  } finally {
+    executor?.process.kill();
+    await executor?.exited;
+    await node.stop();
+  }
+});
+
+test('the page shows zones, and which nodes to bring back when the quorum is lost', async ({
+  page,
+}) => {
+  const launch = async (zone: string, ...options: string[]) =>
+    Node.launch('--listen', await freeAddress(), '--zone', zone, '--insecure', ...options);
+  const first = await launch('west', '--shards', '4');
+  const others: Node[] = [];
+  try {
+    const { nodes } = await first.get<{ nodes: { address: string }[] }>('/cluster');
+    for (const zone of ['east', 'north'])
+      others.push(await launch(zone, '--join', nodes[0]?.address ?? ''));
+    await page.goto(`${first.url}/cluster`);
+    await expect(region(page, 'Nodes')).toContainText(/west.*east.*north/);
+    await expect(region(page, 'Shards')).toContainText('can tolerate the failure of any one node');
+    await Promise.all(others.splice(0).map((node) => node.stop('SIGKILL')));
+    await expect(
+      page.getByText(/4 shards have no quorum: bring back 1 of nodes 2, 3/),
+    ).toBeVisible();
+  } finally {
+    await Promise.all([first, ...others].map((node) => node.stop('SIGKILL')));
   }
 });

@@ -74,4 +74,5 @@ test('a partial list is shown with a warning', async ({ page, node }) => {
   await expect(page.getByText('Lists and counts are incomplete')).toBeVisible();
   await expect(page.getByRole('main').getByRole('link', { name: 'partly' }).first()).toBeVisible();
   await page.unrouteAll({ behavior: 'ignoreErrors' });
+  await expect(page.getByText('Lists and counts are incomplete')).toBeHidden();
 });

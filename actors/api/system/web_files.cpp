@@ -20,9 +20,9 @@ namespace tutti::http {
 namespace {
 
 /// The first segments of the pages' URLs. The browser routes them, so all get `index.html`.
-constexpr std::array<std::string_view, 10> page_roots{"",        "w",      "s",    "runs",
-                                                      "edit",    "new",    "move", "connections",
-                                                      "secrets", "cluster"};
+constexpr auto page_roots
+  = std::to_array<std::string_view>({"", "w", "s", "runs", "edit", "new", "move", "connections",
+                                     "secrets", "cluster", "admin", "docs"});
 
 /// Scripts come from this server only, so text of users that slips into markup cannot run.
 constexpr const char* content_security_policy

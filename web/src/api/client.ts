@@ -69,16 +69,6 @@ function noteAge(seconds: number) {
   staleTimer = setTimeout(() => staleSince.set(undefined), 12_000);
 }
 
-/** Whether a recent list lacked the data of some shards. */
-export const listsIncomplete = createStore(false);
-let incompleteTimer: ReturnType<typeof setTimeout>;
-
-function noteIncompleteList() {
-  listsIncomplete.set(true);
-  clearTimeout(incompleteTimer);
-  incompleteTimer = setTimeout(() => listsIncomplete.set(false), 12_000);
-}
-
 /** The routes that accept `partial`. */
 const PARTIAL_LISTS =
   /^\/(workflows|runs|instances|late|attention|failures|breakpoints|starts|lineage|signal-names)$/;
@@ -134,14 +124,8 @@ export async function get<T>(route: string, query?: Query, signal?: AbortSignal)
       if (!(error instanceof ApiError && error.status === 503)) throw error;
     }
   }
-  if (!PARTIAL_LISTS.test(route))
-    return request<T>('GET', route, { query: { ...query, stale: true }, signal });
-  const list = await request<T & { missing_shards?: number[] }>('GET', route, {
-    query: { ...query, stale: true, partial: true },
-    signal,
-  });
-  if (list.missing_shards) noteIncompleteList();
-  return list;
+  const partial = PARTIAL_LISTS.test(route) || undefined;
+  return request<T>('GET', route, { query: { ...query, stale: true, partial }, signal });
 }
 
 /** A random UUID. `crypto.randomUUID` is missing on pages that come over plain HTTP. */

@@ -1,7 +1,7 @@
 import type { Query } from '@tanstack/react-query';
 import { useEffect, useEffectEvent, useSyncExternalStore } from 'react';
 import { createStore, useStore } from '../lib/store';
-import { apiUrl, isForbidden, listsIncomplete, lostSince, staleSince } from './client';
+import { apiUrl, isForbidden, lostSince, staleSince } from './client';
 import { paused, queryClient } from './queries';
 import type { RunRef } from './types';
 
@@ -129,8 +129,7 @@ export function useLiveUpdates() {
   }, [visible, replaced]);
   useEffect(() => {
     if (!visible) return;
-    const blind = () =>
-      pageStreams.get() || lostSince.get() || staleSince.get() || listsIncomplete.get();
+    const blind = () => pageStreams.get() || lostSince.get() || staleSince.get();
     const timers = [
       setInterval(renew, RENEW_MS),
       setInterval(() => blind() && outdate(), BLIND_RENEW_MS),

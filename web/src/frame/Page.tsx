@@ -1,28 +1,31 @@
 import { Fragment, useEffect, useRef, type ReactNode } from 'react';
-import { listsIncomplete, lostSince, staleSince } from '../api/client';
+import { lostSince } from '../api/client';
 import { changesWhilePaused } from '../api/live';
 import { paused } from '../api/queries';
 import { useCommands } from '../lib/commands';
 import { copy } from '../lib/feedback';
-import { duration, plural } from '../lib/format';
-import { useNow } from '../lib/hooks';
+import { plural } from '../lib/format';
 import type { Crumb } from '../lib/links';
 import { toggleTheme } from '../lib/settings';
 import { useStore } from '../lib/store';
+import { helpTopic } from './help';
 import { Icon } from './Icon';
+import { Notices } from './Notices';
 import { paletteOpen } from './Palette';
 
 interface Props {
   crumbs: Crumb[];
   /** This view as a command. */
   cli: string;
+  /** The page of the manual, such as `guide/limits`. The default depends on the URL. */
+  help?: string;
   className?: string;
   live?: boolean;
   children: ReactNode;
 }
 
 /** The bar on top and the content below it. Each page renders one, with one `h1` in it. */
-export function Page({ crumbs, cli, className = '', live = true, children }: Props) {
+export function Page({ crumbs, cli, help, className = '', live = true, children }: Props) {
   const content = useRef<HTMLDivElement>(null);
   const title = crumbs.map(({ label }) => label).join('/');
   useEffect(() => {
@@ -55,6 +58,9 @@ export function Page({ crumbs, cli, className = '', live = true, children }: Pro
           <button className="btn quiet small" title={cli} onClick={() => void copy(cli)}>
             Copy as CLI
           </button>
+          <a className="btn quiet small" href={`/docs/${help ?? helpTopic()}`} target="_blank">
+            Help
+          </a>
           <button
             className="btn quiet small"
             aria-label="Light or dark theme"
@@ -67,7 +73,7 @@ export function Page({ crumbs, cli, className = '', live = true, children }: Pro
           </button>
         </div>
       </header>
-      <OldData />
+      <Notices />
       <div ref={content} id="content" className={`page ${className}`} tabIndex={-1}>
         {children}
       </div>
@@ -77,42 +83,20 @@ export function Page({ crumbs, cli, className = '', live = true, children }: Pro
 
 function LiveSwitch() {
   const isPaused = useStore(paused);
+  const isOffline = !!useStore(lostSince) && !isPaused;
   const changes = useStore(changesWhilePaused);
   const label = `${isPaused ? 'Resume' : 'Pause'} live updates`;
   const run = () => paused.set(!isPaused);
   useCommands([{ label, key: 'p', run }]);
   return (
     <button
-      className="btn quiet small live"
+      className={`btn quiet small live ${isOffline ? 'offline' : ''}`}
       aria-pressed={isPaused}
       title={`${label} (p)`}
       onClick={run}
     >
-      {isPaused ? 'Paused' : 'Live'}
+      {isPaused ? 'Paused' : isOffline ? 'Offline' : 'Live'}
       {isPaused && changes > 0 && `, ${plural(changes, 'change')}`}
     </button>
-  );
-}
-
-function OldData() {
-  const lost = useStore(lostSince);
-  const since = useStore(staleSince) ?? lost;
-  const now = useNow(!!since && 1000);
-  const incomplete = useStore(listsIncomplete);
-  if (incomplete) {
-    return (
-      <p className="old-data">
-        <b role="status">Part of the cluster is not responding.</b> Lists and counts are incomplete.
-      </p>
-    );
-  }
-  if (!since || now - since < 2500) return null;
-  return (
-    <p className="old-data">
-      <b role="status">
-        {lost ? 'Live updates are disconnected.' : 'Part of the cluster is not responding.'}
-      </b>{' '}
-      What you see may be {duration(now - since)} old. Reconnecting.
-    </p>
   );
 }

@@ -80,6 +80,14 @@ export function Sidebar() {
           Cluster
         </a>
       )}
+      <a {...item('admin')}>
+        <Icon name="sliders" />
+        Administration
+      </a>
+      <a {...item('docs')}>
+        <Icon name="book" />
+        Documentation
+      </a>
       {pinned.length > 0 && (
         <div className="pins">
           <h2>Pinned</h2>
@@ -127,7 +135,7 @@ function Foot({ seesCluster }: { seesCluster: boolean }) {
           <i
             className={`g ${troubled ? 'fail' : shards?.whole === shards?.total ? 'ok' : 'hint'}`}
           />
-          {troubled ? `Node ${data.node} is unhealthy` : well}
+          {troubled ? `Node ${data.node} is ${isError ? 'not responding' : 'unhealthy'}` : well}
         </a>
       )}
       <div className="dim">

@@ -16,6 +16,7 @@ import {
 } from '../lib/links';
 import { timeZone, toggleTheme } from '../lib/settings';
 import { navigate } from '../lib/url';
+import { ADMIN_TABS } from '../pages/admin/tabs';
 import { accountCommand } from './Account';
 
 export interface Item extends PageCommand {
@@ -43,6 +44,8 @@ const everywhere = (): Item[] => [
   link('Move data', '/move', 'page'),
   link('Connections', '/connections', 'page'),
   link('Secrets', '/secrets', 'page'),
+  ...Object.entries(ADMIN_TABS).map(([tab, label]) => link(label, `/admin/${tab}`, 'page')),
+  link('Documentation', '/docs', 'page'),
   timeZone.get()
     ? { label: 'Show local times, not UTC', run: () => timeZone.set('') }
     : { label: 'Show times in UTC', run: () => timeZone.set('UTC') },

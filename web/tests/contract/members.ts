@@ -1,5 +1,7 @@
 // The type check fails here if a page reads a member that the API does not have.
 import type { Caller, Progress, Reason, Iteration, Workflow } from '../../src/api/types';
+import type { Grant } from '../../src/api/permissions';
+import type * as Admin from '../../src/pages/admin/types';
 import type { Approval } from '../../src/pages/approvals/types';
 import type {
   Backfill,
@@ -7,7 +9,8 @@ import type {
   Calendar,
   StaleRuns,
 } from '../../src/pages/calendar/types';
-import type { Cluster, NodeStatus } from '../../src/pages/cluster/model';
+import type { ExecutorList } from '../../src/pages/cluster/Executors';
+import type { Cluster, NodeStatus, Tag } from '../../src/pages/cluster/model';
 import type { StepType } from '../../src/pages/cluster/Workers';
 import type { Connection } from '../../src/pages/connections/types';
 import type { Validation } from '../../src/pages/editor/validation';
@@ -48,6 +51,18 @@ type None<Members extends never> = Members;
 
 export type Checks = [
   None<Extra<Caller, Api['Caller']>>,
+  None<Extra<Grant, Api['Grant']>>,
+  None<Extra<Tag, Api['TagUse']>>,
+  None<Extra<ExecutorList, Api['ExecutorList']>>,
+  None<Extra<Admin.Token, Api['LoginToken']>>,
+  None<Extra<Admin.Client, Api['Client']>>,
+  None<Extra<Admin.Source, Api['Source']>>,
+  None<Extra<Admin.SourceTest, Api['SourceTest']>>,
+  None<Extra<Admin.Sink, Api['Sink']>>,
+  None<Extra<Admin.JobTemplate, Api['JobTemplate']>>,
+  None<Extra<Admin.Backup, Api['Backup']>>,
+  None<Extra<Admin.BackupStatus, Api['BackupStatus']>>,
+  None<Extra<Admin.AuditEntry, Api['AuditEntry']>>,
   None<Extra<Progress, Api['Progress']>>,
   None<Extra<Reason, Api['Reason']>>,
   None<Extra<Iteration, Api['Iteration']>>,

@@ -25,7 +25,7 @@ export class Node {
     readonly url: string,
     readonly server: string,
     readonly folder: string,
-    readonly stop: () => Promise<void>,
+    readonly stop: (signal?: NodeJS.Signals) => Promise<void>,
   ) {}
 
   static async launch(...options: string[]) {
@@ -46,9 +46,9 @@ export class Node {
 
     const server = `http://${address}`;
     const local = await serveLocalBuild(server);
-    return new Node(local?.url ?? server, server, folder, async () => {
+    return new Node(local?.url ?? server, server, folder, async (signal) => {
       await local?.close();
-      child.kill();
+      child.kill(signal);
       await exited;
       await rm(folder, { recursive: true, force: true, maxRetries: 5 });
     });

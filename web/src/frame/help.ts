@@ -1,0 +1,12 @@
+/** The page of the manual for each first segment of a URL. */
+const TOPICS: Record<string, string> = {
+  '': 'guide/on-call',
+  s: 'guide/signals',
+  edit: 'guide/workflows',
+  move: 'guide/copy',
+  connections: 'guide/connections',
+  secrets: 'guide/secrets',
+  cluster: 'operate/cluster',
+};
+
+export const helpTopic = () => TOPICS[location.pathname.split('/')[1] ?? ''] ?? 'guide/web';

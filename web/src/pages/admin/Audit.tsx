@@ -1,0 +1,74 @@
+import { clockSeconds, date } from '../../lib/format';
+import { setQuery, useUrlQuery } from '../../lib/url';
+import { useSearchPage } from '../../ui/Pager';
+import { SearchField } from '../../ui/SearchField';
+import { Time } from '../../ui/Time';
+import { Intro, RecordList, State } from './parts';
+import type { AuditEntry } from './types';
+
+const OUTCOMES = {
+  done: ['ok', 'Done'],
+  refused: ['wait', 'Refused'],
+  failed: ['fail', 'Failed'],
+} as const;
+
+const dateAndTime = (time: number) => `${date(time)}, ${clockSeconds(time)}`;
+
+export function Audit() {
+  const { by, q, outcome = '', after } = useUrlQuery();
+  const filter = { by: by?.trim(), q: q?.trim(), outcome, cursor: after };
+  const query = useSearchPage<AuditEntry>('/audit', filter);
+  return (
+    <>
+      <Intro text="Changes and denied requests, newest first." />
+      <div className="filters">
+        <SearchField name="q" label="Search" />
+        <SearchField name="by" label="User (exact name)" />
+        <select
+          className="field"
+          aria-label="Outcome"
+          value={outcome}
+          onChange={(event) => setQuery({ outcome: event.target.value, after: '' })}
+        >
+          <option value="">Any outcome</option>
+          {Object.entries(OUTCOMES).map(([value, [, label]]) => (
+            <option key={value} value={value}>
+              {label}
+            </option>
+          ))}
+        </select>
+      </div>
+      <RecordList<AuditEntry>
+        label="Audit log"
+        query={query}
+        empty="No entries"
+        rowKey={(entry) => entry.id}
+        columns={{
+          Time: (entry) => <Time at={entry.time} format={dateAndTime} />,
+          User: ({ user, via, from }) => (
+            <>
+              <b className="strong">{user || 'Not signed in'}</b>
+              <p className="note">{[via && `via ${via}`, from].filter(Boolean).join(', ')}</p>
+            </>
+          ),
+          Request: ({ method, path, detail }) => (
+            <>
+              <span className="mono">
+                {method} {path}
+              </span>
+              {detail && <p className="note">{detail}</p>}
+            </>
+          ),
+          Outcome: ({ outcome, status, right }) => (
+            <>
+              <State kind={OUTCOMES[outcome][0]}>
+                {OUTCOMES[outcome][1]} ({status})
+              </State>
+              {status === 403 && right && <p className="note">Lacks {right}</p>}
+            </>
+          ),
+        }}
+      />
+    </>
+  );
+}

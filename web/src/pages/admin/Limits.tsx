@@ -1,0 +1,97 @@
+import { useState } from 'react';
+import { request } from '../../api/client';
+import { useApi } from '../../api/queries';
+import type { Paged } from '../../api/types';
+import { count } from '../../lib/format';
+import { useUrlQuery } from '../../lib/url';
+import { Button } from '../../ui/actions';
+import { TextField } from '../../ui/Field';
+import { FormDialog } from '../../ui/FormDialog';
+import { isDefinedByWorkflow, type Tag } from '../cluster/model';
+import { Intro, RecordList, RemoveButton } from './parts';
+
+function LimitForm({ existing, onClose }: { existing?: Tag; onClose: () => void }) {
+  const [typedTag, setTag] = useState(existing?.tag ?? '');
+  const [limit, setLimit] = useState(String(existing?.max_allowed ?? ''));
+  const save = async () => {
+    const body = { tag: existing?.tag ?? typedTag.trim(), max_allowed: Number(limit) };
+    await request('POST', '/tag-permits', { body });
+    return `The limit of ${body.tag} is ${count(body.max_allowed)} now`;
+  };
+  return (
+    <FormDialog
+      title={existing ? `Limit of ${existing.tag}` : 'New limit'}
+      save={save}
+      onClose={onClose}
+    >
+      {!existing && <TextField label="Tag" required value={typedTag} onChange={setTag} />}
+      <TextField
+        label="Concurrent steps"
+        help="Applies to all workflows. With 0, no step with the tag starts. Running steps continue."
+        type="number"
+        min={0}
+        required
+        value={limit}
+        onChange={setLimit}
+      />
+    </FormDialog>
+  );
+}
+
+export function Limits() {
+  const query = useApi<Paged<Tag>>('/tag-permits', {
+    query: { first: 50, cursor: useUrlQuery().after },
+    live: false,
+    everyMs: 3000,
+  });
+  const [form, setForm] = useState<{ existing?: Tag }>();
+  const actions = (row: Tag) => (
+    <>
+      <Button
+        className="small"
+        requires={['edit', 'cluster']}
+        onClick={() => setForm({ existing: row })}
+      >
+        Edit
+      </Button>
+      {row.max_allowed !== undefined && (
+        <RemoveButton
+          verb="Remove"
+          subject={`the limit of ${row.tag}`}
+          effect="All steps that wait for this tag start immediately. The limit may be protecting another system."
+          requires={['edit', 'cluster']}
+          remove={() => request('DELETE', '/tag-permits', { query: { tag: row.tag } })}
+        />
+      )}
+    </>
+  );
+  return (
+    <>
+      <Intro text="A concurrency limit caps how many steps with a tag run at the same time.">
+        <Button className="primary" requires={['edit', 'cluster']} onClick={() => setForm({})}>
+          New limit
+        </Button>
+      </Intro>
+      <RecordList<Tag>
+        label="Concurrency limits"
+        query={query}
+        empty="No concurrency limits"
+        rowKey={(row) => row.tag}
+        columns={{
+          Tag: (row) => <b className="strong">{row.tag}</b>,
+          Limit: (row) => (row.max_allowed === undefined ? 'None' : count(row.max_allowed)),
+          Running: (row) => count(row.running),
+          Waiting: (row) => count(row.waiting),
+        }}
+        actions={(row) =>
+          isDefinedByWorkflow(row) ? (
+            <span className="note">Set by a definition</span>
+          ) : (
+            actions(row)
+          )
+        }
+      />
+      {form && <LimitForm {...form} onClose={() => setForm(undefined)} />}
+    </>
+  );
+}

@@ -1,0 +1,87 @@
+import { useState } from 'react';
+import { stringify } from 'yaml';
+import { path, request } from '../../api/client';
+import { useApi } from '../../api/queries';
+import { count } from '../../lib/format';
+import { ActionButton, Button } from '../../ui/actions';
+import { Health, Intro, RecordList, RemoveButton } from './parts';
+import type { Sink } from './types';
+import { YamlForm } from './YamlForm';
+
+const EXAMPLE = `sink:
+  name: catalog
+  format: openlineage
+  url: https://lineage.example.com
+`;
+
+const toYaml = ({ name, format, url, secret, headers, workflows, iterations }: Sink) =>
+  stringify({
+    sink: {
+      name,
+      format,
+      url,
+      secret,
+      headers: Object.keys(headers).length ? headers : undefined,
+      workflows: workflows.length ? workflows : undefined,
+      iterations: iterations || undefined,
+    },
+  });
+
+async function save(body: string) {
+  return `Saved the sink ${(await request<Sink>('POST', '/sinks', { body })).name}`;
+}
+
+async function sendTestEvent(name: string) {
+  const route = path`/sinks/${name}/actions/test`;
+  const { ok, error } = await request<{ ok: boolean; error?: string }>('POST', route);
+  if (!ok) throw new Error(`The test of ${name} failed: ${error}`);
+  return `The receiver of ${name} accepted the test event`;
+}
+
+export function Sinks() {
+  const query = useApi<{ elements: Sink[] }>('/sinks', { live: false, everyMs: 5000 });
+  const [form, setForm] = useState<{ title: string; initial: string }>();
+  const create = () => setForm({ title: 'New sink', initial: EXAMPLE });
+  return (
+    <>
+      <Intro text="A sink sends events, lineage or traces to another system.">
+        <Button className="primary" onClick={create}>
+          New sink
+        </Button>
+      </Intro>
+      <RecordList<Sink>
+        label="Sinks"
+        query={query}
+        empty="No sinks"
+        rowKey={(sink) => sink.name}
+        columns={{
+          Name: (sink) => <b className="strong">{sink.name}</b>,
+          Receiver: (sink) => `${sink.format} to ${sink.url}`,
+          Health: (sink) => <Health health={sink.health} problem={sink.error} />,
+          Events: ({ delivered_count = 0, lag = 0, missed_count = 0 }) =>
+            `${count(delivered_count)} delivered, ${count(lag)} waiting, ${count(missed_count)} missed`,
+        }}
+        actions={(sink) => (
+          <>
+            <ActionButton label="Test" className="small" run={() => sendTestEvent(sink.name)} />
+            <Button
+              className="small"
+              onClick={() => setForm({ title: `Edit ${sink.name}`, initial: toYaml(sink) })}
+            >
+              Edit
+            </Button>
+            <RemoveButton
+              verb="Delete"
+              subject={`the sink ${sink.name}`}
+              effect="Its waiting events are not delivered."
+              remove={() => request('DELETE', path`/sinks/${sink.name}`)}
+            />
+          </>
+        )}
+      />
+      {form && (
+        <YamlForm {...form} guide="guide/sinks" save={save} onClose={() => setForm(undefined)} />
+      )}
+    </>
+  );
+}

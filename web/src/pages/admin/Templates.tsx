@@ -1,0 +1,102 @@
+import { useState } from 'react';
+import { stringify } from 'yaml';
+import { path, request } from '../../api/client';
+import { useApi } from '../../api/queries';
+import type { Paged } from '../../api/types';
+import { useUrlQuery } from '../../lib/url';
+import { Button } from '../../ui/actions';
+import { SearchField } from '../../ui/SearchField';
+import { Intro, RecordList, RemoveButton } from './parts';
+import type { JobTemplate } from './types';
+import { YamlForm } from './YamlForm';
+
+const EXAMPLE = `owner: data-platform
+status: stable
+support: "#data-platform"
+definition:
+  job_type: greet
+  step_type: Shell
+  description: Prints a greeting
+  params:
+    name: {type: STRING, internal_mode: REQUIRED}
+    script: {type: STRING, value: 'echo "Hello, $$name"'}
+`;
+
+function toYaml({ metadata, definition }: JobTemplate) {
+  const { owner, status, support, test_workflows, git_info } = metadata;
+  return stringify({ owner, status, support, test_workflows, git_info, definition });
+}
+
+async function save(body: string) {
+  const { definition } = await request<JobTemplate>('POST', '/job-templates/yaml', { body });
+  return `Saved the template ${definition.job_type}`;
+}
+
+export function Templates() {
+  const { version, after } = useUrlQuery();
+  const query = useApi<Paged<JobTemplate>>('/job-templates', {
+    query: { first: 50, cursor: after, version: version?.trim() },
+    live: false,
+  });
+  const [form, setForm] = useState<{ title: string; initial: string }>();
+  const create = () => setForm({ title: 'New template', initial: EXAMPLE });
+  return (
+    <>
+      <Intro text="A job template is a step type with preset parameters, which all workflows can use.">
+        <Button className="primary" requires={['admin', 'cluster']} onClick={create}>
+          New template
+        </Button>
+      </Intro>
+      <SearchField name="version" label="Version (exact name)" />
+      <RecordList<JobTemplate>
+        label="Job templates"
+        query={query}
+        empty="No job templates"
+        rowKey={({ definition }) => `${definition.job_type} ${definition.version}`}
+        columns={{
+          Name: ({ definition: { job_type, description } }) => (
+            <>
+              <b className="strong">{job_type}</b>
+              {description && <p className="soft">{description}</p>}
+            </>
+          ),
+          Version: ({ definition }) => definition.version,
+          'Step type': ({ definition }) => definition.step_type,
+          Owner: ({ metadata: { owner } }) => (typeof owner === 'object' ? owner.name : owner),
+          Status: ({ metadata }) => metadata.status,
+        }}
+        actions={(template) => {
+          const { job_type: name, version } = template.definition;
+          return (
+            <>
+              <Button
+                className="small"
+                requires={['admin', 'cluster']}
+                onClick={() => setForm({ title: `Edit ${name}`, initial: toYaml(template) })}
+              >
+                Edit
+              </Button>
+              <RemoveButton
+                verb="Delete"
+                subject={`the template ${name}`}
+                effect={`Steps that use its version "${version}" may fail. This cannot be undone.`}
+                requires={['admin', 'cluster']}
+                remove={() =>
+                  request('DELETE', path`/job-templates/${name}`, { query: { version } })
+                }
+              />
+            </>
+          );
+        }}
+      />
+      {form && (
+        <YamlForm
+          {...form}
+          guide="guide/templates"
+          save={save}
+          onClose={() => setForm(undefined)}
+        />
+      )}
+    </>
+  );
+}

@@ -1,0 +1,14 @@
+/** The titles by URL segment. The command palette lists them without loading the pages. */
+export const ADMIN_TABS = {
+  roles: 'Roles',
+  tokens: 'Tokens',
+  sources: 'Sources',
+  sinks: 'Sinks',
+  limits: 'Limits',
+  breakpoints: 'Breakpoints',
+  templates: 'Job templates',
+  backups: 'Backups',
+  audit: 'Audit log',
+};
+
+export type AdminTab = keyof typeof ADMIN_TABS;

@@ -1,0 +1,193 @@
+import type { Page } from '@playwright/test';
+import { mkdir, writeFile } from 'node:fs/promises';
+import {
+  button,
+  expect,
+  expectAccessible,
+  expectFitsPhone,
+  link,
+  Node,
+  region,
+  test,
+} from './support';
+import { makeToken } from './support/tokens';
+
+async function signIn(page: Page, url: string, token: string) {
+  await page.context().clearCookies();
+  await page.goto(url);
+  await page.getByLabel('Token', { exact: true }).fill(token);
+  await button(page, 'Sign in').click();
+  await expect(link(page, 'Documentation')).toBeVisible();
+}
+
+/** Fills the open dialog by label, and submits it. */
+async function submit(page: Page, verb: string, fields: Record<string, string> = {}) {
+  const dialog = page.getByRole('dialog');
+  for (const [label, value] of Object.entries(fields))
+    await dialog.getByLabel(label, { exact: true }).fill(value);
+  await dialog.getByRole('button', { name: verb, exact: true }).click();
+}
+
+const row = (page: Page, name: string) => page.getByRole('row').filter({ hasText: name });
+const press = (page: Page, rowName: string, name: string) =>
+  row(page, rowName).getByRole('button', { name }).click();
+const openTab = (page: Page, name: string) =>
+  page.getByRole('navigation', { name: 'Administration' }).getByRole('link', { name }).click();
+
+test('an administrator sets up a team, whose member sees what the role forbids', async ({
+  page,
+}) => {
+  const node = await Node.launch('--login', 'required', '--shards', '4');
+  try {
+    node.token = makeToken(node, 'ana', '--admin');
+    await signIn(page, `${node.url}/admin`, node.token);
+    await button(page, 'Add a team').press('Enter');
+    await submit(page, 'Grant', { Group: 'sales', Prefix: 'sales' });
+    await expect(page.getByRole('alert')).toContainText('separators');
+    await submit(page, 'Grant', { Prefix: 'sales.' });
+    await expect(row(page, 'group:sales')).toHaveCount(3);
+    await button(page, 'Grant a role').click();
+    await page.getByLabel('Scope').selectOption('cluster');
+    await submit(page, 'Grant', { User: 'bob' });
+    await expect(row(page, 'user:bob')).toContainText('view');
+    await expectAccessible(page);
+
+    await link(page, 'Secrets').click();
+    await button(page, 'New secret').click();
+    await submit(page, 'Save', { Name: 'sales.password', Value: 'hunter2' });
+    await expect(row(page, 'sales.password')).toBeVisible();
+    await link(page, 'Connections').click();
+    await button(page, 'New connection').click();
+    await submit(page, 'Save', { Name: 'sales.dwh', URL: 'sqlite:////srv/sales.db' });
+    await expect(row(page, 'sales.dwh')).toBeVisible();
+
+    await page.goto(`${node.url}/admin/tokens`);
+    await button(page, 'New token').click();
+    await submit(page, 'Create', { Purpose: '<b>laptop</b>', User: 'bob', Groups: 'sales' });
+    const token = await page.getByLabel('Token', { exact: true }).inputValue();
+    await button(page, 'Close').click();
+    await expect(row(page, '<b>laptop</b>')).toContainText('group sales');
+    await expectFitsPhone(page);
+
+    const denied: string[] = [];
+    page.on('response', (response) => response.status() === 403 && denied.push(response.url()));
+    await signIn(page, `${node.url}/connections`, token);
+    await expect(button(page, 'Edit sales.dwh')).toBeEnabled();
+    await page.goto(`${node.url}/admin/limits`);
+    await expect(button(page, 'New limit')).toBeDisabled();
+    await button(page, 'New limit').press('Enter');
+    await expect(page.locator('#toast')).toHaveText('Requires the edit role on cluster.');
+    await openTab(page, 'Audit log');
+    await expect(page.getByText('Requires the admin role on cluster.')).toBeVisible();
+    await page.goto(`${node.url}/move`);
+    await expect(
+      page.getByText('You can edit workflows whose IDs start with "sales."'),
+    ).toBeVisible();
+    await signIn(page, node.url, makeToken(node, 'eve'));
+    await expect(page.getByText('You have no access yet')).toBeVisible();
+    expect(denied).toEqual([]);
+
+    await signIn(page, `${node.url}/admin/tokens`, node.token);
+    await press(page, '<b>laptop</b>', 'Revoke…');
+    await submit(page, 'Revoke');
+    await expect(row(page, '<b>laptop</b>')).toBeHidden();
+    await openTab(page, 'Roles');
+    await press(page, 'user:bob', 'Revoke…');
+    await submit(page, 'Revoke');
+    await expect(page.locator('#toast')).toHaveText('Revoked view on cluster from user:bob');
+    await openTab(page, 'Audit log');
+    await expect(row(page, 'DELETE /api/v3/grants')).toContainText('ana');
+    await expectAccessible(page);
+    await expectFitsPhone(page);
+  } finally {
+    await node.stop();
+  }
+});
+
+test('limits, breakpoints, sources, sinks, templates and backups can be managed', async ({
+  page,
+}) => {
+  const node = await Node.launch('--shards', '4', '--http-step-hosts', '127.0.0.1');
+  const yaml = 'Definition in YAML';
+  try {
+    await node.push(
+      'workflow: {id: held, owner: ana, jobs: [job: {id: a, type: noop, tags: [dwh]}]}',
+    );
+    await page.goto(`${node.url}/admin/limits`);
+    await button(page, 'New limit').click();
+    await submit(page, 'Save', { Tag: 'dwh', 'Concurrent steps': '5' });
+    await press(page, 'dwh', 'Edit');
+    await submit(page, 'Save', { 'Concurrent steps': '0' });
+    await expect(row(page, 'dwh').locator('[data-label=Limit]')).toHaveText('0');
+    const instance = await node.start('held');
+    await expect(row(page, 'dwh').locator('[data-label=Waiting]')).toHaveText('1');
+    await press(page, 'dwh', 'Remove…');
+    await submit(page, 'Remove');
+    expect(await node.ended('held', instance)).toBe('SUCCEEDED');
+
+    await openTab(page, 'Breakpoints');
+    await button(page, 'New breakpoint').click();
+    await submit(page, 'Save', { 'Workflow ID': 'held', 'Step ID': 'a' });
+    await press(page, 'held', 'Remove…');
+    await submit(page, 'Remove');
+    await expect(region(page, 'Breakpoints')).toHaveText('No breakpoints');
+
+    await mkdir(`${node.folder}/in`);
+    await writeFile(`${node.folder}/in/<i>.csv`, 'a');
+    await openTab(page, 'Sources');
+    await button(page, 'New source').click();
+    await submit(page, 'Save', { [yaml]: 'source: {signal: landed, evry: 1s}' });
+    await expect(page.getByRole('alert')).toContainText('evry');
+    const source = `source: {signal: landed, every: 90s, files: {path: ${node.folder}/in, settle: 0s}}`;
+    await submit(page, 'Test', { [yaml]: source });
+    await expect(page.getByRole('dialog')).toContainText(/Found 1 event.*<i>\.csv/);
+    await expectAccessible(page);
+    await expectFitsPhone(page);
+    await submit(page, 'Save');
+    await expect(row(page, 'landed')).toContainText('Healthy');
+
+    // Saving the form unchanged keeps the definition.
+    const saveAgain = async (name: string, read: () => Promise<unknown>) => {
+      const before = await read();
+      await press(page, name, 'Edit');
+      await submit(page, 'Save');
+      await expect(page.getByRole('dialog')).toBeHidden();
+      expect(await read()).toEqual(before);
+      await press(page, name, 'Delete…');
+      await submit(page, 'Delete');
+      await expect(row(page, name)).toBeHidden();
+    };
+    await saveAgain('landed', async () => {
+      const { settings, every_ms, timeout_ms, from, owner } = await node.get('/sources/landed');
+      return { settings, every_ms, timeout_ms, from, owner };
+    });
+
+    await openTab(page, 'Sinks');
+    await button(page, 'New sink').click();
+    const sink = `sink: {name: traces, format: otlp, url: "${node.server}/api/absent", workflows: "sales.*"}`;
+    await submit(page, 'Save', { [yaml]: sink });
+    await press(page, 'traces', 'Test');
+    await expect(page.getByRole('alert')).toContainText('The test of traces failed');
+    await button(page, 'Dismiss').click();
+    await saveAgain('traces', async () => {
+      const { elements } = await node.get<{ elements: Record<string, unknown>[] }>('/sinks');
+      return elements.map(({ url, workflows }) => ({ url, workflows }));
+    });
+
+    await openTab(page, 'Job templates');
+    await button(page, 'New template').click();
+    await submit(page, 'Save');
+    await expect(row(page, 'greet')).toContainText('Shell');
+    await saveAgain('greet', async () => (await node.get('/job-templates/greet')).definition);
+
+    await openTab(page, 'Backups');
+    await button(page, 'Back up now').click();
+    await submit(page, 'Start', { Destination: `${node.folder}/backup` });
+    await expect(region(page, 'Status')).toContainText('Backup succeeded');
+    await expect(region(page, 'Backups')).toContainText('Full');
+    await expectAccessible(page);
+    await expectFitsPhone(page);
+  } finally {
+    await node.stop();
+  }
+});
