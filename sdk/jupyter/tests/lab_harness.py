@@ -63,7 +63,7 @@ def running_lab(root, **variables):
     with subprocess.Popen([sys.executable, "-m", "jupyterlab", *options], cwd=root, env=os.environ | variables) as process:
         try:
             info = home / f"jpserver-{process.pid}.json"
-            eventually(lambda: info.exists() and info.read_text().endswith("}"), 120)
+            eventually(lambda: info.exists() and info.read_text().endswith("}"), 600)
             server = json.loads(info.read_text())
             eventually(lambda: is_listening(server["port"]))
             yield Lab(server["url"])
