@@ -38,7 +38,7 @@ model::value iso_timestamp(const cron::wall_time& time) {
 }
 
 result<model::value> previous_day(const default_lookup& others) {
-  const auto date = others("TARGET_RUN_DATE");
+  auto date = others("TARGET_RUN_DATE");
   if (!date)
     return date;
   std::int64_t days = 0;

@@ -340,7 +340,15 @@ private:
       out.waits_for = "iterations";
       out.message = loop_text(*attempt.loop);
       add_waits(out, *attempt.loop);
-    } else if (attempt.worker) {
+    } else {
+      waiting_for_job(out, at);
+    }
+  }
+
+  void waiting_for_job(reason& out, std::size_t at) const {
+    const auto& attempt = attempts_[at];
+    const auto& state = attempt.state;
+    if (attempt.worker) {
       out.waits_for = "worker";
       out.message = worker_text(from_, view_.steps()[at].sub_type.value_or(""), attempt);
       if (const auto hint = model::step_types::worker_type_hint(view_.steps()[at]);

@@ -24,6 +24,14 @@ status workflow_processor::on(const start_run& x) {
   return start(x, arrival::latest);
 }
 
+namespace {
+
+bool is_from_start_on(const start_run& request) {
+  return request.signals && !request.signals->chain.empty();
+}
+
+} // namespace
+
 status workflow_processor::start(const start_run& x, arrival order) {
   auto& state = mem_.state;
   if (state.latest_version == 0)
@@ -50,7 +58,7 @@ status workflow_processor::start(const start_run& x, arrival order) {
     return tell_known(x, **known);
   if (*known) {
     // A join that continues can find a match of `start_on` twice.
-    if (by_signal && (!x.signals || x.signals->chain.empty()))
+    if (by_signal && !is_from_start_on(x))
       note_signal("Signal trigger [" + x.request.initiator.trigger_uuid.value_or("")
                   + "] started no run: instance [" + std::to_string((*known)->instance_id)
                   + "] has the same value of dedup_expr");
