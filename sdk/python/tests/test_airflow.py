@@ -2,11 +2,13 @@
 
 import json
 import subprocess
+from types import SimpleNamespace
 
 import pytest
 from harness import BIN
 
 from tutti._airflow.names import unique_ids
+from tutti._airflow.tasks import convert_task
 from tutti._airflow.yaml_text import block
 
 TEXTS = ["no", "010", "6h", "a: b # c", "echo ${x}", 'say "hi"', "it's \"x\"", "a\n\n  b\n", "a\nb\n\n", "  a\nb", "a\tb\nc\r\n", "twö 🎻\u2028", ""]
@@ -26,6 +28,14 @@ def test_a_text_is_read_back_unchanged(text, tmp_path):
 
 def test_a_valid_name_keeps_its_id():
     assert unique_ids(["a__b", "a_b", "größe", "grüße"]) == {"a_b": "a_b", "a__b": "a_b-2", "größe": "gr--e", "grüße": "gr--e-2"}
+
+
+@pytest.mark.parametrize(("weight", "priority", "notes"), [(1, None, 0), (10, 9, 0), (0, -1, 0), (1000, 100, 1)])
+def test_a_priority_weight_becomes_a_priority(weight, priority, notes):
+    task = SimpleNamespace(task_id="a", operator_name="Other", trigger_rule="all_success", priority_weight=weight, retries=0, pool=None,
+                           execution_timeout=None, depends_on_past=False, downstream_task_ids=(), get_closest_mapped_task_group=lambda: None)
+    job = convert_task(task, {"a": "a"}, None)
+    assert (job.keys.get("priority"), len(job.notes)) == (priority, notes)
 
 
 def test_the_import_says_that_it_needs_airflow(tmp_path):

@@ -16,6 +16,7 @@ from tutti._airflow.yaml_text import Inline
 _RETRIES_MAX = 99
 _DELAY_MAX = timedelta(days=1)
 _SKIP_EXIT_CODE = 99
+_PRIORITY_MAX = 100
 _EQUIVALENT_TRIGGER_RULES = ("all_success", "none_failed_min_one_success")
 _OPERATOR_ADVICE = {
     "Sensor": "wait_for, or an http step that polls",
@@ -116,6 +117,11 @@ def _add_settings(job: Job, task: Any) -> None:
         job.keys["timeout"] = duration(task.execution_timeout)
     if task.depends_on_past:
         job.keys["depends_on_past"] = True
+    # The default weight is 1, and the default priority is 0.
+    if priority := task.priority_weight - 1:
+        job.keys["priority"] = max(-_PRIORITY_MAX, min(priority, _PRIORITY_MAX))
+        if abs(priority) > _PRIORITY_MAX:
+            job.notes.append(f"priority_weight={task.priority_weight} is out of range; choose a priority from -100 to 100")
     if task.pool and task.pool != "default_pool":
         job.keys["tags"] = [valid_id(task.pool)]
         job.notes.append(f"set the size of the pool: tutti permits {valid_id(task.pool)} SLOTS")
