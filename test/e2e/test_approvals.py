@@ -96,6 +96,21 @@ def test_a_rejection_fails_the_run_and_neither_a_skip_nor_a_restart_bypasses_it(
     assert node.get("/approvals?workflow=rejected")["elements"] == []
 
 
+def test_a_loop_around_an_approval_cannot_be_skipped(node):
+    inner = {"foreach": {"id": "inner", "loop_params": {"j": [1]}, "jobs": [ship()]}}
+    start(node, "nested", {"foreach": {"id": "outer", "loop_params": {"i": [1]}, "jobs": [inner]}}, {"job": {"id": "deploy", "type": "noop"}})
+
+    def skip_is_rejected():
+        response = node.call("PUT", "/workflows/nested/instances/1/steps/outer/actions/skip")
+        return response.status == 400 and b"contains an approval" in response.body
+
+    (approval,) = waiting(node, "nested")
+    eventually(skip_is_rejected)
+    answer(node, approval, "reject").require_success()
+    assert result(node, "nested") == "FAILED"
+    assert skip_is_rejected()
+
+
 def test_a_timeout_has_a_default_outcome(node):
     start(node, "expired", ship(timeout="1s"))
     start(node, "lenient", ship({"timeout": "1s"}, on_timeout="approve", inputs={"percent": INPUTS["percent"]}))
