@@ -142,6 +142,7 @@ def test_defaults_in_json(node):
     ('schedule: {cron: "0 9 * * *", catchup: false}', "", "schedule"),
     ("", ", if: /dev/zero", "if"),
     ("", ", if: data/in.csv", "if"),
+    ("", ", if: eth0", "if"),
     ("", ", if: eth0, x: $if", "if"),
     ("", ", wait_timeout: 30", "wait_timeout"),
     ("", ", depends_on_past: true, x: $depends_on_past", "depends_on_past"),
@@ -160,6 +161,14 @@ def test_a_new_key_stays_a_param_in_older_files(node, workflow_keys, job_keys, n
 ])
 def test_defaults_that_only_hold_an_anchor_reach_no_other_job(node, keys, timeouts):
     assert ["timeout" in job["step"] for job in stored(node, workflow("anchored", keys))["steps"]] == timeouts
+
+
+def test_a_single_name_is_a_condition_only_if_it_is_a_param(node):
+    conditions = ["enabled", "computed", '"${given}"', "eth0"]
+    jobs = ", ".join(f"job: {{id: j{index}, type: noop, if: {condition}}}" for index, condition in enumerate(conditions))
+    text = workflow("named", f'enabled: true\n"!computed<boolean>": 1 > 0\njobs: [{jobs}]')
+    assert [job["step"].get("if") is not None for job in stored(node, text)["steps"]] == [True, True, True, False]
+    assert "ALWAYS runs" in warnings(node, text)
 
 
 def test_a_condition_orders_a_job_that_also_waits_for_a_signal(node):
