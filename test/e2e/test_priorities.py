@@ -30,6 +30,11 @@ def start(node, name):
     return name
 
 
+def waiting_processes(node):
+    metrics = node.call("GET", "/metrics", base="").body.decode()
+    return int(re.search(r'^tutti_queue_length.*"processes".* (\d+)$', metrics, re.M)[1])
+
+
 class Workers:
     """A queue that stays closed until `drain`, which returns the labels of its steps in the order of their start."""
 
@@ -98,8 +103,7 @@ class Slots(Permits):
         self.node.tutti("stop", self.blocker, 1)
 
     def waiting(self):
-        metrics = self.node.call("GET", "/metrics", base="").body.decode()
-        return int(re.search(r'^tutti_queue_length.*"processes".* (\d+)$', metrics, re.M)[1])
+        return waiting_processes(self.node)
 
 
 every_queue = pytest.mark.parametrize("make_queue", [Slots, Workers, Permits])
@@ -149,6 +153,27 @@ def test_another_owner_passes_a_backlog_that_has_overflowed_the_queue(node):
     node.tutti("stop", backlog, 1)
     assert "other" in order[:2]
     assert order[:32].count("other") == 16
+
+
+def test_memory_is_reserved_for_a_step_that_smaller_steps_keep_passing(start_node):
+    node = start_node("--shards", 1, "--process-slots", 4, "--process-memory", "100MB", "--priority-aging", "1s")
+    log, held = node.folder / "order", node.folder / "held"
+
+    def job(script, memory_mb):
+        return {"job": {"id": "work", "type": "shell", "script": script, "job_memory_mb": memory_mb}}
+
+    holder = start(node, push(node, "ana", [job(f"touch {held}; sleep 600", 50)]))
+    eventually(held.exists)
+    start(node, push(node, "ana", [job(f"echo large >> {log}", 90)]))
+    eventually(lambda: waiting_processes(node) == 1)
+    loop = {"id": "each", "concurrency": 1, "ranges": {"i": {"from": 0, "to": 14}}, "jobs": [job(f"echo small >> {log}; sleep 0.15", 20)]}
+    start(node, push(node, "bo", [{"foreach": loop}]))
+    eventually(lambda: waiting_processes(node) == 2)
+    start(node, push(node, "bo", [{"job": {"id": "work", "type": "shell", "script": f"echo plain >> {log}"}}]))
+    eventually(lambda: "plain" in log.read_text())
+    node.tutti("stop", holder, 1)
+    order = eventually(lambda: len(labels := log.read_text().split()) == 16 and labels)
+    assert order[order.index("plain") + 1:][:2] == ["large", "small"]
 
 
 def test_invalid_priorities_and_weights_are_reported(node, tmp_path):
