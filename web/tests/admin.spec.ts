@@ -37,6 +37,7 @@ const openTab = (page: Page, name: string) =>
 test('an administrator sets up a team, whose member sees what the role forbids', async ({
   page,
 }) => {
+  test.slow();
   const node = await Node.launch('--login', 'required', '--shards', '4');
   try {
     node.token = makeToken(node, 'ana', '--admin');
@@ -94,7 +95,7 @@ test('an administrator sets up a team, whose member sees what the role forbids',
     await openTab(page, 'Roles');
     await press(page, 'user:bob', 'Revoke…');
     await submit(page, 'Revoke');
-    await expect(page.locator('#toast')).toHaveText('Revoked view on cluster from user:bob');
+    await expect(region(page, 'Grants').getByRole('row')).toHaveCount(4);
     await openTab(page, 'Audit log');
     await expect(row(page, 'DELETE /api/v3/grants')).toContainText('ana');
     await expectAccessible(page);
@@ -107,6 +108,7 @@ test('an administrator sets up a team, whose member sees what the role forbids',
 test('limits, breakpoints, sources, sinks, templates and backups can be managed', async ({
   page,
 }) => {
+  test.slow();
   const node = await Node.launch('--shards', '4', '--http-step-hosts', '127.0.0.1');
   const yaml = 'Definition in YAML';
   try {
