@@ -17,7 +17,7 @@ struct key_range {
   bool backwards = false;
   std::uint64_t rows_max = 0;
 
-  auto operator<=>(const key_range&) const = default;
+  auto operator<=>(const key_range&) const = default; // NOLINT(modernize-use-nullptr)
 
   template <class self = key_range>
   static constexpr auto fields() {

@@ -7,6 +7,10 @@
 #include <istream>
 #include <ostream>
 
+#ifndef TUTTI_VERSION
+#  define TUTTI_VERSION "unknown"
+#endif
+
 namespace tutti::ctl::mcp {
 
 namespace {
