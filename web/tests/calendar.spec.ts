@@ -15,7 +15,10 @@ test('the calendar shows the state of each day, and a dragged range is backfille
   for (const day of [2, 3, 4]) await announce(day);
   await page.goto('/w/daily_orders?tab=calendar&month=2020-03');
   const day = (number: number) => page.locator(`[data-date="2020-03-0${number}"]`);
+  const description = page.getByText('<b>Loads</b> the orders of a day');
 
+  // The description moves the days when it appears.
+  await expect(description).toBeVisible();
   await day(4).hover();
   await page.mouse.down();
   await day(2).hover();
@@ -33,7 +36,7 @@ test('the calendar shows the state of each day, and a dragged range is backfille
   await page.reload();
   await expect(day(4)).toHaveAccessibleName('2020-03-04: stale');
   await expect(day(2)).toHaveAccessibleName('2020-03-02: done');
-  await expect(page.getByText('<b>Loads</b> the orders of a day')).toBeVisible();
+  await expect(description).toBeVisible();
   await expectAccessible(page);
   await expectFitsPhone(page);
 
@@ -61,12 +64,13 @@ test('the calendar shows the state of each day, and a dragged range is backfille
     await page.keyboard.press(key);
   await expect(page.getByLabel('Last date')).toHaveValue('2020-03-11');
   await button(page, 'Start 7 runs').press('Enter');
-  await expect(region(page, 'Backfills')).toContainText('0 of 7 done');
-  await button(page, 'Stop…').click();
+  const backfill = region(page, 'Backfills').getByRole('listitem').filter({ hasText: '0 of 7' });
+  const stop = backfill.getByRole('button', { name: 'Stop…' });
+  await stop.click();
   await button(page, 'Stop backfill').click();
   await expect(region(page, 'Backfills')).toContainText('0 of 7 done, 7 stopped');
   await button(page, 'Resume backfill').click();
-  await expect(button(page, 'Stop…')).toBeVisible();
+  await expect(stop).toBeVisible();
   await node.call('PUT', '/workflows/daily_orders/actions/stop');
 });
 

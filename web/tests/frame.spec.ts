@@ -65,6 +65,7 @@ test('an answer that no page shows is outdated by events too', async ({ page, no
 
 test('a partial list is shown with a warning', async ({ page, node }) => {
   await node.push('workflow: {id: partly, owner: frame, jobs: [job: {id: a, type: noop}]}');
+  await expect.poll(() => node.get('/workflows?q=partly')).toHaveProperty('elements.length', 1);
   await page.route(/\/api\/v3\/workflows\?/, async (route) => {
     if (!route.request().url().includes('partial=true')) return route.fulfill({ status: 503 });
     const list = (await (await route.fetch()).json()) as object;

@@ -29,6 +29,10 @@ test('the workflow list is sorted and suggests owners', async ({ page, node }) =
   for (const id of ['sorted_a', 'sorted_b'])
     await node.push(`workflow: {id: ${id}, owner: sorter, jobs: [job: {id: a, type: noop}]}`);
   await node.run('sorted_b');
+  // Events do not refresh a search by name.
+  await expect
+    .poll(() => node.get('/workflows?q=sorted_'))
+    .toMatchObject({ elements: [{}, { runs: [{ status: 'SUCCEEDED' }] }] });
   await page.goto('/w?q=sorted_');
   const ids = page.locator('a[data-row]');
   await expect(ids).toHaveText(['sorted_a', 'sorted_b']);

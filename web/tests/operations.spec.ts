@@ -92,6 +92,9 @@ test('approvals are answered with typed values', async ({ page, node }) => {
   await node.push(`workflow: {id: release, owner: approver, jobs: [job: {id: ship, approval: {prompt: "<b>Ship it?</b>",
     approvers: [ana], inputs: {percent: {type: integer, default: 10}, region: {choices: [eu, us]}, notify: boolean}}}]}`);
   await node.start('release');
+  await expect
+    .poll(() => node.get('/approvals?owner=approver'))
+    .toHaveProperty('elements.length', 1);
   await page.goto('/?owner=approver');
   await expect(region(page, 'Needs attention')).toContainText('<b>Ship it?</b>');
   await button(page, 'Approve…').press('Enter');
