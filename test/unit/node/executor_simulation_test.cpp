@@ -19,7 +19,7 @@ namespace {
 using phase = engine::job_update::phase_type;
 using jobs::pool::decode_frame;
 
-constexpr std::int64_t lease_ms = 60'000;
+constexpr std::int64_t simulated_lease_ms = 60'000;
 constexpr std::uint64_t slots = 2;
 
 struct member;
@@ -247,7 +247,7 @@ struct machine final : actors::agent_host, worker::job_runner {
   void keep_alive() override {
     for (const auto& uuid : live_jobs())
       if (auto& until_ms = all.steps.at(uuid).alive_until_ms; all.now <= until_ms)
-        until_ms = all.now + lease_ms / 2;
+        until_ms = all.now + simulated_lease_ms / 2;
   }
 };
 
@@ -306,7 +306,7 @@ void disturb_executor(world& all) {
   if (all.below(2) == 0)
     victim.start();
   else
-    all.after(all.below(3 * lease_ms), [&victim] { victim.connect(); });
+    all.after(all.below(3 * simulated_lease_ms), [&victim] { victim.connect(); });
 }
 
 /// Returns the number of lost jobs.
@@ -328,7 +328,7 @@ std::size_t simulate(std::uint64_t seed, std::size_t member_count, std::size_t e
   for (std::size_t i = 0; i <= executor_count / 5; ++i)
     all.after(all.below(60'000), [&all] { disturb_executor(all); });
   while (all.ended < 10 * executor_count) {
-    REQUIRE(all.now < 30 * lease_ms);
+    REQUIRE(all.now < 30 * simulated_lease_ms);
     auto next = all.events.extract(all.events.begin());
     all.now = std::max(all.now, next.key());
     next.mapped()();
