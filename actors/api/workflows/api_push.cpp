@@ -200,7 +200,8 @@ void push(submission& sent, push_verdict verdict) {
   const auto unserved = unserved_types(deps, sent.body.workflow);
   warnings.insert(warnings.end(), unserved.begin(), unserved.end());
   auto advice = sent.hints;
-  if (auto risks = risky_setting_hints(sent.body); !risks.empty())
+  // Maestro's response to a JSON push says nothing about a trigger that never fires.
+  if (auto risks = risky_setting_hints(sent.body, sent.yaml); !risks.empty())
     for (auto& x : dsl::locate(sent.yaml ? sent.asked.body : std::string_view{}, std::move(risks)))
       advice.push_back(std::move(x));
   const auto hints = dsl::locations_json(advice);

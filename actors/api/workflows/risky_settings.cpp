@@ -74,10 +74,11 @@ std::vector<std::string> unitless_age_hints(const std::optional<model::propertie
   return out;
 }
 
-std::vector<std::string> risky_setting_hints(const model::workflow_create_request& request) {
+std::vector<std::string> risky_setting_hints(const model::workflow_create_request& request,
+                                             bool checks_schedules) {
   auto out = unitless_age_hints(request.properties);
   add_script_hints(request.workflow.steps, out);
-  if (request.workflow.time_triggers)
+  if (checks_schedules && request.workflow.time_triggers)
     add_schedule_hints(*request.workflow.time_triggers, out);
   add_trigger_hints(request.workflow, out);
   return out;
