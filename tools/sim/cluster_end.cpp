@@ -80,6 +80,10 @@ std::string cluster_world::compare() {
       return members.error().message;
     for (auto& member : *members) {
       auto found = nodes_.find(member.id);
+      // Shard 0 can have a replica on every node. Then no node is left to replace a lost one.
+      if (options_.lose_node && shard == 0 && members->size() == in_cluster.nodes.size()
+          && found != nodes_.end() && found->second->gone)
+        continue;
       if (found == nodes_.end() || !found->second->now)
         return "shard " + std::to_string(shard) + " has a replica on node "
                + std::to_string(member.id) + ", which is not there";
