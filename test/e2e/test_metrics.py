@@ -66,8 +66,10 @@ def test_the_text_passes_promtool_and_has_no_ids(node):
     assert b"\ntutti_ready 1\n" in gzip.decompress(packed.body)
 
 
-def test_dashboard_alerts_and_manual_name_the_metrics_that_exist(node):
-    types = dict(re.findall(r"^# TYPE (\S+) (\S+)", scrape(node), re.MULTILINE))
+def test_dashboard_alerts_and_manual_name_the_metrics_that_exist(node, start_node, tmp_path):
+    with_backups = start_node("--backup-to", tmp_path / "backups")
+    eventually(lambda: "tutti_backup_age_seconds" in scrape(with_backups))
+    types = dict(re.findall(r"^# TYPE (\S+) (\S+)", scrape(node) + scrape(with_backups), re.MULTILINE))
     series = {name + end for name, kind in types.items()
               for end in (("_bucket", "_count", "_sum") if kind == "histogram" else ("",))}
     assert set(NAME.findall(ALERTS.read_text() + DASHBOARD.read_text())) - series == set()
