@@ -68,7 +68,8 @@ TEST_CASE("an expired run takes all its rows along, and leaves those of its neig
           .error()
           .message.ends_with("removed by retention; finished runs are now kept for 1h"));
   w.pass(3600);
-  CHECK(w.row_count() - w.rows_of('D') == empty);
+  // The calendar keeps one row for the day of both runs.
+  CHECK(w.row_count() - w.rows_of('D') == empty + 1);
   CHECK(w.start() == 3);
   CHECK(w.run(3) == "SUCCEEDED");
 }
