@@ -202,11 +202,15 @@ def test_generated_requests_without_a_login_get_nothing_but_401(node):
                              phases=[hypothesis.Phase.generate], suppress_health_check=list(hypothesis.HealthCheck))
         @hypothesis.given(operation.as_strategy())
         def send(case):
-            if case.call(base_url=node.url, timeout=PATIENCE, allow_redirects=False).status_code != 401:
+            response = case.call(base_url=node.url, timeout=PATIENCE, allow_redirects=False)
+            # The parser rejects a NUL character in the target before the request has a route.
+            is_malformed = response.status_code == 400 and "%00" in response.request.url
+            if response.status_code != 401 and not is_malformed:
                 public.add(case.path)
 
         send()
 
     for path, method, _ in operations(document):
         check(schema[path][method])
-    assert public == {"/livez", "/readyz", "/actuator/health", "/auth/methods", "/.well-known/jwks.json"}
+    # A webhook is authenticated by its signature.
+    assert public == {"/livez", "/readyz", "/actuator/health", "/auth/methods", "/.well-known/jwks.json", "/api/v3/hooks/{signalName}"}
