@@ -97,10 +97,11 @@ status add_permit_remedy(json::object& out, const shard_reader& from, const atte
   const auto use = read_row<tag_use>(reader, rows::tag_use(tag));
   if (!use)
     return use.error();
-  if (position > counted_max || !*use || takes_turns(**use, **request))
+  if (position > counted_max || !*use)
     return ok;
   out["position"] = position;
-  const auto limit = (*use)->used + position;
+  // Priorities and other owners can pass the step, so only a limit for all is sure to start it.
+  const auto limit = (*use)->used + (takes_turns(**use, **request) ? (*use)->waiting : position);
   offer(out, "permits " + shell_operand(tag) + " " + std::to_string(limit),
         "Raise the limit to " + std::to_string(limit), "POST", "/api/v3/tag-permits");
   out["action"].as_object()["body"] = json::object{{"tag", text(tag)}, {"max_allowed", limit}};
