@@ -35,6 +35,6 @@ def test_a_scheduled_notebook_runs_while_jupyterlab_is_stopped(tmp_path):
         with running_lab(root, TUTTI_SERVER=node.url, TUTTI_USER="ana") as lab:
             page.goto(f"{lab.url}lab?token={TOKEN}&reset")
             page.locator(".jp-LauncherCard", has_text="Jobs").click()
-            page.get_by_role("row").filter(has_text="Completed").first.get_by_role("button", name="Download Job Files").click()
+            page.get_by_role("row").filter(has_text="Completed").first.get_by_role("button", name="download", exact=True).click()
             eventually(lambda: [path for path in root.glob("jobs/*/*.html") if "result 21" in path.read_text()], 120)
         node.tutti("pause", node.get("/workflows?first=1")["elements"][0]["workflow_id"])
