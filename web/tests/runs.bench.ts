@@ -1,11 +1,17 @@
 // The time budgets of the Runs page and the calendar with a long history:
 //   TUTTI_RUNS=1000000 TUTTI_BIN=../build/release/bin npm run benchmark -- runs
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { addDays, today } from '../src/pages/calendar/dates';
 import { Node, test } from './support';
+import { BIN } from './support/node';
 import { clickToContent, report } from './support/timing';
 
 const RUNS = Number(process.env.TUTTI_RUNS ?? 1_000_000);
+/** The other runs come from `tutti-bench`, which starts them faster but sets no date. */
+const DATED_RUNS = Math.min(RUNS, 20_000);
 /** Nobody clicks sooner after a page has loaded. */
 const REACTION_MS = 500;
 const WORKFLOWS = 20;
@@ -22,7 +28,7 @@ async function fillHistory(node: Node) {
     );
   let next = 0;
   const client = async () => {
-    while (next < RUNS) {
+    while (next < DATED_RUNS) {
       const index = next++;
       const date = addDays(today(), -(Math.floor(index / WORKFLOWS) % DAYS));
       const params = { RUN_TS: { type: 'LONG', value: Date.parse(date) } };
@@ -34,6 +40,9 @@ async function fillHistory(node: Node) {
     }
   };
   await Promise.all(Array.from({ length: CLIENTS }, client));
+  if (RUNS === DATED_RUNS) return;
+  const load = `starts --flows ${RUNS - DATED_RUNS} --in-flight 200 --server ${node.url}`;
+  await promisify(execFile)(join(BIN, 'tutti-bench'), load.split(' '));
 }
 
 test(`the Runs page and the calendar keep their budgets with ${RUNS} finished runs`, async ({
