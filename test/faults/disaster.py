@@ -6,7 +6,7 @@
 
 `backup` kills and freezes nodes during continuous backup, then kills all, and restores into one node and into three.
 Every start that was acknowledged before the time of the backup must be there, and every run must succeed.
-`majority` kills two nodes for good and recovers from the third. Every run must succeed unless it is listed, and
+`majority` permanently kills two nodes and recovers from the third. Every run must succeed unless it is listed, and
 only the starts of the last moments may be missing.
 
 Prints one JSON object. The exit code is 1 if a check has failed.
@@ -110,7 +110,7 @@ def recover_from_survivor(args: argparse.Namespace, folder: str) -> dict[str, An
         survivor = dice.choice(old.nodes)
         load = history.Load(old, WORKFLOWS, args.rate, 8)
         time.sleep(args.seconds)
-        # The shards that it led go on without it, so its replicas are of different ages.
+        # The shards that it led continue without it, so its replicas are of different ages.
         frozen = time.monotonic()
         for _ in range(args.faults):
             survivor.process.send_signal(signal.SIGSTOP)

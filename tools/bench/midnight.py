@@ -102,7 +102,7 @@ def measure(node: nodes.Node, asked: argparse.Namespace) -> dict[str, float]:
     seen["cpu_ms_per_firing"] = round(seen["cpu_s"] * 1000 / asked.schedules, 3)
     starts = [get(node, f"/workflows/s{i}/instances/1/runs/1").get("start_time") for i in range(asked.schedules)]
     if None in starts:
-        sys.exit(f"{starts.count(None)} runs have not begun")
+        sys.exit(f"{starts.count(None)} runs have not started")
     seen["all_begun_s"] = round(max(starts) / 1000 - due, 1)
     if asked.restart:
         node.kill()
@@ -136,7 +136,7 @@ def measure_cluster(cluster: Any, count: int, step: str, lead_s: int) -> dict[st
     with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
         starts = list(pool.map(start_time, range(count)))
     if None in starts:
-        sys.exit(f"{starts.count(None)} runs have not begun")
+        sys.exit(f"{starts.count(None)} runs have not started")
     return {"schedules": count, "all_begun_s": round(max(starts) / 1000 - due, 1), "peak_mb": peak,
             "cpu_s": round(cpu_s, 1), "cpu_ms_per_firing": round(cpu_s * 1000 / count, 3)}
 

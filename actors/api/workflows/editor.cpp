@@ -90,7 +90,7 @@ result<engine::version_source> read_python_source(const std::string& field) {
   if (source.language != "python" || source.text.empty() || source.text.size() > dsl::size_limit
       || source.name.size() > name_bytes_max)
     return bad_request(R"(tutti_source must be {"language": "python", "name": FILE, "text": TEXT},)"
-                       " with a name of at most 255 bytes and a text of at most 1 MiB");
+                       " with a name of at most 255 bytes and content of at most 1 MiB");
   return source;
 }
 

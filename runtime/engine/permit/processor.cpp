@@ -288,8 +288,8 @@ private:
 
   // -- lines --------------------------------------------------------------------------------------
 
-  /// Lets those go on who wait for tags that can be had again. What is left after many of them
-  /// comes with another message.
+  /// Grants permits to the requests that wait for tags with free capacity. After a full batch,
+  /// another message continues with the rest.
   void serve() {
     free_.insert(state_.open.begin(), state_.open.end());
     state_.open.clear();

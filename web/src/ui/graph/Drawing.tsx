@@ -3,7 +3,7 @@ import { setQuery } from '../../lib/url';
 import type { GraphEdge, GraphNode } from '../Graph';
 import { edgeId, type Layout } from '../graphLayout';
 
-/** Beyond so many boxes, Tab passes over the graph; its search reaches every box. */
+/** With more boxes than this, Tab skips the graph; its search reaches every box. */
 const TAB_STOPS_MAX = 50;
 
 interface Props {
