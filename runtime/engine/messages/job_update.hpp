@@ -1,0 +1,81 @@
+#pragma once
+
+#include "runtime/engine/messages/traits.hpp"
+#include "runtime/model/jobs/executor_job.hpp"
+#include "runtime/model/process_usage.hpp"
+#include "runtime/model/step_files.hpp"
+#include "runtime/params/masked_output.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+/// Reports about the process of a step. Part of `message` (message.hpp), whose rules apply here.
+namespace tutti::engine {
+
+/// What an executor says about a job. Fenced by the uuid of the attempt.
+struct job_update {
+  static constexpr message_traits traits{.name = "job_update", .protocol = 1};
+
+  enum class phase_type : std::uint8_t {
+    started = 0,
+    ended = 1,
+    /// No room; try again later.
+    refused = 2,
+    /// The process is gone and nobody knows how it ended.
+    lost = 3,
+    /// It could not be started at all.
+    failed_to_start = 4,
+    /// It has a slot, and waits until its Python environment is built.
+    preparing = 210,
+    /// The leader's scheduler proposes `executor` for a job that has not started anywhere. Without
+    /// one, it proposes the members.
+    placed = 250,
+  };
+
+  std::string step_uuid;
+  phase_type phase = phase_type::started;
+  std::int64_t time = 0;
+  std::int32_t exit_code = 0;
+  std::int32_t signal = 0;
+  std::string outputs_json;
+  std::string message;
+  /// Why the outputs of a process that ended well cannot be used. Its exit code is told as 1 then,
+  /// since nodes of older versions do not know this field.
+  std::string outputs_error;
+  /// When the process began; 0 if that is not known. A quick one reports its end only.
+  std::int64_t start_time = 0;
+  std::optional<model::process_usage> process{};
+  /// What the process last reported; an empty string closes the id.
+  std::optional<std::string> external_id{};
+  std::int64_t external_id_seq = 0; ///< numbers the reports of a running process
+  params::masked_outputs masked_outputs{};
+  /// With `failed_to_start`: a `failure_reason`. Empty from nodes of older versions.
+  std::string reason{};
+  model::job_file_report files{};
+  std::string failure_log{}; ///< the last lines of standard error of a process that failed
+  /// Both with `placed`. The count is that of the `launch_job` that the proposal responds to.
+  std::optional<model::executor_ref> executor{};
+  std::int64_t dispatch_count = 0;
+  /// With the end of a job on an executor.
+  std::optional<model::log_archive> logs{};
+
+  template <class self = job_update>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(
+      field(1, "step_uuid", &self::step_uuid), field(2, "phase", &self::phase),
+      field(3, "time", &self::time), field(4, "exit_code", &self::exit_code),
+      field(5, "signal", &self::signal), field(6, "outputs_json", &self::outputs_json),
+      field(7, "message", &self::message), field(8, "outputs_error", &self::outputs_error),
+      field(150, "external_id", &self::external_id),
+      field(151, "external_id_seq", &self::external_id_seq),
+      field(370, "failure_log", &self::failure_log), field(20, "start_time", &self::start_time),
+      field(21, "process", &self::process), field(210, "files", &self::files),
+      field(120, "masked_outputs", &self::masked_outputs), field(250, "executor", &self::executor),
+      field(251, "dispatch_count", &self::dispatch_count), field(252, "logs", &self::logs),
+      field(180, "reason", &self::reason));
+  }
+};
+
+} // namespace tutti::engine

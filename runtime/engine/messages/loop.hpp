@@ -1,0 +1,103 @@
+#pragma once
+
+#include "runtime/engine/messages/termination.hpp"
+#include "runtime/engine/messages/traits.hpp"
+#include "runtime/engine/run/spec.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+/// Messages between a loop step and the parts that run its iterations. Part of `message`
+/// (message.hpp), whose rules apply here.
+namespace tutti::engine {
+
+/// What runs again of iterations that a restart has chosen as a set. Stored: append only.
+enum class iteration_retry : std::uint8_t {
+  none = 0,
+  failed_steps = 1, ///< ignored failures too, and the steps behind them
+  all_steps = 2,
+};
+
+/// A loop step orders iterations `first..last` (one-based, of one chunk) to run.
+struct run_iterations {
+  static constexpr message_traits traits{.name = "run_iterations", .protocol = 1};
+
+  std::int64_t first = 0;
+  std::int64_t last = 0;
+  /// Sent once per loop run and shard.
+  std::optional<loop_spec> spec;
+  /// Of a while, which orders one iteration at a time: its loop values.
+  model::value_map values;
+  iteration_retry retry = iteration_retry::none;
+  std::int64_t retry_run = 0; ///< with `retry`: the run that they get, and that `spec` is of
+  /// Launches nothing: they lie beyond the end of a loop that a new version has shortened.
+  bool dropped = false;
+
+  template <class self = run_iterations>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "first", &self::first), field(2, "last", &self::last),
+                      field(3, "spec", &self::spec), field(4, "values", &self::values),
+                      field(60, "retry", &self::retry), field(61, "retry_run", &self::retry_run),
+                      field(62, "dropped", &self::dropped));
+  }
+};
+
+/// Iterations of one chunk that ended since the last report: a bit per iteration of the chunk.
+struct iterations_ended {
+  static constexpr message_traits traits{.name = "iterations_ended", .protocol = 1};
+
+  std::int64_t chunk = 0;
+  std::uint64_t succeeded = 0;
+  std::uint64_t failed = 0;
+  std::uint64_t stopped = 0;
+  std::uint64_t timed_out = 0;
+  leaf_counts leaves;
+  /// Of a while: the loop values after the iteration, or of one that did not succeed.
+  model::value_map values;
+  std::uint64_t with_errors = 0; ///< those of `succeeded` with an ignored failure
+  /// If not 0, none has ended: `leaves` are those of the dropped iterations from this one on.
+  std::int64_t first_dropped = 0;
+  /// The first of them that has failed, and its `run_ended::cause`.
+  std::int64_t cause_iteration = 0;
+  std::string cause{};
+
+  template <class self = iterations_ended>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "chunk", &self::chunk), field(2, "succeeded", &self::succeeded),
+                      field(3, "failed", &self::failed), field(4, "stopped", &self::stopped),
+                      field(5, "timed_out", &self::timed_out), field(6, "leaves", &self::leaves),
+                      field(7, "values", &self::values),
+                      field(70, "with_errors", &self::with_errors),
+                      field(71, "first_dropped", &self::first_dropped),
+                      field(120, "cause_iteration", &self::cause_iteration),
+                      field(121, "cause", &self::cause));
+  }
+};
+
+struct terminate_iterations {
+  static constexpr message_traits traits{.name = "terminate_iterations", .protocol = 1};
+
+  terminate_run how;
+
+  template <class self = terminate_iterations>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "how", &self::how));
+  }
+};
+
+/// A loop part to itself: send what has gathered. Queues behind what already waits.
+struct report_iterations {
+  static constexpr message_traits traits{.name = "report_iterations", .protocol = 1};
+
+  std::uint64_t unused = 0;
+
+  template <class self = report_iterations>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "unused", &self::unused));
+  }
+};
+
+} // namespace tutti::engine

@@ -1,0 +1,100 @@
+#pragma once
+
+#include "runtime/engine/messages/event_hooks.hpp"
+#include "runtime/engine/messages/traits.hpp"
+#include "runtime/engine/run/spec.hpp"
+#include "runtime/model/definition.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+/// The creation, launch and end of a run. Part of `message` (message.hpp), whose rules apply here.
+namespace tutti::engine {
+
+/// Makes a run; `launch` = it may begin at once, else it waits for `launch_run`.
+struct create_run {
+  static constexpr message_traits traits{.name = "create_run", .protocol = 1};
+
+  run_spec spec;
+  bool launch = false;
+  /// Sent once per version and shard; the instance keeps it as a row of the shard.
+  std::optional<model::workflow> definition;
+  /// Iterations: the loop they belong to, for actors of the same shard.
+  loop_ptr loop;
+  workflow_ptr compiled;
+  /// A run that is over when it is made (FIRST_ONLY refused it, persisted failure).
+  std::optional<model::run_status> ended_as;
+  std::string note;
+  std::optional<model::timeline_event> failure; ///< why it could not begin
+  std::optional<start_event_hooks> event{};     ///< of a run that only holds hooks
+
+  template <class self = create_run>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "spec", &self::spec), field(2, "launch", &self::launch),
+                      field(3, "definition", &self::definition),
+                      field(4, "ended_as", &self::ended_as), field(5, "note", &self::note),
+                      field(6, "failure", &self::failure), field(400, "event", &self::event));
+  }
+};
+
+struct launch_run {
+  static constexpr message_traits traits{.name = "launch_run", .protocol = 1};
+
+  std::int64_t dequeued_at = 0;
+
+  template <class self = launch_run>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "dequeued_at", &self::dequeued_at));
+  }
+};
+
+/// A run is over. To the workflow, or to the loop part of an iteration.
+struct run_ended {
+  static constexpr message_traits traits{.name = "run_ended", .protocol = 1};
+
+  std::int64_t instance_id = 0;
+  std::int64_t run_id = 0;
+  model::run_status status = model::run_status::succeeded;
+  std::int64_t start_time = 0;
+  std::int64_t end_time = 0;
+  leaf_counts leaves;
+  /// Of an iteration of a while: what its steps make of the loop values if it has succeeded, else
+  /// what it began with.
+  model::value_map values;
+  /// An iteration succeeded although a step in it or below it failed (IGNORE_FAILURE).
+  bool with_errors = false;
+  /// Of an iteration: the job that failed first, and why.
+  std::string failed_job{};
+  std::string job_failure{};
+  std::optional<bool> hooks_failed{}; ///< absent if no hook has run
+  std::string cause{};                ///< of a failed iteration: `FAILED at step load: ...`
+
+  template <class self = run_ended>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(
+      field(1, "instance_id", &self::instance_id), field(2, "run_id", &self::run_id),
+      field(3, "status", &self::status), field(4, "start_time", &self::start_time),
+      field(5, "end_time", &self::end_time), field(6, "leaves", &self::leaves),
+      field(7, "values", &self::values), field(70, "with_errors", &self::with_errors),
+      field(60, "failed_job", &self::failed_job), field(61, "job_failure", &self::job_failure),
+      field(120, "hooks_failed", &self::hooks_failed), field(121, "cause", &self::cause));
+  }
+};
+
+/// A client waits for the end of a run; answered when it has ended. Nothing durable: who waits
+/// asks again after a pause.
+struct await_end {
+  static constexpr message_traits traits{.name = "await_end", .protocol = 1, .idempotent = true};
+
+  std::uint64_t unused = 0;
+
+  template <class self = await_end>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "unused", &self::unused));
+  }
+};
+
+} // namespace tutti::engine

@@ -1,0 +1,104 @@
+#pragma once
+
+#include "runtime/engine/messages/termination.hpp"
+#include "runtime/engine/messages/traits.hpp"
+#include "runtime/engine/run/spec.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+/// Messages between a run and its steps, which are always on one shard. Part of `message`
+/// (message.hpp), whose rules apply here.
+namespace tutti::engine {
+
+/// A step that has ended begins again while its run goes on (spec 04d §5.5).
+struct step_again {
+  std::string step_id;
+  std::int64_t attempt = 0; ///< the one to make
+  model::restart_config restart;
+  model::param_map run_params;
+  std::string caller;
+
+  bool operator==(const step_again&) const = default;
+
+  template <class self = step_again>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "step_id", &self::step_id), field(2, "attempt", &self::attempt),
+                      field(3, "restart", &self::restart),
+                      field(4, "run_params", &self::run_params), field(5, "caller", &self::caller));
+  }
+};
+
+struct start_step {
+  static constexpr message_traits traits{.name = "start_step", .protocol = 1};
+
+  bool satisfied = true;
+  /// The instance is ending already: the step ends at once with this kind (spec 04d §3).
+  std::optional<terminate_run> ending;
+  run_ptr run;
+  std::shared_ptr<const step_params> upstream;
+  /// Nothing of this step is on disk yet, so there is nothing to read.
+  bool fresh = false;
+  std::optional<step_again> again;
+  model::param_map hook_params; ///< what a hook is told about its run
+
+  template <class self = start_step>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "satisfied", &self::satisfied), field(2, "ending", &self::ending),
+                      field(3, "again", &self::again),
+                      field(70, "hook_params", &self::hook_params));
+  }
+};
+
+struct terminate_step {
+  static constexpr message_traits traits{.name = "terminate_step", .protocol = 1};
+
+  terminate_run how;
+
+  template <class self = terminate_step>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "how", &self::how));
+  }
+};
+
+/// An attempt reached a terminal status.
+struct step_ended {
+  static constexpr message_traits traits{.name = "step_ended", .protocol = 1};
+
+  std::string step_id;
+  std::int64_t attempt = 0;
+  model::step_status status = model::step_status::succeeded;
+  std::int64_t start_time = 0;
+  std::int64_t end_time = 0;
+  /// Evaluated conditions, successor by successor.
+  ordered_map<bool> conditions;
+  leaf_counts leaves;
+  model::failure_mode failure_mode = model::failure_mode::fail_after_running;
+  /// The failure mode does not count (KILL of the whole instance or by an ancestor).
+  bool ignore_failure_mode = false;
+  // For the steps behind it, if they begin before this is on disk; not stored.
+  std::shared_ptr<const model::param_map> params;
+  std::string step_uuid;
+  std::string failure;       ///< why it is not complete
+  std::string cause{};       ///< the job's own error line, if `failure` contains one
+  std::string failure_log{}; ///< as in `step_state`
+
+  template <class self = step_ended>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "step_id", &self::step_id), field(2, "attempt", &self::attempt),
+                      field(3, "status", &self::status), field(4, "start_time", &self::start_time),
+                      field(5, "end_time", &self::end_time),
+                      field(6, "conditions", &self::conditions), field(7, "leaves", &self::leaves),
+                      field(8, "failure_mode", &self::failure_mode),
+                      field(9, "ignore_failure_mode", &self::ignore_failure_mode),
+                      field(370, "failure_log", &self::failure_log),
+                      field(70, "failure", &self::failure), field(180, "cause", &self::cause));
+  }
+};
+
+} // namespace tutti::engine

@@ -1,0 +1,108 @@
+#pragma once
+
+#include "runtime/engine/messages/termination.hpp"
+#include "runtime/engine/messages/traits.hpp"
+#include "runtime/engine/run/spec.hpp"
+#include "runtime/model/definition.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+/// Messages between a subworkflow step and its child run. Part of `message` (message.hpp), whose
+/// rules apply here.
+namespace tutti::engine {
+
+/// What a run gets from the step that starts it (spec 04c §2). The step is the last ancestor of the
+/// initiator.
+struct child_order {
+  /// The request id of the attempt; the step knows its child by it.
+  std::string request;
+  std::string correlation_id;
+  std::int64_t group_info = 0;
+  std::int64_t run_ts = 0;
+  std::optional<std::int64_t> tree_concurrency;
+  /// Empty unless all parameters are handed on.
+  std::string shown_workflow_id;
+  std::string shown_owner;
+  std::string first_timezone; ///< the parent's; empty if it has none
+  std::optional<run_signals> signals;
+  /// Whose rights the step has; set only behind a login.
+  std::optional<std::string> parent_owner{};
+  std::optional<model::time_trigger> schedule{}; ///< defines the parent's data interval
+  bool trial = false;                            ///< as in `run_properties`
+  std::int64_t priority = 0;
+
+  template <class self = child_order>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "request", &self::request),
+                      field(2, "correlation_id", &self::correlation_id),
+                      field(3, "group_info", &self::group_info), field(4, "run_ts", &self::run_ts),
+                      field(5, "tree_concurrency", &self::tree_concurrency),
+                      field(6, "shown_workflow_id", &self::shown_workflow_id),
+                      field(7, "shown_owner", &self::shown_owner),
+                      field(8, "first_timezone", &self::first_timezone),
+                      field(370, "schedule", &self::schedule), field(371, "trial", &self::trial),
+                      field(10, "signals", &self::signals), field(400, "priority", &self::priority),
+                      field(70, "parent_owner", &self::parent_owner));
+  }
+};
+
+/// A step ends the child that it has ordered by this request; to the child's workflow, so that it
+/// cannot overtake the order.
+struct terminate_child {
+  static constexpr message_traits traits{.name = "terminate_child", .protocol = 1};
+
+  std::string request;
+  terminate_run how;
+
+  template <class self = terminate_child>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "request", &self::request),
+                      model::field(2, "how", &self::how));
+  }
+};
+
+/// What became of a step's order of a child.
+struct child_news {
+  static constexpr message_traits traits{.name = "child_news", .protocol = 1};
+
+  // Stored: append only.
+  enum class phase_type : std::uint8_t {
+    started = 0,
+    /// There is no such workflow, or its parameters cannot be evaluated.
+    refused = 1,
+    /// It may come before `started`: the two take different ways.
+    ended = 2,
+  };
+
+  std::string request; ///< as ordered
+  phase_type phase = phase_type::started;
+  std::string workflow_id;
+  std::int64_t version_id = 0;
+  std::int64_t instance_id = 0;
+  std::int64_t run_id = 0;
+  std::string uuid;
+  model::run_status status = model::run_status::created; ///< ended
+  leaf_counts leaves;                                    ///< ended: over all runs of the instance
+  std::string why;                                       ///< refused, or ended with a failure
+  std::string why_kind;
+  std::vector<std::string> details;
+
+  template <class self = child_news>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "request", &self::request), field(2, "phase", &self::phase),
+                      field(3, "workflow_id", &self::workflow_id),
+                      field(4, "version_id", &self::version_id),
+                      field(5, "instance_id", &self::instance_id),
+                      field(6, "run_id", &self::run_id), field(7, "uuid", &self::uuid),
+                      field(8, "status", &self::status), field(9, "leaves", &self::leaves),
+                      field(10, "why", &self::why), field(11, "why_kind", &self::why_kind),
+                      field(12, "details", &self::details));
+  }
+};
+
+} // namespace tutti::engine

@@ -1,0 +1,50 @@
+#pragma once
+
+#include "runtime/engine/messages/traits.hpp"
+#include "runtime/model/fields.hpp"
+
+#include <cstdint>
+
+/// The timers of entities. Part of `message` (message.hpp), whose rules apply here.
+namespace tutti::engine {
+
+/// Stored: append only.
+enum class timer_kind : std::uint8_t {
+  run_timeout = 1,
+  step_timeout = 2,
+  sleep = 3,
+  /// Of a step: its next attempt. Of a workflow: the next slice of a queue that is being ended.
+  retry = 4,
+  /// Of a workflow: its deletion begins. Of a purge: the next slice.
+  deletion = 10,
+  /// A schedule has a run that is due. Before protocol 3 the timer belongs to the workflow.
+  time_trigger = 11,
+  /// Of signal triggers: starts that found the queue full are tried again.
+  held_starts = 20,
+  /// A workflow looks for expired runs, or a census visits its next workflows.
+  retention = 40,
+  /// A workflow creates or stops the next runs of a backfill.
+  backfill = 125,
+  /// A workflow looks for code bundles that are no longer needed.
+  bundle_expiry = 190,
+  /// A workflow with `on_late` checks its deadlines.
+  deadline = 240,
+};
+
+/// Timers fire late, twice, or for attempts long gone. None of it is an error.
+struct timer_fired {
+  static constexpr message_traits traits{.name = "timer_fired", .protocol = 1};
+
+  timer_kind kind = timer_kind::sleep;
+  std::int64_t generation = 0; ///< attempt of a step; 0 for runs
+  std::int64_t due = 0;
+
+  template <class self = timer_fired>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "kind", &self::kind), field(2, "generation", &self::generation),
+                      field(3, "due", &self::due));
+  }
+};
+
+} // namespace tutti::engine

@@ -1,0 +1,233 @@
+#pragma once
+
+#include "runtime/base/value_members.hpp"
+#include "runtime/engine/messages/backfill.hpp"
+#include "runtime/engine/messages/subworkflow.hpp"
+#include "runtime/engine/messages/termination.hpp"
+#include "runtime/engine/messages/traits.hpp"
+#include "runtime/engine/messages/workflow.hpp"
+#include "runtime/engine/run/spec.hpp"
+#include "runtime/model/definition.hpp"
+#include "runtime/model/requests.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+/// Requests of clients to a workflow: push, start, restart, pause and stop. Part of `message`
+/// (message.hpp), whose rules apply here.
+namespace tutti::engine {
+
+struct push_definition {
+  static constexpr message_traits traits{.name = "push_definition", .protocol = 1};
+
+  model::workflow_create_request request;
+  model::user author;
+  std::string request_id{}; ///< a push that repeats one changes nothing; may be empty
+  std::optional<version_source> source{};
+
+  bool is_idempotent() const { return !request_id.empty(); }
+
+  template <class self = push_definition>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "request", &self::request), field(2, "author", &self::author),
+                      field(30, "request_id", &self::request_id),
+                      field(430, "source", &self::source));
+  }
+};
+
+struct start_run {
+  static constexpr message_traits traits{.name = "start_run", .protocol = 1};
+
+  TUTTI_DECLARE_VALUE(start_run);
+
+  std::string version; ///< active, latest, default, or a number
+  model::workflow_start_request request;
+  std::string uuid; ///< the caller's request id, or one made at the gateway
+  /// A step starts it, and is told in place of a client.
+  std::optional<child_order> child;
+  std::optional<run_signals> signals; ///< of a signal trigger
+  /// The position of the time trigger that it is for, counted from 1; 0 = none.
+  std::int64_t time_trigger = 0;
+
+  bool is_idempotent() const { return !uuid.empty(); }
+
+  template <class self = start_run>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "version", &self::version), field(2, "request", &self::request),
+                      field(3, "uuid", &self::uuid), field(4, "child", &self::child),
+                      field(370, "time_trigger", &self::time_trigger),
+                      field(10, "signals", &self::signals));
+  }
+};
+
+/// A workflow to its signal triggers: its queue is full, so this must come again later.
+struct hold_start {
+  static constexpr message_traits traits{.name = "hold_start", .protocol = 2};
+
+  start_run order;
+
+  template <class self = hold_start>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "order", &self::order));
+  }
+};
+
+/// Creates a backfill for those of `times` that no other backfill has served.
+struct start_backfill {
+  static constexpr message_traits traits{.name = "start_backfill",
+                                         .protocol = 4,
+                                         .idempotent = true};
+
+  backfill_spec spec{};
+  start_run start{}; ///< what all its runs share; its `uuid` makes this request safe to repeat
+  std::vector<backfill_time> times{};
+
+  template <class Self = start_backfill>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "spec", &Self::spec), field(2, "start", &Self::start),
+                      field(3, "times", &Self::times));
+  }
+};
+
+/// The version that a restart asks for. The run sends the restart to its workflow, which adds
+/// number and definition and sends it back.
+struct restart_version {
+  std::string name; ///< active, latest, default, or a number
+  entity_id run{};
+  std::uint64_t client = 0;
+  std::int64_t number = 0;
+  std::optional<model::workflow> definition{};
+
+  template <class self = restart_version>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "name", &self::name), field(2, "run", &self::run),
+                      field(3, "client", &self::client), field(4, "number", &self::number),
+                      field(5, "definition", &self::definition));
+  }
+};
+
+/// A client's restart, to the latest run of the instance where it begins. A run that has ended
+/// knows what is incomplete, prepares the next one and passes it on to its workflow. In a run that
+/// goes on the step that the path names begins again.
+struct restart_instance {
+  static constexpr message_traits traits{.name = "restart_instance", .protocol = 1};
+
+  model::run_policy policy = model::run_policy::restart_from_incomplete;
+  model::param_map run_params;
+  std::string caller;
+  std::string uuid;
+  std::int64_t request_time = 0;
+  /// A step restarts its child, and is told in place of a client.
+  std::optional<child_order> child;
+  model::initiator initiator; ///< with `child` only
+  /// Of a step, or of a run below: the path ends with this run.
+  std::optional<model::restart_config> restart;
+  std::optional<restart_version> version{}; ///< none: that of the run before
+
+  bool is_idempotent() const { return !uuid.empty(); }
+
+  template <class self = restart_instance>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "policy", &self::policy), field(2, "run_params", &self::run_params),
+                      field(3, "caller", &self::caller), field(4, "uuid", &self::uuid),
+                      field(5, "request_time", &self::request_time),
+                      field(6, "child", &self::child), field(7, "initiator", &self::initiator),
+                      field(8, "restart", &self::restart), field(70, "version", &self::version));
+  }
+};
+
+/// The prepared next run of an instance; the workflow numbers it and answers the client.
+struct admit_restart {
+  static constexpr message_traits traits{.name = "admit_restart", .protocol = 1};
+
+  run_spec spec;
+  /// Who waits for the answer: a number of the gateway (0 = nobody).
+  std::uint64_t client = 0;
+  std::optional<std::string> parent_owner{}; ///< of its `child_order`
+
+  template <class self = admit_restart>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "spec", &self::spec),
+                      model::field(2, "client", &self::client),
+                      model::field(70, "parent_owner", &self::parent_owner));
+  }
+};
+
+/// Makes a version the active one, or none (`version` empty).
+struct change_activation {
+  static constexpr message_traits traits{.name = "change_activation",
+                                         .protocol = 1,
+                                         .idempotent = true};
+
+  std::string version;
+  std::string caller;
+
+  template <class self = change_activation>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "version", &self::version), field(2, "caller", &self::caller));
+  }
+};
+
+/// Queued runs of a workflow wait until it goes on; what runs does so anyway.
+struct pause_workflow {
+  static constexpr message_traits traits{.name = "pause_workflow",
+                                         .protocol = 2,
+                                         .idempotent = true};
+
+  bool paused = false;
+  std::string caller;
+  bool discard_queued = false; ///< a resume stops the queued runs instead of starting them
+
+  template <class self = pause_workflow>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "paused", &self::paused), field(2, "caller", &self::caller),
+                      field(430, "discard_queued", &self::discard_queued));
+  }
+};
+
+/// Ends all queued and running runs of a workflow.
+struct stop_workflow {
+  static constexpr message_traits traits{.name = "stop_workflow",
+                                         .protocol = 1,
+                                         .idempotent = true};
+
+  stop_kind kind = stop_kind::stop;
+  std::string caller;
+
+  template <class self = stop_workflow>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "kind", &self::kind), field(2, "caller", &self::caller));
+  }
+};
+
+/// A client's stop of one run, addressed to the workflow, which knows whether it is queued.
+struct stop_instance {
+  static constexpr message_traits traits{.name = "stop_instance",
+                                         .protocol = 1,
+                                         .idempotent = true};
+
+  std::int64_t instance_id = 0;
+  std::int64_t run_id = 0; ///< 0 = latest
+  stop_kind kind = stop_kind::stop;
+  std::string caller;
+
+  template <class self = stop_instance>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "instance_id", &self::instance_id),
+                      field(2, "run_id", &self::run_id), field(3, "kind", &self::kind),
+                      field(4, "caller", &self::caller));
+  }
+};
+
+} // namespace tutti::engine
