@@ -24,7 +24,7 @@ std::string field_text(const trigger& x, const flaw& found) {
              + found.text + "]";
     case flaw_kind::timezone:
       return ".timezone [timezone expression] is not valid: "
-             + std::string{found.text.starts_with("Unknown time-zone ID")
+             + std::string{is_region_id(x.timezone.value_or(""))
                              ? "java.time.zone.ZoneRulesException: "
                              : "java.time.DateTimeException: "}
              + found.text;

@@ -105,6 +105,10 @@ zone_span zone::span_at(std::int64_t epoch_s) const {
   return {span.offset_s, std::min(span.end_s, end_of_time_s)};
 }
 
+bool is_region_id(std::string_view id) {
+  return is_name(id) && !prefixed_offset(id);
+}
+
 result<zone> find_zone(std::string_view id) {
   if (id.empty())
     return zone{};

@@ -41,4 +41,7 @@ private:
 /// `ec::bad_request` with Java's text.
 result<zone> find_zone(std::string_view id);
 
+/// Whether the id has the form of a name in the tz data. The zone need not exist.
+bool is_region_id(std::string_view id);
+
 } // namespace tutti::cron

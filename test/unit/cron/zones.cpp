@@ -67,6 +67,9 @@ TEST_CASE("bad offsets and unknown zones are refused") {
                   "z"})
     CHECK_MESSAGE(!find_zone(id), id);
   CHECK(find_zone("PST").error().message == "Unknown time-zone ID: PST");
+  CHECK(is_region_id("PST"));
+  for (const auto* id : {"", "X", "+25", "GMT+25", "two words"})
+    CHECK_FALSE(is_region_id(id));
 }
 
 TEST_CASE("words about bad offsets are those of the Java runtime") {
