@@ -109,8 +109,7 @@ error wrap(const error& why, std::string_view expression) {
   error out{why.code, std::string{internal ? "" : "BAD_REQUEST - "}
                         + "Expression evaluation throws an exception, " + why.message
                         + " for expr=[" + std::string{expression} + "]"};
-  if (!why.details.empty()
-      && (why.details[0] == "ERROR" || why.message.starts_with("Invalid return")))
+  if (why.kind == unusable_result)
     out.message = why.message + " for expr=[" + std::string{expression} + "]";
   out.kind = internal ? "MaestroInternalError" : "MaestroInvalidExpressionException";
   out.details.emplace_back(out.kind);

@@ -79,11 +79,13 @@ result<model::value> program::evaluate(inputs& names, const budget& with) const 
       return error{ec::bad_request,
                    "Expression throws an error [ERROR: "
                      + (out.is_null_text() ? "null" : to_utf8(out.view())) + "]",
-                   {"ERROR"}};
+                   {"ERROR"},
+                   unusable_result};
     if (!can_be_result(out.kind))
       return error{ec::bad_request,
                    "Invalid return type [" + std::string{to_string(out.kind)} + "]",
-                   {std::string{to_string(out.kind)}}};
+                   {std::string{to_string(out.kind)}},
+                   unusable_result};
     try {
       return to_value(m, out);
     } catch (const failure& why) {

@@ -19,6 +19,10 @@ namespace tutti::sel {
 
 struct tree;
 
+/// The `kind` of error of a program that ran to its end, but threw an error or returned a type that
+/// no parameter can have.
+inline constexpr std::string_view unusable_result = "UnusableResult";
+
 /// What an evaluation gives, of whatever type.
 struct outcome {
   std::string type; ///< `LONG`, `VOID`, `ERROR`, …
