@@ -21,6 +21,16 @@ export function withValues(params: Params, values: Params): Params {
 export const dryRun = (workflow: Workflow) =>
   request('PUT', '/workflows/actions/validate', { body: { workflow } });
 
+async function canEvaluate(id: string, params: Params) {
+  try {
+    await dryRun({ id, params, steps: [{ step: { id: 'probe', type: 'NoOp' } }] });
+    return true;
+  } catch (error) {
+    if (!(error instanceof ApiError) || error.retryable) throw error;
+    return false;
+  }
+}
+
 /**
  * The values that break their validators. Only the server evaluates SEL, and a start reports only
  * the first violation. So each value is checked in a dry run of its own.
@@ -30,26 +40,19 @@ export async function brokenValidators({ id, params = {} }: Workflow, values: Pa
   for (const [name, param] of Object.entries(values)) {
     const rule = params[name]?.validator;
     if (!rule || rule.startsWith('@')) continue;
-    const probe = {
+    const evaluated = {
+      ...withValues(params, values),
       param,
       validator_holds: { type: 'BOOLEAN', expression: rule },
-      validator_check: {
-        type: 'BOOLEAN',
-        expression: "if (!validator_holds) throw 'broken validator'; return true;",
-      },
     };
-    try {
-      await dryRun({
-        id,
-        params: { ...withValues(params, values), ...probe },
-        steps: [{ step: { id: 'probe', type: 'NoOp' } }],
-      });
-    } catch (error) {
-      if (!(error instanceof ApiError) || error.retryable) throw error;
-      // A validator that cannot be evaluated must not keep the workflow from being started.
-      if ([error.message, ...error.errors].join().includes('broken validator'))
-        errors[name] = "This value does not satisfy the param's constraint.";
-    }
+    const validator_check = {
+      type: 'BOOLEAN',
+      expression: "if (!validator_holds) throw 'violated'; return true;",
+    };
+    if (await canEvaluate(id, { ...evaluated, validator_check })) continue;
+    // A validator that cannot be evaluated must not keep the workflow from being started.
+    if (await canEvaluate(id, evaluated))
+      errors[name] = "This value does not satisfy the param's constraint.";
   }
   return errors;
 }
