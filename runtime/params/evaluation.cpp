@@ -1,5 +1,7 @@
 #include "runtime/params/evaluation.hpp"
 
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/reason.hpp"
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/decimals.hpp"
 #include "runtime/params/coerce.hpp"
@@ -396,9 +398,10 @@ result<value> evaluation::resolve_in_workflow(std::string_view name) {
   auto at = name.find(separator);
   if (at != std::string_view::npos)
     return from_signal(name.substr(0, at), name.substr(at + separator.size()));
-  return kind::refuse(kind::validation,
-                      "Param " + quoted(current()) + " referenced a non-existing param "
-                        + quoted(name) + " in workflow " + quoted(around_.instance->workflow_id));
+  auto message = "Param " + quoted(current()) + " referenced a non-existing param " + quoted(name)
+                 + " in workflow " + quoted(around_.instance->workflow_id);
+  return with_reason(kind::refuse(kind::validation, std::move(message)),
+                     error_reason::invalid_parameter, {{"undefined_param", name}});
 }
 
 bool evaluation::hides_workflow_param(std::string_view name, const param& own) const {

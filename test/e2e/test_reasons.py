@@ -77,6 +77,30 @@ def test_a_rejected_parameter_has_its_reason(finished):
     assert problem["reason"] == "invalid_parameter"
 
 
+DOLLAR_ADVICE = "; for a literal dollar sign write $$USD"
+
+
+def test_a_start_names_the_undefined_parameter(finished):
+    body = {"initiator": {"type": "manual"}, "run_params": {"price": {"type": "STRING", "value": "$USD"}}}
+    problem = finished.call("POST", "/workflows/known/versions/latest/actions/start", body, PROBLEM).json
+    assert (problem["reason"], problem["fields"]) == ("invalid_parameter", {"undefined_param": "USD"})
+    assert finished.tutti("run", "known", "-p", "price=$USD", code=None).stderr.count(DOLLAR_ADVICE) == 1
+
+
+@pytest.mark.parametrize("keys", [
+    "  price: $USD\n",
+    "  time_triggers: [{type: CRON, cron: '0 1 * * *', params: {price: {type: STRING, value: $USD}}}]\n",
+])
+def test_an_undefined_parameter_in_a_definition_gets_advice(node, keys):
+    definition = workflow("dollar", "id: a, type: noop", keys=keys)
+    headers = PROBLEM | {"Content-Type": "application/yaml"}
+    for method, path in (("POST", "/workflows/yaml"), ("PUT", "/workflows/actions/validate/yaml")):
+        problem = node.call(method, path, definition, headers).json
+        assert (problem["reason"], list(problem["fields"])) == ("invalid_definition", ["locations"])
+        assert problem["fields"]["locations"][0]["message"].endswith(DOLLAR_ADVICE)
+    assert DOLLAR_ADVICE in node.tutti("validate", node.file(definition), code=None).stderr
+
+
 def test_an_invalid_definition_has_locations(node):
     headers = PROBLEM | {"Content-Type": "application/yaml"}
     problem = node.call("POST", "/workflows/yaml", workflow("typo", "id: a, type: Shel"), headers).json

@@ -281,9 +281,12 @@ void validate(submission& x, push_verdict verdict) {
     return to(json_response(details_json(x, verdict, *retention_warning)));
   if (verdict.invalid)
     return to(definition_error(x, *verdict.invalid));
-  if (verdict.unfit)
-    return to(definition_error(x, {ec::bad_request, "Invalid workflow create request",
-                                   std::move(verdict.unfit->details)}));
+  if (verdict.unfit) {
+    auto failure = bad_request("Invalid workflow create request");
+    failure.details = std::move(verdict.unfit->details);
+    failure.fields = std::move(verdict.unfit->fields);
+    return to(definition_error(x, std::move(failure)));
+  }
   model::timeline_event event;
   event.timestamp = x.deps->now();
   event.type = model::timeline_type::action;

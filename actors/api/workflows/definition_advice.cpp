@@ -140,8 +140,7 @@ std::vector<dsl::mistake> located_errors(const model::workflow_create_request* r
   found.erase(std::unique(found.begin(), found.end()), found.end());
   if (request && request->workflow.time_triggers)
     reword_trigger_flaws(*request->workflow.time_triggers, found);
-  for (auto& x : found)
-    x += dollar_advice(x);
+  found.front() += dollar_advice(refusal);
   return dsl::locate(yaml, std::move(found));
 }
 
@@ -166,13 +165,13 @@ std::optional<std::string> size_mistake(const model::workflow_create_request& re
          + " bytes (option definition-max-bytes); keep large data in files, and pass their names";
 }
 
-std::string dollar_advice(std::string_view message) {
-  constexpr std::string_view head = "non-existing param [";
-  const auto at = message.find(head);
-  if (at == std::string_view::npos)
+std::string dollar_advice(const error& failure) {
+  const auto fields = model::parse_text(failure.fields);
+  const auto* name
+    = fields && fields->is_object() ? fields->get_object().if_contains("undefined_param") : nullptr;
+  if (!name || !name->is_string())
     return {};
-  message.remove_prefix(at + head.size());
-  return "; for a literal dollar sign write $$" + std::string{message.substr(0, message.find(']'))};
+  return "; for a literal dollar sign write $$" + std::string{name->get_string()};
 }
 
 } // namespace tutti::http

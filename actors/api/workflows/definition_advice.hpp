@@ -35,7 +35,7 @@ std::vector<dsl::mistake> located_errors(const model::workflow_create_request* r
 std::optional<std::string> size_mistake(const model::workflow_create_request& request,
                                         std::int64_t bytes_max);
 
-/// `; for a dollar write $$word` if the message is about a `$word` that names no param.
-std::string dollar_advice(std::string_view message);
+/// `; for a literal dollar sign write $$NAME` if the error has the field `undefined_param`.
+std::string dollar_advice(const error& failure);
 
 } // namespace tutti::http

@@ -18,6 +18,14 @@ namespace {
 /// Any moment will do: nothing of what is evaluated is kept.
 constexpr std::int64_t some_time = 1'600'000'000'000;
 
+/// A `bad_request` with the reason code and the fields of its cause.
+error dry_run_error(std::string message, const error& cause) {
+  auto out = bad_request(std::move(message));
+  out.reason = cause.reason;
+  out.fields = cause.fields;
+  return out;
+}
+
 /// What params may ask of signals: any trigger could start the run.
 params::signal_names names_of(const model::workflow& workflow) {
   params::signal_names out;
@@ -160,9 +168,10 @@ status try_trigger_params(const model::workflow& workflow, params::workflow_inpu
       continue;
     inputs.run_params = &*trigger.params;
     if (const auto tried = params::evaluate_workflow_params(inputs, some_time); !tried)
-      return bad_request("with the params of time trigger "
-                         + std::to_string(&trigger - workflow.time_triggers->data() + 1) + ": "
-                         + tried.error().message);
+      return dry_run_error("with the params of time trigger "
+                             + std::to_string(&trigger - workflow.time_triggers->data() + 1) + ": "
+                             + tried.error().message,
+                           tried.error());
   }
   return unit{};
 }
@@ -215,7 +224,7 @@ status dry_run(const model::workflow_create_request& request,
   auto ok = try_all(request, language, templates, caller, default_params, limits);
   if (ok)
     return ok;
-  error cause{ec::bad_request, ok.error().message};
+  auto cause = dry_run_error(ok.error().message, ok.error());
   // Of a cycle the details show the way around; other causes say all there is.
   if (ok.error().kind == params::kind::illegal_argument && !ok.error().details.empty()) {
     cause.details = ok.error().details;
@@ -227,10 +236,11 @@ status dry_run(const model::workflow_create_request& request,
 error dry_run_failure(const std::string& workflow_id, error cause) {
   if (cause.details.empty())
     cause.details.push_back(cause.message);
-  return {ec::bad_request,
-          "BAD_REQUEST - Exception during dry run validation for workflow " + workflow_id
-            + " Error=[" + cause.message + "]",
-          std::move(cause.details)};
+  auto out = dry_run_error("BAD_REQUEST - Exception during dry run validation for workflow "
+                             + workflow_id + " Error=[" + cause.message + "]",
+                           cause);
+  out.details = std::move(cause.details);
+  return out;
 }
 
 } // namespace tutti::engine

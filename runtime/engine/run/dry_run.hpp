@@ -24,7 +24,7 @@ status dry_run(const model::workflow_create_request& request,
 
 /// What a definition that has the right form, but cannot run, is refused with (spec 02 §14.1):
 /// `BAD_REQUEST - Exception during dry run validation for workflow w Error=[<cause>]`. Its details
-/// are those of the cause, or the cause.
+/// are those of the cause, or the cause. It keeps the reason code and the fields of the cause.
 error dry_run_failure(const std::string& workflow_id, error cause);
 
 } // namespace tutti::engine

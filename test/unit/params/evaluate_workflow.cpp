@@ -126,6 +126,8 @@ TEST_CASE("errors of another parameter are not wrapped") {
     {{"a", expression(param_type::text, "b")}, {"b", expression(param_type::text, "nosuch")}});
   CHECK(why.message == "Param [b] referenced a non-existing param [nosuch] in workflow [wf]");
   CHECK(why.kind == "MaestroValidationException");
+  CHECK(why.reason == "invalid_parameter");
+  CHECK(why.fields == R"({"undefined_param":"nosuch"})");
 }
 
 TEST_CASE("long chains end before the stack does") {

@@ -69,9 +69,7 @@ result<json_value> start_run(const server_link& link, const version_name& what,
                                 json::serialize(body), "application/json");
   if (!answer) {
     auto why = answer.error();
-    why.message += http::dollar_advice(why.message);
-    for (auto& x : why.details)
-      x += why.message.find(x) == std::string::npos ? http::dollar_advice(x) : "";
+    why.message += http::dollar_advice(why);
     return why;
   }
   if (number_of(*answer, "workflow_instance_id") == 0)
