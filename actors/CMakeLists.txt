@@ -17,6 +17,7 @@ tutti_library(tutti_actors
     PkgConfig::cjose SQLite::SQLite3 ${PROMETHEUS_CORE} ${ZIP_LIBRARY}
     OpenSSL::SSL OpenSSL::Crypto CURL::libcurl ZLIB::ZLIB tutti_web_files tutti_openapi_files
     tutti_python_files
+  UNITS "api|http|security|admin" executors
   # A third of the time of a file that knows actors.
   PRECOMPILE <actors/shard/messages/shard_messages.hpp> <caf/actor_system.hpp> <caf/send.hpp>
     <caf/typed_event_based_actor.hpp>)

@@ -1,5 +1,5 @@
 # Runs cargo and puts the archive where the build expects it. Called by storage/raft/CMakeLists.txt
-# with CARGO, SOURCE_DIR, TARGET_DIR, ARCHIVE.
+# with CARGO, SOURCE_DIR, TARGET_DIR, ARCHIVE, BUILD_TYPE.
 
 # raft-proto takes the protoc of the PATH if it likes its version. The one that its build crate
 # brings is the same everywhere.
@@ -28,6 +28,10 @@ if(NOT DEFINED ENV{PROTOC})
   endif()
 endif()
 set(ENV{CARGO_TARGET_DIR} ${TARGET_DIR})
+if(NOT BUILD_TYPE STREQUAL Release)
+  set(ENV{CARGO_PROFILE_RELEASE_OPT_LEVEL} 1)
+  set(ENV{CARGO_PROFILE_RELEASE_LTO} off)
+endif()
 execute_process(COMMAND ${CARGO} build --release --locked --quiet
                 WORKING_DIRECTORY ${SOURCE_DIR} RESULT_VARIABLE failed)
 if(failed)

@@ -5,6 +5,41 @@ if(NOT DEFINED CMAKE_UNITY_BUILD)
 endif()
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)
 
+# Each unit instantiates the same templates, so a few large units compile much faster in total than many small ones.
+# Small units compile faster after a change to one file.
+include(CMakeDependentOption)
+cmake_dependent_option(TUTTI_LARGE_UNITS "Compile each library as a few large units" ON CMAKE_UNITY_BUILD OFF)
+if(TUTTI_LARGE_UNITS)
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 64)
+  # The compiler needs up to 3 GB for a large unit.
+  cmake_host_system_information(RESULT memory_mb QUERY TOTAL_PHYSICAL_MEMORY)
+  cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
+  math(EXPR compile_jobs "(${memory_mb} + 500) / 3500")
+  if(compile_jobs LESS 1)
+    set(compile_jobs 1)
+  elseif(compile_jobs GREATER cores)
+    set(compile_jobs ${cores})
+  endif()
+  set_property(GLOBAL APPEND PROPERTY JOB_POOLS compile=${compile_jobs})
+  set(CMAKE_JOB_POOL_COMPILE compile)
+endif()
+
+# Each regular expression in PATTERNS selects the directories of one unit. The remaining files form the last unit.
+function(tutti_batch_by_pattern target patterns)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+  foreach(file ${ARGN})
+    set(group rest)
+    cmake_path(ABSOLUTE_PATH file OUTPUT_VARIABLE path)
+    cmake_path(RELATIVE_PATH path)
+    foreach(pattern ${patterns})
+      if(path MATCHES "^(${pattern})/")
+        string(MAKE_C_IDENTIFIER "${pattern}" group)
+      endif()
+    endforeach()
+    set_source_files_properties(${file} PROPERTIES UNITY_GROUP ${group})
+  endforeach()
+endfunction()
+
 # Sets OUT to the number of the batch that FILE has among the files behind it. Batches are of about equal size.
 function(tutti_batch_of out file)
   list(LENGTH ARGN count)

@@ -23,7 +23,7 @@ bool is_one_of(std::string_view text, const std::array<std::string_view, 4>& wor
   return std::find(words.begin(), words.end(), lower) != words.end();
 }
 
-std::optional<std::int64_t> parse_number(std::string_view text) {
+std::optional<std::int64_t> parse_query_number(std::string_view text) {
   if (text.starts_with('+') && text.size() > 1 && text[1] != '-')
     text.remove_prefix(1);
   std::int64_t value = 0;
@@ -67,7 +67,7 @@ std::optional<std::int64_t> param_reader::number(std::string_view name, std::int
   const auto* value = text(name);
   if (!value || value->empty())
     return std::nullopt;
-  const auto parsed = parse_number(trimmed(*value));
+  const auto parsed = parse_query_number(trimmed(*value));
   if (parsed && *parsed >= least && *parsed <= most)
     return parsed;
   refuse_value(name, *value);

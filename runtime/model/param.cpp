@@ -13,10 +13,11 @@ namespace {
 
 using word = std::string_view;
 
-constexpr std::array type_names{word{"STRING"},     word{"LONG"},         word{"DOUBLE"},
-                                word{"BOOLEAN"},    word{"STRING_MAP"},   word{"STRING_ARRAY"},
-                                word{"LONG_ARRAY"}, word{"DOUBLE_ARRAY"}, word{"BOOLEAN_ARRAY"},
-                                word{"MAP"}};
+constexpr std::array param_type_names{word{"STRING"},        word{"LONG"},
+                                      word{"DOUBLE"},        word{"BOOLEAN"},
+                                      word{"STRING_MAP"},    word{"STRING_ARRAY"},
+                                      word{"LONG_ARRAY"},    word{"DOUBLE_ARRAY"},
+                                      word{"BOOLEAN_ARRAY"}, word{"MAP"}};
 
 constexpr std::array mode_names{word{"MUTABLE"}, word{"MUTABLE_ON_START_RESTART"},
                                 word{"MUTABLE_ON_START"}, word{"IMMUTABLE"}, word{"CONSTANT"}};
@@ -95,7 +96,7 @@ typed_literal typed(value x) {
 } // namespace
 
 std::string_view to_string(param_type x) {
-  return name_in(type_names, x);
+  return name_in(param_type_names, x);
 }
 
 std::string_view to_string(param_mode x) {
@@ -111,7 +112,7 @@ std::string_view to_string(param_source x) {
 }
 
 std::optional<param_type> parse_param_type(std::string_view any_case) {
-  return find_any_case<param_type>(type_names, any_case);
+  return find_any_case<param_type>(param_type_names, any_case);
 }
 
 std::optional<param_mode> parse_param_mode(std::string_view any_case) {

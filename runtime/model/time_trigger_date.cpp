@@ -32,9 +32,9 @@ struct part {
   char end; ///< 0: nothing
 };
 
-constexpr std::array parts{part{2, 1, 12, '-'}, part{2, 1, 31, '-'}, part{4, 1, 9999, ' '},
-                           part{2, 0, 23, ':'}, part{2, 0, 59, ':'}, part{2, 0, 59, '.'},
-                           part{3, 0, 999, 0}};
+constexpr std::array date_parts{part{2, 1, 12, '-'}, part{2, 1, 31, '-'}, part{4, 1, 9999, ' '},
+                                part{2, 0, 23, ':'}, part{2, 0, 59, ':'}, part{2, 0, 59, '.'},
+                                part{3, 0, 999, 0}};
 
 constexpr std::size_t digit_count_max = 9;
 
@@ -108,9 +108,9 @@ bool in_calendar(std::int64_t year, std::int64_t month, std::int64_t day) {
 } // namespace
 
 std::optional<std::int64_t> parse_trigger_date(std::string_view text, date_reading how) {
-  std::array<std::int64_t, parts.size()> x{};
-  for (std::size_t i = 0; i < parts.size(); ++i) {
-    auto number = take_number(text, parts[i], how);
+  std::array<std::int64_t, date_parts.size()> x{};
+  for (std::size_t i = 0; i < date_parts.size(); ++i) {
+    auto number = take_number(text, date_parts[i], how);
     if (!number)
       return std::nullopt;
     x[i] = *number;

@@ -4,6 +4,7 @@
 #include "runtime/base/reason.hpp"
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/decimals.hpp"
+#include "runtime/params/bracketed.hpp"
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/interpolate.hpp"
@@ -27,10 +28,6 @@ using model::value;
 
 constexpr std::string_view separator = "__";
 constexpr std::size_t chain_max = 500;
-
-std::string quoted(std::string_view x) {
-  return "[" + std::string{x} + "]";
-}
 
 /// The parameter's value, if the system knows it without an evaluation.
 const system_default* derivable(std::string_view name, const param& x, bool at_step) {
@@ -79,8 +76,8 @@ error failed_expression(std::string_view what, std::string_view name, std::strin
                         const error& cause) {
   auto out = kind::refuse(kind::invalid_expression,
                           "BAD_REQUEST - Expression " + std::string{what}
-                            + " throws an exception for expr=" + quoted(expression));
-  out.details.push_back("Param " + quoted(name) + ": " + cause.message);
+                            + " throws an exception for expr=" + bracketed(expression));
+  out.details.push_back("Param " + bracketed(name) + ": " + cause.message);
   out.details.insert(out.details.end(), cause.details.begin(), cause.details.end());
   return out;
 }
@@ -109,7 +106,7 @@ std::vector<std::string_view> literal_param_keys(std::string_view text) {
 }
 
 error required(std::string_view name, const param& x) {
-  return kind::refuse(kind::illegal_argument, quoted(name) + " is a required parameter (type=["
+  return kind::refuse(kind::illegal_argument, bracketed(name) + " is a required parameter (type=["
                                                 + std::string{model::to_string(x.type)} + "])");
 }
 
@@ -146,7 +143,7 @@ status evaluation::evaluate(std::string_view name, param& x) {
     return cyclic(name);
   }
   if (chain_.size() >= chain_max)
-    return kind::refuse(kind::illegal_argument, "Param " + quoted(name)
+    return kind::refuse(kind::illegal_argument, "Param " + bracketed(name)
                                                   + " is at the end of a chain of more than "
                                                   + std::to_string(chain_max) + " references");
   chain_.push_back(name);
@@ -186,9 +183,9 @@ status evaluation::evaluate_ahead(std::string_view name) {
 
 error evaluation::cyclic(std::string_view name) const {
   auto out = kind::refuse(kind::illegal_argument,
-                          (around_.step ? "In step " + quoted(around_.step->step_id)
-                                        : "In workflow " + quoted(around_.instance->workflow_id))
-                            + ", param " + quoted(name)
+                          (around_.step ? "In step " + bracketed(around_.step->step_id)
+                                        : "In workflow " + bracketed(around_.instance->workflow_id))
+                            + ", param " + bracketed(name)
                             + " definition contains a cyclic reference chain");
   std::string chain;
   for (auto at = std::find(chain_.begin(), chain_.end(), name); at != chain_.end(); ++at)
@@ -285,8 +282,8 @@ result<value> evaluation::literal_result(const value& x) {
       if (!item)
         return item.error();
       if (out.contains(*name))
-        return kind::refuse(kind::illegal_argument, "Param " + quoted(current()) + " has the key "
-                                                      + quoted(*name)
+        return kind::refuse(kind::illegal_argument, "Param " + bracketed(current())
+                                                      + " has the key " + bracketed(*name)
                                                       + " twice after interpolation");
       out.append(*std::move(name), *std::move(item));
     }
@@ -374,14 +371,14 @@ result<value> evaluation::own_value(std::string_view name, const param& x) {
   if (!x.evaluated_time) {
     auto* mine = writable_ ? writable_->find(name) : nullptr;
     if (!mine)
-      return kind::refuse(kind::internal, "Param " + quoted(name) + " has no evaluated result");
+      return kind::refuse(kind::internal, "Param " + bracketed(name) + " has no evaluated result");
     auto good = evaluate(name, *mine);
     if (!good)
       return good.error();
   }
   if (x.evaluated_result)
     return around_.step ? read_output(x, name, around_.step->step_id) : read_result(x);
-  return kind::refuse(kind::internal, "Param " + quoted(name) + " has no evaluated result");
+  return kind::refuse(kind::internal, "Param " + bracketed(name) + " has no evaluated result");
 }
 
 result<value> evaluation::resolve_in_workflow(std::string_view name) {
@@ -398,8 +395,8 @@ result<value> evaluation::resolve_in_workflow(std::string_view name) {
   auto at = name.find(separator);
   if (at != std::string_view::npos)
     return from_signal(name.substr(0, at), name.substr(at + separator.size()));
-  auto message = "Param " + quoted(current()) + " referenced a non-existing param " + quoted(name)
-                 + " in workflow " + quoted(around_.instance->workflow_id);
+  auto message = "Param " + bracketed(current()) + " referenced a non-existing param "
+                 + bracketed(name) + " in workflow " + bracketed(around_.instance->workflow_id);
   return with_reason(kind::refuse(kind::validation, std::move(message)),
                      error_reason::invalid_parameter, {{"undefined_param", name}});
 }
@@ -452,8 +449,8 @@ result<value> evaluation::resolve_in_step(std::string_view name) {
                           || type == model::step_type::notebook
                         ? "; for the shell's own variable write $$" + std::string{name}
                         : "";
-  return kind::refuse(kind::internal, "Cannot find the referenced param " + quoted(name)
-                                        + " in step " + quoted(around_.step->step_id)
+  return kind::refuse(kind::internal, "Cannot find the referenced param " + bracketed(name)
+                                        + " in step " + bracketed(around_.step->step_id)
                                         + " or upstream steps or the workflow" + advice);
 }
 
@@ -479,8 +476,8 @@ result<value> evaluation::across_steps(std::string_view name) {
   auto shorter = exists(step_id);
   auto longer = exists(longer_id);
   if (shorter && longer)
-    return kind::refuse(kind::internal, "The reference " + quoted(name) + " is ambiguous: steps "
-                                          + quoted(step_id) + " and " + quoted(longer_id)
+    return kind::refuse(kind::internal, "The reference " + bracketed(name) + " is ambiguous: steps "
+                                          + bracketed(step_id) + " and " + bracketed(longer_id)
                                           + " both exist");
   return longer ? step_param(longer_id, param_of(first + 1)) : step_param(step_id, param_of(first));
 }
@@ -493,8 +490,8 @@ result<value> evaluation::step_param(std::string_view step_id, std::string_view 
       return default_value(*known);
     if (name == satisfied_param)
       return value{true};
-    return kind::refuse(kind::internal, "Cannot find the referenced param " + quoted(name)
-                                          + " in the own step " + quoted(step_id));
+    return kind::refuse(kind::internal, "Cannot find the referenced param " + bracketed(name)
+                                          + " in the own step " + bracketed(step_id));
   }
   const auto* found = upstream_param(step_id, name);
   if (found && found->evaluated_result)
@@ -517,10 +514,10 @@ result<value> evaluation::from_signal(std::string_view signal, std::string_view 
                                         + "'), which is looked up only when it is reached";
   auto reference = std::string{signal} + std::string{separator} + std::string{name};
   return kind::refuse(kind::invalid_expression,
-                      "Failed to evaluate the param with a definition: " + quoted(reference)
-                        + ", which param " + quoted(current()) + " needs. There is no "
-                        + (around_.step ? "completed step or " : "") + "signal " + quoted(signal)
-                        + " with a param " + quoted(name) + advice);
+                      "Failed to evaluate the param with a definition: " + bracketed(reference)
+                        + ", which param " + bracketed(current()) + " needs. There is no "
+                        + (around_.step ? "completed step or " : "") + "signal " + bracketed(signal)
+                        + " with a param " + bracketed(name) + advice);
 }
 
 result<value> evaluation::ask_host(std::string_view function,
@@ -549,10 +546,11 @@ result<value> evaluation::call(std::string_view function, const std::vector<std:
     const auto* found = upstream_param(args[0], args[1]);
     if (found && found->evaluated_result)
       return read_output(*found, args[1], args[0]);
-    return kind::refuse(
-      kind::internal, "Cannot find the param " + quoted(args[1]) + " of step " + quoted(args[0])
-                        + " among the completed steps before step " + quoted(around_.step->step_id)
-                        + "; add a transition if it is not upstream");
+    return kind::refuse(kind::internal, "Cannot find the param " + bracketed(args[1]) + " of step "
+                                          + bracketed(args[0])
+                                          + " among the completed steps before step "
+                                          + bracketed(around_.step->step_id)
+                                          + "; add a transition if it is not upstream");
   }
   return ask_host(function, args);
 }

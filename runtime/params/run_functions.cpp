@@ -1,5 +1,6 @@
 #include "runtime/params/run_functions.hpp"
 
+#include "runtime/params/bracketed.hpp"
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/kinds.hpp"
 
@@ -13,10 +14,6 @@ using model::param;
 using model::param_type;
 using model::value;
 using arguments = std::vector<std::string>;
-
-std::string quoted(std::string_view x) {
-  return "[" + std::string{x} + "]";
-}
 
 error no_answer(std::string_view function, const std::string& why) {
   return kind::refuse(kind::internal, std::string{function} + ": " + why);
@@ -42,13 +39,13 @@ result<value> from_trigger(const run_answers& in, const std::string& name) {
   if (found && !found->evaluated_result && found->literal)
     return *found->literal;
   return evaluated(found, "getFromSignal",
-                   "the signal trigger of this run has no param " + quoted(name));
+                   "the signal trigger of this run has no param " + bracketed(name));
 }
 
 result<value> from_signal(const run_answers& in, const arguments& args) {
   return found_or(in.signal ? in.signal(args[0], args[1]) : std::nullopt, "getFromSignal",
-                  "the run was not started by a signal " + quoted(args[0]) + " with a param "
-                    + quoted(args[1]));
+                  "the run was not started by a signal " + bracketed(args[0]) + " with a param "
+                    + bracketed(args[1]));
 }
 
 result<value> from_dependency(const run_answers& in, const arguments& args) {
@@ -57,17 +54,18 @@ result<value> from_dependency(const run_answers& in, const arguments& args) {
     return no_answer(name, "the step has no signal dependencies");
   auto index = parse_long(args[0]);
   if (!index || *index < 0 || static_cast<std::uint64_t>(*index) >= in.dependency_count)
-    return no_answer(name, "the index is " + quoted(args[0]) + ", the step has "
+    return no_answer(name, "the index is " + bracketed(args[0]) + ", the step has "
                              + std::to_string(in.dependency_count) + " signal dependencies");
   return found_or(in.dependency(static_cast<std::size_t>(*index), args[1]), name,
-                  "signal dependency " + quoted(args[0]) + " has no param " + quoted(args[1]));
+                  "signal dependency " + bracketed(args[0]) + " has no param "
+                    + bracketed(args[1]));
 }
 
 // -- other steps ----------------------------------------------------------------------
 
 result<value> from_step_state(const run_answers& in, const arguments& args) {
   constexpr std::string_view name = "getFromStep";
-  auto of_step = " of step " + quoted(args[0]) + ", which must have completed before";
+  auto of_step = " of step " + bracketed(args[0]) + ", which must have completed before";
   if (args[1] == "MAESTRO_STEP_STATUS") {
     auto found = in.status_of ? in.status_of(args[0]) : std::nullopt;
     if (!found)
@@ -128,13 +126,13 @@ result<value> from_foreach(const run_answers& in, const arguments& args) {
   constexpr std::string_view name = "getFromForeach";
   auto items = in.in_foreach ? in.in_foreach(args[0], args[1], args[2]) : std::nullopt;
   if (!items)
-    return no_answer(name, quoted(args[0]) + " is no completed foreach step before this step");
+    return no_answer(name, bracketed(args[0]) + " is no completed foreach step before this step");
   if (items->empty())
     return value{std::vector<std::string>{}};
   auto typed = std::find_if(items->begin(), items->end(), [](const auto* x) { return x; });
   if (typed == items->end())
-    return no_answer(name, "no iteration of " + quoted(args[0]) + " has a step " + quoted(args[1])
-                             + " with a param " + quoted(args[2]));
+    return no_answer(name, "no iteration of " + bracketed(args[0]) + " has a step "
+                             + bracketed(args[1]) + " with a param " + bracketed(args[2]));
   using enum param_type;
   if (has_type(*items, {string_map, string_array, long_array, double_array, boolean_array, map}))
     return json_texts_of(*items);
@@ -148,8 +146,8 @@ result<value> from_foreach(const run_answers& in, const arguments& args) {
 result<value> from_subworkflow(const run_answers& in, const arguments& args) {
   return evaluated(in.in_subworkflow ? in.in_subworkflow(args[0], args[1], args[2]) : nullptr,
                    "getFromSubworkflow",
-                   "the subworkflow of step " + quoted(args[0]) + " has no step " + quoted(args[1])
-                     + " with an evaluated param " + quoted(args[2])
+                   "the subworkflow of step " + bracketed(args[0]) + " has no step "
+                     + bracketed(args[1]) + " with an evaluated param " + bracketed(args[2])
                      + ", or was deleted or removed by retention");
 }
 
@@ -225,7 +223,7 @@ result<value> dry_run_functions::call(std::string_view function, const arguments
   if (!has(names, args[0]))
     return no_answer(function, "no signal trigger of the workflow has a "
                                  + std::string{args.size() == 1 ? "param " : "signal "}
-                                 + quoted(args[0]));
+                                 + bracketed(args[0]));
   return value{sample};
 }
 

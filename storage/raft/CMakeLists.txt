@@ -20,6 +20,7 @@ add_custom_command(
     -D SOURCE_DIR=${CMAKE_CURRENT_SOURCE_DIR}
     -D TARGET_DIR=${TUTTI_CARGO_TARGET_DIR}
     -D ARCHIVE=${archive}
+    -D BUILD_TYPE=${CMAKE_BUILD_TYPE}
     -P ${PROJECT_SOURCE_DIR}/cmake/BuildRaftCore.cmake
   DEPENDS Cargo.toml Cargo.lock ${rust_sources} ${PROJECT_SOURCE_DIR}/cmake/BuildRaftCore.cmake
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}

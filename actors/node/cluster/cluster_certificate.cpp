@@ -11,7 +11,7 @@ namespace tutti::actors {
 
 namespace {
 
-constexpr std::int64_t day_s = 24 * 3600;
+constexpr std::int64_t seconds_per_day = 24 * 3600;
 constexpr auto look_pause = std::chrono::hours{24};
 constexpr auto retry_pause = std::chrono::seconds{10};
 constexpr auto ended_pause = std::chrono::minutes{1};
@@ -23,9 +23,9 @@ result<link::credential> sign(const cluster::cluster_record& by, cluster::node_n
   auto key = link::make_key_request();
   if (!last_end || !key)
     return last_end ? key.error() : last_end.error();
-  const auto until = std::min(*last_end, now_s + node_certificate_days * day_s);
+  const auto until = std::min(*last_end, now_s + node_certificate_days * seconds_per_day);
   auto made = link::issue({by.authority_certificate, by.authority_key}, key->request,
-                          {by.name, node}, {now_s - day_s, until});
+                          {by.name, node}, {now_s - seconds_per_day, until});
   if (!made)
     return made.error();
   return link::credential{std::move(*made), std::move(key->key)};
@@ -60,11 +60,11 @@ void cluster_part::look_at_certificate() {
                {{"why", (own_end ? last_end : own_end).error().message}});
     return;
   }
-  if (*last_end - now_s < renew_certificate_days * day_s)
+  if (*last_end - now_s < renew_certificate_days * seconds_per_day)
     log::warning("authority-ends",
-                 {{"days", std::to_string((*last_end - now_s) / day_s)},
+                 {{"days", std::to_string((*last_end - now_s) / seconds_per_day)},
                   {"do", "start a new cluster before that: no certificate outlives it"}});
-  if (*own_end - now_s < renew_certificate_days * day_s && *own_end < *last_end)
+  if (*own_end - now_s < renew_certificate_days * seconds_per_day && *own_end < *last_end)
     renew_certificate(*own_end - now_s);
   else
     host_->call_after(look_pause, [this] { look_at_certificate(); });
@@ -80,7 +80,7 @@ void cluster_part::renew_certificate(std::int64_t left_s) {
     const auto why = x ? "the answer has no key" : x.error().message;
     if (left_s > 0)
       log::warning("certificate-not-renewed",
-                   {{"days-left", std::to_string(left_s / day_s)}, {"why", why}});
+                   {{"days-left", std::to_string(left_s / seconds_per_day)}, {"why", why}});
     else
       log::error(
         "certificate-ended",

@@ -172,7 +172,7 @@ std::string escape_for_kubelet(std::string_view script) {
   return out;
 }
 
-std::string joined(const std::vector<std::string>& words) {
+std::string joined_words(const std::vector<std::string>& words) {
   std::string out;
   for (auto& x : words)
     out += (out.empty() ? "" : " ") + x;
@@ -262,7 +262,7 @@ model::kubernetes_artifact pod_artifact(const step_state& attempt, const model::
   if (command->entrypoint)
     out.execution_script = command->entrypoint;
   else if (command->args || command->command)
-    out.execution_script = joined(command->args ? *command->args : *command->command);
+    out.execution_script = joined_words(command->args ? *command->args : *command->command);
   out.command = std::move(*command);
   return out;
 }

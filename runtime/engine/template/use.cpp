@@ -24,7 +24,7 @@ std::string name_of(std::string_view job_type, std::string_view version) {
   return "[" + std::string{job_type} + "][" + std::string{version} + "]";
 }
 
-std::string version_of(const model::step& step, const model::param_map* workflow_params) {
+std::string template_version_of(const model::step& step, const model::param_map* workflow_params) {
   if (step.sub_type_version)
     return *step.sub_type_version;
   auto* param = workflow_params ? workflow_params->find("job_template_version") : nullptr;
@@ -115,7 +115,7 @@ result<std::optional<template_schema>> template_of(const model::step& step,
   std::optional<template_schema> out;
   if (!takes_template(step))
     return out;
-  auto version = version_of(step, workflow_params);
+  auto version = template_version_of(step, workflow_params);
   auto own = find(*step.sub_type, version);
   if (!own)
     return own.error();

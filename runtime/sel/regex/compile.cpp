@@ -8,7 +8,7 @@ namespace tutti::sel {
 
 namespace {
 
-using kind = regex_node::kind_type;
+using regex_kind = regex_node::kind_type;
 
 /// How many UTF-16 units a part can match, computed as Java does it: with 32 bits, in which large
 /// numbers overflow, and with parts for which the most is not known.
@@ -35,7 +35,8 @@ public:
       pattern_(pattern),
       tree_(std::move(tree)),
       has_references_(std::any_of(tree_.nodes.begin(), tree_.nodes.end(),
-                                  [](const regex_node& x) { return x.kind == kind::back; })) {}
+                                  [](const regex_node& x) { return x.kind == regex_kind::back; })) {
+  }
 
   regex compile() {
     out_.sets = std::move(tree_.sets);
@@ -64,35 +65,35 @@ private:
   void emit(std::uint32_t at) {
     const auto& x = tree_.nodes[at];
     switch (x.kind) {
-      case kind::empty:
+      case regex_kind::empty:
         return;
-      case kind::one:
+      case regex_kind::one:
         add({op::one, {}, false, x.a});
         return;
-      case kind::set:
+      case regex_kind::set:
         add({op::set, {}, false, x.a});
         return;
-      case kind::zero_width:
+      case regex_kind::zero_width:
         add({x.what, {}, x.flag});
         return;
-      case kind::back:
+      case regex_kind::back:
         add({op::back, {}, x.flag, x.a});
         return;
-      case kind::group:
+      case regex_kind::group:
         return emit_group(x);
-      case kind::sequence:
+      case regex_kind::sequence:
         for (const auto kid : x.kids)
           emit(kid);
         return;
-      case kind::alternatives:
+      case regex_kind::alternatives:
         return emit_alternatives(x);
-      case kind::repeat:
+      case regex_kind::repeat:
         return emit_repeat(x);
-      case kind::look:
+      case regex_kind::look:
         return emit_fenced(x, op::look, op::look_end);
-      case kind::atomic:
+      case regex_kind::atomic:
         return emit_fenced(x, op::atomic, op::atomic_end);
-      case kind::behind:
+      case regex_kind::behind:
         return emit_behind(x);
     }
   }
@@ -121,7 +122,7 @@ private:
     if (x.how == greed::possessive)
       return emit_possessive(x);
     const auto& kid = tree_.nodes[x.kids[0]];
-    if (kid.kind == kind::set || kid.kind == kind::one) {
+    if (kid.kind == regex_kind::set || kid.kind == regex_kind::one) {
       add({op::repeat_set, x.how, false, set_of(kid), x.a, x.b});
       return;
     }
@@ -152,7 +153,7 @@ private:
   }
 
   std::uint32_t set_of(const regex_node& x) {
-    if (x.kind == kind::set)
+    if (x.kind == regex_kind::set)
       return x.a;
     char_set one;
     one.add(x.a, x.a);
@@ -189,23 +190,23 @@ private:
   void study(std::uint32_t at, extent& so_far) const {
     const auto& x = tree_.nodes[at];
     switch (x.kind) {
-      case kind::one:
-      case kind::set:
+      case regex_kind::one:
+      case regex_kind::set:
         so_far.least = add_32(so_far.least, 1);
-        so_far.most = add_32(so_far.most, x.kind == kind::one && x.a >= 0x10000 ? 2 : 1);
+        so_far.most = add_32(so_far.most, x.kind == regex_kind::one && x.a >= 0x10000 ? 2 : 1);
         return;
-      case kind::back:
+      case regex_kind::back:
         so_far.most_known = false;
         return;
-      case kind::alternatives:
+      case regex_kind::alternatives:
         return study_alternatives(x, so_far);
-      case kind::group:
-      case kind::sequence:
-      case kind::atomic:
+      case regex_kind::group:
+      case regex_kind::sequence:
+      case regex_kind::atomic:
         for (const auto kid : x.kids)
           study(kid, so_far);
         return;
-      case kind::repeat:
+      case regex_kind::repeat:
         return study_repeat(x, so_far);
       default:
         return;
@@ -226,7 +227,7 @@ private:
 
   void study_repeat(const regex_node& x, extent& so_far) const {
     const auto& kid = tree_.nodes[x.kids[0]];
-    const auto single = kid.kind == kind::set || kid.kind == kind::one;
+    const auto single = kid.kind == regex_kind::set || kid.kind == regex_kind::one;
     if (single && x.b == no_limit && x.how == greed::greedy) {
       so_far.least = add_32(so_far.least, static_cast<std::int32_t>(x.a));
       so_far.most = add_32(so_far.most, endless);
@@ -250,8 +251,8 @@ private:
   /// Whether there is only one way to match it.
   bool is_deterministic(std::uint32_t at) const {
     const auto& x = tree_.nodes[at];
-    if (x.kind == kind::alternatives || x.kind == kind::back
-        || (x.kind == kind::repeat && x.a != x.b))
+    if (x.kind == regex_kind::alternatives || x.kind == regex_kind::back
+        || (x.kind == regex_kind::repeat && x.a != x.b))
       return false;
     return std::all_of(x.kids.begin(), x.kids.end(),
                        [&](std::uint32_t kid) { return is_deterministic(kid); });

@@ -23,24 +23,25 @@ enum class span : std::uint8_t {
   unlimited
 };
 
-struct extent {
+struct field_extent {
   span range;
   span unit;
 };
 
-extent extent_of(date_field what) {
-  constexpr extent extents[] = {{span::unlimited, span::unlimited}, // era
-                                {span::unlimited, span::centuries}, {span::unlimited, span::years},
-                                {span::unlimited, span::years},     {span::unlimited, span::years},
-                                {span::years, span::months},        {span::years, span::weeks},
-                                {span::years, span::days},          {span::months, span::days},
-                                {span::weeks, span::days},          {span::days, span::halfdays},
-                                {span::halfdays, span::hours},      {span::halfdays, span::hours},
-                                {span::days, span::hours},          {span::days, span::hours},
-                                {span::days, span::minutes},        {span::hours, span::minutes},
-                                {span::days, span::seconds},        {span::minutes, span::seconds},
-                                {span::days, span::millis},         {span::seconds, span::millis},
-                                {span::minutes, span::millis},      {span::hours, span::millis}};
+field_extent extent_of(date_field what) {
+  constexpr field_extent extents[]
+    = {{span::unlimited, span::unlimited}, // era
+       {span::unlimited, span::centuries}, {span::unlimited, span::years},
+       {span::unlimited, span::years},     {span::unlimited, span::years},
+       {span::years, span::months},        {span::years, span::weeks},
+       {span::years, span::days},          {span::months, span::days},
+       {span::weeks, span::days},          {span::days, span::halfdays},
+       {span::halfdays, span::hours},      {span::halfdays, span::hours},
+       {span::days, span::hours},          {span::days, span::hours},
+       {span::days, span::minutes},        {span::hours, span::minutes},
+       {span::days, span::seconds},        {span::minutes, span::seconds},
+       {span::days, span::millis},         {span::seconds, span::millis},
+       {span::minutes, span::millis},      {span::hours, span::millis}};
   return extents[static_cast<std::size_t>(what)];
 }
 

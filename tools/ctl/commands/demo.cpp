@@ -31,7 +31,7 @@ constexpr auto look_pause = std::chrono::milliseconds{250};
 
 /// For one node, before the next one is asked; and for all of them.
 constexpr auto node_patience = std::chrono::seconds{1};
-constexpr auto patience = std::chrono::seconds{60};
+constexpr auto stall_timeout = std::chrono::seconds{60};
 
 std::string definition(std::int64_t iterations) {
   return R"({"properties": {"owner": "demo", "step_concurrency": 100}, "workflow": {
@@ -107,7 +107,7 @@ public:
     };
     for (std::size_t i = 0;; ++i) {
       auto last = follow({nodes_[i % nodes_.size()]->url(), call_.user}, run, tell, node_patience);
-      if (last || clock::now() - seen > patience
+      if (last || clock::now() - seen > stall_timeout
           || exit_code_of_error(last.error().code) == exit_code::refused)
         return last;
     }
