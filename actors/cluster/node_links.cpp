@@ -378,18 +378,27 @@ cluster::node_no node_links::elsewhere(engine::shard_no shard) const {
 
 bool node_links::send(cluster::node_no to, link::lane on, link::frame_kind kind,
                       std::string_view payload) {
+  const auto hub = transport_for(to, kind, payload);
+  return hub && hub->send(to, on, kind, payload);
+}
+
+void node_links::send_deferred(cluster::node_no to, link::lane on, link::frame_kind kind,
+                               std::string_view payload) {
+  if (const auto hub = transport_for(to, kind, payload))
+    hub->send_deferred(to, on, kind, payload);
+}
+
+std::shared_ptr<link::transport> node_links::transport_for(cluster::node_no to,
+                                                           link::frame_kind kind,
+                                                           std::string_view payload) const {
   if (auto ok = check_frame_size("a frame", payload.size()); !ok) {
     log::error("frame-too-large", {{"node", std::to_string(to)},
                                    {"kind", std::to_string(kind)},
                                    {"why", ok.error().message}});
-    return false;
+    return nullptr;
   }
-  std::shared_ptr<link::transport> hub;
-  {
-    const std::lock_guard guard{lock_};
-    hub = hub_;
-  }
-  return hub && hub->send(to, on, kind, payload);
+  const std::lock_guard guard{lock_};
+  return hub_;
 }
 
 void node_links::send_all(shard_word what, std::string_view payload) {
@@ -461,8 +470,8 @@ bool node_links::confirm(engine::shard_no to, const wire::letters_received& what
   auto node = elsewhere(to);
   if (node == 0)
     return false;
-  send(node, link::lane::normal, kind_of(shard_word::confirmed),
-       model::encode(letters_confirmed{what.by, to, what.seq}));
+  send_deferred(node, link::lane::normal, kind_of(shard_word::confirmed),
+                model::encode(letters_confirmed{what.by, to, what.seq}));
   return true;
 }
 

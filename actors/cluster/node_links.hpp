@@ -164,6 +164,10 @@ public:
   /// False: not connected, or too much waits.
   bool send(cluster::node_no to, link::lane on, link::frame_kind kind, std::string_view payload);
 
+  /// See `link::transport::send_deferred`.
+  void send_deferred(cluster::node_no to, link::lane on, link::frame_kind kind,
+                     std::string_view payload);
+
   /// To all other members, in the normal lane.
   void send_all(shard_word what, std::string_view payload);
 
@@ -195,6 +199,10 @@ public:
   void order(const cluster::move& what);
 
 private:
+  /// Null if there is none, or the frame is too large for it.
+  std::shared_ptr<link::transport> transport_for(cluster::node_no to, link::frame_kind kind,
+                                                 std::string_view payload) const;
+
   struct survey_state {
     std::set<cluster::node_no> awaited;
     std::vector<surveyed_node> answers;

@@ -34,7 +34,9 @@ std::vector<shard_led> stored_replicas(const storage::read_view& store, engine::
 // -- log_peers ------------------------------------------------------------------------------------
 
 void cluster_part::send_mail(wire::raft_mail mail) {
-  if (!mail.picture)
+  if (mail.deferrable)
+    links_->send_deferred(mail.to, lane_of(mail), kind_of(peer_word::raft_mail), encode_mail(mail));
+  else if (!mail.picture)
     links_->send(mail.to, lane_of(mail), kind_of(peer_word::raft_mail), encode_mail(mail));
   else if (auto carrier = courier())
     carrier->carry(std::move(mail));

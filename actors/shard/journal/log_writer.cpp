@@ -167,8 +167,24 @@ private:
   }
 
   void on_mail(wire::raft_mail what) override {
-    if (deps_.peers)
-      deps_.peers->send_mail(std::move(what));
+    if (!deps_.peers)
+      return;
+    const auto last = last_mail_.find(what.to);
+    if (what.picture || (what.deferrable && last == last_mail_.end()))
+      return deps_.peers->send_mail(std::move(what));
+    if (last == last_mail_.end()) {
+      last_mail_.emplace(what.to, std::move(what));
+      return;
+    }
+    last->second.deferrable = true;
+    what.deferrable = false;
+    deps_.peers->send_mail(std::exchange(last->second, std::move(what)));
+  }
+
+  /// What all groups have for a node in one pass shares a packet: only the last message flushes.
+  void send_last_mail() {
+    for (auto& [node, mail] : std::exchange(last_mail_, {}))
+      deps_.peers->send_mail(std::move(mail));
   }
 
   void on_rest_word(const wire::rest_word& what) override {
@@ -288,9 +304,10 @@ private:
     flush_sent_ = false;
     while (!down_ && rounds_ < limit) {
       auto next = groups_->gather();
+      send_last_mail();
       if (!next) {
         go_down(next.error());
-        return;
+        break;
       }
       if (!*next)
         break;
@@ -303,6 +320,7 @@ private:
       else
         take(perform_timed(*deps_.store, **next, deps_.steady_us));
     }
+    send_last_mail();
     plan_tick();
   }
 
@@ -400,6 +418,7 @@ private:
   std::optional<node_groups> groups_;
   std::map<storage::shard_id, wire::shard_keeper_actor> keepers_;
   std::map<storage::shard_id, reading> readings_;
+  std::map<raft::node_no, wire::raft_mail> last_mail_; ///< empty between two messages
   std::uint64_t last_read_ = 0;
   disk_actor disk_;
   disk_actor installer_;

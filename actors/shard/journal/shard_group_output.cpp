@@ -26,6 +26,14 @@ bool changes_term_or_members(const raft::ready& what, storage::term_no term) {
          || has_change(what.committed());
 }
 
+/// Half of the messages of a commit only announce the commit index, or acknowledge that.
+bool only_concerns_commit_index(const raft::ready& what, const raftc_msg& message) {
+  // A longer message has entries for a replica that is catching up.
+  constexpr std::size_t empty_append_bytes_max = 64;
+  return (message.type == RAFTC_MSG_APPEND || message.type == RAFTC_MSG_APPEND_RESPONSE)
+         && what.entries().empty() && message.data.n <= empty_append_bytes_max;
+}
+
 } // namespace
 
 result<shard_group::gathered> shard_group::gather(disk_work& out) {
@@ -63,11 +71,17 @@ std::optional<disk_work> shard_group::take_install() {
 /// does conclude from it that this node knows the term and the members.
 void shard_group::route_mail(const raft::ready& what, aftermath& then) {
   auto unsettled = [](const aftermath& x) { return x.changes_term_or_members; };
+  const auto to_mail = [&](const raftc_msg& message) {
+    auto mail = mail_of(message);
+    if (mail)
+      mail->deferrable = only_concerns_commit_index(what, message);
+    return mail;
+  };
   for (const auto& x : what.now())
-    if (auto mail = mail_of(x))
+    if (auto mail = to_mail(x))
       listener_.on_mail(std::move(*mail));
   for (const auto& x : what.after()) {
-    auto mail = mail_of(x);
+    auto mail = to_mail(x);
     if (!mail)
       continue;
     if (x.type == RAFTC_MSG_HEARTBEAT_RESPONSE && !unsettled(then)

@@ -148,6 +148,8 @@ struct raft_mail {
   std::string bytes;
   /// With a snapshot: the rows. Whoever carries them says in the end what became of them.
   std::shared_ptr<storage::shard_snapshot> picture;
+  /// It may wait for the next message to the same node. Not part of the frame.
+  bool deferrable = false;
 };
 
 /// A group whose members all have the same needs no heartbeats: its leader proposes a rest to the

@@ -3,6 +3,7 @@
 #include "runtime/base/error.hpp"
 
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -20,6 +21,9 @@ enum class lane : std::uint8_t {
 };
 
 inline constexpr std::size_t lane_count = 3;
+
+/// How long a deferred frame waits for another frame to share a packet with.
+inline constexpr std::chrono::milliseconds deferral_max{10};
 
 /// What a frame is about; its receiver knows the form of the bytes. Sent: append only. Numbers
 /// below 16 are the link's own.

@@ -82,7 +82,8 @@ public:
   }
 
   status renew(const node_identity& fresh);
-  bool send(node_no to, lane on, frame_kind kind, std::string_view payload);
+  using session_send = bool (session::*)(lane, frame_kind, std::string_view);
+  bool send(session_send how, node_no to, lane on, frame_kind kind, std::string_view payload);
   std::vector<peer_state> peers() const;
 
   bool on_ready(session& of, std::string& why) override;
@@ -206,7 +207,8 @@ status hub::impl::renew(const node_identity& fresh) {
   return unit{};
 }
 
-bool hub::impl::send(node_no to, lane on, frame_kind kind, std::string_view payload) {
+bool hub::impl::send(session_send how, node_no to, lane on, frame_kind kind,
+                     std::string_view payload) {
   std::shared_ptr<session> by;
   {
     const std::lock_guard guard{mutex_};
@@ -215,7 +217,7 @@ bool hub::impl::send(node_no to, lane on, frame_kind kind, std::string_view payl
       return false;
     by = at->second.up;
   }
-  const auto sent = by && by->send(on, kind, payload);
+  const auto sent = by && std::invoke(how, *by, on, kind, payload);
   const std::lock_guard guard{mutex_};
   if (auto at = shown_.find(to); at != shown_.end())
     ++(sent ? at->second.state.frames_sent : at->second.state.frames_refused);
@@ -632,7 +634,11 @@ status hub::renew(const node_identity& fresh) {
 }
 
 bool hub::send(node_no to, lane on, frame_kind kind, std::string_view payload) {
-  return impl_->send(to, on, kind, payload);
+  return impl_->send(&session::send, to, on, kind, payload);
+}
+
+bool hub::send_deferred(node_no to, lane on, frame_kind kind, std::string_view payload) {
+  return impl_->send(&session::send_deferred, to, on, kind, payload);
 }
 
 std::vector<peer_state> hub::peers() const {

@@ -99,6 +99,12 @@ public:
   /// frame is dropped, as a network may.
   virtual bool send(node_no to, lane on, frame_kind kind, std::string_view payload) = 0;
 
+  /// Like `send`, but the frame may wait for the next one, up to `deferral_max`. Frames of one lane
+  /// keep their order.
+  virtual bool send_deferred(node_no to, lane on, frame_kind kind, std::string_view payload) {
+    return send(to, on, kind, payload);
+  }
+
   virtual std::vector<peer_state> peers() const = 0;
 
   /// Who does not speak at least this protocol is refused from now on, and cut. From any thread.
@@ -122,6 +128,8 @@ public:
   void set_peers(std::vector<member_address> peers, node_no next) override;
 
   bool send(node_no to, lane on, frame_kind kind, std::string_view payload) override;
+
+  bool send_deferred(node_no to, lane on, frame_kind kind, std::string_view payload) override;
 
   std::vector<peer_state> peers() const override;
 

@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace tutti::link {
 
@@ -42,6 +43,7 @@ session::session(asio::ip::tcp::socket socket, asio::ssl::context* tls, role as,
     limits_(limits),
     owner_(owner),
     watch_(socket_.get_executor()),
+    deferral_(socket_.get_executor()),
     splitter_(first_frame_max),
     in_(read_bytes),
     began_(clock::now()),
@@ -109,6 +111,29 @@ bool session::send(lane on, frame_kind kind, std::string_view payload) {
     asio::post(socket_.get_executor(), [self = shared_from_this()] { self->flush(); });
   }
   return true;
+}
+
+bool session::send_deferred(lane on, frame_kind kind, std::string_view payload) {
+  const std::lock_guard guard{mutex_};
+  if (closed_ || !out_.push(on, make_frame(on, kind, payload)))
+    return false;
+  if (!flushing_ && !std::exchange(deferring_, true))
+    asio::post(socket_.get_executor(),
+               [self = shared_from_this()] { self->flush_after_deferral(); });
+  return true;
+}
+
+void session::flush_after_deferral() {
+  deferral_.expires_after(deferral_max);
+  deferral_.async_wait([self = shared_from_this()](error_code) {
+    {
+      const std::lock_guard guard{self->mutex_};
+      self->deferring_ = false;
+      if (self->out_.empty() || std::exchange(self->flushing_, true))
+        return;
+    }
+    self->flush();
+  });
 }
 
 void session::flush() {

@@ -45,7 +45,7 @@ public:
 
 /// One connection to another node, from the handshake to its end. Whoever dials sends frames on it,
 /// whoever accepts sends pongs only; two nodes have one in each direction. Between a service and a
-/// node, both send. All members except `send` and `heard` belong to the thread of the link.
+/// node, both send. All members except the sends and `heard` belong to the thread of the link.
 class session : public std::enable_shared_from_this<session> {
 public:
   using clock = std::chrono::steady_clock;
@@ -66,6 +66,10 @@ public:
 
   /// From any thread. False: the lane is full or the session has ended; nothing was queued.
   bool send(lane on, frame_kind kind, std::string_view payload);
+
+  /// Like `send`, for a frame that nothing waits for. It leaves with the next frame, or after
+  /// `deferral_max`, so on a busy link it costs no packet.
+  bool send_deferred(lane on, frame_kind kind, std::string_view payload);
 
   /// Before a refusal: the other end is no member any more, and never will be.
   void say_removed();
@@ -111,6 +115,7 @@ private:
   void refuse(const std::string& why);
   void send_pong();
   void flush();
+  void flush_after_deferral();
   void watch();
 
   template <class Use>
@@ -130,6 +135,7 @@ private:
   session_owner& owner_;
 
   boost::asio::steady_timer watch_;
+  boost::asio::steady_timer deferral_;
   frame_splitter splitter_;
   std::vector<char> in_;
   clock::time_point began_;
@@ -149,6 +155,7 @@ private:
   std::mutex mutex_; ///< guards what follows
   frame_queue out_;
   bool flushing_ = false;
+  bool deferring_ = false; ///< `deferral_` is running, or about to
   bool closed_ = false;
 
   std::string being_written_;

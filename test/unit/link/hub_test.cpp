@@ -174,6 +174,27 @@ TEST_CASE("frames arrive in order and in both directions") {
   CHECK_FALSE(a.at().send(3, lane::normal, kind, "nobody"));
 }
 
+TEST_CASE("deferred frames keep their order, and arrive without a later frame") {
+  const auto authority = new_authority();
+  node a{1, member(authority, 1)};
+  node b{2, member(authority, 2)};
+  // A ping would take the deferred frames along.
+  a.options.ping_every = b.options.ping_every = 60s;
+  a.start();
+  b.start();
+  connect(a, b);
+  REQUIRE(a.wait_up());
+  REQUIRE(a.at().send_deferred(2, lane::normal, kind, "first"));
+  REQUIRE(a.at().send(2, lane::normal, kind, "second"));
+  REQUIRE(b.wait([&] { return b.frames.size() == 2; }));
+  for (std::size_t count = 3; count < 6; ++count) {
+    REQUIRE(a.at().send_deferred(2, lane::normal, kind, "alone"));
+    REQUIRE(b.wait([&] { return b.frames.size() == count; }));
+  }
+  CHECK(b.frames == std::vector<std::string>{"first", "second", "alone", "alone", "alone"});
+  CHECK_FALSE(a.at().send_deferred(3, lane::normal, kind, "nobody"));
+}
+
 TEST_CASE("a large frame arrives whole, one over the bound of the receiver ends the link") {
   const auto authority = new_authority();
   node a{1, member(authority, 1)};
