@@ -26,6 +26,7 @@ import midnight
 import nodes
 
 TIMEOUT_S = 900
+SETTLE_S = 5
 
 
 @dataclasses.dataclass
@@ -115,6 +116,9 @@ def footprint(fleet: Fleet) -> dict[str, float]:
 
 
 def measure_rest(fleet: Fleet, seconds: float) -> dict[str, float]:
+    # The Raft groups need a few seconds to become quiescent after the last replica has moved.
+    fleet.cluster.wait_until_whole()
+    time.sleep(SETTLE_S)
     meter = Meter(fleet)
     time.sleep(seconds)
     used = meter.read()
@@ -130,7 +134,7 @@ def loop_definition(name: str, steps: int, concurrency: int, journal: pathlib.Pa
             "retry_policy": {"platform_retry_limit": 5,
                              "backoff": {"type": "FIXED_BACKOFF", "platform_retry_backoff_in_secs": 1}}}
     values = {"type": "MAP", "value": {"i": {"type": "LONG_ARRAY", "expression": f"Util.intsBetween(0, {steps}, 1);"}}}
-    return {"properties": {"owner": "bench"},
+    return {"properties": {"owner": "bench", "step_concurrency": concurrency},
             "workflow": {"id": name, "steps": [{"foreach": {"id": "each", "concurrency": concurrency,
                                                             "params": {"loop_params": values}, "steps": [{"step": step}]}}]}}
 

@@ -30,7 +30,8 @@ member_link::member_link(std::vector<std::string> addresses, handlers on)
     on_(std::move(on)),
     hub_({.on_up = [](link::link_no, const std::string&, const std::string&) {},
           .on_frame = std::bind_front(&member_link::on_frame, this),
-          .on_down = std::bind_front(&member_link::on_down, this)}) {
+          .on_down = std::bind_front(&member_link::on_down, this)},
+         link::executor_keepalive) {
   // Each executor has its own order, so that those of a lost member spread over the others.
   for (auto count = addresses_.size(); count > 1; --count)
     std::swap(addresses_[count - 1], addresses_[random_index(count)]);

@@ -22,8 +22,6 @@ using boost::system::error_code;
 constexpr session_limits service_limits{.queue_bytes_max = {std::size_t{1} << 20U,
                                                             2 * service_frame_max, 0},
                                         .frame_max = service_frame_max,
-                                        .ping_every = std::chrono::seconds{1},
-                                        .silence_max = std::chrono::seconds{5},
                                         .handshake_max = std::chrono::seconds{5}};
 
 struct service_hub::impl final : session_owner {
@@ -33,6 +31,7 @@ struct service_hub::impl final : session_owner {
   };
 
   handlers tell;
+  session_limits limits = service_limits;
   asio::io_context context{1};
   tcp::acceptor acceptor{context};
   std::size_t links_max = 0;
@@ -67,7 +66,7 @@ struct service_hub::impl final : session_owner {
     error_code ignored;
     auto address = socket.remote_endpoint(ignored).address().to_string();
     const auto made = std::make_shared<session>(std::move(socket), tls.get(), as, own, node_no{0},
-                                                service_limits, *this);
+                                                limits, *this);
     links[number] = made;
     facts[made.get()] = {number, std::move(address)};
     made->start();
@@ -136,8 +135,10 @@ struct service_hub::impl final : session_owner {
   }
 };
 
-service_hub::service_hub(handlers tell) : impl_(std::make_shared<impl>()) {
+service_hub::service_hub(handlers tell, keepalive timing) : impl_(std::make_shared<impl>()) {
   impl_->tell = std::move(tell);
+  impl_->limits.ping_every = timing.ping_every;
+  impl_->limits.silence_max = timing.silence_max;
   thread_ = std::thread{[kept = impl_] { kept->run(); }};
 }
 

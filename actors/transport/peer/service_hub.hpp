@@ -14,6 +14,15 @@ namespace tutti::link {
 
 using link_no = std::uint64_t;
 
+/// The side that dials pings. Each side closes a link that has been silent for `silence_max`.
+struct keepalive {
+  std::chrono::milliseconds ping_every{1'000};
+  std::chrono::milliseconds silence_max{5'000};
+};
+
+/// Executors are many, and their heartbeats also show whether a member responds.
+inline constexpr keepalive executor_keepalive{std::chrono::seconds{3}, std::chrono::seconds{9}};
+
 /// Links between services and nodes, for either side: a node listens, a service dials. Frames go
 /// both ways on one connection. It has a thread of its own; any thread may call it.
 class service_hub {
@@ -28,7 +37,7 @@ public:
     std::function<void(link_no, const join_request&)> on_join{};
   };
 
-  explicit service_hub(handlers tell);
+  explicit service_hub(handlers tell, keepalive timing = {});
   service_hub(const service_hub&) = delete;
   service_hub& operator=(const service_hub&) = delete;
 
