@@ -15,6 +15,21 @@ rocksdb::Slice slice(std::string_view bytes) {
   return {bytes.data(), bytes.size()};
 }
 
+/// The memtable starts each search at the last row inserted into the same table, so a large write
+/// is faster in key order. Changes of one row keep their order, and so does a write that erases a
+/// range.
+std::vector<const row_op*> in_insertion_order(const std::vector<row_op>& rows) {
+  constexpr std::size_t sorted_rows_min = 64;
+  std::vector<const row_op*> out;
+  out.reserve(rows.size());
+  for (const auto& row : rows)
+    out.push_back(&row);
+  const auto erases_range = [](const row_op& row) { return row.what == row_op::kind::erase_range; };
+  if (rows.size() >= sorted_rows_min && std::ranges::none_of(rows, erases_range))
+    std::ranges::stable_sort(out, {}, &row_op::key);
+  return out;
+}
+
 } // namespace
 
 void rocks_batch::note(const rocksdb::Status& ok) {
@@ -31,8 +46,8 @@ status rocks_batch::outcome() const {
 void rocks_batch::add(const shard_write& write, generation_no generation,
                       const shard_position& before, const shard_position& after) {
   change_log(write, before, after);
-  for (const auto& op : write.apply)
-    apply(write.shard, generation, op);
+  for (const auto* op : in_insertion_order(write.apply))
+    apply(write.shard, generation, *op);
   put_position(write.shard, before, after);
 }
 
