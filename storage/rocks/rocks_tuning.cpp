@@ -5,9 +5,13 @@
 
 #include <rocksdb/convenience.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/listener.h>
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 #include <rocksdb/table_properties.h>
+
+#include <sys/resource.h>
+#include <unistd.h>
 
 #include <algorithm>
 
@@ -78,6 +82,18 @@ public:
   }
 };
 
+/// Lets a burst of work go before compactions, which then merge more tables at a time. RocksDB's
+/// own setting for this is the lowest priority, at which busy step processes would stall the
+/// writes.
+class compaction_priority final : public rocksdb::EventListener {
+public:
+  void OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override {
+    constexpr int niceness = 10;
+    // It fails only if the thread has a lower priority already.
+    static_cast<void>(::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), niceness));
+  }
+};
+
 } // namespace
 
 rocksdb::DBOptions database_options(const rocks_options& options) {
@@ -101,6 +117,7 @@ rocksdb::DBOptions database_options(const rocks_options& options) {
   out.db_write_buffer_size = options.write_buffer_bytes;
   out.max_total_wal_size = options.wal_bytes_max;
   out.max_background_jobs = options.background_jobs;
+  out.listeners.push_back(std::make_shared<compaction_priority>());
   out.max_open_files = options.open_files_max;
   // Each of the 64 parts of the table cache rounds its share up, which would overrun a low limit.
   if (options.open_files_max < rocks_options{}.open_files_max)
