@@ -145,6 +145,14 @@ def test_logs_are_readable_while_the_step_runs_and_after_the_executor_is_gone(me
     assert 0 < dropped < len(expected) - 1_000_000
 
 
+def test_a_stored_log_is_searched_across_the_boundaries_of_its_pieces(member, shared):
+    run = Run(member, job("seq 400000")).succeeded()
+    assert len(log_piece(run, "offset=1048570&limit=100")["text"]) == 100
+    assert member.get(f"{run.path}/logs?limit=1")["match_count"] == 400_000
+    found = member.tutti("logs", f"{run.name}/1/a", "--find", "1656").stdout.split()
+    assert found == [line for line in map(str, range(1, 400_001)) if "1656" in line]
+
+
 def test_steps_wait_for_an_executor_with_their_labels_and_appear_in_the_queue(member, shared, start_executor):
     runs = [Run(member, job("true", node_labels=["gpu"])) for _ in range(3)]
     eventually(lambda: member.get("/executors")["queue"]["waiting"] == 3)

@@ -82,6 +82,20 @@ result<T> read_archive_record(const model::log_archive& archive, engine::blob_cl
   return bytes ? model::decode<T>(*bytes) : bytes.error();
 }
 
+/// Extends `out` to at most `limit` bytes. Returns false if dropped bytes lie between the two.
+bool append_record(log_piece& out, const log_piece& record, std::int64_t limit) {
+  if (out.text.empty())
+    out.offset = std::max(out.offset, record.offset);
+  const auto start = out.offset + std::ssize(out.text) - record.offset;
+  if (start < 0)
+    return false;
+  out.text.append(record.text, static_cast<std::size_t>(std::min(start, std::ssize(record.text))),
+                  static_cast<std::size_t>(limit - std::ssize(out.text)));
+  // The first mark of a record may repeat the last one of the record before, which is harmless.
+  out.time_marks.insert(out.time_marks.end(), record.time_marks.begin(), record.time_marks.end());
+  return true;
+}
+
 } // namespace
 
 std::int64_t log_size(const log_reader& read) {
@@ -114,27 +128,22 @@ result<log_piece> read_log_archive(const model::log_archive& archive, engine::bl
                                                         total - archive.index_position);
   if (!index)
     return index.error();
-  std::int64_t size = 0;
-  const archive_entry* found = nullptr;
+  log_piece out{.offset = offset};
+  auto is_complete = false;
   for (const auto& entry : index->entries) {
     if (entry.of_stderr != of_stderr)
       continue;
-    size = entry.end_offset;
-    if (!found && offset < entry.end_offset)
-      found = &entry;
+    out.size = entry.end_offset;
+    if (is_complete || entry.end_offset <= offset)
+      continue;
+    const auto record = read_archive_record<log_piece>(archive, blobs, entry.position,
+                                                       entry.length);
+    if (!record)
+      return record.error();
+    is_complete = !append_record(out, *record, limit) || std::ssize(out.text) == limit;
   }
-  if (!found)
-    return log_piece{.offset = offset, .size = size};
-  auto piece = read_archive_record<log_piece>(archive, blobs, found->position, found->length);
-  if (!piece)
-    return piece;
-  const auto before = std::clamp<std::int64_t>(offset - piece->offset, 0, std::ssize(piece->text));
-  piece->text = piece->text.substr(static_cast<std::size_t>(before),
-                                   static_cast<std::size_t>(limit));
-  piece->offset += before;
-  piece->skipped = piece->offset - offset;
-  piece->size = size;
-  return piece;
+  out.skipped = out.offset - offset;
+  return out;
 }
 
 } // namespace tutti::actors

@@ -6,7 +6,7 @@
 #include <functional>
 
 /// The logs of a job that ran on an executor. An archive is a sequence of stored `log_piece`
-/// records, followed by their index, so a read needs only the index and one piece.
+/// records, followed by their index, so a read needs only the index and the pieces it returns.
 namespace tutti::actors {
 
 /// An attempt's row holds logs up to this size, and this much of the end of a stream otherwise.
@@ -25,7 +25,8 @@ model::log_archive archive_log_tail(const log_reader& read);
 result<std::int64_t> write_log_archive(const log_reader& read,
                                        const std::function<status(std::string_view)>& write);
 
-/// Reads from `offset` on, at most to the end of one piece. May block on the blob store.
+/// Reads `limit` bytes from `offset` on, or up to the next dropped range or the end, as from the
+/// files of a member. May block on the blob store.
 result<jobs::pool::log_piece> read_log_archive(const model::log_archive& archive,
                                                engine::blob_client& blobs, bool of_stderr,
                                                std::int64_t offset, std::int64_t limit);
