@@ -34,5 +34,5 @@ export interface Attempt extends RunRef {
   artifacts?: { maestro_kubernetes?: { execution_output?: string }; tutti_data?: unknown };
   worker?: { name?: string; progress?: number; message?: string; external_id?: string };
   traceback?: string;
-  process?: { node: number; cpu_ms?: number; peak_memory_bytes?: number };
+  process?: { node: number; executor?: string; cpu_ms?: number; peak_memory_bytes?: number };
 }

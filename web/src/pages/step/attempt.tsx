@@ -24,6 +24,9 @@ export function Attempts({ shown, last }: { shown: Attempt; last: Attempt }) {
   );
 }
 
+const hostOf = ({ node, executor }: NonNullable<Attempt['process']>) =>
+  executor ? `executor ${executor}` : `node ${node}`;
+
 function Tab({ number, last, current }: { number: number; last: Attempt; current: boolean }) {
   const past = number < last.step_attempt_id;
   const { data } = useApi<Attempt>(past && `${stepPath(last, last.step_id)}/attempts/${number}`, {
@@ -39,7 +42,7 @@ function Tab({ number, last, current }: { number: number; last: Attempt; current
         <div className="note">
           <Time at={state.start_time ?? state.create_time} format={clockSeconds} />
           {state.start_time && state.end_time && `, ${duration(state.end_time - state.start_time)}`}
-          {process && ` on node ${process.node}`}
+          {process && ` on ${hostOf(process)}`}
         </div>
       )}
     </a>
@@ -110,7 +113,7 @@ export function Facts({
         <Panel
           className="grow"
           title={attempt.worker ? 'Worker' : 'Process'}
-          aside={process && `node ${process.node}`}
+          aside={process && hostOf(process)}
         >
           {attempt.worker && <WorkerJob attempt={attempt} />}
           {process?.cpu_ms !== undefined && end_time && (
