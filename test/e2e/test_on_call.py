@@ -4,6 +4,7 @@ import contextlib
 import datetime
 import http.client
 import json
+import re
 import shlex
 
 import pytest
@@ -132,6 +133,7 @@ def test_pages_of_runs_hold_each_run_once_and_stop_ends_them_all(node):
             info = page["page_info"]
         assert seen == expected
     eventually(lambda: "waiting for signal [never]" in text(node, "ps"))
+    assert not re.search(r" (\S+): \1: ", text(node, "ps"))
     eventually(lambda: "wild/1, wild/2" in text(node, "late", "wild"))
     node.tutti("stop", "wild", "--all")
     settle(node, "wild")

@@ -201,7 +201,9 @@ std::string reasons_table(const json_value& answer, const std::string& step_id, 
 /// What an active run is doing, and in which step.
 std::string activity_text(const json_value& run) {
   const auto step = one_line(text_of(run, "step_id"));
-  return step.empty() ? message_of(run) : step + ": " + message_of(run);
+  const auto message = message_of(run);
+  // The unfiltered list has the step in the message of a run that waits.
+  return step.empty() || message.starts_with(step + ": ") ? message : step + ": " + message;
 }
 
 } // namespace
