@@ -45,7 +45,11 @@ def test_a_restored_node_has_runs_and_blobs_and_works_after_it_is_resumed(saved,
     rejected = node.call("POST", "/workflows/orders/versions/active/actions/start", MANUAL)
     assert rejected.status == 412
     assert "tutti cluster resume" in rejected.json["message"]
+    item, = node.get("/attention?workflow=orders")["elements"]
+    assert (item["kind"], item["command"]) == ("cluster_paused", "tutti cluster resume")
+    assert "next: tutti cluster resume" in " ".join(node.tutti("attention", "-o", "text").stdout.split())
     assert json.loads(node.tutti("cluster", "resume").stdout) == {"was_paused": True}
+    assert node.get("/attention")["elements"] == []
     assert run_instance(node, "orders").endswith("/2")
     assert node.ok("POST", "/cluster/resume") == {"was_paused": False}
 

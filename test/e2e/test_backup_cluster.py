@@ -66,6 +66,7 @@ def test_a_backup_under_load_restores_into_a_new_cluster(start_cluster, tmp_path
 
     new = start_cluster(make_node=make_node)
     assert new[2].get("/backups/status")["paused"]
+    assert new[2].get("/attention")["elements"][0]["kind"] == "cluster_paused"
     new[2].tutti("cluster", "resume")
     assert {final_status(new[1], "orders", instance) for instance in instances} == {"SUCCEEDED"}
     assert verified_replicas(new[0]) == 12

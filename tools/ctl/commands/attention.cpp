@@ -15,7 +15,9 @@ list_row attention_row(const json_value& x) {
     why += " (" + counted(number_of(x, "count"), "event") + " in total)";
   if (const auto next = text_of(x, "command"); why.find(next) == std::string::npos)
     why += "; next: " + next;
-  const auto name = text_of(x, "source") + text_of(x, "sink");
+  const auto name = text_of(x, "kind") == "cluster_paused"
+                      ? std::string{"cluster"}
+                      : text_of(x, "source") + text_of(x, "sink");
   return {text_of(x, "kind"), name.empty() ? run_label(x) : name, time_cell(x, "since"), why};
 }
 

@@ -2,6 +2,7 @@
 #include "runtime/base/wait_reasons.hpp"
 #include "runtime/cron/due.hpp"
 #include "runtime/engine/breakpoint/state.hpp"
+#include "runtime/engine/census/pause.hpp"
 #include "runtime/engine/views/sinks/sinks.hpp"
 #include "runtime/engine/views/sources/sources.hpp"
 #include "runtime/engine/views/survey/approvals.hpp"
@@ -29,6 +30,7 @@ public:
   attention_list(const shard_reader& from, const query& asked) : read_(from), asked_(asked) {}
 
   json_result make() {
+    add_cluster_pause();
     add_failures();
     for (const auto* result : {"failure", "success"})
       each_workflow(rows::facet_prefix(facet::failed_hook, result),
@@ -86,6 +88,21 @@ private:
     if (out)
       for (const auto& x : members)
         (*out)[x.key()] = x.value();
+  }
+
+  /// The pause blocks every workflow, so it is listed for all callers and with any filter.
+  void add_cluster_pause() {
+    // Shard 0 is resumed last.
+    const auto row = read_.take(read_.from.rows(0).get(pause_key));
+    if (!row || !row->has_value())
+      return;
+    listed_.emplace("cluster_paused", "");
+    if (elements_.size() < asked_.first)
+      elements_.push_back(
+        json::object{{"kind", "cluster_paused"},
+                     {"workflow_id", ""},
+                     {"message", "the cluster is paused after a restore, so no work runs"},
+                     {"command", "tutti cluster resume"}});
   }
 
   void add_failures() {

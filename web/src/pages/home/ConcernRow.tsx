@@ -35,6 +35,7 @@ function verdict(concern: Concern): [Kind, string] {
       return ['wait', 'No worker'];
     case 'breakpoint':
       return ['pause', 'At a breakpoint'];
+    case 'cluster_paused':
     case 'paused':
       return ['pause', 'Paused'];
   }
@@ -75,9 +76,10 @@ export function ConcernRow({ concern, gone }: { concern: Concern; gone: boolean 
     command,
   } = concern;
   const run = workflow_instance_id ? { workflow_id, workflow_instance_id } : undefined;
-  const name = run ? `${workflow_id}/${workflow_instance_id}` : (source ?? sink ?? workflow_id);
+  let name = run ? `${workflow_id}/${workflow_instance_id}` : (source ?? sink ?? workflow_id);
   let href = run ? runHref(run) : workflowHref(workflow_id);
   if (!workflow_id) href = source ? '/admin/sources' : '/admin/sinks';
+  if (concern.kind === 'cluster_paused') [name, href] = ['Cluster', '/cluster'];
   return (
     <AttentionRow
       name={name}

@@ -28,6 +28,7 @@ export interface ListedRun extends RunRef, Remedy {
 
 export interface Concern extends Partial<ListedRun> {
   kind:
+    | 'cluster_paused'
     | 'failed'
     | 'hook_failed'
     | 'failing'
@@ -40,7 +41,7 @@ export interface Concern extends Partial<ListedRun> {
     | 'approval'
     | 'source'
     | 'sink';
-  /** Empty for a source or a sink. */
+  /** Empty for a source, a sink or the cluster. */
   workflow_id: string;
   source?: string;
   sink?: string;
