@@ -95,6 +95,14 @@ def test_a_damaged_backup_is_rejected_with_the_name_of_the_file(saved, tmp_path,
     assert not files_in(tmp_path / "data")
 
 
+def test_backups_are_listed_without_a_server_even_if_one_is_damaged(saved, tmp_path):
+    manifests = shutil.copytree(saved.place / "manifests", tmp_path / "copy/manifests")
+    (manifests / saved.backup["name"]).write_text("")
+    listed = offline(tmp_path, "restore", "--from", "copy", "--list")["elements"]
+    assert [backup["name"] for backup in listed] == [path.name for path in reversed(files_in(manifests))]
+    assert "takes no --data" in offline(tmp_path, "restore", "--from", "copy", "--list", "--data", "data", code=2)
+
+
 def test_a_new_backup_does_not_reuse_a_damaged_file(saved, tmp_path):
     place = shutil.copytree(saved.place, tmp_path / "backups")
     for path in files_in(place / "sets/1/rows"):

@@ -1,3 +1,4 @@
+#include "actors/admin/backup/catalog.hpp"
 #include "actors/admin/backup/data_directory.hpp"
 #include "runtime/engine/record/state.hpp"
 #include "runtime/engine/rows/rows.hpp"
@@ -52,7 +53,39 @@ status restore_data_directory(const invocation& call) {
   return unit{};
 }
 
+/// Reads no manifest, so that a damaged backup does not hide the others.
+status print_restore_points(const invocation& call) {
+  const auto source = open_backup_location(call, call.given.text("from"));
+  if (!source)
+    return source.error();
+  const auto names = backup::list_backups(**source);
+  if (!names)
+    return names.error();
+  const auto location = (*source)->describe({});
+  boost::json::array elements;
+  table shown{{"NAME", "TIME"}, {}};
+  for (auto name = names->rbegin(); name != names->rend(); ++name) {
+    const auto label = backup::to_string(*name);
+    elements.push_back(boost::json::object{{"name", label}, {"time", name->time}});
+    shown.rows.push_back({label, time_text(name->time)});
+  }
+  const boost::json::object page{{"from", location}, {"elements", std::move(elements)}};
+  print(call, page,
+        names->empty() ? "No backups in " + one_line(location) + ".\n" : render(shown, call.how));
+  return unit{};
+}
+
+exit_code handle_restore_list(const invocation& call) {
+  if (call.given.text("from").empty() || call.given.has("data") || call.given.has("at")
+      || call.given.has("blob-store"))
+    return report_usage(call, "--list needs --from, and takes no --data, --at or --blob-store");
+  const auto ok = print_restore_points(call);
+  return ok ? exit_code::ok : report_file_error(call, ok.error());
+}
+
 exit_code handle_restore(const invocation& call) {
+  if (call.given.has("list"))
+    return handle_restore_list(call);
   if (call.given.text("from").empty() || call.given.text("data").empty())
     return report_usage(call, "--from and --data are required");
   const auto ok = restore_data_directory(call);
@@ -66,15 +99,17 @@ command restore_command() {
     .name = "restore",
     .group = command_group::administration,
     .summary = "build a data directory from a backup",
-    .flags = with_s3_flags(
-      {{"from", 0, "PLACE", "directory or s3://BUCKET/PREFIX with backups"},
-       {"at", 0, "TIME", "2026-12-03T18:00 (UTC), 2h or a backup; default: newest"},
-       {"data", 0, "DIR", "new or empty data directory"},
-       {"blob-store", 0, "PLACE", "where the blobs go; default: the data directory"}}),
+    .flags
+    = with_s3_flags({{"from", 0, "PLACE", "directory or s3://BUCKET/PREFIX with backups"},
+                     {"at", 0, "TIME", "2026-12-03T18:00 (UTC), 2h or a backup; default: newest"},
+                     {"data", 0, "DIR", "new or empty data directory"},
+                     {"blob-store", 0, "PLACE", "where the blobs go; default: the data directory"},
+                     {"list", 0, "", "only list the backups, newest first"}}),
     .help = "  Needs no server. The result is one paused node that others can join.\n"
             "  Start it, and then run 'tutti cluster resume'.\n",
     .examples = "  tutti restore --from /mnt/backups/tutti --data /var/lib/tutti\n"
-                "  tutti restore --from s3://backups/tutti --at 2h --data drill\n",
+                "  tutti restore --from s3://backups/tutti --at 2h --data drill\n"
+                "  tutti restore --from s3://backups/tutti --list\n",
     .run = handle_restore,
   };
 }
