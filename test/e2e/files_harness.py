@@ -10,6 +10,7 @@ import zipfile
 
 from harness import PATIENCE, eventually
 from isolation_harness import definition
+from login_harness import LoginNode, bearer
 
 NUMBERS = itertools.count()
 
@@ -34,7 +35,8 @@ def upload(node, workflow, content):
     def put():
         connection = http.client.HTTPConnection(node.address, timeout=PATIENCE)
         path = f"/api/v3/workflows/{workflow}/blobs/{hashlib.sha256(content).hexdigest()}"
-        connection.request("PUT", path, content, {"user": "ana", "Content-Type": "application/octet-stream"})
+        caller = bearer(node.admin_token) if isinstance(node, LoginNode) else {"user": "ana"}
+        connection.request("PUT", path, content, caller | {"Content-Type": "application/octet-stream"})
         status = connection.getresponse().status
         connection.close()
         return status

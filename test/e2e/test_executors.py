@@ -201,6 +201,20 @@ def test_a_restarted_executor_adopts_its_running_step(member, start_executor, ga
     assert len(gate.starts()) == 1
 
 
+def test_a_stop_reaches_a_step_although_its_member_and_its_executor_restart(start_node, start_executor, gate):
+    node = start_node("--shards", 1, *executor_port())
+    executor = start_executor([node])
+    run = Run(node, gate.job())
+    eventually(lambda: status(run) == "RUNNING" and gate.starts())
+    executor.stop()
+    node.ok("PUT", f"/workflows/{run.name}/instances/1/actions/stop")
+    node.stop(signal.SIGKILL)
+    run.node = start_node(*node.options, folder=node.folder)
+    start_executor([run.node], directory=executor.directory)
+    assert run.wait() == "STOPPED"
+    assert (run.log(), len(gate.starts())) == ("waiting\n", 1)
+
+
 def test_the_attempt_of_a_lost_executor_fails_and_is_retried_elsewhere(start_node, start_executor, gate):
     node = start_node("--shards", 1, *executor_port(), "--executor-lease", "10s")
     lost = start_executor([node])
