@@ -153,6 +153,17 @@ def test_a_stored_log_is_searched_across_the_boundaries_of_its_pieces(member, sh
     assert found == [line for line in map(str, range(1, 400_001)) if "1656" in line]
 
 
+def test_the_queue_names_a_feature_that_all_executors_lack(tmp_path, start_executor):
+    alone = Node(tmp_path, "--shards", 1, *executor_port())
+    try:
+        start_executor([alone], "--podman", "none").wait_until_listed(alone)
+        Run(alone, job("true", container={"image": "example/etl:1"}))
+        eventually(lambda: alone.get("/executors")["queue"]["waiting"] == 1)
+        assert "with [tutti:container images]: 1 step" in alone.tutti("executor", "list", "-o", "text").stdout
+    finally:
+        alone.stop()
+
+
 def test_steps_wait_for_an_executor_with_their_labels_and_appear_in_the_queue(member, shared, start_executor):
     runs = [Run(member, job("true", node_labels=["gpu"])) for _ in range(3)]
     eventually(lambda: member.get("/executors")["queue"]["waiting"] == 3)

@@ -4,6 +4,8 @@
 #include "actors/executors/pool/log_archive.hpp"
 #include "actors/executors/pool/pool_handle.hpp"
 
+#include <boost/json/value_from.hpp>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -50,7 +52,7 @@ boost::json::object executor_queue_json(const std::vector<jobs::pool::slot_deman
   std::int64_t oldest_ms = 0;
   for (const auto& lane : lanes) {
     const auto waited_ms = std::max<std::int64_t>(0, now - lane.since);
-    by_labels.push_back(boost::json::object{{"labels", user_labels_json(lane.what.labels)},
+    by_labels.push_back(boost::json::object{{"labels", boost::json::value_from(lane.what.labels)},
                                             {"waiting", lane.count},
                                             {"oldest_wait_ms", waited_ms}});
     waiting += lane.count;

@@ -20,6 +20,13 @@ constexpr std::size_t demand_lanes_max = 256;
 constexpr std::size_t open_log_reads_max = 1000;
 constexpr std::int64_t log_read_timeout_ms = 4000;
 
+bool all_lack(const std::vector<pool::executor_info>& executors, const std::string& label) {
+  return !executors.empty() && std::ranges::none_of(executors, [&](const auto& executor) {
+    return std::find(executor.labels.begin(), executor.labels.end(), label)
+           != executor.labels.end();
+  });
+}
+
 } // namespace
 
 bool executor_pool::is_idle() const {
@@ -165,8 +172,8 @@ pool_status executor_pool::status() const {
     lanes.push_back(std::move(lane));
   std::map<std::vector<std::string>, pool::slot_demand> by_labels;
   for (auto& lane : lanes) {
-    std::erase_if(lane.what.labels, [](const std::string& label) {
-      return label.starts_with(model::node_feature::prefix);
+    std::erase_if(lane.what.labels, [&](const std::string& label) {
+      return label.starts_with(model::node_feature::prefix) && !all_lack(out.executors, label);
     });
     auto& sum = by_labels[lane.what.labels];
     sum.what.labels = lane.what.labels;

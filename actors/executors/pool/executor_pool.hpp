@@ -60,7 +60,9 @@ struct executor_connection {
 /// The executors and the waiting jobs of the whole cluster.
 struct pool_status {
   std::vector<jobs::pool::executor_info> executors{};
-  std::vector<jobs::pool::slot_demand> waiting{}; ///< one entry for each set of labels
+  /// One entry for each set of labels. A feature, such as sandboxes, counts as a label only if all
+  /// executors lack it.
+  std::vector<jobs::pool::slot_demand> waiting{};
 };
 
 /// A member's side of executor nodes. It grants the slots of the executors that are connected here

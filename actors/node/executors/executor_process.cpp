@@ -220,6 +220,11 @@ status executor_process::launch(const jobs::pool::run_request& request, std::int
                                 bool login_required) {
   const auto& job = request.order.job;
   login_required_ = login_required;
+  if (job.isolation.sandbox && options_.sandbox == "off" && !std::exchange(sandbox_warned_, true))
+    log::warning("sandbox-required",
+                 {{"step", to_string(request.order.step)},
+                  {"why", "the step or the members' options require a sandbox, which overrides "
+                          "this executor's option sandbox=off"}});
   auto limits = job_limits_of(options_);
   limits.lease_ms = lease_ms;
   auto spec = staged_spec_of(request.order, limits, executor_stop_grace_ms);

@@ -79,6 +79,7 @@ private:
   std::shared_ptr<credential_runner> launcher_;
   std::optional<job_agent> agent_;
   std::atomic<bool> login_required_{false};
+  bool sandbox_warned_ = false;
   std::atomic<bool> stopping_{false};
   std::uint64_t tick_series_ = 0; ///< timers of earlier series are ignored
   std::int64_t connected_ms_ = 0;

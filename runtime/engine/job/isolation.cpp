@@ -193,7 +193,7 @@ result<std::string> isolate(launch_job& job, const step_memory& memory,
       "sandbox and container apply only as params of the step itself, not of its workflow or loop"};
   if (!asks_itself && !asked.sandbox && !asked.run_as.empty())
     return std::string{
-      "run_as has no effect: the server does not isolate steps, see its option run-as"};
+      "run_as has no effect unless the node that runs the step isolates it; see the option run-as"};
   return std::string{};
 }
 
