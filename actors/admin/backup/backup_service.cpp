@@ -11,6 +11,8 @@
 #include <boost/json/serialize.hpp>
 
 #include <fmt/format.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 namespace tutti::backup {
 
@@ -96,6 +98,9 @@ status backup_service::start() {
 }
 
 void backup_service::maintain() {
+  // Requests go before backups. It fails only if the thread has a lower priority already.
+  constexpr int niceness = 10;
+  static_cast<void>(::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), niceness));
   const std::chrono::milliseconds interval{continuous_ ? 250 : 60'000};
   std::unique_lock guard{lock_};
   while (!stopped_.wait_for(guard, interval, [this] { return stopping_.load(); })) {
