@@ -7,14 +7,19 @@ set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)
 
 # Each unit instantiates the same templates, so a few large units compile much faster in total than many small ones.
 # Small units compile faster after a change to one file.
+# The compiler needs 4 GB for a typical large unit, so they are the default only if two fit in memory.
+cmake_host_system_information(RESULT memory_mb QUERY TOTAL_PHYSICAL_MEMORY)
+math(EXPR compile_jobs "(${memory_mb} + 500) / 4000")
+set(large_units_fit OFF)
+if(compile_jobs GREATER_EQUAL 2)
+  set(large_units_fit ON)
+endif()
 include(CMakeDependentOption)
-cmake_dependent_option(TUTTI_LARGE_UNITS "Compile each library as a few large units" ON CMAKE_UNITY_BUILD OFF)
+cmake_dependent_option(TUTTI_LARGE_UNITS "Compile each library as a few large units" ${large_units_fit}
+  CMAKE_UNITY_BUILD OFF)
 if(TUTTI_LARGE_UNITS)
   set(CMAKE_UNITY_BUILD_BATCH_SIZE 64)
-  # The compiler needs up to 3 GB for a large unit.
-  cmake_host_system_information(RESULT memory_mb QUERY TOTAL_PHYSICAL_MEMORY)
   cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
-  math(EXPR compile_jobs "(${memory_mb} + 500) / 3500")
   if(compile_jobs LESS 1)
     set(compile_jobs 1)
   elseif(compile_jobs GREATER cores)
