@@ -1,6 +1,3 @@
-# Tests run once, so the time to compile them counts for more than their speed.
-add_compile_options($<$<CONFIG:Dev>:-Og>)
-
 # What every test program has: doctest's main, and where sources and programs lie.
 add_library(tutti_test_main OBJECT main.cpp support/places.cpp support/skip.cpp)
 target_link_libraries(tutti_test_main PUBLIC tutti_flags doctest::doctest)
