@@ -92,7 +92,7 @@ int run(int argc, char** argv) {
   auto broken = given["break"].as<std::string>();
   const auto only = given["only"].as<std::string>();
   const auto only_flag = only.empty() ? "" : " --only " + only;
-  constexpr auto nodes_max = 9;
+  constexpr auto nodes_max = 15;
   options.nodes = given["nodes"].as<int>();
   if (given.count("help") > 0 || options.nodes < 1 || options.nodes > nodes_max
       || (options.nodes > 1 && given.count("sweep") > 0)
