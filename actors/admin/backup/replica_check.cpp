@@ -154,17 +154,29 @@ private:
 
 result<replica_findings> check_replicas(actors::node& owner, replica_access& replicas,
                                         const std::atomic<bool>& stopping) {
-  replica_checker checker{replicas, stopping};
+  constexpr int attempts_max = 4;
+  replica_findings total;
   auto voters = find_voters(owner);
   for (shard_no shard = 0; shard < owner.shards(); ++shard) {
     if (stopping)
       return error{ec::unavailable, "this node is shutting down"};
-    // Its leadership may have been moving during the survey.
-    if (voters[shard].empty() && owner.serving())
+    replica_findings found;
+    for (int attempt = 0; attempt < attempts_max; ++attempt) {
+      const auto checked = voters[shard];
+      replica_checker checker{replicas, stopping};
+      checker.check(shard, checked);
+      found = std::move(checker.findings);
+      if (found.problems.empty() || !owner.serving())
+        break;
+      // The shard's replicas or its leadership may have moved since the survey.
       voters = find_voters(owner);
-    checker.check(shard, voters[shard]);
+      if (voters[shard] == checked)
+        break;
+    }
+    total.replicas += found.replicas;
+    total.problems.insert(total.problems.end(), found.problems.begin(), found.problems.end());
   }
-  return std::move(checker.findings);
+  return total;
 }
 
 } // namespace tutti::backup
