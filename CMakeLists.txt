@@ -77,3 +77,5 @@ include(CTest)
 if(BUILD_TESTING)
   add_subdirectory(test)
 endif()
+
+tutti_compile_edited_files_alone(${PROJECT_SOURCE_DIR})
