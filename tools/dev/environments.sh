@@ -1,0 +1,27 @@
+# shellcheck shell=bash
+# Python environments under build/, for scripts that run in the root of the checkout.
+
+# The uv of tools/dev/uv.txt, in build/uv.
+install_uv() {
+  cmp -s tools/dev/uv.txt build/uv/installed.txt && return
+  echo "== installing uv into build/uv"
+  python3 -m venv --clear build/uv
+  build/uv/bin/pip install --quiet --disable-pip-version-check -r tools/dev/uv.txt
+  cp tools/dev/uv.txt build/uv/installed.txt
+}
+
+# make_environment NAME [OPTION...] installs tools/dev/NAME.txt into build/NAME. The options go to `uv pip install`.
+# An environment that sandboxed steps use needs --compile-bytecode, because they cannot write to it.
+make_environment() {
+  local folder=build/$1 list=tools/dev/$1.txt
+  shift
+  cmp -s "$list" "$folder/installed.txt" && return
+  install_uv
+  echo "== installing $list into $folder"
+  rm -rf "$folder"
+  python3 -m venv --without-pip "$folder"
+  # uv does not read pip's settings, so pass on the index of a machine that has its own.
+  local index=${UV_DEFAULT_INDEX:-${PIP_INDEX_URL:-$(build/uv/bin/pip config get global.index-url 2>/dev/null || true)}}
+  build/uv/bin/uv pip install --quiet --no-config --python "$folder/bin/python" ${index:+--default-index "$index"} -r "$list" "$@"
+  cp "$list" "$folder/installed.txt"
+}
