@@ -8,7 +8,6 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, TypeVar, cast, overload
 
 from tutti._api.workflow import Workflow
-from tutti._http.async_connection import AsyncConnection
 from tutti._http.connection import Connection
 from tutti._http.protocol import Api
 from tutti._http.settings import load_settings
@@ -18,6 +17,8 @@ from tutti.client._runs import RunOperations, find_run
 
 if TYPE_CHECKING:
     from typing_extensions import Self
+
+    from tutti._http.async_connection import AsyncConnection
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -81,6 +82,8 @@ class AsyncClient:
 
     def __init__(self, server: str | Sequence[str] | None = None, *, context: str | None = None, token: str | None = None,
                  user: str | None = None, retry_timeout: float = 30) -> None:
+        from tutti._http.async_connection import AsyncConnection
+
         self._connection = AsyncConnection(load_settings(server, context=context, token=token, user=user))
         self._api = Api(retry_timeout)
 
