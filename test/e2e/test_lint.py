@@ -1,0 +1,73 @@
+"""The lint and the path analysis find planted defects, also with a cache."""
+
+import os
+import shutil
+import subprocess
+import sys
+
+import pytest
+from harness import ROOT
+
+USE_AFTER_FREE = "int read_back() {\n  auto* value = new int{1};\n  delete value;\n  return *value;\n}\n"
+
+
+class Checkout:
+    def __init__(self, directory):
+        self.directory = directory
+        subprocess.run(["git", "init", "--quiet", directory], check=True)
+        for name in (".clang-tidy", ".clang-format"):
+            shutil.copy(ROOT / name, directory)
+        self.write(".gitignore", "/build/\n")
+        self.write("tools/dev/lint_exempt.txt", "runtime/old.cpp\n")
+        self.write("build/dev/compile_commands.json", "[]")
+
+    def write(self, name, content):
+        (self.directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.directory / name).write_text(content)
+
+    def lint(self, *args):
+        return subprocess.run([sys.executable, ROOT / "tools/dev/lint.py", *args], cwd=self.directory, capture_output=True, text=True,
+                              env=os.environ | {"TUTTI_LINT_CACHE": str(self.directory / "build/cache")}, check=False)
+
+
+@pytest.fixture
+def checkout(tmp_path):
+    return Checkout(tmp_path)
+
+
+def test_the_analysis_finds_a_use_after_free_in_a_file_that_passed_the_lint(checkout):
+    checkout.write("runtime/new.cpp", USE_AFTER_FREE)
+    assert checkout.lint().returncode == 0
+    result = checkout.lint("--analyze")
+    assert result.returncode == 1
+    assert "runtime/new.cpp:4:10: error: Use of memory after it is freed" in result.stdout
+
+
+@pytest.mark.parametrize("name", ["sdk/cpp/src/new.cpp", "sdk/cpp/include/tutti/new.hpp", "examples/service/main.cpp"])
+def test_findings_count_outside_the_server(checkout, name):
+    checkout.write(name, "int badName();\n")
+    result = checkout.lint()
+    assert result.returncode == 1
+    assert f"{name}:1:5: error: invalid case style" in result.stdout
+
+
+def test_exempt_files_stay_exempt(checkout):
+    checkout.write("runtime/old.cpp", USE_AFTER_FREE + "int  badName();\n")
+    checkout.write("runtime/new.cpp", "int good_name();\n")
+    assert checkout.lint().returncode == checkout.lint("--analyze").returncode == 0
+
+
+def test_a_file_is_checked_again_only_if_it_or_something_that_it_includes_has_changed(checkout):
+    checkout.write("config/handle.hpp", "#pragma once\n\nusing handle = int;\n")
+    checkout.write("runtime/user.cpp", '#include "config/handle.hpp"\n\nhandle none() {\n  return 0;\n}\n')
+    checkout.write("runtime/other.cpp", "int good_name();\n")
+    assert checkout.lint().returncode == 0
+    unit = checkout.directory / "build/dev/lint/lint_runtime.cpp"
+    unit.unlink()
+    assert checkout.lint().returncode == 0
+    assert not unit.exists()
+
+    checkout.write("config/handle.hpp", "#pragma once\n\nusing handle = int*;\n")
+    for _ in range(2):
+        assert "runtime/user.cpp:4:10: error: use nullptr" in checkout.lint().stdout
+    assert "other.cpp" not in unit.read_text()

@@ -1,0 +1,125 @@
+"""Runs clang-tidy on the files that have changed since they last passed.
+
+A pass is an empty file in $TUTTI_LINT_CACHE (default ~/.cache/tutti/lint), named by the digest of everything that decides the
+result: the file, the project's files that it includes, the rules, the flags and the version of clang-tidy. Clones share the cache."""
+
+import dataclasses
+import functools
+import hashlib
+import json
+import os
+import pathlib
+import re
+import subprocess
+import time
+from collections import defaultdict
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+
+PROGRAM = "clang-tidy-14"
+INCLUDE_DIRECTORIES = (".", "sdk/cpp/include")
+CACHE = pathlib.Path(os.environ.get("TUTTI_LINT_CACHE") or pathlib.Path.home() / ".cache/tutti/lint")
+UNUSED_DAYS_MAX = 30
+# clang-tidy walks a syntax tree of gigabytes; huge pages save most of its page faults.
+HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}
+
+
+@dataclasses.dataclass(frozen=True)
+class Mode:
+    unit_prefix: str
+    checks: str
+
+
+LINT = Mode("lint_", "-clang-analyzer-*")
+# Clang analyzes the functions of included .cpp files only if the name of the main file contains "UnifiedSource".
+ANALYSIS = Mode("UnifiedSource_", "-*,clang-analyzer-*")
+
+
+def grouped(files: list[str], key: Callable[[str], str]) -> dict[str, list[str]]:
+    """The largest group comes first, so that no core waits for it at the end."""
+    groups: dict[str, list[str]] = defaultdict(list)
+    for name in files:
+        groups[key(name)].append(name)
+    return dict(sorted(groups.items(), key=lambda x: -len(x[1])))
+
+
+def unit_of(name: str) -> str:
+    """The directory whose files are read together with this one. Their names must not clash, even the private ones."""
+    directories = name.split("/")[:-1]
+    if name.endswith("/main.cpp"):
+        return "/".join(directories)
+    return "/".join(directories[:2 if name.startswith("test/") else 1])
+
+
+def compiler_flags(build: pathlib.Path) -> list[str]:
+    """Includes what the build defines, for all targets together."""
+    commands = json.loads((build / "compile_commands.json").read_text())
+    defines = {word for x in commands for word in re.findall(r" (-D\w+(?:=\w+)?)(?= )", x["command"])}
+    return ["-std=c++20", "-Wno-everything", *(f"-I{x}" for x in INCLUDE_DIRECTORIES), *sorted(defines)]
+
+
+@functools.cache
+def scan(name: str) -> tuple[bytes, list[str]]:
+    """The digest of a file, and the project's files that it includes directly."""
+    content = pathlib.Path(name).read_bytes()
+    included = re.findall(r'^\s*#\s*include\s*["<](.+?)[">]', content.decode(), re.MULTILINE)
+    paths = (os.path.normpath(os.path.join(directory, x))
+             for x in included for directory in (os.path.dirname(name), *INCLUDE_DIRECTORIES))
+    return hashlib.sha256(name.encode() + b"\0" + content).digest(), [x for x in paths if os.path.isfile(x)]
+
+
+def cache_entry(name: str, settings: str) -> pathlib.Path:
+    digest = hashlib.sha256(f"{settings}\0{name}".encode())
+    seen, pending = {name}, [name]
+    while pending:
+        content, included = scan(pending.pop())
+        digest.update(content)
+        pending += sorted(set(included) - seen)
+        seen.update(included)
+    return CACHE / digest.hexdigest()
+
+
+def run(unit: pathlib.Path, files: list[str], mode: Mode, flags: list[str]) -> str:
+    """Reads the files as one, as the build does, because most of the time goes into what they include."""
+    unit.parent.mkdir(parents=True, exist_ok=True)
+    sources = [x for x in files if x.endswith(".cpp")] + [x for x in files if x.endswith(".hpp")]
+    unit.write_text("".join(f'#include "{x}" // NOLINT\n' for x in sources))
+    only = json.dumps([{"name": x} for x in files])
+    done = subprocess.run(
+        [PROGRAM, "--quiet", f"--line-filter={only}", "--config-file=.clang-tidy", f"--checks={mode.checks}", str(unit), "--", *flags],
+        env=os.environ | HUGE_PAGES, capture_output=True, text=True, check=False)
+    if done.returncode != 0 or "warning:" in done.stdout:
+        return done.stdout or f"clang-tidy failed on {unit}: {done.stderr}"
+    return ""
+
+
+def remove_unused_entries() -> None:
+    oldest = time.time() - UNUSED_DAYS_MAX * 86400
+    for entry in CACHE.glob("?" * 64):
+        if entry.stat().st_mtime < oldest:
+            entry.unlink(missing_ok=True)
+
+
+def check(files: list[str], build: pathlib.Path, mode: Mode) -> str:
+    """Returns the findings."""
+    flags = compiler_flags(build)
+    version = subprocess.run([PROGRAM, "--version"], capture_output=True, text=True, check=True).stdout.split("Host CPU")[0]
+    settings = json.dumps([version, mode.checks, flags, pathlib.Path(".clang-tidy").read_text()])
+    entries = {name: cache_entry(name, settings) for name in files}
+    CACHE.mkdir(parents=True, exist_ok=True)
+
+    def check_unit(directory: str, names: list[str]) -> str:
+        changed = [x for x in names if not entries[x].exists()]
+        # A template of a header is checked where it is instantiated, so the headers always take part.
+        selected = [x for x in names if x in changed or x.endswith(".hpp")]
+        unit = build / "lint" / f"{mode.unit_prefix}{directory.replace('/', '_')}.cpp"
+        found = run(unit, selected, mode, flags) if changed else ""
+        if not found:
+            for name in names:
+                entries[name].touch()
+        return found
+
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        found = "".join(pool.map(lambda x: check_unit(*x), grouped(files, unit_of).items()))
+    remove_unused_entries()
+    return found
