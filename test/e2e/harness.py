@@ -11,6 +11,7 @@ import signal
 import socket
 import subprocess
 import time
+import warnings
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BIN = pathlib.Path(os.environ.get("TUTTI_BIN", ROOT / "build/dev/bin")).resolve()
@@ -18,6 +19,11 @@ PATIENCE = 120
 # A node that stalls on a busy machine keeps its leads. One that ends is still missed at once.
 CALM_LINKS = ("--link-silence", "10s")
 CALM = (*CALM_LINKS, "--raft-election-timeout", "5s")
+# In a log: a failed assertion, or the report of a sanitizer.
+DEFECT_MARKS = ("broken invariant", "Sanitizer: ", ": runtime error: ")
+# How long a cluster may return 503. While all members run, that is one election with the timing of CALM.
+UNAVAILABLE_SECONDS_MAX = 60
+INTACT_UNAVAILABLE_SECONDS_MAX = 10
 
 
 class NotFoundError(AssertionError):
@@ -67,6 +73,9 @@ class Answer:
 
 
 class Node:
+    cluster = None
+    was_frozen = False
+
     def __init__(self, folder, *options):
         self.folder = folder
         self.options = options
@@ -88,19 +97,29 @@ class Node:
         finally:
             self.process.kill()
             self.process.stdout.close()
-        assert "broken invariant" not in self.log.read_text()
+        log = self.log.read_text()
+        assert not any(mark in log for mark in DEFECT_MARKS), log
 
     def freeze(self):
         """Returns when all its threads stand still."""
+        self.was_frozen = True
         self.process.send_signal(signal.SIGSTOP)
         os.waitid(os.P_PID, self.process.pid, os.WSTOPPED)
 
-    def served(self, ask, is_turned_away):
-        """A member of a cluster tells clients to ask again when a lead moves under their request."""
-        deadline = time.monotonic() + 60
-        while is_turned_away(answer := ask()) and "--listen" in self.options and time.monotonic() < deadline:
+    def served(self, request, is_unavailable):
+        """Repeats a request that a member rejects during a change of leadership.
+
+        If the test has stopped no member, the repetition is reported as a warning, and an outage fails the test."""
+        start = time.monotonic()
+        while is_unavailable(response := request()) and "--listen" in self.options:
+            waited = time.monotonic() - start
+            if self.cluster is not None and self.cluster.is_intact():
+                assert waited < INTACT_UNAVAILABLE_SECONDS_MAX, f"an intact cluster is unavailable: {response}"
+                warnings.warn("a request to an intact cluster had to be repeated", stacklevel=1)
+            if waited >= UNAVAILABLE_SECONDS_MAX:
+                break
             time.sleep(0.05)
-        return answer
+        return response
 
     def call(self, method, path, body=None, headers=None, base="/api/v3"):
         """A body that is no text goes as JSON."""
@@ -172,6 +191,7 @@ class Cluster(list):
         self.options += timing
         self.make_node = make_node
         self.first_link = free_address()
+        self.founders = None
         try:
             for _ in range(size):
                 self.add()
@@ -181,6 +201,18 @@ class Cluster(list):
         except BaseException:
             self.stop()
             raise
+        self.founders = list(self)
+        for node in self:
+            node.cluster = self
+
+    def is_intact(self):
+        """No member has been added, stopped or frozen since the cluster was formed."""
+        def runs(node):
+            if node.process.poll() is not None or node.was_frozen:
+                return False
+            return pathlib.Path(f"/proc/{node.process.pid}/stat").read_text().rpartition(") ")[2][0] != "T"
+
+        return list(self) == self.founders and all(map(runs, self))
 
     def add(self, *options):
         folder = self.folder / f"node{len(self) + 1}"
