@@ -75,6 +75,7 @@ add_subdirectory(packaging)
 
 include(CTest)
 if(BUILD_TESTING)
+  include(TuttiTests)
   add_subdirectory(test)
 endif()
 

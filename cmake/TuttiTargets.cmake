@@ -6,8 +6,8 @@ target_include_directories(tutti_flags INTERFACE ${PROJECT_SOURCE_DIR})
 target_compile_options(tutti_flags INTERFACE
   -Wall -Wextra -Wpedantic -Wconversion -Wnon-virtual-dtor
   $<$<BOOL:${TUTTI_WERROR}>:-Werror>
-  # GCC 12 sees ghosts in std::variant and in strings once it optimises; the sanitizer presets
-  # and clang-tidy look for the real ones.
+  # GCC 12 sees ghosts in std::variant and in strings once it optimises; the sanitizers and the
+  # path analysis of tools/nightly look for the real ones.
   $<$<CXX_COMPILER_ID:GNU>:-Wshadow=local -Wno-maybe-uninitialized -Wno-restrict -Wno-stringop-overflow -Wno-stringop-overread
     -Wno-array-bounds -Wno-free-nonheap-object
     # Files that are compiled together are included by one that CMake writes.
@@ -46,53 +46,5 @@ function(tutti_library name)
   tutti_batch_by_folder(${name} ${arg_SOURCES})
   if(arg_PRECOMPILE)
     target_precompile_headers(${name} PRIVATE ${arg_PRECOMPILE})
-  endif()
-endfunction()
-
-# The target tests_LABEL builds what the tests of a label need, and no more.
-function(tutti_label label)
-  if(NOT TARGET tests_${label})
-    add_custom_target(tests_${label})
-  endif()
-  if(ARGN)
-    add_dependencies(tests_${label} ${ARGN})
-  endif()
-endfunction()
-
-# tutti_test(NAME LABEL SOURCES ... USES ... [PRECOMPILE ...] [TIMEOUT seconds] [COMPUTES] [PARTS filter...])
-#
-# A test runs alone, since it measures waits, unless it has one of these:
-#   COMPUTES  it knows no real time, so it takes what others leave of the processors;
-#   PARTS     it mostly waits, so its cases go side by side, in one group for each filter of doctest.
-function(tutti_test name label)
-  cmake_parse_arguments(arg "COMPUTES" "TIMEOUT" "SOURCES;USES;PRECOMPILE;PARTS" ${ARGN})
-  if(arg_COMPUTES)
-    set(arg_TIMEOUT 3000)
-  elseif(NOT arg_TIMEOUT)
-    set(arg_TIMEOUT 120)
-  endif()
-  if(TUTTI_SANITIZE)
-    math(EXPR arg_TIMEOUT "${arg_TIMEOUT} * 5")
-  endif()
-  add_executable(${name} ${arg_SOURCES})
-  tutti_label(${label} ${name})
-  target_link_libraries(${name} PRIVATE tutti_test_main tutti_flags doctest::doctest ${arg_USES})
-  if(arg_PRECOMPILE)
-    target_precompile_headers(${name} PRIVATE <test/support/printing.hpp> ${arg_PRECOMPILE})
-  else()
-    target_compile_options(${name} PRIVATE -include test/support/printing.hpp)
-  endif()
-  if(arg_PARTS)
-    foreach(filter ${arg_PARTS})
-      list(FIND arg_PARTS ${filter} part)
-      add_test(NAME ${name}_${part} COMMAND ${name} ${filter})
-      set_tests_properties(${name}_${part} PROPERTIES LABELS ${label} TIMEOUT ${arg_TIMEOUT} SKIP_RETURN_CODE 77)
-    endforeach()
-  elseif(arg_COMPUTES)
-    add_test(NAME ${name} COMMAND nice -n 19 $<TARGET_FILE:${name}>)
-    set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${arg_TIMEOUT} SKIP_RETURN_CODE 77)
-  else()
-    add_test(NAME ${name} COMMAND ${name})
-    set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${arg_TIMEOUT} SKIP_RETURN_CODE 77 RUN_SERIAL ON)
   endif()
 endfunction()

@@ -53,15 +53,12 @@ tutti_test_folder(conformance_test conformance conformance COMPUTES USES tutti_c
 tutti_test_folder(jobs_test unit unit/jobs COMPUTES USES tutti_engine)
 tutti_test_folder(peers_test node unit/cluster USES tutti_actors)
 # Conversations wait for most of their time, so they go side by side: by the first digit of their numbers.
-tutti_test_folder(replay_test conformance replay USES tutti_actors PARTS -tc=0* -tc=1* -tc=2* -tc=3* TIMEOUT 300)
-tutti_test_folder(sim_test sim sim COMPUTES USES tutti_sim_kit tutti_actors)
-tutti_test_folder(cluster_test cluster cluster USES tutti_actors TIMEOUT 1800
+tutti_test_folder(replay_test conformance replay USES tutti_actors PARTS -tc=0* -tc=1* -tc=2* -tc=3*
+  SLOTS 1 TIMEOUT 300 COST 60)
+tutti_test_folder(sim_test sim sim COMPUTES COST 700 USES tutti_sim_kit tutti_actors)
+tutti_test_folder(cluster_test cluster cluster USES tutti_actors SLOTS 3 TIMEOUT 1800 COST 300
   PARTS -sf=*/three_nodes_test.cpp -sfe=*/three_nodes_test.cpp
   WITH ${CMAKE_CURRENT_SOURCE_DIR}/support/*.cpp)
-
-# COST: the longest tests begin first. Two cores bear one of these clusters beside those of e2e, but not both.
-set_tests_properties(cluster_test_0 cluster_test_1 PROPERTIES COST 850 RESOURCE_LOCK cluster)
-set_tests_properties(sim_test PROPERTIES COST 700)
 
 add_subdirectory(fuzz)
 
@@ -80,65 +77,28 @@ add_library(tutti-faults MODULE faults/preload.c)
 target_link_libraries(tutti-faults PRIVATE ${CMAKE_DL_LIBS})
 set_target_properties(tutti-faults PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
 
-find_package(Python3 COMPONENTS Interpreter)
-if(Python3_FOUND)
-  # 77: the machine gives no network namespaces; the output says so.
-  add_test(NAME faults
-           COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/faults/run.py
-                   --bin $<TARGET_FILE_DIR:tuttid> --seeds 1..2 --faults 6)
-  set_tests_properties(faults PROPERTIES LABELS cluster TIMEOUT 600 SKIP_RETURN_CODE 77
-    RUN_SERIAL ON)
-  tutti_label(cluster tuttid tutti-step tutti-faults)
-  add_test(NAME e2e
-           COMMAND build/lint/bin/pytest -q -rsf -p no:cacheprovider test/e2e
-           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(e2e PROPERTIES LABELS e2e TIMEOUT 3000 COST 900
-    ENVIRONMENT TUTTI_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-  add_test(NAME python_sdk
-           COMMAND build/python/bin/pytest -q -rsf -p no:cacheprovider sdk/python/tests
-           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(python_sdk PROPERTIES LABELS e2e TIMEOUT 1800 COST 200
-    ENVIRONMENT TUTTI_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-  add_test(NAME data_steps
-           COMMAND build/data/bin/pytest -q -rsf -p no:cacheprovider test/data
-           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(data_steps PROPERTIES LABELS e2e TIMEOUT 1800 COST 400
-    ENVIRONMENT TUTTI_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-  add_test(NAME java_sdk
-           COMMAND build/lint/bin/pytest -q -rsf -p no:cacheprovider sdk/java/tests
-           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(java_sdk PROPERTIES LABELS e2e TIMEOUT 1800 COST 150
-    ENVIRONMENT TUTTI_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-  foreach(name metaflow jupyter)
-    add_test(NAME ${name}
-             COMMAND build/${name}/bin/pytest -q -rsf -p no:cacheprovider sdk/${name}/tests
-             WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-    set_tests_properties(${name} PROPERTIES LABELS e2e TIMEOUT 1800 COST 100 RESOURCE_LOCK cluster
-      ENVIRONMENT TUTTI_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-  endforeach()
-  # Two cores bear only one of these beside e2e.
-  set_tests_properties(python_sdk data_steps java_sdk PROPERTIES RESOURCE_LOCK cluster)
-  add_executable(tutti-test-service e2e/service/main.cpp)
-  target_link_libraries(tutti-test-service PRIVATE tutti_client)
-  tutti_label(e2e tutti-test-service tuttid tutti tutti-step)
-  if(TUTTI_WEB)
-    add_test(NAME web_check COMMAND nice -n 19 ${NPM} run check WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/web)
-    add_test(NAME web_browser COMMAND ${NPM} run test:browser WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/web)
-    set_tests_properties(web_check web_browser PROPERTIES LABELS web TIMEOUT 3000
-      ENVIRONMENT TUTTI_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-    set_tests_properties(web_check PROPERTIES COST 600)
-    # The browser takes both cores, so it follows the tests that run in real time. Those that only compute yield to it.
-    set_tests_properties(web_browser PROPERTIES COST 500 DEPENDS
-      "e2e;python_sdk;data_steps;java_sdk;metaflow;jupyter;web_check;cluster_test_0;cluster_test_1;replay_test_0;replay_test_1;replay_test_2;replay_test_3")
-    tutti_label(web tuttid tutti tutti-step)
-  endif()
-  add_test(NAME layers
-           COMMAND ${Python3_EXECUTABLE} tools/dev/check_layers.py
-           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(layers PROPERTIES LABELS style)
-  add_test(NAME lint
-           COMMAND ${Python3_EXECUTABLE} tools/dev/lint.py ${CMAKE_BINARY_DIR}
-           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(lint PROPERTIES LABELS style TIMEOUT 4000 COST 800 SKIP_RETURN_CODE 77)
-  tutti_label(style)
+# Exits with 77 if the machine has no network namespaces.
+tutti_add_test(faults cluster TIMEOUT 600
+  COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/faults/run.py --bin $<TARGET_FILE_DIR:tuttid> --seeds 1..2 --faults 6)
+tutti_label(cluster tuttid tutti-step tutti-faults)
+
+tutti_pytest(e2e lint test/e2e WORKERS 3 SLOTS 6 COST 900)
+tutti_pytest(data_steps data test/data WORKERS 2 SLOTS 4 COST 600)
+tutti_pytest(python_sdk python sdk/python/tests WORKERS 2 SLOTS 4 COST 250)
+tutti_pytest(java_sdk lint sdk/java/tests SLOTS 4 COST 150)
+tutti_pytest(metaflow metaflow sdk/metaflow/tests SLOTS 3 COST 100)
+tutti_pytest(jupyter jupyter sdk/jupyter/tests SLOTS 3 COST 100)
+add_executable(tutti-test-service e2e/service/main.cpp)
+target_link_libraries(tutti-test-service PRIVATE tutti_client)
+tutti_label(e2e tutti-test-service tuttid tutti tutti-step)
+
+if(TUTTI_WEB)
+  tutti_add_test(web_check web COMPUTES COST 600 DIRECTORY ${PROJECT_SOURCE_DIR}/web COMMAND ${NPM} run check)
+  tutti_add_test(web_browser web SLOTS 6 TIMEOUT 3000 COST 500 DIRECTORY ${PROJECT_SOURCE_DIR}/web
+    COMMAND ${NPM} run test:browser)
+  tutti_label(web tuttid tutti tutti-step)
 endif()
+
+tutti_add_test(layers style COMPUTES DIRECTORY ${PROJECT_SOURCE_DIR} COMMAND python3 tools/dev/check_layers.py)
+tutti_add_test(lint style COMPUTES COST 800 DIRECTORY ${PROJECT_SOURCE_DIR}
+  COMMAND python3 tools/dev/lint.py ${CMAKE_BINARY_DIR})

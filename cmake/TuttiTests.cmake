@@ -1,0 +1,86 @@
+# Registers tests with CTest, and decides which of them run at the same time.
+set(CTEST_RESOURCE_SPEC_FILE ${PROJECT_SOURCE_DIR}/test/slots.json CACHE FILEPATH "How many tests run at the same time")
+
+# The target `tests` builds what all tests need, and no benchmarks. tests_LABEL does that for the tests of one label.
+add_custom_target(tests)
+function(tutti_label label)
+  if(NOT TARGET tests_${label})
+    add_custom_target(tests_${label})
+    add_dependencies(tests tests_${label})
+  endif()
+  if(ARGN)
+    add_dependencies(tests_${label} ${ARGN})
+  endif()
+endfunction()
+
+# tutti_add_test(NAME LABEL COMMAND ... [SLOTS n | COMPUTES] [TIMEOUT seconds] [COST seconds] [DIRECTORY path])
+#
+#   SLOTS     The test runs in real time, and takes this many of the 10 slots in test/slots.json: about a fifth of a core each.
+#             The default is all of them, for a test that measures waits.
+#   COMPUTES  The test has no real clock, so it runs beside all others at the lowest priority.
+#   COST      Its approximate duration. The longest tests start first.
+function(tutti_add_test name label)
+  cmake_parse_arguments(arg "COMPUTES" "SLOTS;TIMEOUT;COST;DIRECTORY" "COMMAND" ${ARGN})
+  set(resources realtime:10)
+  if(arg_COMPUTES)
+    list(PREPEND arg_COMMAND nice -n 19)
+    set(resources background:1)
+    set(arg_TIMEOUT 4000)
+  elseif(arg_SLOTS)
+    set(resources realtime:${arg_SLOTS})
+  endif()
+  if(NOT arg_TIMEOUT)
+    set(arg_TIMEOUT 120)
+  endif()
+  if(TUTTI_SANITIZE)
+    math(EXPR arg_TIMEOUT "${arg_TIMEOUT} * 5")
+  endif()
+  if(NOT arg_DIRECTORY)
+    set(arg_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
+  endif()
+  add_test(NAME ${name} COMMAND ${PROJECT_SOURCE_DIR}/tools/dev/timed ${name} ${arg_COMMAND} WORKING_DIRECTORY ${arg_DIRECTORY})
+  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${arg_TIMEOUT} SKIP_RETURN_CODE 77
+    RESOURCE_GROUPS ${resources} ENVIRONMENT TUTTI_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  if(arg_COST)
+    set_tests_properties(${name} PROPERTIES COST ${arg_COST})
+  endif()
+  tutti_label(${label})
+endfunction()
+
+# tutti_test(NAME LABEL SOURCES ... USES ... [PRECOMPILE ...] [PARTS filter...] [options of tutti_add_test])
+#
+# Builds and registers a doctest program. PARTS makes one test for each filter, so that they can run at the same time.
+function(tutti_test name label)
+  cmake_parse_arguments(arg "COMPUTES" "SLOTS;TIMEOUT;COST" "SOURCES;USES;PRECOMPILE;PARTS" ${ARGN})
+  set(options SLOTS ${arg_SLOTS} TIMEOUT ${arg_TIMEOUT} COST ${arg_COST})
+  if(arg_COMPUTES)
+    list(APPEND options COMPUTES)
+  endif()
+  add_executable(${name} ${arg_SOURCES})
+  tutti_label(${label} ${name})
+  target_link_libraries(${name} PRIVATE tutti_test_main tutti_flags doctest::doctest ${arg_USES})
+  if(arg_PRECOMPILE)
+    target_precompile_headers(${name} PRIVATE <test/support/printing.hpp> ${arg_PRECOMPILE})
+  else()
+    target_compile_options(${name} PRIVATE -include test/support/printing.hpp)
+  endif()
+  if(NOT arg_PARTS)
+    tutti_add_test(${name} ${label} COMMAND $<TARGET_FILE:${name}> ${options})
+  endif()
+  foreach(filter ${arg_PARTS})
+    list(FIND arg_PARTS ${filter} part)
+    tutti_add_test(${name}_${part} ${label} COMMAND $<TARGET_FILE:${name}> ${filter} ${options})
+  endforeach()
+endfunction()
+
+# tutti_pytest(NAME ENVIRONMENT PATH [WORKERS n] [options of tutti_add_test])
+#
+# Runs the pytest of build/ENVIRONMENT. The tests of one file share their fixtures, so a file stays with one worker.
+function(tutti_pytest name environment path)
+  cmake_parse_arguments(arg "" "WORKERS" "" ${ARGN})
+  set(command build/${environment}/bin/pytest -q -rsf -p no:cacheprovider --durations=10 ${path})
+  if(arg_WORKERS)
+    list(APPEND command --numprocesses=${arg_WORKERS} --dist=loadfile)
+  endif()
+  tutti_add_test(${name} e2e TIMEOUT 3000 DIRECTORY ${PROJECT_SOURCE_DIR} ${arg_UNPARSED_ARGUMENTS} COMMAND ${command})
+endfunction()
