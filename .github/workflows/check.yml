@@ -22,6 +22,7 @@ jobs:
       options: --privileged --init
     env:
       CCACHE_DIR: /var/cache/ccache
+      TUTTI_LINT_CACHE: /var/cache/tutti-lint
       TUTTI_STRICT_SKIPS: "1"
     steps:
       - name: Install Git
@@ -37,7 +38,9 @@ jobs:
           node-version: 22
       - uses: actions/cache@v4
         with:
-          path: /var/cache/ccache
+          path: |
+            /var/cache/ccache
+            /var/cache/tutti-lint
           key: ccache-${{ github.sha }}
           restore-keys: ccache-
       - name: Build and test

@@ -1,0 +1,49 @@
+name: Nightly parts
+
+on:
+  workflow_call:
+    inputs:
+      parts:
+        description: Parts of tools/nightly, separated by spaces
+        type: string
+        required: true
+      cache:
+        description: The name of the compiler cache
+        type: string
+        required: true
+
+permissions:
+  contents: read
+
+jobs:
+  run:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 100
+    container:
+      image: debian:12
+      # The tests create namespaces, cgroups and root file systems. --init reaps orphaned step processes.
+      options: --privileged --init
+    env:
+      CCACHE_DIR: /var/cache/ccache
+      PARTS: ${{ inputs.parts }}
+    steps:
+      - name: Install Git
+        run: |
+          apt-get update
+          apt-get install -y --no-install-recommends ca-certificates git
+          git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/checkout@v4
+        with:
+          # The rolling upgrade builds the previous release.
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+      - uses: actions/cache@v4
+        with:
+          path: /var/cache/ccache
+          key: nightly-${{ inputs.cache }}-${{ github.sha }}
+          restore-keys: nightly-${{ inputs.cache }}-
+      - name: Run
+        run: echo "$PARTS" | xargs tools/nightly
