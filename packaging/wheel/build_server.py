@@ -70,7 +70,7 @@ def main() -> None:
     parser.add_argument("out", type=pathlib.Path, help="the directory for the wheel")
     parser.add_argument("--compression", default="9", help="the zlib level, from 0 to 9")
     args = parser.parse_args()
-    version = output_of(args.programs / "tutti", "--version").split()[1]
+    version = output_of(args.programs / "tutti", "--version").split()[1].replace("-dev", ".dev0")
     with tempfile.TemporaryDirectory() as name:
         work = pathlib.Path(name)
         stage(args.programs, version, work / "root")
