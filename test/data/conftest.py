@@ -5,6 +5,7 @@ import sys
 import pytest
 from copy_harness import Copier
 from harness import Node
+from mariadb_harness import Mariadb
 from minio_harness import Minio
 from postgres_harness import Postgres
 from skips import pytest_make_collect_report, pytest_runtest_makereport  # noqa: F401
@@ -34,6 +35,13 @@ def start_node(tmp_path_factory):
 @pytest.fixture(scope="session")
 def postgres():
     started = Postgres()
+    yield started
+    started.stop()
+
+
+@pytest.fixture(scope="session")
+def mariadb():
+    started = Mariadb()
     yield started
     started.stop()
 

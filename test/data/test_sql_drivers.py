@@ -8,7 +8,7 @@ from sql_harness import DEFAULTS, file_connection
 from tutti._data import external_id, sql, stop
 from tutti._data.errors import DataError
 
-ALL_KINDS = pytest.mark.parametrize("kind", ["postgresql", "duckdb", "sqlite", "postgresql+psycopg"])
+ALL_KINDS = pytest.mark.parametrize("kind", ["postgresql", "mariadb", "duckdb", "sqlite", "postgresql+psycopg"])
 TYPED_KINDS = pytest.mark.parametrize("kind", ["postgresql", "duckdb"])
 POSTGRESQL = pytest.mark.parametrize("kind", ["postgresql"])
 AWKWARD = "it's \"x\"; drop table t; -- :n $1 %s ${n} \\ é🙂"
@@ -47,6 +47,8 @@ def step(kind, request, tmp_path, monkeypatch):
     if kind.startswith("postgresql"):
         connection = request.getfixturevalue("postgres").connection()
         connection |= {"kind": kind, "url": connection["url"].replace("postgresql", kind)}
+    if kind == "mariadb":
+        connection = request.getfixturevalue("mariadb").connection()
     made = Step(tmp_path, connection)
     made("drop view if exists w; drop table if exists t; create table t (n integer, s text); insert into t values (1, 'a'), (2, 'b'), (3, null)")
     return made
@@ -115,7 +117,7 @@ def test_a_result_that_does_not_fit_fails_before_the_commit(step):
                                    ("select n from t where n > 9", {"result": "row"}, "no row"),
                                    ("select n, 5 as n from t", {}, "two columns"),
                                    ("select n as row_count from t", {}, "row_count"),
-                                   ("select :long || n as v from t", {}, "limit for outputs"),
+                                   ("select :long as v from t", {}, "limit for outputs"),
                                    ("select n as day from t", {}, "column day"),
                                    ("select * from missing", {}, "missing"),
                                    ("select :absent", {}, ":absent"),
@@ -135,15 +137,16 @@ def test_the_preview_has_twenty_rows_with_nulls(step):
 
 
 @ALL_KINDS
-def test_changed_rows_and_unnamed_columns(step):
-    assert step("with x as (select 1 as k) update t set s = 'z' where n > (select k from x)") == {"row_count": ("LONG", 2)}
+def test_changed_rows_and_unnamed_columns(step, kind):
+    prefix, least = ("", "1") if kind == "mariadb" else ("with x as (select 1 as k)", "(select k from x)")
+    assert step(f"{prefix} update t set s = 'b' where n > {least}") == {"row_count": ("LONG", 2)}
     assert step("delete from t where n = 1 returning n, n + 1") == {
         "row_count": ("LONG", 1), "n": ("LONG_ARRAY", [1]), "column_2": ("LONG_ARRAY", [2])}
 
 
 @ALL_KINDS
-def test_without_a_transaction_earlier_statements_stay(step):
-    step("vacuum", transaction=False)
+def test_without_a_transaction_earlier_statements_stay(step, kind):
+    step("optimize table t" if kind == "mariadb" else "vacuum", transaction=False)
     error = step.failure("delete from t; select * from missing", transaction=False)
     assert "statement 2 of 2" in str(error)
     assert step.value("select count(*) as v from t") == 0

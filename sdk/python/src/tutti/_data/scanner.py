@@ -28,8 +28,11 @@ DUCKDB = dataclasses.replace(POSTGRESQL, name="duckdb")
 SQLITE = Dialect("sqlite", bracket_names=True, backtick_names=True)
 SPARK = Dialect("spark", backslash_escapes=True, nested_comments=True, backtick_names=True)
 OTHER = Dialect("other", dollar_quotes=True, backtick_names=True)
-MYSQL = Dialect("other", backslash_escapes=True, hash_comments=True, backtick_names=True)
+MYSQL = Dialect("mysql", backslash_escapes=True, hash_comments=True, backtick_names=True)
 
+_BY_BACKEND = {"postgresql": POSTGRESQL, "duckdb": DUCKDB, "sqlite": SQLITE, "mysql": MYSQL, "mariadb": MYSQL}
+
+_ROW_KEYWORDS = frozenset({"select", "with", "insert", "update", "delete", "replace", "merge", "savepoint", "release", "use"})
 _QUERY_KEYWORDS = frozenset({"select", "with", "values", "table", "from", "show", "describe", "summarize", "explain"})
 _WRITE_WORDS = frozenset({"insert", "update", "delete", "merge", "into", "create", "nextval"})
 _ROUTINE_WORDS = frozenset({"trigger", "function", "procedure"})
@@ -67,6 +70,25 @@ class Statement:
     def is_read_only(self) -> bool:
         """As far as the text shows: a function that it calls may still write."""
         return self.keyword in _QUERY_KEYWORDS and _WRITE_WORDS.isdisjoint(self.words)
+
+    @property
+    def is_compound(self) -> bool:
+        """Whether it contains other statements."""
+        last = len(self.tokens) - 1
+        return any(token.text == ";" and index < last for index, token in enumerate(self.tokens))
+
+    @property
+    def changes_only_rows(self) -> bool:
+        """Or the session. No database commits at such a statement."""
+        first = [token.text.lower() for token in self.tokens[:3]]
+        sets_variable = first[:2] == ["set", "@"] and "autocommit" not in self.words
+        is_temporary = first[0] in ("create", "drop") and first[1:] == ["temporary", "table"]
+        return not self.is_compound and (self.keyword in _ROW_KEYWORDS or sets_variable or is_temporary)
+
+
+def dialect_of_backend(backend: str) -> Dialect:
+    """`backend` is the scheme of a URL without the driver."""
+    return _BY_BACKEND.get(backend, OTHER)
 
 
 def split(text: str, dialect: Dialect, *, single: bool = False) -> list[Statement]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import importlib
 from typing import Any
 
-from tutti._data import connection, datasets, drivers, external_id, results, scanner, stop, transaction
+from tutti._data import connection, datasets, drivers, external_id, results, scanner, stop, table_names, transaction
 from tutti._data.binding import Bindings
 from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
@@ -46,7 +46,7 @@ def read_statements(query: Any, dialect: scanner.Dialect) -> list[Statement]:
     if not all(isinstance(text, str) and "\0" not in text for text in texts):
         raise DataError("the query must be a string or a list of strings, without NUL characters")
     # The scanner does not know the procedural blocks of other databases, so a list is the way to keep one whole.
-    single = is_list and dialect.name == "other"
+    single = is_list and dialect.name in ("other", "mysql")
     statements = [statement for text in texts for statement in scanner.split(text, dialect, single=single)]
     if not statements:
         raise DataError("the query has no statement")
@@ -63,12 +63,20 @@ def _reject_transaction_control(statements: list[Statement]) -> None:
                             "statement, or set transaction: false")
 
 
+def _written_tables(statement: Statement, bindings: Bindings) -> list[table_names.Name]:
+    """UPDATE and DELETE can change each table that they join."""
+    reads, writes = table_names.tables_of([statement], lambda name: bindings[name])
+    return writes if statement.keyword in ("insert", "replace") else reads + writes
+
+
 def _run(database: Database, statements: list[Statement], bindings: Bindings, params: dict[str, Any]) -> Report:
     settings = params["sql"]
     for number, statement in enumerate(statements, start=1):
         place = f"statement {number} of {len(statements)}"
         try:
             with database.translated_errors():
+                if settings["transaction"] and (reason := database.why_permanent(statement, _written_tables(statement, bindings))):
+                    transaction.before_permanent_change(database, reason)
                 result = database.run(statement, bindings)
                 if number < len(statements):
                     count = results.drain(result) or result.changed

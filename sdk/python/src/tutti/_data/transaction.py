@@ -5,7 +5,7 @@ The step's external ID is a JSON object that says how far an attempt has come:
     session      the attempt may have a session in the database
     transaction  it may have sent COMMIT; durable before it does
     committed    the database has confirmed the commit
-    autocommit   it may have run statements outside a transaction; durable before it does
+    autocommit   it may have run statements that no rollback undoes; durable before it does
     outputs      what the step reports if it has committed; absent if they do not fit
     url          a checksum, because a connection may be changed between attempts
 """
@@ -13,6 +13,7 @@ The step's external ID is a JSON object that says how far an attempt has come:
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import json
 import os
 import threading
@@ -32,6 +33,31 @@ _SESSION_REPORT_SECONDS = 0.25
 _RESTART_ADVICE = "Check the data. Then skip the step, or restart it to run the statements again"
 
 
+@dataclasses.dataclass
+class _Attempt:
+    progress: Progress
+    timer: threading.Timer | None = None
+    permanent: str = ""  # why a rollback may not undo its work
+
+    def stop_timer(self) -> None:
+        if self.timer is not None:
+            self.timer.cancel()
+            self.timer.join()
+
+
+_attempts: dict[Database, _Attempt] = {}
+
+
+def before_permanent_change(database: Database, reason: str) -> None:
+    """The work of `run_once` calls this before a change that a rollback may not undo. From then on, the step is not repeated."""
+    attempt = _attempts[database]
+    if not attempt.permanent:
+        attempt.stop_timer()
+        attempt.progress["autocommit"] = True
+        external_id.report(_encode(attempt.progress))
+        attempt.permanent = reason
+
+
 def run_once(database: Database, work: Callable[[], Report], *, read_only: bool = False, atomic: bool = True) -> None:
     """Calls `work` in a transaction and writes its report, unless an earlier attempt has committed. `read_only` is only a hint."""
     if earlier := _earlier_progress():
@@ -44,22 +70,37 @@ def run_once(database: Database, work: Callable[[], Report], *, read_only: bool 
     tag = os.urandom(8).hex()
     if database.tag_session(tag, atomic=atomic):
         progress["session"] = tag
-    if not atomic:
-        return _run_without_transaction(database, work, progress).write()
+    attempt = _attempts[database] = _Attempt(progress)
     try:
         with database.translated_errors():
-            with _session_reported(progress):
+            if atomic:
+                with _session_reported(attempt):
+                    report = work()
+                report.to_json()
+                _commit(database, progress, report, read_only=read_only)
+            else:
+                before_permanent_change(database, "the step has no transaction")
                 report = work()
-            report.to_json()
-            _commit(database, progress, report, read_only=read_only)
-    except ConnectionLost:
+    except (DataError, stop.Stopped) as error:
+        if "transaction" not in progress:
+            _roll_back(database, attempt, error, is_recorded=bool(earlier) or len(progress) > 1)
+        if attempt.permanent and isinstance(error, DataError) and not stop.requested():
+            raise DataError(f"{str(error).rstrip('.')}. Earlier changes may remain, and the step is not retried: {attempt.permanent}") from None
         raise
-    except (DataError, stop.Stopped):
-        # Closing the connection ends the session, so no cancel run is needed.
-        if "transaction" not in progress and (earlier or "session" in progress):
-            external_id.close()
-        raise
+    finally:
+        del _attempts[database]
     return report.write()
+
+
+def _roll_back(database: Database, attempt: _Attempt, error: BaseException, *, is_recorded: bool) -> None:
+    if isinstance(error, ConnectionLost):
+        return
+    with contextlib.suppress(DataError, stop.Stopped), database.translated_errors():
+        if not attempt.permanent and not stop.requested() and not database.rollback():
+            attempt.permanent = f"{database.capabilities.product} could not roll back a table that has no transactions"
+    # Closing the connection ends the session, so no cancel run is needed.
+    if is_recorded:
+        external_id.close()
 
 
 def finish_earlier_attempt(database: Database) -> bool:
@@ -83,18 +124,15 @@ def cancel(connection: Connection) -> None:
 
 
 @contextlib.contextmanager
-def _session_reported(progress: Progress) -> Iterator[None]:
+def _session_reported(attempt: _Attempt) -> Iterator[None]:
     """Reports the session if the block takes some time. A report costs the server a commit, which is much for a short query."""
-    if "session" not in progress:
-        yield
-        return
-    timer = threading.Timer(_SESSION_REPORT_SECONDS, external_id.report, [_encode(progress)], {"wait": False})
-    timer.start()
+    if "session" in attempt.progress:
+        attempt.timer = threading.Timer(_SESSION_REPORT_SECONDS, external_id.report, [_encode(attempt.progress)], {"wait": False})
+        attempt.timer.start()
     try:
         yield
     finally:
-        timer.cancel()
-        timer.join()
+        attempt.stop_timer()
 
 
 def _commit(database: Database, progress: Progress, report: Report, *, read_only: bool) -> None:
@@ -122,19 +160,6 @@ def _commit(database: Database, progress: Progress, report: Report, *, read_only
     return external_id.report(_encode(progress | {"committed": True}), wait=False)
 
 
-def _run_without_transaction(database: Database, work: Callable[[], Report], progress: Progress) -> Report:
-    external_id.report(_encode(progress | {"autocommit": True}))
-    try:
-        with database.translated_errors():
-            return work()
-    except (DataError, stop.Stopped) as error:
-        if not isinstance(error, ConnectionLost):
-            external_id.close()
-        if isinstance(error, DataError) and not stop.requested():
-            raise DataError(f"{error}. The step has no transaction, so earlier changes remain and it is not retried") from None
-        raise
-
-
 def _settle(database: Database, earlier: Progress) -> Outcome:
     if "committed" in earlier:
         return Outcome.COMMITTED
@@ -142,7 +167,8 @@ def _settle(database: Database, earlier: Progress) -> Outcome:
     if "session" in earlier and same_database:
         database.end_session(earlier["session"])
     if "transaction" in earlier and same_database:
-        return database.outcome_of(earlier["transaction"])
+        outcome = database.outcome_of(earlier["transaction"])
+        return Outcome.UNKNOWN if outcome == Outcome.ROLLED_BACK and "autocommit" in earlier else outcome
     return Outcome.UNKNOWN if earlier.keys() - {"url", "session"} else Outcome.ROLLED_BACK
 
 

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import importlib
+import importlib.util
 import sys
 from collections.abc import Iterator
 from typing import Any
@@ -13,7 +15,8 @@ from tutti._data.connection import Connection
 from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
 
-_DIRECT_KINDS = {"postgresql": scanner.POSTGRESQL, "duckdb": scanner.DUCKDB, "sqlite": scanner.SQLITE}
+_MODULES = {"postgresql": "postgresql", "duckdb": "duckdb", "sqlite": "sqlite",
+            **dict.fromkeys(("mysql", "mariadb", "mysql+pymysql", "mariadb+pymysql"), "mysql")}
 NOT_DATABASES = frozenset({"s3", "spark", "sc", "gsheets", "http", "https", "kafka", "sqs", "iceberg"})
 
 
@@ -27,7 +30,16 @@ def require(module: str, group: str) -> Any:
 
 
 def dialect_of(connection: Connection) -> scanner.Dialect:
-    return _DIRECT_KINDS.get(connection.kind, scanner.MYSQL if connection.kind.startswith(("mysql", "mariadb")) else scanner.OTHER)
+    """Its name is that of Tutti's own driver, or `other`."""
+    dialect = scanner.dialect_of_backend(connection.kind.partition("+")[0])
+    return dialect if _module_of(connection) != "sqlalchemy" else dataclasses.replace(dialect, name="other")
+
+
+def _module_of(connection: Connection) -> str:
+    # To SQLAlchemy, these kinds mean mysqlclient. An environment that has only that driver keeps working.
+    if connection.kind in ("mysql", "mariadb") and not importlib.util.find_spec("pymysql") and importlib.util.find_spec("MySQLdb"):
+        return "sqlalchemy"
+    return _MODULES.get(connection.kind, "sqlalchemy")
 
 
 @contextlib.contextmanager
@@ -35,7 +47,7 @@ def connect(connection: Connection, *, read_only: bool = False) -> Iterator[Data
     """In the block, a stop cancels the running statement. A file is opened only for reading if `read_only` is set."""
     if connection.kind in NOT_DATABASES:
         raise connection.error(f"the step needs a SQL database, but the kind of this connection is {connection.kind}")
-    module = importlib.import_module(f"{__name__}.{connection.kind if connection.kind in _DIRECT_KINDS else 'sqlalchemy'}")
+    module = importlib.import_module(f"{__name__}.{_module_of(connection)}")
     database: Database = module.Driver(connection, read_only=read_only)
     with contextlib.closing(database), stop.cancelling(database.cancel), database.translated_errors():
         yield database

@@ -11,11 +11,13 @@ from typing import Any
 
 from tutti._data import binding, stop
 from tutti._data.connection import Connection
+from tutti._data.drivers.capabilities import Capabilities
 from tutti._data.errors import DataError
 from tutti._data.results import Result, Row, drain
 from tutti._data.scanner import Dialect, Statement
 
 FETCH_ROWS = 1000
+SESSION_END_SECONDS = 120
 
 
 class Outcome(enum.Enum):
@@ -30,6 +32,7 @@ class Database(abc.ABC):
     """A session in autocommit mode."""
 
     connection: Connection
+    capabilities: Capabilities
     dialect: Dialect
     native: Any
     namespace: str  # as OpenLineage names it
@@ -68,15 +71,36 @@ class Database(abc.ABC):
         with contextlib.suppress(Exception):
             self.native.close()
 
+    @abc.abstractmethod
     def describe(self) -> str:
-        """The result of `tutti connection test`."""
-        return f"logged in to {self.namespace}"
+        """The result of `tutti connection test`. The database has answered a query."""
 
     def begin(self, *, read_only: bool) -> None:
         drain(self.execute("BEGIN"))
 
     def commit(self) -> None:
         drain(self.execute("COMMIT"))
+
+    def rollback(self) -> bool:
+        """False if the database reports changes that it could not undo. Most drivers leave the rollback to `close`."""
+        return True
+
+    def is_transactional(self, table: str) -> bool:
+        """Whether a rollback undoes changes to the rows of `table` or `schema.table`. May run a query."""
+        return self.capabilities.transactions
+
+    def why_permanent(self, statement: Statement, tables: Sequence[tuple[str, ...]]) -> str | None:
+        """None if the statement stays in the transaction, and a rollback undoes it. `tables` are those that it may write."""
+        product = self.capabilities.product
+        if self.capabilities.transactional_ddl or (statement.is_read_only and not statement.is_compound):
+            return None
+        if not self.capabilities.transactions:
+            return f"Tutti does not know that {product} can roll it back"
+        return None if statement.changes_only_rows else f"{product} may commit at {statement.keyword.upper() or 'an executable comment'}"
+
+    def key_collation(self) -> str:
+        """The collation with which a new text column compares exactly. Empty if it needs none, or if none is known."""
+        return ""
 
     def tag_session(self, tag: str, *, atomic: bool) -> bool:
         """Lets `end_session` find this session. False if it ends with the process, or cannot be found."""
@@ -93,7 +117,8 @@ class Database(abc.ABC):
         return Outcome.UNKNOWN
 
     def quote_identifier(self, name: str) -> str:
-        return '"' + name.replace('"', '""') + '"'
+        opening, closing = self.capabilities.identifier_quotes
+        return opening + name.replace(closing, closing * 2) + closing
 
     def quote_name(self, name: str) -> str:
         return ".".join(map(self.quote_identifier, name.split(".")))

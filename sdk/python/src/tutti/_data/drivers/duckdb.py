@@ -7,7 +7,7 @@ from typing import Any
 
 from tutti._data import database_file
 from tutti._data.connection import Connection
-from tutti._data.drivers import require
+from tutti._data.drivers import capabilities, require
 from tutti._data.drivers.base import Database, batched_rows
 from tutti._data.errors import DataError
 from tutti._data.results import Column, Result
@@ -25,6 +25,7 @@ _RETRYABLE_ERRORS = (duckdb.IOException, duckdb.TransactionException, duckdb.Out
 
 
 class Driver(Database):
+    capabilities = capabilities.DUCKDB
     dialect = DUCKDB
 
     def __init__(self, connection: Connection, *, read_only: bool) -> None:
@@ -54,7 +55,7 @@ class Driver(Database):
         return DataError(str(error).strip(), retryable=isinstance(error, _RETRYABLE_ERRORS)) if isinstance(error, duckdb.Error) else None
 
     def describe(self) -> str:
-        return f"opened {self._path} (DuckDB {duckdb.__version__})"
+        return f"opened {self._path} (DuckDB {self.one_row('SELECT version()')[0].removeprefix('v')})"
 
 
 def _column(name: str, native_type: str) -> Column:

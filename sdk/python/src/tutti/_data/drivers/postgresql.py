@@ -11,8 +11,8 @@ from typing import Any
 
 from tutti._data import stop
 from tutti._data.connection import Connection
-from tutti._data.drivers import require
-from tutti._data.drivers.base import FETCH_ROWS, Database, Outcome
+from tutti._data.drivers import capabilities, require
+from tutti._data.drivers.base import FETCH_ROWS, SESSION_END_SECONDS, Database, Outcome
 from tutti._data.errors import ConnectionLost, DataError
 from tutti._data.results import Column, Result, Row, drain
 from tutti._data.scanner import POSTGRESQL
@@ -30,12 +30,12 @@ _TYPES_READ_AS_TEXT = ("json", "jsonb", "interval")
 _PLATFORM_STATES = ("08", "40001", "40P01", "53300", "57P01", "57P02", "57P03")
 # Connection, rollback, resources, operator intervention, system; and a lock or an object that is in use.
 _RETRYABLE_STATES = ("08", "40", "53", "57", "58", "55P03", "55006", "25006")
-_SESSION_END_SECONDS = 120
 _APPLICATION_NAME_BYTES_MAX = 63
 _SERVER_START = "extract(epoch from pg_postmaster_start_time())::bigint::text"
 
 
 class Driver(Database):
+    capabilities = capabilities.POSTGRESQL
     dialect = POSTGRESQL
 
     def __init__(self, connection: Connection, *, read_only: bool) -> None:
@@ -151,7 +151,7 @@ class Driver(Database):
 
     def end_session(self, tag: str) -> None:
         terminate = "select count(pg_terminate_backend(pid)) from pg_stat_activity where right(application_name, length($1)) = $1"
-        deadline = time.monotonic() + _SESSION_END_SECONDS
+        deadline = time.monotonic() + SESSION_END_SECONDS
         while self.one_row(terminate, [f" {tag}"])[0]:
             if time.monotonic() > deadline:
                 raise self.connection.error(f"the session {tag} of an earlier attempt does not end", platform=True)

@@ -2,22 +2,25 @@
 
 from __future__ import annotations
 
+import contextlib
 import re
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from tutti._data import database_file
 from tutti._data.connection import Connection
-from tutti._data.drivers import dialect_of, require
+from tutti._data.drivers import capabilities, dialect_of, require
 from tutti._data.drivers.base import Database, batched_rows
 from tutti._data.errors import ConnectionLost, DataError
-from tutti._data.results import Column, Result
+from tutti._data.results import Column, Result, Row
 
 sqlalchemy = require("sqlalchemy", "sqlalchemy")
 
 # Marks a placeholder until all other colons are escaped. No statement contains this character.
 _MARK = "\0"
+# Connection, rollback, resources, operator intervention, system, a lock, and a timeout of ODBC.
+_RETRYABLE_STATES = ("08", "40", "53", "57", "58", "55", "HYT")
 
 
 class Driver(Database):
@@ -40,6 +43,12 @@ class Driver(Database):
         self._driver_connection = self.native.connection.dbapi_connection
         self._in_transaction = False
         self._autocommits = False
+        self._cursor: Any = None
+        self._changed = 0
+        preparer = self.native.dialect.identifier_preparer
+        autocommits = str({**url.query, **options}.get("autocommit", False)).lower() not in ("false", "0", "no", "off")
+        self.capabilities = capabilities.through_sqlalchemy(url.get_backend_name(), (preparer.initial_quote, preparer.final_quote),
+                                                            autocommits=autocommits)
 
     def execute(self, text: str, values: Sequence[Any] = ()) -> Result:
         if not self._in_transaction and not self._autocommits:
@@ -49,11 +58,39 @@ class Driver(Database):
         statement = sqlalchemy.text(text)
         # Some drivers stream with a cursor on the server, which accepts only a plain query.
         streams = self._in_transaction and re.match(r"\s*select\b(?!.*\binto\b)", text, re.IGNORECASE | re.DOTALL) is not None
-        result = self.native.execute(statement, {f"p{number}": value for number, value in enumerate(values, start=1)},
-                                     execution_options={"stream_results": streams})
+        streams = streams and ";" not in text
+        with self._watching_cursor():
+            result = self.native.execute(statement, {f"p{number}": value for number, value in enumerate(values, start=1)},
+                                         execution_options={"stream_results": streams})
         if not result.returns_rows:
-            return Result(changed=max(result.rowcount, 0))
-        return Result([Column(name) for name in result.keys()], batched_rows(result.fetchmany))  # noqa: SIM118
+            return Result(changed=self._changed)
+        return Result([Column(name) for name in result.keys()], batched_rows(result.fetchmany) if streams else _rows(result))  # noqa: SIM118
+
+    @contextlib.contextmanager
+    def _watching_cursor(self) -> Iterator[None]:
+        """SQLAlchemy closes a cursor after its first result, and only logs the errors of later ones."""
+
+        def remember(_connection: Any, cursor: Any, *_: Any) -> None:
+            self._cursor = cursor
+
+        def skip_to_rows(_connection: Any, cursor: Any, *_: Any) -> None:
+            while cursor.description is None:
+                self._changed = max(cursor.rowcount or 0, 0)
+                if not _next_result(cursor):
+                    break
+
+        listeners = {"before_cursor_execute": remember, "after_cursor_execute": skip_to_rows}
+        for name, listener in listeners.items():
+            sqlalchemy.event.listen(self.native, name, listener)
+        try:
+            yield
+        finally:
+            for name, listener in listeners.items():
+                sqlalchemy.event.remove(self.native, name, listener)
+
+    def describe(self) -> str:
+        self.native.execute(sqlalchemy.select(sqlalchemy.literal_column("1"))).all()
+        return f"logged in to {self.namespace}"
 
     def _set_autocommit(self, *, enabled: bool) -> None:
         self.native.commit()
@@ -76,27 +113,50 @@ class Driver(Database):
 
     def cancel(self) -> None:
         """The DB-API has no cancellation. Without one of these methods, the process is killed after the grace period."""
-        for name in ("cancel", "interrupt"):
-            if method := getattr(self._driver_connection, name, None):
+        for owner, name in ((self._driver_connection, "cancel"), (self._driver_connection, "interrupt"), (self._cursor, "cancel")):
+            if method := getattr(owner, name, None):
                 method()
+                break
 
     def translate(self, error: Exception) -> DataError | None:
+        dialect = self.native.dialect
+        if isinstance(error, getattr(dialect.loaded_dbapi, "Error", ())):
+            error = sqlalchemy.exc.DBAPIError.instance(None, None, error, dialect.loaded_dbapi.Error, dialect=dialect,
+                                                       connection_invalidated=dialect.is_disconnect(error, None, None))
         if not isinstance(error, sqlalchemy.exc.SQLAlchemyError):
             return None
         if getattr(error, "connection_invalidated", False):
             return ConnectionLost(f"connection {self.connection.name} was lost: {_message_of(error)}")
-        return DataError(_message_of(error), retryable=isinstance(error, sqlalchemy.exc.OperationalError))
-
-    def quote_identifier(self, name: str) -> str:
-        # The preparer doubles `%` for some drivers, and so does `text`.
-        preparer = self.native.dialect.identifier_preparer
-        return f"{preparer.initial_quote}{name.replace(preparer.final_quote, preparer.final_quote * 2)}{preparer.final_quote}"
+        state = getattr(getattr(error, "orig", None), "sqlstate", None)
+        is_specific = isinstance(state, str) and state not in ("", "HY000")
+        retryable = str(state).startswith(_RETRYABLE_STATES) if is_specific else isinstance(error, sqlalchemy.exc.OperationalError)
+        return DataError(_message_of(error), retryable=retryable)
 
     def placeholder(self, number: int) -> str:
         return f"{_MARK}p{number}"
 
     def literal(self, value: Any) -> str | None:
         return None
+
+
+def _rows(result: Any) -> Iterator[Row]:
+    """Those of the first result. A procedure can fail after it, so the later results are read too."""
+    cursor = result.cursor
+    yield from batched_rows(cursor.fetchmany)
+    while _next_result(cursor):
+        for _ in batched_rows(cursor.fetchmany) if cursor.description else ():
+            pass
+    result.close()
+
+
+def _next_result(cursor: Any) -> bool:
+    try:
+        return hasattr(cursor, "nextset") and bool(cursor.nextset())
+    except Exception as error:
+        # Each driver has its own class of this name.
+        if type(error).__name__ in ("NotSupportedError", "NotImplementedError"):
+            return False
+        raise
 
 
 def _message_of(error: Exception) -> str:

@@ -10,6 +10,7 @@ from typing import Any
 
 from tutti._data import database_file
 from tutti._data.connection import Connection
+from tutti._data.drivers import capabilities
 from tutti._data.drivers.base import Database, batched_rows
 from tutti._data.errors import DataError
 from tutti._data.results import Column, Result
@@ -21,6 +22,7 @@ _RETRYABLE_CODES = frozenset({5, 6, 7, 10, 13, 15})  # busy, locked, no memory, 
 
 
 class Driver(Database):
+    capabilities = capabilities.SQLITE
     dialect = SQLITE
 
     def __init__(self, connection: Connection, *, read_only: bool) -> None:
@@ -68,10 +70,6 @@ class Driver(Database):
 
     def literal(self, value: Any) -> str | None:
         return super().literal(json.dumps(value) if isinstance(value, list) else value)
-
-    def quote_identifier(self, name: str) -> str:
-        # SQLite reads an unknown name in double quotes as a string.
-        return "`" + name.replace("`", "``") + "`"
 
 
 def _is_retryable(error: Exception) -> bool:

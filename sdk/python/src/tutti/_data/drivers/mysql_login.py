@@ -1,0 +1,45 @@
+"""Turns a MariaDB or MySQL connection into the arguments of PyMySQL. URLs have the meaning that SQLAlchemy gives them."""
+
+from __future__ import annotations
+
+import urllib.parse
+from typing import Any
+
+from tutti._data.connection import Connection
+
+_INTEGERS = frozenset({"port", "connect_timeout", "read_timeout", "write_timeout", "client_flag", "max_allowed_packet"})
+_BOOLEANS = frozenset({"compress", "local_infile", "use_unicode", "autocommit", "binary_prefix", "ssl_check_hostname", "ssl_disabled",
+                       "ssl_verify_identity"})
+_TLS_KEYS = ("ssl_ca", "ssl_key", "ssl_cert", "ssl_capath", "ssl_cipher", "ssl_check_hostname")
+_TRUTH = {**dict.fromkeys(("true", "yes", "on", "y", "t", "1"), True), **dict.fromkeys(("false", "no", "off", "n", "f", "0"), False)}
+_FOUND_ROWS = 2  # UPDATE counts the rows that match, as in other databases.
+
+
+def arguments_of(connection: Connection) -> dict[str, Any]:
+    try:
+        url = urllib.parse.urlsplit(connection.url, allow_fragments=False)
+        parts = {"host": url.hostname, "user": url.username, "database": url.path[1:]}
+        arguments: dict[str, Any] = {name: urllib.parse.unquote(text) for name, text in parts.items() if text}
+        arguments["port"] = url.port or 3306
+        arguments |= {name: _typed(name, text) for name, text in urllib.parse.parse_qsl(url.query)}
+    except ValueError as error:
+        raise connection.error(f"invalid URL: {error}") from None
+    if tls := {name.removeprefix("ssl_"): arguments.pop(name) for name in _TLS_KEYS if name in arguments}:
+        arguments["ssl"] = tls
+    arguments |= connection.options
+    if "username" in arguments:
+        arguments["user"] = str(arguments.pop("username"))
+    if "password" in arguments:
+        arguments["password"] = str(arguments["password"]).encode()  # PyMySQL would use Latin-1, unlike the database's own client.
+    flags = arguments.get("client_flag", 0)
+    if not isinstance(flags, int):
+        raise connection.error("client_flag must be a number")
+    return {"connect_timeout": 30, "program_name": "tutti", **arguments, "client_flag": flags | _FOUND_ROWS, "autocommit": True}
+
+
+def _typed(name: str, text: str) -> Any:
+    if name in _BOOLEANS:
+        if text.lower() not in _TRUTH:
+            raise ValueError(f"{name} must be true or false")
+        return _TRUTH[text.lower()]
+    return int(text) if name in _INTEGERS else text
