@@ -160,6 +160,8 @@ MISTAKES = [
     ("y = add(n)\nif y is None:  # !\n    add(1)", "tutti.is_none"),
     ("if trial(1, 2).parent is not None:  # !\n    add(1)", "tutti.is_none"),
     ("try:\n    add(n)  # !\nexcept ValueError:\n    add(1)", "retries="),
+    ("try:\n    add(n)  # !\nexcept Exception:\n    add(1)", "retries="),
+    ("try:\n    n = hash(n)  # !\nexcept BaseException:\n    n = 0\nadd(n)", "dict key"),
     ("if n in {1, 2}:  # !\n    add(1)", "with a list"),
     ("if n < 0:\n    raise ValueError('negative')  # !\nadd(n)", "raise the exception in a step"),
     ("echo(trial(1, 2).los)  # !", "its fields are loss"),

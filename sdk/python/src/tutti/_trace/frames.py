@@ -9,6 +9,7 @@ import sys
 import sysconfig
 from types import CodeType, FrameType
 
+from tutti._api.active import active_tracer
 from tutti.errors import DefinitionError
 
 _PACKAGE = os.path.dirname(os.path.dirname(os.path.abspath(__file__))) + os.sep
@@ -50,8 +51,16 @@ def function_location(function: object) -> str:
     return format_location(code.co_filename, code.co_firstlineno) if code else ""
 
 
+def error_at(message: str, location: str) -> DefinitionError:
+    """The trace keeps the error, so that it fails even if a handler in the workflow function catches it."""
+    error = DefinitionError(message, location)
+    if tracer := active_tracer.get():
+        tracer.errors.append(error)
+    return error
+
+
 def error_here(message: str) -> DefinitionError:
-    return DefinitionError(message, user_location())
+    return error_at(message, user_location())
 
 
 @functools.lru_cache(maxsize=4096)

@@ -9,13 +9,12 @@ from typing import Any
 from tutti._api.step import Step
 from tutti._api.workflow import Workflow
 from tutti._trace.expr import FALSE, TRUE, Expr, Item, Operation, Output
-from tutti._trace.frames import error_here
+from tutti._trace.frames import error_at, error_here
 from tutti._trace.graph import Node
 from tutti._trace.placeholder import Placeholder
 from tutti._trace.tracer import Scope, Tracer
 from tutti._values.schema import ANY, BOOL, INT, SEQUENCE_KINDS, Schema, common_schema, optional
 from tutti._values.signature import result_schema
-from tutti.errors import DefinitionError
 
 
 def _item_schema(items: Schema) -> Schema:
@@ -75,7 +74,7 @@ def trace_each(tracer: Tracer, lists: tuple[Iterable[Any], ...], options: Mappin
         bodies.append(_leave(tracer, loop))
         for first, later in itertools.zip_longest(bodies[0].calls, bodies[-1].calls):
             if first != later:
-                raise DefinitionError("this call changes from one iteration of the loop to the next, because of enumerate(), a counter or a "
+                raise error_at("this call changes from one iteration of the loop to the next, because of enumerate(), a counter or a "
                                       "result of the previous iteration. Iterations are independent: put the index into the items, or "
                                       "use tutti.repeat for a sequence", (later or first).node.location)
     _finish(tracer, loop, bodies[0])

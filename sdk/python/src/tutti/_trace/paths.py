@@ -71,6 +71,8 @@ def _trace_path(function: Callable[..., Any], arguments: Mapping[str, Expr], sha
         raise _user_error(error, tracer, function) from error
     finally:
         active_tracer.reset(token)
+        if tracer.errors:
+            raise tracer.errors[0]
     return tracer
 
 

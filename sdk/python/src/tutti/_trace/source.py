@@ -14,9 +14,8 @@ from typing import Any
 
 from tutti._api.configurable import Configurable
 from tutti._trace.capture import placeholders_in
-from tutti._trace.frames import format_location, is_user_file
+from tutti._trace.frames import error_at, format_location, is_user_file
 from tutti._trace.placeholder import Placeholder
-from tutti.errors import DefinitionError
 
 _IDENTITY = "`is` and isinstance() cannot see a value that is known only when the workflow runs. Write tutti.is_none(x), `x == ...` or `if x:`"
 _GATHERED = "the results of a loop are known only when the workflow runs, so pass the whole list to a step, and test, index or slice it there"
@@ -127,7 +126,7 @@ def watching_lines(is_finished: Callable[[Placeholder], bool]) -> Iterator[None]
         def on_line(frame: FrameType, event: str, arg: Any) -> Any:
             for problem, operand in watched.get(frame.f_lineno, ()) if event == "line" else ():
                 if _has_problem(problem, operand, frame, is_finished):
-                    raise DefinitionError(problem, format_location(frame.f_code.co_filename, frame.f_lineno))
+                    raise error_at(problem, format_location(frame.f_code.co_filename, frame.f_lineno))
             return on_line
 
         return on_line if watched else None

@@ -11,7 +11,7 @@ from typing import Any
 from tutti._compile.sel import is_computable
 from tutti._trace.capture import capture
 from tutti._trace.expr import Expr, Gather, Operation, Output
-from tutti._trace.frames import call_position, calling_frames, error_here, format_location, user_location
+from tutti._trace.frames import call_position, calling_frames, error_at, error_here, format_location, user_location
 from tutti._trace.graph import Kind, Node
 from tutti._trace.source import is_inside_try, is_while_test
 from tutti._values.schema import BOOL, NONE, Schema
@@ -60,6 +60,7 @@ class Tracer:
         self.decisions: dict[Expr, bool] = {}
         self.decision_locations: list[str] = []
         self.abandoned_loop: Node | None = None
+        self.errors: list[DefinitionError] = []
         self._answers = answers
         self._root = root
         self._tested: dict[Expr, Expr] = {}
@@ -76,12 +77,12 @@ class Tracer:
     def capture(self, value: Any, location: str = "") -> Expr:
         expr = capture(value, self.open_loops, self.passes)
         if not expr.loops() <= self.open_loops:
-            raise DefinitionError(LEAVES_LOOP, location or user_location())
+            raise error_at(LEAVES_LOOP, location or user_location())
         return expr
 
     def check_loops(self) -> None:
         if self.abandoned_loop:
-            raise DefinitionError("this loop is left early. Its iterations run in parallel, so `break`, `return`, zip() and next() cannot "
+            raise error_at("this loop is left early. Its iterations run in parallel, so `break`, `return`, zip() and next() cannot "
                                   "end it. Use `if` or `continue` in the loop, or tutti.repeat", self.abandoned_loop.location)
 
     def add(self, kind: Kind, name: str, args: Mapping[str, Expr], *, schema: Schema = NONE, target: Any = None,
@@ -91,7 +92,7 @@ class Tracer:
         self.check_loops()
         frames = calling_frames(self._root)
         if frame := next(filter(is_inside_try, frames), None):
-            raise DefinitionError("`try` cannot catch the failure of a step, which runs later. Catch the exception inside the step, or use "
+            raise error_at("`try` cannot catch the failure of a step, which runs later. Catch the exception inside the step, or use "
                                   "retries=, skip_failed= or on_failure=", format_location(frame.f_code.co_filename, frame.f_lineno))
         scope = self.scopes[-1]
         site = (scope.loop, tuple((frame.f_code, call_position(frame.f_code, frame.f_lasti)) for frame in frames), kind, name, identity,
