@@ -163,7 +163,7 @@ std::string shortened(std::string_view text) {
   return std::string{text.substr(0, end)} + "...";
 }
 
-std::string quoted(std::string_view text) {
+std::string quote_shortened(std::string_view text) {
   return '"' + shortened(text) + '"';
 }
 

@@ -91,6 +91,9 @@ std::string listed(std::span<const std::string_view> words);
 std::string shortened(std::string_view text);
 
 /// In double quotes, cut short when long.
-std::string quoted(std::string_view text);
+std::string quote_shortened(std::string_view text);
+
+/// A reference, because a call of a function with this name would find `std::quoted` for a string.
+inline constexpr auto& quoted = quote_shortened;
 
 } // namespace tutti::dsl

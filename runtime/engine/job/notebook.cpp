@@ -65,7 +65,7 @@ std::string connection_script(const step_memory& mem) {
 
 // -- command line ---------------------------------------------------------------------------------
 
-std::string quoted(std::string_view text) {
+std::string sh_word(std::string_view text) {
   std::string out = "'";
   for (auto c : text)
     out += c == '\'' ? std::string{R"('\'')"} : std::string(1, c);
@@ -90,11 +90,11 @@ std::string checkout(const model::notebook_command& x) {
   if (x.git_submodules.value_or(false))
     out += "--recurse-submodules ";
   if (x.git_branch)
-    out += "-b " + quoted(*x.git_branch) + " ";
-  out += quoted(*x.git_repo) + " " + std::string{repository} + " && cd \"" + std::string{repository}
-         + "/$(dirname " + quoted(*x.input_path) + ")\" && ";
+    out += "-b " + sh_word(*x.git_branch) + " ";
+  out += sh_word(*x.git_repo) + " " + std::string{repository} + " && cd \"" + std::string{repository}
+         + "/$(dirname " + sh_word(*x.input_path) + ")\" && ";
   if (x.git_commit)
-    out += "git checkout " + quoted(*x.git_commit) + " && ";
+    out += "git checkout " + sh_word(*x.git_commit) + " && ";
   return out;
 }
 
@@ -102,16 +102,16 @@ std::string checkout(const model::notebook_command& x) {
 std::string papermill_line(const model::notebook_command& x, const std::string& program,
                            const std::string& params) {
   auto has_repository = x.git_repo && !x.git_repo->empty();
-  auto input = quoted(*x.input_path);
+  auto input = sh_word(*x.input_path);
   auto out = beginning(x.init_command);
   if (has_repository)
     out += checkout(x);
   out += program + " " + (has_repository ? "\"$(basename " + input + ")\"" : input) + " "
-         + quoted(*x.output_path) + " " + params + " --log-output";
+         + sh_word(*x.output_path) + " " + params + " --log-output";
   auto has_timeout = false;
   if (x.papermill_arguments)
     for (auto& argument : *x.papermill_arguments) {
-      out += " " + quoted(argument);
+      out += " " + sh_word(argument);
       has_timeout = has_timeout || argument.starts_with("--start_timeout")
                     || argument.starts_with("--start-timeout");
     }
@@ -120,7 +120,7 @@ std::string papermill_line(const model::notebook_command& x, const std::string& 
 
 /// Attaches the executed notebook however the script ends, unless it is from an earlier attempt.
 std::string attach_on_exit(const std::string& output_path) {
-  return "tutti_notebook=" + quoted(output_path) + R"(
+  return "tutti_notebook=" + sh_word(output_path) + R"(
 trap '[ ! -f "$tutti_notebook" ] || [ "$tutti_notebook" -ot "$TUTTI_PARAMS" ] ||
   cp -- "$tutti_notebook" "$TUTTI_ATTACHMENTS/notebook.ipynb"' EXIT
 trap 'trap "" TERM; exit 143' TERM
@@ -242,7 +242,7 @@ result<std::string> notebook_script(const step_memory& mem) {
   if (!command)
     return command.error();
   auto out = connection_script(mem)
-             + papermill_line(*command, "papermill", "-y " + quoted(notebook_params(mem)));
+             + papermill_line(*command, "papermill", "-y " + sh_word(notebook_params(mem)));
   if (out.size() > argument_bytes_max)
     return error{ec::bad_request, "step " + to_string(mem.id) + ": the command line with the "
                                     + "params of the notebook has " + std::to_string(out.size())
@@ -255,7 +255,7 @@ result<std::string> local_notebook_script(const step_memory& mem, const std::str
   auto command = command_of(mem);
   if (!command)
     return command.error();
-  auto program = quoted(papermill);
+  auto program = sh_word(papermill);
   // The kernel runs in the environment of papermill, so that of the bundle takes precedence.
   if (!bundle_of(mem.definition()).empty())
     program = R"sh("$([ -n "$VIRTUAL_ENV" ] && command -v "$VIRTUAL_ENV/bin/papermill" || echo )sh"
