@@ -8,13 +8,17 @@ import json
 import math
 import pathlib
 import random
+import threading
 import typing
 import uuid
+from zoneinfo import ZoneInfo
 
 import numpy as np
 import pandas as pd
+import polars as pl
 import pydantic
 import pytest
+from dateutil import tz
 
 import tutti
 from tutti import errors
@@ -22,6 +26,7 @@ from tutti._values.annotations import schema_of_type
 from tutti._values.codec import TAG, Codec
 from tutti._values.params import from_param, to_outputs
 from tutti._values.schema import Schema
+from tutti._values.secrets import Secrets
 from tutti._values.store import BlobStore
 
 CODEC = Codec(BlobStore(), trust=True)
@@ -45,6 +50,30 @@ class Oak(Tree):
 class Order(pydantic.BaseModel):
     total: decimal.Decimal = pydantic.Field(gt=0)
     day: dt.date | None = None
+
+
+@dataclasses.dataclass
+class Service:
+    name: str
+
+    def __post_init__(self):
+        self.directory = pathlib.Path("/nonexistent", self.name)
+        self.lock = threading.Lock()
+
+
+@dataclasses.dataclass
+class Link:
+    next: "Link | None" = None
+
+
+class CountingStore(BlobStore):
+    def __init__(self):
+        super().__init__()
+        self.blobs = []
+
+    def put(self, path):
+        self.blobs.append(pathlib.Path(path).read_bytes())
+        return super().put(path)
 
 
 def encoded(value, annotation, inline=False):
@@ -95,13 +124,22 @@ def test_a_large_value_becomes_a_blob_unless_the_engine_reads_it():
 
 @pytest.mark.parametrize(("frame", "file_format"), [
     (pd.DataFrame({"a": [1.5, None], "b": pd.Categorical(["x", "y"])}, index=pd.date_range("2024", periods=2, name="day")), "arrow"),
+    (pd.DataFrame({"id": [2**53 + 1, None], "name": ["a", None], "day": [dt.date.max, None]}, dtype=object), "arrow"),
+    (pd.DataFrame({"k": ["a", "b"], "n": [1, 2], "at": pd.to_datetime([0, None], utc=True)}).groupby(["k", "n"]).max(), "arrow"),
+    (pd.DataFrame({"k": [1, 2], "n": [1, 2]}).groupby("k").agg({"n": ["sum", "max"]}), "arrow"),
+    (pd.DataFrame({"name": ["a", np.nan], "flag": [True, np.nan]}, dtype=object, index=[1, 1]), "arrow"),
+    (pd.DataFrame(np.eye(20)), "arrow"),
+    (pd.crosstab(pd.Series(["a", "b"]), pd.Series([True, False])), "pickle"),
+    (pd.DataFrame({"v": pd.cut([1, 5], [0, 2, 9])}), "pickle"),
+    (pd.DataFrame({"c": pd.Categorical(["x", "y"])}), "arrow"),
+    (pd.DataFrame({"v": [1, 2]}, pd.date_range("2024-01-01", periods=2, freq="MS")), "arrow"),
     (pd.DataFrame({"mixed": [1, "a"]}), "pickle"),
     (pd.DataFrame({"lists": [[1], [2]]}), "pickle"),
 ])
 def test_data_frames(frame, file_format):
     assert json.loads(encoded(frame, pd.DataFrame)["value"]["value"])["format"] == file_format
     decoded = round_trip(frame, pd.DataFrame)
-    pd.testing.assert_frame_equal(decoded, frame, check_freq=False)
+    pd.testing.assert_frame_equal(decoded, frame)
     decoded.iloc[0, 0] = decoded.iloc[1, 0]
 
 
@@ -116,6 +154,9 @@ def test_arrays_and_directories(tmp_path):
 @pytest.mark.parametrize(("value", "annotation", "advice"), [
     ("1", int, "expected int"), (1.5, int, "expected int"), (math.nan, float, "float | None"), (2**70, int, "int | None"),
     (None, str, "expected str"), ("ab", list[str], "expected list"), (Tree("big", []), Tree, "field size"), (1, None, "expected none"),
+    (pd.NaT, dt.datetime, "cannot represent NaT"), (pd.Timestamp(1), dt.datetime, "round it"), (pd.Timedelta(1), dt.timedelta, "round it"),
+    (2**53 + 1, float, "would round"), (pl.DataFrame({"a": [1]}), pd.DataFrame, "expected pandas"),
+    (pl.DataFrame({"a": [object()]}), pl.DataFrame, "Object"), (dt.datetime(2026, 1, 1, tzinfo=tz.tzstr("EST5EDT")), dt.datetime, "ZoneInfo"),
     (lambda: 0, typing.Callable[[], int], "cannot be pickled"), (pathlib.Path("/nonexistent"), pathlib.Path, "use str"),
 ])
 def test_a_result_that_does_not_fit_its_annotation_fails_in_a_plain_call_too(value, annotation, advice, monkeypatch):
@@ -147,3 +188,72 @@ def test_an_untrusted_record_is_validated():
 ])
 def test_arguments_as_people_type_them(text, annotation, value):
     assert from_param(text, schema_of_type(annotation), Codec()) == value
+
+
+def test_an_attribute_that_cannot_travel_is_reported_and_a_path_stays_a_name():
+    codec, schema = Codec(BlobStore(), trust=True), schema_of_type(Service)
+    assert vars(codec.decode(codec.encode(Service("db"), schema), schema)) == {"name": "db", "directory": pathlib.Path("/nonexistent/db")}
+    assert "the attribute lock of Service is left out" in codec.losses.pop()
+
+
+def test_a_record_can_contain_itself():
+    ring = Link(Link())
+    ring.next.next = ring
+    arrived = round_trip(ring, Link)
+    assert arrived.next.next is arrived is not arrived.next
+
+
+def test_an_untrusted_record_gets_no_attributes_from_its_sender():
+    forged = '{"name": "db", "__tutti_state__": {"attributes": {"directory": "/etc"}}}'
+    assert from_param(forged, schema_of_type(Service), Codec()).directory == pathlib.Path("/nonexistent/db")
+
+
+def test_readers_in_other_languages_get_plain_json():
+    codec = Codec(exact=False)
+    assert codec.encode(Order(total=1), schema_of_type(Order)) == {"total": "1", "day": None}
+    assert codec.encode(dt.datetime(2026, 7, 1, tzinfo=ZoneInfo("Europe/Berlin")), Schema("datetime")) == "2026-07-01T00:00:00+02:00"
+    assert codec.losses == {"the time zone Europe/Berlin is reduced to its UTC offset"}
+
+
+@pytest.mark.parametrize(("items", "annotation", "blobs_max"), [
+    (list(pd.date_range("2024", periods=2000)), typing.Any, 1),
+    ([np.full(3, number) for number in range(300)], list[np.ndarray], 10),
+    ([tutti.Stored([np.full(3, number)]) for number in range(100)], list[tutti.Stored[list[np.ndarray]]], 10),
+    ([bytes([number]) * 500_000 for number in range(30)], list[bytes], 11),
+], ids=["timestamps", "arrays", "stored", "bytes"])
+def test_a_value_costs_few_blobs(items, annotation, blobs_max):
+    store, schema = CountingStore(), schema_of_type(annotation)
+    codec = Codec(store, trust=True)
+    arrived = from_param(to_outputs(items, schema, codec, inline=False)["value"]["value"], schema, codec)
+    assert len(store.blobs) <= blobs_max
+    assert max(map(len, store.blobs)) <= 4 << 20
+    loaded = [[item.load() if isinstance(item, tutti.Stored) else item for item in side] for side in (arrived, items)]
+    np.testing.assert_equal(*loaded)
+
+
+@pytest.mark.parametrize("spelling", ['p@ss"word', "p%40ss%22word", json.dumps('p@ss"word'), b'user:p@ss"word'])
+@pytest.mark.parametrize("wrap", [dict, tutti.Stored])
+def test_json_with_a_secret_is_not_uploaded(spelling, wrap):
+    store = CountingStore()
+    codec = Codec(store, trust=True, secrets=Secrets([b'p@ss"word']))
+    to_outputs(wrap({"text": spelling, "padding": "x" * 20_000}), Schema("any"), codec, inline=False)
+    with pytest.raises(errors.EncodingError, match="contains a secret"):
+        to_outputs(wrap({"text": spelling, "padding": "x" * 800_000}), Schema("any"), codec, inline=False)
+    assert store.blobs == []
+
+
+def test_a_pickle_with_a_secret_stays_out_of_the_outputs():
+    codec = Codec(BlobStore(), trust=True, secrets=Secrets([b"password"]))
+    assert "data" in codec.encode(ValueError("harmless"), Schema("pickle"))
+    assert "data" not in codec.encode(ValueError("password"), Schema("pickle"))
+
+
+def test_the_forms_of_earlier_releases_are_decoded(tmp_path):
+    frame = pd.DataFrame({"a": [1.5, None], "b": pd.Categorical(["x", "y"])})
+    frame.to_feather(tmp_path / "frame", compression="uncompressed")
+    (tmp_path / "pickle").write_bytes(b"\x80\x05K\x07.")
+    pd.testing.assert_frame_equal(CODEC.decode({"path": str(tmp_path / "frame"), "format": "arrow"}, Schema("pandas")), frame)
+    assert CODEC.decode({TAG: "pickle", "value": {"path": str(tmp_path / "pickle"), "format": "pickle"}}, Schema("any")) == 7
+    assert CODEC.decode({TAG: ["tuple", ["int", "date"]], "value": [1, "2024-01-02"]}, Schema("any")) == (1, dt.date(2024, 1, 2))
+    assert CODEC.decode({"total": "1", "day": None}, schema_of_type(Order)) == Order(total=1, day=None)
+    assert CODEC.decode("2026-03-29T00:00:00+01:00", Schema("datetime")).utcoffset() == dt.timedelta(hours=1)

@@ -11,7 +11,7 @@ from tutti._trace.expr import Argument, Collection, Compound, Expr, Gather, Lite
 from tutti._trace.graph import Kind, Node
 from tutti._values.codec import Codec, build_record, to_text
 from tutti._values.params import native_problem
-from tutti._values.schema import ANY, BOOL, STR, Schema, list_of
+from tutti._values.schema import ANY, BOOL, DATETIME, STR, Schema, list_of
 from tutti._values.signature import argument_schemas
 from tutti.errors import DefinitionError, EncodingError
 
@@ -30,9 +30,9 @@ def constant_value(expr: Expr) -> Any:
     return dict(values) if expr.kind == "dict" else tuple(values) if expr.kind == "tuple" else values
 
 
-def _param_literal(value: Any, schema: Schema) -> Literal:
+def _param_literal(value: Any, schema: Schema, exact: bool = True) -> Literal:
     """The value as the engine holds it: in its native type, or as JSON text."""
-    tree = Codec().encode(value, schema)
+    tree = Codec(exact=exact).encode(value, schema)
     if problem := native_problem(tree, schema):
         raise EncodingError(problem)
     return Literal(to_text(tree), schema, value) if schema.is_native else Literal(json.dumps(to_text(tree)), STR, to_text(tree))
@@ -151,8 +151,8 @@ class _Lowering:
             value = constant_value(expr)
             if schema.kind in ("path", "enum"):
                 return self._job_param(literal(Codec().encode(value, schema)), node)
-            return _param_literal(value, list_of(STR) if value == [] else schema)
-        if is_computable(expr):
+            return _param_literal(value, list_of(STR) if value == [] else schema, exact=False)
+        if is_computable(expr) and schema != list_of(DATETIME):  # Only Python can remove the names of time zones from a list.
             return expr
         inserted = self._insert("evaluate", f"{node.name}_input", expr, schema, node)
         inserted.node.inline = inserted.node.as_text = True

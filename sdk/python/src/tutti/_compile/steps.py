@@ -26,6 +26,7 @@ from tutti.errors import DefinitionError
 
 Json = dict[str, Any]
 
+_FOREIGN_KINDS = ("job", "wait_for", "announce")
 _RUN_ADDRESS = " + '/' + ".join(f"params.getFromInstance('{name}')" for name in ("workflow_id", "workflow_instance_id", "workflow_run_id"))
 
 
@@ -89,7 +90,9 @@ class StepWriter:
         def read(leaf: Leaf) -> str:
             if isinstance(leaf, Output) and leaf.schema.is_native and not node.is_result and node.kind != "value":
                 leaf.node.inline = True
-            return self._reads.code(leaf, node)
+            code = self._reads.code(leaf, node)
+            # Other step types get a plain ISO 8601 time, without the name of its zone.
+            return f"('' + {code}).replaceAll('\\\\[.*', '')" if leaf.schema.kind == "datetime" and node.kind in _FOREIGN_KINDS else code
 
         return {"type": expr.schema.param_type if expr.schema.is_native else "STRING", "expression": render(expr, read)}
 

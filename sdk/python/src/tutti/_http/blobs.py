@@ -85,3 +85,10 @@ class ServerStore(BlobStore):
         with open(path, "wb") as file:
             self._connection.run(download(self._api, ref, file))
         return path
+
+    def read_range(self, ref: BlobRef, offset: int, size: int) -> bytes:
+        response = self._connection.run(self._api.send(Request("GET", _blob_path(ref), headers={"Range": f"bytes={offset}-{offset + size - 1}"})))
+        data = response.body if response.status == 206 else response.body[offset:offset + size]
+        if len(data) != size:
+            raise TuttiError(f"the blob {ref['sha256']} has no {size} bytes at offset {offset}")
+        return data

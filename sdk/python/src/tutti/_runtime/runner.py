@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import importlib
 import json
 import os
@@ -11,12 +12,15 @@ from typing import Any
 
 from tutti._api.context import set_process_context
 from tutti._runtime.context import StepContext
+from tutti._runtime.leftovers import leftover_warning, work_entries
 from tutti._runtime.plan import Evaluator, identity
+from tutti._runtime.process import show_log_records, unwinding_on_sigterm
 from tutti._runtime.server import StepServer
 from tutti._values.codec import Codec
 from tutti._values.names import resolve
 from tutti._values.params import Param, to_outputs
 from tutti._values.schema import Schema
+from tutti._values.secrets import secrets_of_step
 from tutti.errors import EncodingError, TuttiError
 
 # Written by tutti._project.bundle: the directories of the bundle that hold importable modules.
@@ -28,7 +32,7 @@ def warm_up() -> None:
     """Loads, once in a warm parent, what each step and its module would otherwise load."""
     for module in ("_api.step", "_api.workflow", "_api.control", "_api.signals", "_api.job", "_values.signature", "_http.blobs", "_runtime.split"):
         importlib.import_module(f"tutti.{module}")
-    for module in ("atexit", "base64", "encodings.idna", "pickle", "shutil", "tempfile"):
+    for module in ("atexit", "base64", "encodings.idna", "logging", "pickle", "shutil", "tempfile"):
         importlib.import_module(module)
 
 
@@ -43,7 +47,8 @@ def _load(name: str) -> Callable[..., Any]:
     try:
         target = resolve(name)
     except ModuleNotFoundError as error:
-        if error.name and f"{name.partition(':')[0]}.".startswith(f"{error.name}."):
+        # importlib.metadata raises a subclass for a module that exists.
+        if type(error) is ModuleNotFoundError and error.name and f"{name.partition(':')[0]}.".startswith(f"{error.name}."):
             raise EncodingError(f"cannot import {name}: there is no module {error.name}. Ship it with `bundle`, or install it") from None
         raise
     function: Callable[..., Any] = target.function if hasattr(type(target), "named") else target
@@ -109,10 +114,10 @@ def _outputs(result: Any, plan: dict[str, Any], codec: Codec) -> dict[str, Param
     return to_outputs(result, schema, codec, plan.get("inline", False))
 
 
-def _run_planned(function: Callable[..., Any], plan: dict[str, Any], inputs: dict[str, Any], server: StepServer) -> dict[str, Param]:
+def _run_planned(function: Callable[..., Any], plan: dict[str, Any], inputs: dict[str, Any], server: StepServer, codec: Codec) -> dict[str, Param]:
     def encode(result: Any) -> dict[str, Param]:
         try:
-            return _outputs(result, plan, Codec(server, trust=True))
+            return _outputs(result, plan, codec)
         except EncodingError as error:
             if function is identity:
                 raise
@@ -121,11 +126,10 @@ def _run_planned(function: Callable[..., Any], plan: dict[str, Any], inputs: dic
     return _call(function, _planned_arguments(plan, inputs, server), plan.get("bind", False), encode)
 
 
-def _run_declared(function: Callable[..., Any], inputs: dict[str, Any], server: StepServer) -> dict[str, Param]:
+def _run_declared(function: Callable[..., Any], inputs: dict[str, Any], codec: Codec) -> dict[str, Param]:
     """A step from a YAML or JSON definition has no plan, so the function's annotations decide."""
     from tutti._values.handler import decode_arguments, encode_result
 
-    codec = Codec(server)
     return _call(function, decode_arguments(function, inputs, codec, strict=True), False, lambda result: encode_result(function, result, codec))
 
 
@@ -134,6 +138,23 @@ def _explain_missing_file(error: FileNotFoundError) -> None:
     bundle, name = os.environ.get("TUTTI_BUNDLE"), error.filename
     if bundle and isinstance(name, str) and not os.path.isabs(name) and os.path.isfile(os.path.join(bundle, name)):
         error.strerror = "The project has this file, but a step starts in an empty directory. Open it relative to Path(__file__).parent"
+
+
+def _explain_missing_module(error: ModuleNotFoundError) -> None:
+    if type(error) is ModuleNotFoundError and error.name and "." not in error.name:
+        bundle = os.environ.get("TUTTI_BUNDLE")
+        is_locked = bundle and any(os.path.exists(os.path.join(bundle, name)) for name in ("pylock.toml", "uv.lock"))
+        error.msg += (". The step runs with the packages of the project's lock; add it there with `uv add`" if is_locked else
+                      f". The step runs with {sys.executable}; install it there, or lock the project's dependencies with `uv lock`")
+
+
+def _print_warnings(codec: Codec, plan: dict[str, Any], params: dict[str, Any], entries: set[str]) -> None:
+    warnings = [] if plan.get("as_text") else [f"in the result, {loss}" for loss in sorted(codec.losses)]
+    patterns = params.get("output_files") or []
+    with contextlib.suppress(OSError, ValueError):  # The step may have closed the stream, or still be removing files.
+        leftovers = leftover_warning(entries, codec.stored_paths, [patterns] if isinstance(patterns, str) else patterns)
+        for warning in filter(None, [*warnings, leftovers]):
+            print(f"warning: {warning}", file=sys.stderr)
 
 
 def _write_outputs(outputs: dict[str, Param]) -> None:
@@ -152,12 +173,20 @@ def main(params: dict[str, Any]) -> None:
     plan = json.loads(settings.get("runner") or "{}")
     _extend_import_path()
     set_process_context(StepContext(params))
-    function = _load(plan.get("function", settings["function"]))
-    inputs, server = settings.get("args") or {}, StepServer()
+    show_log_records()
+    inputs, server, entries = settings.get("args") or {}, StepServer(), work_entries()
+    # Without a plan, the readers of the result can be steps of any type.
+    codec = Codec(server, trust=bool(plan), exact=bool(plan) and not plan.get("as_text"), secrets=secrets_of_step())
     try:
-        outputs = _run_planned(function, plan, inputs, server) if plan else _run_declared(function, inputs, server)
+        with unwinding_on_sigterm():
+            function = _load(plan.get("function", settings["function"]))
+            outputs = _run_planned(function, plan, inputs, server, codec) if plan else _run_declared(function, inputs, codec)
     except FileNotFoundError as error:
         _explain_missing_file(error)
         raise
+    except ModuleNotFoundError as error:
+        _explain_missing_module(error)
+        raise
+    _print_warnings(codec, plan, params, entries)
     if outputs:
         _write_outputs(outputs)

@@ -48,6 +48,9 @@ class StepServer(BlobStore):
     def get(self, ref: BlobRef, name: str = "blob") -> str:
         return self._blobs.get(ref, name)
 
+    def read_range(self, ref: BlobRef, offset: int, size: int) -> bytes:
+        return self._blobs.read_range(ref, offset, size)
+
     def iterations(self, run: list[Any], loop: str, steps: list[str], outputs: list[str]) -> Iterator[dict[str, Any]]:
         """The iterations of a loop in order, with some outputs of some steps. `run` is the workflow ID, the instance and the run."""
         from tutti._http.protocol import api_path

@@ -96,6 +96,10 @@ def _schema_of_class(cls: Any, enclosing: tuple[type, ...]) -> Schema:
     return Schema(kind, tuple(schema_of_type(hint, enclosing) for hint in fields.values()), tuple(fields), name_of(cls))
 
 
+def is_numpy_scalar(value: Any) -> bool:
+    return type(value).__module__ == "numpy" and isinstance(value, abc.Hashable) and hasattr(value, "item")
+
+
 def schema_of_value(value: Any) -> Schema:
     cls = type(value)
     if cls in (list, set, frozenset):
@@ -104,8 +108,8 @@ def schema_of_value(value: Any) -> Schema:
         return Schema("tuple", tuple(map(schema_of_value, value)))
     if cls is dict:
         return Schema("dict", tuple(common_schema([schema_of_value(item) for item in side]) for side in (value, value.values())))
-    if cls.__module__ == "numpy" and isinstance(value, abc.Hashable) and hasattr(value, "item"):
-        return schema_of_value(value.item()) if type(value.item()) in (int, float, bool, str) else Schema("pickle")
+    if is_numpy_scalar(value):
+        return schema_of_value(value.item()) if value.dtype.kind in "biuU" or value.dtype.char in "efd" else Schema("pickle")
     if cls is int and not -(2**63) <= value < 2**63:
         return optional(Schema("int"))  # JSON text, since no parameter can hold it.
     return Schema("pickle") if cls is object else schema_of_type(cls)

@@ -9,6 +9,8 @@ import operator
 from collections.abc import Callable
 from typing import Any
 
+from tutti._values.times import LossyValue, check_precision, decode_datetime, decode_time
+
 
 def _instance(value: Any, cls: type | tuple[type, ...]) -> Any:
     if not isinstance(value, cls):
@@ -19,6 +21,8 @@ def _instance(value: Any, cls: type | tuple[type, ...]) -> Any:
 def _encode_float(value: Any) -> float | str:
     if isinstance(value, (str, bytes)):
         raise TypeError
+    if hasattr(type(value), "__index__") and float(value) != int(value):
+        raise LossyValue(f"a float would round the integer {value}. Annotate it as int, or convert it with float()")
     return float(value) if math.isfinite(value) else str(float(value))
 
 
@@ -43,8 +47,14 @@ def _decode_date(text: Any) -> dt.date:
     return dt.date.fromisoformat(f"{text[:4]}-{text[4:6]}-{text[6:]}" if len(text) == 8 and text.isdigit() else text)
 
 
+def _encode_datetime(value: Any) -> str:
+    check_precision(_instance(value, dt.datetime))
+    return dt.datetime.isoformat(value)
+
+
 def _encode_timedelta(value: Any) -> int | float | list[int]:
-    seconds: float = _instance(value, dt.timedelta).total_seconds()
+    check_precision(_instance(value, dt.timedelta))
+    seconds: float = value.total_seconds()
     return seconds if dt.timedelta(seconds=seconds) == value else [value.days, value.seconds, value.microseconds]
 
 
@@ -63,8 +73,8 @@ ATOMS: dict[str, tuple[Callable[[Any], Any], Callable[[Any], Any]]] = {
     "bool": (_encode_bool, lambda value: _instance(value, bool)),
     "str": (_encode_str, lambda value: _instance(value, str)),
     "date": (_encode_date, _decode_date),
-    "datetime": (dt.datetime.isoformat, lambda text: dt.datetime.fromisoformat(str.replace(text, "Z", "+00:00"))),
-    "time": (dt.time.isoformat, dt.time.fromisoformat),
+    "datetime": (_encode_datetime, decode_datetime),
+    "time": (dt.time.isoformat, decode_time),
     "timedelta": (_encode_timedelta, lambda value: dt.timedelta(*value) if isinstance(value, list) else dt.timedelta(seconds=value)),
     "range": (lambda value: [_instance(value, range).start, value.stop, value.step], lambda value: range(*value)),
     "decimal": _text_form("decimal", "Decimal"),

@@ -5,63 +5,121 @@ from __future__ import annotations
 import importlib
 import os
 import sys
-from typing import Any
+from typing import Any, BinaryIO
 
+from tutti._values import frames
+from tutti._values.secrets import Secrets
 from tutti._values.store import BlobRef, BlobStore
 from tutti.errors import EncodingError, UntrustedValue
 
 BLOB_KINDS = frozenset({"pandas", "polars", "arrow", "numpy", "pickle"})
+INLINE_BYTES_MAX = 1024
 
 
-def _write_arrow(table: Any, path: str) -> None:
-    with importlib.import_module("pyarrow").ipc.new_file(path, table.schema) as writer:
-        writer.write_table(table)
+def _stored(path: str, store: BlobStore, **fields: str) -> BlobRef:
+    ref = store.put(path)
+    ref.update(fields)  # In place, because a `Packer` completes its references later.
+    return ref
 
 
-def _write_pandas(frame: Any, path: str) -> bool:
-    """False if Arrow is not installed or cannot represent the frame, for example a column of mixed types."""
+def _local_copy(ref: BlobRef, store: BlobStore, name: str = "blob") -> str:
+    if "part" not in ref:
+        return store.get(ref, name)
+    with open(path := store.new_path(name), "wb") as file:
+        file.write(store.read_part(ref))
+    return path
+
+
+def _write_arrow(table: Any, path: str) -> bool:
+    pyarrow = importlib.import_module("pyarrow")
+    if table.num_rows == 0 and any(map(pyarrow.types.is_dictionary, table.schema.types)):
+        return False  # A file without rows has no dictionaries.
+    if any(isinstance(column, pyarrow.ExtensionType) for column in table.schema.types):
+        return False  # A reader that has not registered the type would get its storage, such as integers for periods.
     try:
-        pyarrow = importlib.import_module("pyarrow")
-    except ImportError:
+        with pyarrow.ipc.new_file(path, table.schema) as writer:
+            writer.write_table(table)
+    except (pyarrow.ArrowInvalid, pyarrow.ArrowNotImplementedError):  # For example, chunks with different dictionaries.
         return False
-    if frame.columns.inferred_type.startswith("mixed") and frame.columns.nlevels == 1:
-        return False
-    try:
-        table = pyarrow.Table.from_pandas(frame)
-    except (pyarrow.ArrowException, ValueError, TypeError, OverflowError):
-        return False
-    # Arrow would turn lists into arrays, and give every dict the keys of all others.
-    if any(pyarrow.types.is_nested(column) for column in table.schema.types):
-        return False
-    _write_arrow(table, path)
     return True
 
 
-def _write_pickle(value: Any, path: str) -> None:
+def _write_pandas(frame: Any, path: str) -> bool:
+    table = frames.to_table(frame)
+    return table is not None and _write_arrow(table, path)
+
+
+def _write_polars(frame: Any, path: str) -> bool:
+    polars = importlib.import_module("polars")
+    if objects := [name for name, dtype in frame.schema.items() if dtype == polars.Object]:
+        raise EncodingError(f"Polars cannot store the column {objects[0]}, whose type is Object. Convert it, or pass it as a list")
+    frame.write_ipc(path)
+    with open(path, "rb") as file:
+        return bool((frame.width or not frame.height) and list(polars.read_ipc_schema(file).items()) == list(frame.schema.items()))
+
+
+def _write_numpy(array: Any, path: str) -> bool:
+    numpy, dtype = importlib.import_module("numpy"), array.dtype
+    parts = [dtype, *(field[0].base for field in (dtype.fields or {}).values())]
+    if any(part.metadata or part.isalignedstruct or (part.kind not in "biufcmMSU" and not part.names) for part in parts) or dtype.hasobject:
+        return False
+    with open(path, "wb") as file:
+        numpy.save(file, array, allow_pickle=False)
+    return True
+
+
+# For each kind: its format, and a writer that returns False for a value that would not survive that format.
+_WRITERS = {"arrow": ("arrow", _write_arrow), "pandas": ("arrow", _write_pandas), "polars": ("arrow", _write_polars), "numpy": ("npy", _write_numpy)}
+
+
+class _PickleFile:
+    """Keeps a small pickle in memory."""
+
+    def __init__(self, store: BlobStore) -> None:
+        self.head = b""
+        self.file: BinaryIO | None = None
+        self._store = store
+
+    def write(self, data: Any) -> None:
+        if self.file is None and len(self.head) + memoryview(data).nbytes <= INLINE_BYTES_MAX:
+            self.head += memoryview(data).tobytes("A")
+            return
+        if self.file is None:
+            self.file = open(self._store.new_path(), "wb")  # noqa: SIM115
+            self.file.write(self.head)
+        self.file.write(data.raw() if hasattr(data, "raw") else data)
+
+
+def _write_pickle(value: Any, store: BlobStore, secrets: Secrets) -> BlobRef:
+    import base64
     import pickle
 
+    output = _PickleFile(store)
     try:
-        with open(path, "wb") as file:
-            sys.modules.get("cloudpickle", pickle).dump(value, file, protocol=5)
-    except (pickle.PicklingError, TypeError, AttributeError) as error:
+        sys.modules.get("cloudpickle", pickle).dump(value, output, protocol=5)
+    except OSError:
+        raise
+    except Exception as error:
         raise EncodingError(f"a {type(value).__name__} cannot be pickled ({error}). Pass the data that is needed to recreate it") from None
+    finally:
+        if output.file:
+            output.file.close()
+    if output.file:
+        return _stored(output.file.name, store, format="pickle")
+    text = base64.b64encode(output.head)
+    # Everyone who can view a run sees its outputs, and masking would destroy the pickle.
+    if secrets.occur_in(output.head + text):
+        return write_bytes(output.head, "pickle", store)
+    return {"format": "pickle", "data": text.decode()}
 
 
-def write_blob(value: Any, kind: str, store: BlobStore) -> BlobRef:
-    path = store.new_path()
-    file_format = "arrow"
-    if kind == "arrow":
-        _write_arrow(value, path)
-    elif kind == "polars":
-        value.write_ipc(path)
-    elif kind == "numpy" and not value.dtype.hasobject:
-        file_format = "npy"
-        with open(path, "wb") as file:
-            importlib.import_module("numpy").save(file, value, allow_pickle=False)
-    elif kind != "pandas" or not _write_pandas(value, path):
-        file_format = "pickle"
-        _write_pickle(value, path)
-    return store.put(path) | {"format": file_format}
+def write_blob(value: Any, kind: str, store: BlobStore, secrets: Secrets) -> BlobRef:
+    """A small pickle is not stored: its reference has it as `data`."""
+    if kind in _WRITERS:
+        file_format, write = _WRITERS[kind]
+        if write(value, path := store.new_path()):
+            return _stored(path, store, format=file_format)
+    return _write_pickle(value, store, secrets)
 
 
 def read_blob(ref: BlobRef, kind: str, store: BlobStore, trust: bool) -> Any:
@@ -69,7 +127,9 @@ def read_blob(ref: BlobRef, kind: str, store: BlobStore, trust: bool) -> Any:
     if is_pickle and not trust:
         raise UntrustedValue("the value is a pickle, and loading it can run arbitrary code. Arguments of workflows and workers "
                              "cannot be pickles. In a client, pass trust=True if you trust the workflow")
-    path = store.get(ref)
+    if is_pickle and "data" in ref:
+        return importlib.import_module("pickle").loads(importlib.import_module("base64").b64decode(ref["data"]))
+    path = _local_copy(ref, store)
     try:
         with open(path, "rb") as file:
             if is_pickle:
@@ -81,7 +141,7 @@ def read_blob(ref: BlobRef, kind: str, store: BlobStore, trust: bool) -> Any:
         pyarrow = importlib.import_module("pyarrow")
         with pyarrow.OSFile(path) as source:
             table = pyarrow.ipc.open_file(source).read_all()
-        return table.to_pandas() if kind == "pandas" else table
+        return frames.to_frame(table) if kind == "pandas" else table
     finally:
         os.remove(path)
 
@@ -90,15 +150,11 @@ def write_bytes(data: bytes, file_format: str, store: BlobStore) -> BlobRef:
     path = store.new_path()
     with open(path, "wb") as file:
         file.write(data)
-    return store.put(path) | {"format": file_format}
+    return _stored(path, store, format=file_format)
 
 
 def read_bytes(ref: BlobRef, store: BlobStore) -> bytes:
-    path = store.get(ref)
-    with open(path, "rb") as file:
-        data = file.read()
-    os.remove(path)
-    return data
+    return store.read_part(ref) if "part" in ref else store.read(ref)
 
 
 def write_path(source: str, store: BlobStore) -> BlobRef:
@@ -107,19 +163,19 @@ def write_path(source: str, store: BlobStore) -> BlobRef:
 
     name = os.path.basename(os.path.abspath(source))
     if os.path.isdir(source):
-        return store.put(shutil.make_archive(store.new_path(), "zip", source)) | {"format": "directory", "name": name}
+        return _stored(shutil.make_archive(store.new_path(), "zip", source), store, format="directory", name=name)
     if not os.path.isfile(source):
         raise EncodingError(f"the file {source} does not exist. A Path passes the content of a file; to pass only its name, use str")
-    return store.put(shutil.copyfile(source, store.new_path())) | {"format": "file", "name": name}
+    return _stored(shutil.copyfile(source, store.new_path()), store, format="file", name=name)
 
 
 def read_path(ref: BlobRef, store: BlobStore) -> str:
     name = os.path.basename(ref.get("name", "")).removeprefix("..") or "file"
     if ref.get("format") != "directory":
-        return store.get(ref, name)
+        return _local_copy(ref, store, name)
     import zipfile
 
-    archive, directory = store.get(ref), store.new_path(name)
+    archive, directory = _local_copy(ref, store), store.new_path(name)
     os.mkdir(directory)
     with zipfile.ZipFile(archive) as files:
         files.extractall(directory)

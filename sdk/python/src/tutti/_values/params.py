@@ -7,6 +7,7 @@ from typing import Any
 
 from tutti._values import formats
 from tutti._values.codec import Codec, to_text
+from tutti._values.packing import Packer
 from tutti._values.schema import Schema
 from tutti.errors import EncodingError
 
@@ -14,6 +15,8 @@ Param = dict[str, Any]
 
 INLINE_CHARS_MAX = 16 * 1024
 _FIELD_CHARS_MAX = 1024
+# Outputs hold 750,000 characters.
+OUTPUT_VALUE_CHARS_MAX = 700_000
 # A value that is too large for a parameter is replaced by this prefix and a reference to a blob with its JSON.
 _SPILLED = "tutti-blob:"
 _TEXT_KINDS = frozenset({"str", "date", "datetime", "time", "path", "enum", "uuid", "decimal"})
@@ -49,8 +52,16 @@ def native_problem(tree: Any, schema: Schema) -> str | None:
     return None
 
 
-def spill(tree: Any, codec: Codec) -> str:
-    return _SPILLED + to_text(formats.write_bytes(to_text(tree).encode(), "json", codec.store))
+def spill(texts: list[str], codec: Codec) -> list[str]:
+    """Stores JSON texts, and returns the strings that refer to them."""
+    packer = Packer(codec.store)
+    refs = [formats.write_bytes(text.encode(), "json", packer) for text in texts]
+    packer.flush()
+    return [_SPILLED + to_text(ref) for ref in refs]
+
+
+def secret_error() -> EncodingError:
+    return EncodingError("the value contains a secret of the step. Remove it, or set `mask: false` on a secret that is not confidential")
 
 
 def tree_to_param(tree: Any, schema: Schema, codec: Codec, inline: bool) -> Param:
@@ -59,9 +70,14 @@ def tree_to_param(tree: Any, schema: Schema, codec: Codec, inline: bool) -> Para
     if problem and (inline or schema.is_scalar):
         raise EncodingError(problem)
     is_ambiguous = schema.kind == "str" and tree.startswith(_SPILLED)
-    if problem or (is_ambiguous and codec.has_store) or (not inline and len(to_text(tree)) > INLINE_CHARS_MAX):
-        return {"type": "STRING", "value": spill(tree, codec)}
-    return {"type": schema.param_type, "value": tree if schema.is_native else to_text(tree)}
+    text, needs_blob = to_text(tree), problem or (is_ambiguous and codec.has_store)
+    if needs_blob or (not inline and len(text) > INLINE_CHARS_MAX):
+        if not codec.secrets.occur_in(text.encode()):
+            return {"type": "STRING", "value": spill([text], codec)[0]}
+        # The value stays in the outputs, where the server masks it as it would a small one.
+        if needs_blob or len(json.dumps(text)) > OUTPUT_VALUE_CHARS_MAX:
+            raise secret_error()
+    return {"type": schema.param_type, "value": tree if schema.is_native else text}
 
 
 def literal_param(value: Any, schema: Schema) -> Param:
@@ -82,8 +98,8 @@ def to_outputs(value: Any, schema: Schema, codec: Codec, inline: bool) -> dict[s
         return {}
     outputs = {"value": tree_to_param(tree, schema, codec, inline)}
     for name, field in output_fields(schema).items():
-        if schema.kind != "typeddict" or name in value:
-            item = codec.encode(value[name] if schema.kind == "typeddict" else getattr(value, name), field)
+        if name in value if schema.kind == "typeddict" else hasattr(value, name):
+            item = Codec(exact=False).encode(value[name] if schema.kind == "typeddict" else getattr(value, name), field)
             if not native_problem(item, field) and (inline or len(str(item)) <= _FIELD_CHARS_MAX):
                 outputs[name] = {"type": field.param_type, "value": item}
     return outputs

@@ -7,6 +7,9 @@ from typing import Any
 
 BlobRef = dict[str, Any]
 
+# A reader that needs more parts than this probably needs all of them.
+_RANGE_READS_MAX = 4
+
 
 class BlobStore:
     """Keeps blobs as files in a temporary directory, which is all that plain function calls need."""
@@ -14,6 +17,8 @@ class BlobStore:
     def __init__(self, parent: str | None = None) -> None:
         self._parent = parent
         self._directory: str | None = None
+        self._range_reads = 0
+        self._last_pack: tuple[Any, bytes] = (None, b"")
 
     def new_path(self, name: str = "blob") -> str:
         """A path in a new directory that is removed by `clear`, or when the process exits."""
@@ -45,3 +50,26 @@ class BlobStore:
         import shutil
 
         return shutil.copyfile(ref["path"], self.new_path(name))
+
+    def read(self, ref: BlobRef) -> bytes:
+        """Returns the content of a blob."""
+        with open(path := self.get(ref), "rb") as file:
+            data = file.read()
+        os.remove(path)
+        return data
+
+    def read_range(self, ref: BlobRef, offset: int, size: int) -> bytes:
+        return self.read(ref)[offset:offset + size]
+
+    def read_part(self, ref: BlobRef) -> bytes:
+        """Returns a part that a `Packer` has joined with others."""
+        offset, size = ref["part"]
+        if size == 0:
+            return b""
+        self._range_reads += 1
+        if self._range_reads <= _RANGE_READS_MAX:
+            return self.read_range(ref, offset, size)
+        key, pack = ref.get("sha256") or ref["path"], self._last_pack
+        if pack[0] != key:
+            pack = self._last_pack = (key, self.read(ref))
+        return pack[1][offset:offset + size]

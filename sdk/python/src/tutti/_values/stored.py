@@ -9,7 +9,7 @@ T_co = TypeVar("T_co", covariant=True)
 
 
 class Stored(Generic[T_co]):
-    """Wraps a large value, such as a model. Steps that only pass it on do not download it."""
+    """Wraps a large `value`, such as a model, as the result of a step. Steps that only pass it on do not download it."""
 
     def __init__(self, value: T_co) -> None:
         self._value = value
@@ -25,7 +25,12 @@ class Stored(Generic[T_co]):
         return stored
 
     def load(self) -> T_co:
-        """Returns the value. The first call downloads it."""
+        """Returns the value. The first call downloads it.
+
+        Raises:
+            UntrustedValue: The value is a pickle, and came to a worker, as an argument of the workflow, or to a client without `trust`.
+            NotFound: Retention has deleted the instance that stored the value.
+        """
         if self._loader is not None:
             self._value = self._loader()
             self._loader = self._encoded = None

@@ -16,6 +16,7 @@ from tutti._http.settings import Settings
 from tutti._trace.frames import is_package_file
 from tutti._values.codec import Codec
 from tutti._values.handler import decode_arguments, encode_result
+from tutti._values.secrets import Secrets
 from tutti.errors import ConnectionFailed, TuttiError, Unavailable
 from tutti.workers._ledger import Report
 
@@ -85,7 +86,9 @@ def run_job(function: Callable[..., Any], job: dict[str, Any], settings: Setting
     # Blobs are read and written with the step's own token, if there is one.
     connection = Connection(settings._replace(token=context.secrets.get("TUTTI_TOKEN", settings.token)))
     store = ServerStore(connection, Api(_BLOB_RETRY_SECONDS), context.workflow_id, context.instance_id)
-    codec = Codec(store)
+    # The worker is not told which secrets are masked. The readers of its result can be steps of any type.
+    secrets = [value for name, value in context.secrets.items() if name == "TUTTI_TOKEN" or not name.startswith("TUTTI_")]
+    codec = Codec(store, exact=False, secrets=Secrets(value.encode(errors="replace") for value in secrets))
     token = job_context.set(context)
     try:
         result = function(**decode_arguments(function, job["params"], codec, strict=False))
@@ -94,6 +97,8 @@ def run_job(function: Callable[..., Any], job: dict[str, Any], settings: Setting
         if context.stopping:
             return {"status": "released"}
         outputs = encode_result(function, result, codec)
+        for loss in sorted(codec.losses):
+            context.log(f"warning: in the result, {loss}")
         # An output would have to take the type of a parameter with its name.
         values = {name: param["value"] for name, param in outputs.items() if name == "value" or name not in job["params"]}
         return {"status": "succeeded", "outputs": values}

@@ -1,0 +1,46 @@
+"""Finds the files that a step has written to its working directory, and that are deleted with it."""
+
+from __future__ import annotations
+
+import itertools
+import os
+from collections.abc import Collection, Iterator
+
+_SHOWN_MAX = 5
+
+
+def work_entries() -> set[str]:
+    try:
+        return set(os.listdir(os.environ["TUTTI_WORK_DIR"]))
+    except (KeyError, OSError):
+        return set()
+
+
+def _files(path: str, kept: Collection[str]) -> Iterator[str]:
+    """The directory is also the home directory, so hidden files belong to libraries."""
+    if os.path.basename(path).startswith((".", "__pycache__")) or path in kept:
+        return
+    if os.path.islink(path) or not os.path.isdir(path):
+        yield path
+    elif os.access(path, os.R_OK):
+        for name in sorted(os.listdir(path)):
+            yield from _files(os.path.join(path, name), kept)
+
+
+def leftover_warning(before: set[str], returned: Collection[str], output_patterns: Collection[str]) -> str | None:
+    """`before` are the entries that the step found, and `returned` the paths in its result."""
+    created = sorted(work_entries() - before)
+    if not created:
+        return None
+    import glob
+
+    directory = os.path.realpath(os.environ["TUTTI_WORK_DIR"])
+    outputs = [os.path.join(directory, path) for pattern in output_patterns for path in glob.glob(pattern, root_dir=directory, recursive=True)]
+    kept = set(map(os.path.realpath, [*returned, *outputs]))
+    found = itertools.chain.from_iterable(_files(os.path.join(directory, name), kept) for name in created)
+    names = [os.path.relpath(path, directory) for path in itertools.islice(found, _SHOWN_MAX + 1)]
+    if not names:
+        return None
+    listed = ", ".join(names[:_SHOWN_MAX]) + (" and more" if len(names) > _SHOWN_MAX else "")
+    return (f"the step leaves {listed} in its working directory, which later steps do not see and which is deleted. To keep a file, "
+            "return its Path, list it in the parameter output_files, or write it to an absolute path or to object storage")

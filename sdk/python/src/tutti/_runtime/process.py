@@ -1,0 +1,59 @@
+"""Makes the process of a step behave like a script that its author runs: stops unwind the stack, and log records are shown."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import signal
+import sys
+from collections.abc import Iterator
+from types import FrameType
+
+
+class StepStopped(SystemExit):
+    """Raised in the main thread by SIGTERM. `except Exception` does not catch it."""
+
+
+@contextlib.contextmanager
+def unwinding_on_sigterm() -> Iterator[None]:
+    """After the `finally` and `with` blocks have run, the process still dies of the signal, even if the step has caught the exception."""
+    stopped_pid = 0
+
+    def on_sigterm(number: int, _: FrameType | None) -> None:
+        nonlocal stopped_pid
+        if not stopped_pid:  # A second signal must not interrupt the cleanup.
+            stopped_pid = os.getpid()
+            raise StepStopped(128 + number)
+
+    def uninstall() -> None:
+        if signal.getsignal(signal.SIGTERM) is on_sigterm:
+            signal.signal(signal.SIGTERM, signal.SIG_DFL)
+
+    if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
+        signal.signal(signal.SIGTERM, on_sigterm)
+        os.register_at_fork(after_in_child=uninstall)  # A process pool ends its workers with SIGTERM.
+    try:
+        yield
+    except Exception:
+        if stopped_pid:  # The cleanup has failed.
+            sys.excepthook(*sys.exc_info())
+        raise
+    finally:
+        uninstall()
+        if stopped_pid == os.getpid():
+            for stream in (sys.stdout, sys.stderr):
+                with contextlib.suppress(Exception):
+                    stream.flush()
+            signal.signal(signal.SIGTERM, signal.SIG_DFL)
+            signal.raise_signal(signal.SIGTERM)
+
+
+def show_log_records() -> None:
+    """Adds no handler to the root logger, which would turn the step's own `logging.basicConfig` into a no-op."""
+    import logging
+
+    if logging.root.handlers:
+        return
+    logging.root.setLevel(min(logging.root.level, logging.INFO))
+    logging.lastResort = logging.StreamHandler()
+    logging.lastResort.setFormatter(logging.Formatter(logging.BASIC_FORMAT))

@@ -1,0 +1,202 @@
+"""Turns Python values into JSON trees. Parts that JSON cannot hold become references to blobs."""
+
+from __future__ import annotations
+
+import os
+from typing import Any
+
+from tutti._values import formats, records
+from tutti._values.atoms import ATOMS
+from tutti._values.names import resolve
+from tutti._values.packing import Packer
+from tutti._values.schema import ANY, RECORD_KINDS, SEQUENCE_KINDS, STR, Schema
+from tutti._values.secrets import Secrets
+from tutti._values.stored import Stored
+from tutti._values.times import LossyValue, zone_annotation
+from tutti._values.trees import TAG, mismatch, require_store, to_text
+from tutti.errors import EncodingError
+
+_CLASSES = {"pandas": ("pandas", "DataFrame"), "polars": ("polars", "DataFrame"), "arrow": ("pyarrow", "Table"), "numpy": ("numpy", "ndarray")}
+_PICKLE = Schema("pickle")
+
+
+class _Cycle(Exception):
+    """The record with this ID contains itself."""
+
+
+class Encoder:
+    """Encodes one value. Without `exact`, the tree has only what readers in other languages understand.
+
+    `paths` are the files whose content has been stored, and `losses` describe what the tree lacks."""
+
+    def __init__(self, packer: Packer | None, exact: bool, secrets: Secrets) -> None:
+        self.paths: list[str] = []
+        self.losses: list[str] = []
+        self._packer = packer
+        self._exact = exact
+        self._secrets = secrets
+        self._open_records: set[int] = set()
+
+    def encode(self, value: Any, schema: Schema) -> Any:
+        kind = schema.kind
+        if kind in ATOMS:
+            return self._encode_atom(value, schema)
+        if kind == "optional":
+            return None if value is None else self.encode(value, schema.args[0])
+        if kind == "any":
+            return self._encode_any(value)
+        if kind in RECORD_KINDS:
+            return self._encode_record(value, schema)
+        if kind in SEQUENCE_KINDS or kind in ("tuple", "dict"):
+            return self._encode_container(value, schema)
+        if kind == "enum":
+            if not isinstance(value, resolve(schema.cls)):
+                raise mismatch(value, schema)
+            return self._encode_any(value.value)
+        return self._encode_blob(value, schema)
+
+    def _encode_any(self, value: Any) -> Any:
+        cls = type(value)
+        if value is None or cls in (bool, int) or (cls is float and value - value == 0):
+            return value
+        if cls is str:
+            return self.encode(value, STR)
+        if cls is list:
+            return [self._encode_any(item) for item in value]
+        if cls is dict and TAG not in value and all(type(key) is str for key in value):
+            return {key: self._encode_any(item) for key, item in value.items()}
+        from tutti._values.annotations import is_numpy_scalar, schema_of_value
+
+        schema = schema_of_value(value) if cls is not dict else Schema("dict", (ANY, ANY))
+        if cls in (tuple, set, frozenset) and not all(type(item) in (int, float, bool, str) for item in value):
+            schema = Schema(schema.kind, (ANY,) * len(schema.args))
+        try:
+            tree = {TAG: schema.to_json(), "value": self.encode(value, schema)}
+        except LossyValue:
+            if self._packer is None:
+                raise
+            return self._encode_pickle(value)
+        return tree | {"dtype": value.dtype.char} if self._exact and schema != _PICKLE and is_numpy_scalar(value) else tree
+
+    def _encode_pickle(self, value: Any) -> Any:
+        return {TAG: _PICKLE.to_json(), "value": self._encode_blob(value, _PICKLE)}
+
+    def _encode_atom(self, value: Any, schema: Schema) -> Any:
+        try:
+            tree = ATOMS[schema.kind][0](value)
+        except (TypeError, ValueError, OverflowError):
+            raise mismatch(value, schema) from None
+        if schema.kind not in ("datetime", "time") or not (annotation := zone_annotation(value)):
+            return tree
+        if not self._exact:
+            self.losses.append(f"the time zone {annotation[1:].partition(']')[0]} is reduced to its UTC offset")
+        return tree + annotation if self._exact else tree
+
+    def _encode_record(self, value: Any, schema: Schema) -> Any:
+        cls = resolve(schema.cls)
+        if schema.kind == "typeddict":
+            if not isinstance(value, dict) or not cls.__required_keys__ <= value.keys() <= schema.fields.keys():
+                raise mismatch(value, schema)
+            return self._encode_fields(value, schema)
+        if not isinstance(value, cls):
+            raise mismatch(value, schema)
+        if type(value) is not cls:
+            return self._encode_any(value)
+        if records.has_hidden_state(value, schema):
+            return self._encode_pickle(value)
+        if id(value) in self._open_records:
+            raise _Cycle(id(value))
+        self._open_records.add(id(value))
+        try:
+            extra = (value.model_extra or {}) if schema.kind == "pydantic" else {}
+            tree = self._encode_fields({name: getattr(value, name) for name in schema.names} | extra, schema)
+            state = self._encode_state(value, schema) if self._exact else {}
+        except _Cycle as cycle:
+            if cycle.args != (id(value),):
+                raise
+            return self._encode_pickle(value)
+        finally:
+            self._open_records.remove(id(value))
+        return tree | {records.STATE: state} if state else tree
+
+    def _encode_fields(self, items: dict[str, Any], schema: Schema) -> dict[str, Any]:
+        tree, fields = {}, schema.fields
+        for name, item in items.items():
+            try:
+                tree[name] = self.encode(item, fields.get(name, ANY))
+            except EncodingError as error:
+                raise type(error)(f"field {name} of {schema}: {error}") from None
+        return tree
+
+    def _encode_state(self, record: Any, schema: Schema) -> dict[str, Any]:
+        attributes = {}
+        for name, item in records.other_attributes(record, schema).items():
+            try:
+                attributes[name] = self._encode_attribute(item)
+            except EncodingError as error:
+                # Locks and connections are common here, and most readers use only the fields. The others fail where they use it.
+                if hasattr(type(record), name) and not hasattr(getattr(type(record), name), "__get__"):
+                    raise EncodingError(f"attribute {name} of {schema}: {error}") from None
+                self.losses.append(f"the attribute {name} of {schema} is left out: {error}")
+        unset = [name for name in schema.names if name not in record.model_fields_set] if schema.kind == "pydantic" else []
+        return {key: part for key, part in (("attributes", attributes), ("unset", unset)) if part}
+
+    def _encode_attribute(self, value: Any) -> Any:
+        """Without a store, a `Path` stays a name. Only a field can ask for the content of a file."""
+        inline = Encoder(None, self._exact, self._secrets)
+        inline._open_records, inline.losses = self._open_records, self.losses
+        try:
+            tree = inline.encode(value, ANY)
+        except (EncodingError, RecursionError):
+            return self._encode_pickle(value)
+        # An attribute that holds a credential would make the whole output unusable.
+        return self._encode_pickle(value) if self._secrets.occur_in(to_text(tree).encode(errors="replace")) else tree
+
+    def _encode_container(self, value: Any, schema: Schema) -> Any:
+        if schema.kind == "dict":
+            if not hasattr(value, "items"):
+                raise mismatch(value, schema)
+            pairs = [[self.encode(key, schema.args[0]), self.encode(item, schema.args[1])] for key, item in value.items()]
+            return {key: item for key, item in pairs} if all(type(key) is str and key != TAG for key, _ in pairs) else pairs  # noqa: C416
+        if isinstance(value, (str, bytes, dict)) or not hasattr(value, "__iter__"):
+            raise mismatch(value, schema)
+        if schema.kind == "tuple":
+            if len(items := list(value)) != len(schema.args):
+                raise mismatch(value, schema)
+            return [self.encode(item, arg) for item, arg in zip(items, schema.args, strict=True)]
+        trees = [self.encode(item, schema.args[0]) for item in value]
+        return sorted(trees, key=to_text) if schema.kind in ("set", "frozenset") else trees
+
+    def _encode_blob(self, value: Any, schema: Schema) -> Any:
+        kind, packer = schema.kind, self._packer
+        if kind == "bytes" and isinstance(value, (bytes, bytearray)):
+            import base64
+
+            if packer is None or len(value) <= formats.INLINE_BYTES_MAX:
+                return base64.b64encode(value).decode()
+            return formats.write_bytes(bytes(value), "bytes", packer)
+        if kind == "path" and isinstance(value, os.PathLike):
+            if packer is None:
+                return os.fspath(value)
+            self.paths.append(os.path.abspath(value))
+            return formats.write_path(os.fspath(value), packer)
+        if kind == "stored" and isinstance(value, Stored):
+            return self._encode_stored(value, schema)
+        classes = [(base.__module__.partition(".")[0], base.__name__) for base in type(value).__mro__]
+        if kind != "pickle" and _CLASSES.get(kind) not in classes:
+            raise mismatch(value, schema)
+        return formats.write_blob(value, kind if _CLASSES.get(kind) == classes[0] else "pickle", require_store(packer), self._secrets)
+
+    def _encode_stored(self, value: Stored[Any], schema: Schema) -> Any:
+        if value._encoded is not None and value._encoded[0] == schema:
+            return value._encoded[1]
+        store = require_store(self._packer)
+        assert self._packer is not None
+        joined_count = self._packer.joined_count
+        tree = self.encode(value.load(), schema.args[0])
+        if schema.args[0].kind in formats.BLOB_KINDS:
+            return tree
+        # References to joined parts are not complete yet.
+        if self._packer.joined_count != joined_count or self._secrets.occur_in(data := to_text(tree).encode()):
+            return {"format": "tree", "tree": tree}
+        return formats.write_bytes(data, "json", store)

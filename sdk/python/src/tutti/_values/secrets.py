@@ -1,0 +1,49 @@
+"""Finds a step's secrets in a value. The server masks only outputs, so such a value must not get past it as a blob."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Iterable
+
+# As in runtime/base/masker.cpp.
+_MASKED_BYTES_MIN = 4
+_BASE64_CHARS_MIN = 8
+
+
+def _spellings(value: bytes) -> set[bytes]:
+    import base64
+    import html
+    import urllib.parse
+
+    lines = {line.strip().decode(errors="replace") for line in value.splitlines() if len(line.strip()) >= _MASKED_BYTES_MIN}
+    escaped = {form for line in lines for form in (line, json.dumps(line)[1:-1], repr(line)[1:-1], html.escape(line), urllib.parse.quote(line),
+                                                   urllib.parse.quote(line, safe=""), urllib.parse.quote_plus(line))}
+    # Within a longer text, the value has one of three alignments.
+    encoded = {base64.b64encode(rest)[:len(rest) * 4 // 3] for rest in (value.strip()[skip:] for skip in range(3))}
+    return ({text.encode() for form in escaped for text in (form, json.dumps(form, ensure_ascii=False)[1:-1])}
+            | {text for text in encoded if len(text) >= _BASE64_CHARS_MIN})
+
+
+class Secrets:
+    def __init__(self, values: Iterable[bytes] = ()) -> None:
+        self._values = list(values)
+        self._patterns: set[bytes] | None = None
+
+    def occur_in(self, data: bytes) -> bool:
+        if self._patterns is None:
+            self._patterns = {pattern for value in self._values for pattern in _spellings(value)}
+        return any(pattern in data for pattern in self._patterns)
+
+
+def secrets_of_step() -> Secrets:
+    """The node lists in TUTTI_MASKED where the masked values are. Call this before the step can change its variables."""
+    values = []
+    for variable, form, offset, size in json.loads(os.environ.get("TUTTI_MASKED", "[]")):
+        content = os.environb.get(os.fsencode(variable), b"")
+        if form != "variable":
+            with open(content, "rb") as file:
+                content = file.read()
+        value = content[offset:offset + size]
+        values.append(json.loads(value).encode() if form == "json" else value)
+    return Secrets(values)

@@ -1,0 +1,80 @@
+"""Times as ISO 8601 strings. A named time zone follows in brackets, as in RFC 9557: `2026-03-29T00:00:00+01:00[Europe/Berlin]`."""
+
+from __future__ import annotations
+
+import datetime as dt
+import importlib
+import re
+from typing import Any
+
+from tutti.errors import EncodingError
+
+# The second annotation names the library of the zone, unless it is zoneinfo. Their arithmetic differs.
+_ANNOTATIONS = r"(.*?)\[([\w+-]+(?:/[\w+-]+)*)\](?:\[_library=(pytz|dateutil)\])?"
+_LOADERS = {None: ("zoneinfo", "ZoneInfo"), "pytz": ("pytz", "timezone"), "dateutil": ("dateutil.tz", "gettz")}
+
+
+class LossyValue(EncodingError):
+    """The value has the right type, but its JSON form would change it."""
+
+
+def check_precision(value: Any) -> None:
+    """The subclasses in pandas hold more than the types of the standard library."""
+    if value != value or getattr(value, "nanosecond", 0) or getattr(value, "nanoseconds", 0):
+        raise LossyValue(f"the module datetime cannot represent {value!r}. Annotate it with its pandas type, round it to microseconds, "
+                         "or use None for a missing time")
+
+
+def zone_annotation(value: dt.datetime | dt.time) -> str:
+    """Empty if the UTC offset describes the time zone."""
+    zone: Any = value.tzinfo
+    if zone is None or type(zone) is dt.timezone:
+        return ""
+    library = type(zone).__module__.partition(".")[0]
+    if library == "pytz":
+        text = f"[{zone.zone}][_library=pytz]" if zone.zone not in (None, "UTC") else ""
+    elif library == "dateutil" and hasattr(zone, "_filename"):
+        text = f"[{zone._filename.rpartition('zoneinfo/')[2]}][_library=dateutil]"
+    else:
+        text = f"[{zone.key}]" if getattr(zone, "key", None) else ""
+    if re.fullmatch(_ANNOTATIONS, text):
+        return text
+    year = getattr(value, "year", 2000)
+    if len({dt.datetime(year, month, 15, tzinfo=zone).utcoffset() for month in (1, 7)}) > 1:
+        raise LossyValue(f"the time zone {zone!r} has no name under which another step could load it. Use zoneinfo.ZoneInfo")
+    return ""
+
+
+def _split_zone(text: str) -> tuple[str, dt.tzinfo | None]:
+    annotated = re.fullmatch(_ANNOTATIONS, text) if str.endswith(text, "]") else None
+    if annotated is None:
+        return text.replace("Z", "+00:00"), None
+    module, function = _LOADERS[annotated[3]]
+    try:
+        zone = getattr(importlib.import_module(module), function)(annotated[2])
+    except (ImportError, KeyError, OSError):
+        zone = None
+    if zone is None:
+        raise EncodingError(f"{module} cannot load the time zone {annotated[2]}. Check the name, or install the package tzdata")
+    return annotated[1].replace("Z", "+00:00"), zone
+
+
+def decode_datetime(text: str) -> dt.datetime:
+    text, zone = _split_zone(text)
+    value = dt.datetime.fromisoformat(text)
+    if zone is None:
+        return value
+    naive = value.replace(tzinfo=None)
+    localize = getattr(zone, "localize", None)
+    # `astimezone` would move a time that a change of the clocks skips.
+    for fold in (0, 1):
+        local: dt.datetime = localize(naive, is_dst=not fold) if localize else naive.replace(tzinfo=zone, fold=fold)
+        if value.tzinfo is None or local.utcoffset() == value.utcoffset():
+            return local
+    return value.astimezone(zone)
+
+
+def decode_time(text: str) -> dt.time:
+    text, zone = _split_zone(text)
+    value = dt.time.fromisoformat(text)
+    return value if zone is None else value.replace(tzinfo=zone)

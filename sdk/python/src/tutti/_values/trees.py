@@ -1,0 +1,29 @@
+"""What the encoder and the decoder share: the JSON trees that stand for values."""
+
+from __future__ import annotations
+
+import json
+import reprlib
+from typing import Any
+
+from tutti._values.schema import Schema
+from tutti._values.store import BlobStore
+from tutti.errors import EncodingError
+
+# The key of an object that carries its own schema, where the annotation does not tell the type.
+TAG = "__tutti__"
+
+
+def to_text(tree: Any) -> str:
+    return json.dumps(tree, ensure_ascii=False, separators=(",", ":"), allow_nan=False)
+
+
+def mismatch(value: Any, schema: Schema) -> EncodingError:
+    return EncodingError(f"expected {schema}, found {type(value).__name__} {reprlib.repr(value)}")
+
+
+def require_store(store: BlobStore | None) -> BlobStore:
+    if store is None:
+        raise EncodingError("data frames, arrays and instances of other classes cannot be part of a definition or of a start "
+                            "request. Create the value in a step, or pass plain data such as a dict or a dataclass")
+    return store

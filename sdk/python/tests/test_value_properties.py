@@ -1,0 +1,35 @@
+"""Generated frames, arrays and models arrive with the same values and types."""
+
+import json
+import os
+
+import pytest
+from generated_values import describe, generate, two_steps
+from harness import PATIENCE
+
+from tutti._values.annotations import schema_of_type
+from tutti._values.codec import Codec
+from tutti._values.params import from_param, to_outputs
+from tutti._values.store import BlobStore
+
+SEEDS = int(os.environ.get("VALUE_SEEDS", "600"))
+
+
+@pytest.mark.filterwarnings("error")
+def test_generated_values_survive_the_codec(tmp_path):
+    store, changed = BlobStore(str(tmp_path)), {}
+    for seed in range(SEEDS):
+        value, annotation = generate(seed)
+        schema = schema_of_type(annotation)
+        try:
+            outputs = json.loads(json.dumps(to_outputs(value, schema, Codec(store, trust=True), inline=False), allow_nan=False))
+            arrived = describe(from_param(outputs["value"]["value"], schema, Codec(store, trust=True)))
+        except Exception as error:
+            arrived = repr(error)
+        if arrived != describe(value):
+            changed[seed] = (describe(value), arrived)
+    assert not changed, f"{len(changed)} values changed, with the seeds {list(changed)}"
+
+
+def test_generated_values_survive_two_steps(node):
+    assert node.start(two_steps, 10_000, SEEDS // 4).result(PATIENCE) == []
