@@ -48,10 +48,11 @@ def _too_large(root: str, files: Mapping[str, str], problem: str) -> TuttiError:
     return TuttiError(f"the files in {root} {problem}. The largest entries are {largest}. List what steps do not need in .tuttiignore")
 
 
-def build_bundle(root: str, required: Iterable[str], generated: Mapping[str, bytes], whole_project: bool) -> Bundle:
-    """`required` files are included even if they are ignored."""
+def build_bundle(root: str, required: Iterable[str], generated: Mapping[str, bytes], whole_project: bool,
+                 outside: Mapping[str, str] | None = None) -> Bundle:
+    """`required` files are included even if they are ignored. `outside` are files from outside `root`, by their names in the bundle."""
     listed = list_files(root) if whole_project else ProjectFiles()
-    project = {os.path.relpath(path, root): path for path in (*listed.included, *required)}
+    project = {os.path.relpath(path, root): path for path in (*listed.included, *required)} | dict(outside or {})
     for name in (LOCK_NAME, "uv.lock"):  # Only the exported lock decides about the environment.
         project.pop(name, None)
     if len(project) > _FILES_MAX - 1000 or sum(map(os.path.getsize, project.values())) > _UNPACKED_BYTES_MAX:

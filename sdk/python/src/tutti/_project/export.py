@@ -4,17 +4,20 @@ from __future__ import annotations
 
 import os
 import sys
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from types import ModuleType
 from typing import Any
 
 from tutti._api.workflow import Workflow
 from tutti._compile.definition import Compiled, compile_workflow
 from tutti._project.bundle import LIBRARY_DIRECTORY, Bundle, build_bundle
+from tutti._project.environment import describe_environment
 from tutti._project.imports import scan_imports
 from tutti._project.layout import find_root, import_directories, list_files
-from tutti._project.lock import LOCK_NAME, export_lock
+from tutti._project.lock import LOCK_NAME, Lock, find_lock
+from tutti._project.metadata import metadata_files
 from tutti._project.pickled import pickled_files, pickled_objects
+from tutti._project.workspace import Workspace, find_workspace, source_directory
 from tutti._runtime.runner import IMPORT_PATHS_FILE
 from tutti._trace.frames import function_location, is_user_file
 from tutti._values.names import module_of_file, resolve
@@ -25,6 +28,7 @@ from tutti.errors import DefinitionError
 class Exported:
     compiled: Compiled
     bundle: Bundle | None = None
+    notices: list[str] = field(default_factory=list)  # Lines for the person who pushes.
 
 
 def _compile_all(workflows: list[Workflow[..., Any]]) -> list[Compiled]:
@@ -76,36 +80,66 @@ def _import_paths(root: str, path: str | None, files: set[str]) -> str:
     return "\n".join(os.path.relpath(directory, root) for directory in directories)
 
 
+def _workspace_files(workspace: Workspace, imported: set[str], lock: Lock | None) -> dict[str, str]:
+    """What a member needs from the rest of its workspace, by the names in the bundle."""
+    def own_files(member: str) -> list[str]:
+        nested = tuple(os.path.join(other, "") for other in workspace.members if other.startswith(os.path.join(member, "")))
+        return [path for path in list_files(member).included if not path.startswith(nested)]
+
+    packages = lock.local_packages.values() if lock else ()
+    paths = [*imported, *(path for member in workspace.siblings for path in own_files(member)),
+             *(path for package in packages for path in (list_files(package).included if os.path.isdir(package) else [package]))]
+    return {workspace.bundled_name(path): path for path in paths}
+
+
+def _images(compiled: Compiled) -> list[str | None]:
+    """Of each Python step."""
+    def image(params: dict[str, Any]) -> str | None:
+        entry = params.get("container", {}).get("value", {}).get("image")
+        return entry.get("value") if isinstance(entry, dict) else entry
+
+    return [image(params) for params in compiled.code.bundled_params if "python" in params]
+
+
 class _Bundler:
     def __init__(self) -> None:
-        self._locks: dict[tuple[str, str | None], bytes | None] = {}
+        self._locks: dict[tuple[str, str | None], Lock | None] = {}
 
-    def link(self, compiled: Compiled) -> Bundle:
+    def link(self, compiled: Compiled) -> Exported:
         code, workflow = compiled.code, compiled.workflow
         path = _source_file(workflow)
         root = find_root(path) if path else os.getcwd()
+        workspace = find_workspace(root)
+        roots = [root, *(workspace.siblings if workspace else ())]
         objects = pickled_objects(code.names)
         modules = [sys.modules[module] for name in code.names if (module := resolve(name).__module__) in sys.modules]
         cell_modules = _cell_libraries(objects)
-        files, preload = scan_imports(modules + cell_modules, root, code.kinds)
         cell_libraries = {module.__name__ for module in cell_modules if not is_user_file(getattr(module, "__file__", None) or "<frozen")}
-        preload = sorted({*preload, *cell_libraries})
+        imports = scan_imports(modules + cell_modules, roots, code.kinds, cell_libraries)
+        files = {file for file in imports.files if file.startswith(os.path.join(root, ""))}
+        packages = {module_of_file(file)[1].partition(".")[0] for file in imports.files if os.path.basename(file) == "__init__.py"}
         for _, file in code.file_params:
             _check_inside(file, root, workflow)
             files.update(list_files(file).included if os.path.isdir(file) else [file])
-        generated = {f"{LIBRARY_DIRECTORY}/{name}": content for name, content in pickled_files(objects).items()} if objects else {}
-        generated[IMPORT_PATHS_FILE] = _import_paths(root, path, files).encode()
+        library = (pickled_files(objects) if objects else {}) | metadata_files(roots, packages)
+        generated = {f"{LIBRARY_DIRECTORY}/{name}": content for name, content in library.items()}
+        siblings = [workspace.bundled_name(source_directory(member)) for member in workspace.siblings] if workspace else []
+        generated[IMPORT_PATHS_FILE] = "\n".join([_import_paths(root, path, files), *siblings]).encode()
         if (root, path) not in self._locks:
-            self._locks[root, path] = export_lock(root, path)
+            self._locks[root, path] = find_lock(root, path, workspace)
         if lock := self._locks[root, path]:
-            generated[LOCK_NAME] = lock
+            generated[LOCK_NAME] = lock.content
+        outside = _workspace_files(workspace, imports.files - files, lock) if workspace else {}
         # The working directory of a notebook is often a home directory, so only the files that it uses are taken from there.
-        bundle = build_bundle(root, files, generated, whole_project=path is not None)
-        code.link(root, bundle.sha256, preload)
-        return bundle
+        bundle = build_bundle(root, files, generated, whole_project=path is not None, outside=outside)
+        code.link(root, bundle.sha256, imports.preload)
+        if not code.python_settings:
+            return Exported(compiled, bundle)
+        environment, warnings = describe_environment(lock, imports.required, roots, _images(compiled))
+        return Exported(compiled, bundle, [environment, *(f"warning: {warning}" for warning in warnings)])
 
 
 def export(workflows: list[Workflow[..., Any]]) -> list[Exported]:
     """In the order in which they must be pushed."""
     bundler = _Bundler()
-    return [Exported(compiled, bundler.link(compiled) if compiled.code.bundled_params else None) for compiled in _compile_all(workflows)]
+    return [bundler.link(compiled) if compiled.code.bundled_params else Exported(compiled) for compiled in _compile_all(workflows)]

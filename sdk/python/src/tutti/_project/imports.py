@@ -1,61 +1,142 @@
-"""The modules that a project has loaded: its own, which a bundle needs, and the libraries that a warm parent should import."""
+"""The modules that a project imports: its own, which a bundle needs, and the libraries, which a warm parent imports in advance."""
 
 from __future__ import annotations
 
 import ast
 import os
 import sys
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass, field
 from types import ModuleType
 
 from tutti._trace.frames import is_user_file
 
 _PRELOAD_MAX = 200
 _KIND_LIBRARIES = {"pandas": ("pandas", "pyarrow", "pyarrow.pandas_compat"), "arrow": ("pyarrow",), "polars": ("polars",), "numpy": ("numpy",)}
+_VARIABLE_NAMES = frozenset({"environ", "environb", "putenv", "unsetenv", "load_dotenv", "read_env"})
+_READING_METHODS = frozenset({"get", "copy", "items", "keys", "values"})
 
 
-def _is_in_project(path: str, root: str) -> bool:
-    """A virtual environment inside the project is not part of it."""
-    path = os.path.abspath(path)
-    return path.startswith(os.path.join(root, "")) and is_user_file(path)
+@dataclass
+class Imports:
+    """`required` has the top-level names of the libraries that the project imports without a fallback, with one file for each."""
+
+    files: set[str] = field(default_factory=set)
+    preload: list[str] = field(default_factory=list)
+    required: dict[str, str] = field(default_factory=dict)
 
 
-def _project_file(module: ModuleType | None, root: str) -> str | None:
-    path = getattr(module, "__dict__", {}).get("__file__")
-    return os.path.abspath(path) if isinstance(path, str) and _is_in_project(path, root) and os.path.isfile(path) else None
+def _imported_names(node: ast.Import | ast.ImportFrom, package: str) -> list[str]:
+    if isinstance(node, ast.Import):
+        return [alias.name for alias in node.names]
+    above = package.split(".")[:len(package.split(".")) - node.level + 1] if node.level else []
+    base = ".".join(filter(None, [*above, node.module]))
+    return [base, *(f"{base}.{alias.name}" for alias in node.names)]
 
 
-def _imported_names(path: str, package: str) -> Iterator[str]:
-    with open(path, "rb") as file:
-        tree = ast.parse(file.read())
-    for node in ast.walk(tree):
-        if isinstance(node, ast.Import):
-            yield from (alias.name for alias in node.names)
-        elif isinstance(node, ast.ImportFrom):
-            above = package.split(".")[:len(package.split(".")) - node.level + 1] if node.level else []
-            base = ".".join(filter(None, [*above, node.module]))
-            yield base
-            yield from (f"{base}.{alias.name}" for alias in node.names)
+def _import_statements(node: ast.AST, is_optional: bool = False) -> Iterator[tuple[ast.Import | ast.ImportFrom, bool]]:
+    """Also yields whether a step can do without the import, because it is in `try` or depends on a condition."""
+    if isinstance(node, (ast.Import, ast.ImportFrom)):
+        yield node, is_optional
+    is_optional = is_optional or isinstance(node, ast.If) or (isinstance(node, ast.Try) and bool(node.handlers))
+    for child in ast.iter_child_nodes(node):
+        yield from _import_statements(child, is_optional)
 
 
-def scan_imports(modules: Collection[ModuleType], root: str, kinds: Collection[str]) -> tuple[set[str], list[str]]:
-    """The files of the project that `modules` import, directly or not, and the libraries to preload."""
-    files: set[str] = set()
-    libraries = {library for kind in kinds for library in _KIND_LIBRARIES.get(kind, ())}
-    pending = list(modules)
-    while pending:
-        module = pending.pop()
-        path = _project_file(module, root)
-        if path is None or path in files:
-            continue
-        files.add(path)
+def _may_set_variables(statement: ast.stmt) -> bool:
+    """True for every use of `os.environ` and its relatives, except those that are known to only read."""
+    reads: set[ast.AST] = set()
+    for node in ast.walk(statement):  # Parents come before their children.
+        if isinstance(node, ast.Subscript) and isinstance(node.ctx, ast.Load):
+            reads.add(node.value)
+        if isinstance(node, ast.Attribute) and node.attr in _READING_METHODS:
+            reads.add(node.value)
+        if isinstance(node, ast.Compare):
+            reads.update(node.comparators)
+        # An import under another name hides the later uses.
+        name = node.asname and node.name if isinstance(node, ast.alias) else getattr(node, "attr", None) or getattr(node, "id", None)
+        if name in _VARIABLE_NAMES and node not in reads:
+            return True
+    return False
+
+
+class _Scan:
+    """Follows the imports of one module in the order in which they run."""
+
+    def __init__(self, roots: Sequence[str], imports: Imports, trees: dict[str, ast.Module]) -> None:
+        self.early: dict[str, None] = {}  # The libraries that are imported before any variable can be set.
+        self.sets_variables = False
+        self._roots = tuple(os.path.join(root, "") for root in roots)
+        self._imports = imports
+        self._trees = trees
+        self._visited: set[str] = set()
+        self._deferred: list[tuple[str, str, bool]] = []  # Imports inside functions.
+
+    def run(self, module: ModuleType) -> None:
+        self._visit(module)
+        # Visiting one may add more. All project files are read first, since any of them may set a variable.
+        for name, _, _ in self._deferred:
+            if self._project_file(sys.modules.get(name)):
+                self._visit(sys.modules[name], is_deferred=True)
+        for name, path, is_optional in self._deferred:
+            self._add(name, path, is_optional)
+
+    def _is_in_project(self, path: str) -> bool:
+        """A virtual environment inside the project is not part of it."""
+        return os.path.abspath(path).startswith(self._roots) and is_user_file(os.path.abspath(path))
+
+    def _project_file(self, module: ModuleType | None) -> str | None:
+        path = getattr(module, "__dict__", {}).get("__file__")
+        return os.path.abspath(path) if isinstance(path, str) and self._is_in_project(path) and os.path.isfile(path) else None
+
+    def _visit(self, module: ModuleType | None, is_deferred: bool = False) -> None:
+        path = self._project_file(module)
+        if module is None or path is None or path in self._visited:
+            return
+        self._visited.add(path)
+        self._imports.files.add(path)
         package = module.__package__ or ""
-        for name in [package, *(_imported_names(path, package) if path.endswith(".py") else ())]:
-            top_level = sys.modules.get(name.partition(".")[0])
-            if name not in sys.modules or top_level is None or top_level.__name__ in ("tutti", "__future__", "__main__"):
-                continue
-            if _project_file(sys.modules[name], root):
-                pending.append(sys.modules[name])
-            elif not any(_is_in_project(directory, root) for directory in getattr(top_level, "__path__", ())):
-                libraries.add(name)
-    return files, sorted(libraries)[:_PRELOAD_MAX]
+        self._visit(sys.modules.get(package.rpartition(".")[0] if package == module.__name__ else package), is_deferred)
+        if not path.endswith(".py"):
+            return
+        if path not in self._trees:
+            with open(path, "rb") as file:
+                self._trees[path] = ast.parse(file.read())
+        for statement in self._trees[path].body:
+            self.sets_variables = self.sets_variables or _may_set_variables(statement)
+            is_definition = isinstance(statement, (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef))
+            for node, is_optional in _import_statements(statement):
+                for name in _imported_names(node, package):
+                    if is_deferred or is_definition:
+                        self._deferred.append((name, path, is_optional))
+                    else:
+                        self._add(name, path, is_optional)
+
+    def _add(self, name: str, importer: str, is_optional: bool) -> None:
+        top_name = name.partition(".")[0]
+        top_level = sys.modules.get(top_name)
+        if top_name in ("tutti", "__future__", "__main__", ""):
+            return
+        if self._project_file(sys.modules.get(name)):
+            self._visit(sys.modules[name])
+        elif not self._project_file(top_level) and not any(map(self._is_in_project, getattr(top_level, "__path__", ()))):
+            if name in sys.modules and not self.sets_variables:
+                self.early[name] = None
+            if not is_optional and top_name not in sys.stdlib_module_names:
+                self._imports.required.setdefault(top_name, importer)
+
+
+def scan_imports(modules: Collection[ModuleType], roots: Sequence[str], kinds: Collection[str], libraries: Collection[str] = ()) -> Imports:
+    """`kinds` are those of the values that the steps exchange, and `libraries` are further ones to preload.
+
+    Libraries read variables such as OMP_NUM_THREADS when they are imported. If a module sets any, only what it imports before is preloaded."""
+    imports = Imports()
+    trees: dict[str, ast.Module] = {}
+    scans = []
+    for module in sorted(set(modules), key=lambda module: module.__name__):
+        scans.append(_Scan(roots, imports, trees))
+        scans[-1].run(module)
+    implied = [library for kind in sorted(kinds) for library in _KIND_LIBRARIES.get(kind, ())]
+    candidates = dict.fromkeys([*(name for scan in scans for name in scan.early), *sorted(libraries), *implied])
+    imports.preload = [name for name in candidates if all(name in scan.early for scan in scans if scan.sets_variables)][:_PRELOAD_MAX]
+    return imports

@@ -10,6 +10,7 @@ from typing import Any
 
 from tutti._api.workflow import Workflow
 from tutti._project.layout import find_root, import_directories
+from tutti._project.workspace import find_workspace, source_directory
 from tutti._values.names import module_of_file
 from tutti.errors import TuttiError
 
@@ -23,8 +24,10 @@ def load_workflows(source: str) -> dict[str, Workflow[..., Any]]:
     top_level = module_name.partition(".")[0]
     if top_level in sys.stdlib_module_names or top_level in sys.modules or "." in os.path.basename(path).removesuffix(".py"):
         raise TuttiError(f"steps could not import this file as the module {module_name}, whose name is taken or has a dot; rename the file")
+    workspace = find_workspace(root := find_root(path))
+    directories = import_directories(root, path) + list(map(source_directory, workspace.siblings if workspace else ()))
     # `python -m` adds the working directory, which a step would not have.
-    sys.path[:] = import_directories(find_root(path), path) + [entry for entry in sys.path[:1] if entry != os.getcwd()] + sys.path[1:]
+    sys.path[:] = directories + [entry for entry in sys.path[:1] if entry != os.getcwd()] + sys.path[1:]
     sys.dont_write_bytecode = True
     module = importlib.import_module(module_name)
     workflows = {key: value for key, value in vars(module).items() if isinstance(value, Workflow)}

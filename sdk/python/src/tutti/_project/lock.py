@@ -8,7 +8,9 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from typing import NamedTuple
 
+from tutti._project.workspace import Workspace, project_table
 from tutti.errors import TuttiError
 
 LOCK_NAME = "pylock.toml"
@@ -16,6 +18,14 @@ _OWN_PACKAGES = ("tutti-workflows", "tutti-server")
 _METADATA = re.compile(r"^# /// script[ \t]*\n(?:#(?: .*)?\n)*?# ///[ \t]*$", re.MULTILINE)
 _OWN_REQUIREMENT = re.compile(r"""(["'])tutti[-_.](?:workflows|server)(?![\w.-])(?:(?!\1).)*\1(?![ \t]*=)[ \t]*,?""", re.IGNORECASE)
 _OWN_SOURCE = re.compile(r"""^# ["']?tutti[-_](?:workflows|server)["']?[ \t]*=.*\n""", re.MULTILINE)
+
+
+class Lock(NamedTuple):
+    """`source` is for messages. `local_packages` are files and directories outside the project, by their names in the bundle."""
+
+    content: bytes
+    source: str
+    local_packages: dict[str, str]
 
 
 def script_metadata(path: str) -> str | None:
@@ -50,13 +60,34 @@ def _export_script(root: str, path: str, metadata: str) -> bytes:
         return _uv_export(root, "--script", copy.name)
 
 
-def export_lock(root: str, path: str | None) -> bytes | None:
+def _export_member(root: str, workspace: Workspace) -> Lock:
+    """The members are shipped as source files, so that nodes need not build them."""
+    text = _uv_export(workspace.root, "--locked", "--no-emit-workspace", "--no-dev", "--package", project_table(root)["name"]).decode()
+    files = {}
+
+    def relocate(match: re.Match[str]) -> str:
+        path = os.path.normpath(os.path.join(workspace.root, match[1]))
+        if not path.startswith(os.path.join(workspace.root, "")):
+            return match[0]
+        files[workspace.bundled_name(path)] = path
+        return f'path = "{workspace.bundled_name(path)}"'
+
+    return Lock(re.sub(r'\bpath = "([^"]+)"', relocate, text).encode(), "the workspace's uv.lock", files)
+
+
+def find_lock(root: str, path: str | None, workspace: Workspace | None) -> Lock | None:
     """None if the project locks nothing, so that steps use the node's Python."""
     if path and (metadata := script_metadata(path)) is not None:
-        return _export_script(root, path, metadata)
-    if os.path.isfile(os.path.join(root, "uv.lock")):
-        return _uv_export(root, "--locked", "--no-emit-project", "--no-dev")
+        return Lock(_export_script(root, path, metadata), f"the inline metadata of {os.path.basename(path)}", {})
+    if workspace is None and os.path.isfile(os.path.join(root, "uv.lock")):
+        return Lock(_uv_export(root, "--locked", "--no-emit-project", "--no-dev"), "uv.lock", {})
     if os.path.isfile(lock := os.path.join(root, LOCK_NAME)):
         with open(lock, "rb") as file:
-            return file.read()
-    return None
+            return Lock(file.read(), LOCK_NAME, {})
+    return _export_member(root, workspace) if workspace and os.path.isfile(os.path.join(workspace.root, "uv.lock")) else None
+
+
+def export_lock(root: str, path: str | None) -> bytes | None:
+    """For a bundle that has only the files of `root`, without those of its workspace."""
+    lock = find_lock(root, path, None)
+    return lock.content if lock else None

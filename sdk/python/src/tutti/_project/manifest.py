@@ -36,5 +36,7 @@ def write_manifest(exported: list[Exported], named: Mapping[str, Workflow[..., A
     top_level = {workflow.id for workflow in named.values()} - called
     manifest = {"format": _FORMAT, "main": top_level.pop() if len(top_level) == 1 else None, "names": list(named),
                 "workflows": [_entry(entry, out / f"workflow-{index}.json") for index, entry in enumerate(exported)]}
+    for notice in dict.fromkeys(notice for entry in exported for notice in entry.notices):
+        print(notice, file=sys.stderr)
     (out / "manifest.json").write_text(json.dumps(manifest), encoding="utf-8")
     return manifest

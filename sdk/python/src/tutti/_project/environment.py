@@ -1,0 +1,53 @@
+"""Describes the Python environment that the steps of a bundle get, and finds the imports that it lacks."""
+
+from __future__ import annotations
+
+import importlib.metadata
+import importlib.util
+import os
+import re
+from collections.abc import Mapping
+
+from tutti._project.lock import Lock
+from tutti._project.workspace import normalized
+
+
+def _is_in_project(name: str, root: str) -> bool:
+    """For a module that only a step imports, and that is therefore not loaded."""
+    spec = importlib.util.find_spec(name)
+    locations = [spec.origin or "", *(spec.submodule_search_locations or ())] if spec else []
+    return any(path.startswith(os.path.join(root, "")) and "-packages" not in path for path in locations)
+
+
+def _missing(locked: set[str], libraries: Mapping[str, str], root: str) -> list[str]:
+    unlocked = [name for name in sorted(libraries) if normalized(name) not in locked]
+    providers = importlib.metadata.packages_distributions() if unlocked else {}
+    warnings = []
+    for name in unlocked:
+        if not locked.isdisjoint(map(normalized, providers.get(name, ()))):
+            continue
+        problem = (f"but the lock lacks its package. Add it with `uv add {providers[name][0]}`" if name in providers else
+                   "which is not in the bundle, and the lock has no package of this name. Steps fail unless a locked package provides it")
+        warnings.append(f"{os.path.relpath(libraries[name], root)} imports {name}, {problem}")
+    return warnings
+
+
+def describe_environment(lock: Lock | None, required: Mapping[str, str], roots: list[str], images: list[str | None]) -> tuple[str, list[str]]:
+    """A sentence, and warnings. `required` maps libraries to the files that import them. `images` has an entry for each Python step."""
+    def is_library(name: str) -> bool:
+        try:
+            return not any(_is_in_project(name, root) for root in roots)
+        except (ImportError, ValueError):
+            return True
+
+    libraries = {name: path for name, path in required.items() if is_library(name)}
+    needs = f", which must have {', '.join(sorted(libraries))}" if libraries else ""
+    named = ", ".join(sorted(set(filter(None, images))))
+    if images and all(images):
+        return f"Steps run with the Python of the image {named}{needs}", []
+    others = f". Steps with an image run with the Python of {named}" if named else ""
+    if lock is None:
+        return f"Steps run with the node's Python{needs}{'. To ship dependencies, lock them with `uv lock`' if libraries else ''}{others}", []
+    locked = set(map(normalized, re.findall(r"""^name\s*=\s*["'](.+?)["']""", lock.content.decode(errors="replace"), re.MULTILINE)))
+    count = f"{len(locked)} {'package' if len(locked) == 1 else 'packages'}"
+    return f"Steps run with the {count} of {lock.source}{others}", _missing(locked, libraries, roots[0])
