@@ -171,3 +171,43 @@ def test_a_missing_certificate_file_is_named(variable, tmp_path, monkeypatch):
     monkeypatch.setenv(variable, str(tmp_path / "absent.pem"))
     with pytest.raises(errors.TuttiError, match=r"cannot load .*absent\.pem"):
         tutti.Client(f"https://{free_address()}", retry_timeout=0).get("/workflows")
+
+
+def echoing(word, workflow_id, **options):
+    @tutti.workflow(id=workflow_id, **options)
+    def echo() -> None:
+        tutti.shell(f"echo {word}")()
+
+    return echo
+
+
+NEW_YEAR = {"schedule": "0 3 1 1 *"}
+
+
+@pytest.mark.parametrize(("name", "deployed", "started"), [
+    ("removed", NEW_YEAR, {}), ("added", {}, NEW_YEAR), ("moved", NEW_YEAR, NEW_YEAR | {"timezone": "Asia/Tokyo"}),
+    ("signaled", {"on_signal": "client/never"}, {}), ("paused", NEW_YEAR, NEW_YEAR),
+    ("disabled", NEW_YEAR, NEW_YEAR | {"properties": {"time_trigger_disabled": True}}),
+])
+def test_a_start_leaves_the_triggers_of_a_deployed_workflow(node, capsys, name, deployed, started):
+    def state():
+        stored = node.get(f"/workflows/{name}/versions/1")
+        return stored["is_active"], stored["properties_snapshot"], node.get(f"/workflows/{name}/versions/latest")["is_active"]
+
+    node.push(echoing("billing", name, **deployed))
+    if name == "paused":
+        node.request("PUT", f"/workflows/{name}/actions/deactivate")
+    before = state()
+    for _ in range(2):
+        run = node.start(echoing("experiment", name, **started))
+        assert (run.wait(PATIENCE), run.logs("shell")) == ("SUCCEEDED", "experiment\n")
+        assert "this run uses version 2" in capsys.readouterr().err
+    assert state() == (*before[:2], False)
+
+
+@pytest.mark.parametrize(("name", "options"), [("manual", {}), ("yearly", NEW_YEAR), ("joined", {"start_on": {"client/never": []}})])
+def test_a_start_with_the_same_triggers_deploys_its_code(node, name, options):
+    for word in ("old", "new"):
+        node.start(echoing(word, name, **options)).wait(PATIENCE)
+    run = node.start(name)
+    assert (run.wait(PATIENCE), run.logs("shell")) == ("SUCCEEDED", "new\n")

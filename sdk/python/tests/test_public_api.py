@@ -1,7 +1,19 @@
 """What the package promises about all of its public names."""
 
+import inspect
+import json
+import pathlib
 import subprocess
 import sys
+import typing
+
+import pytest
+
+import tutti
+
+
+def public_methods(cls):
+    return {name: method for name, method in inspect.getmembers(cls, inspect.isfunction) if not name.startswith("_")}
 
 
 def test_all_names_import_without_optional_packages():
@@ -9,3 +21,22 @@ def test_all_names_import_without_optional_packages():
     done = subprocess.run([sys.executable, "-S", "-c", program], capture_output=True, text=True, check=False)
     assert done.stdout == "step\n"
     assert "ImportError: tutti.AsyncClient needs the package httpx" in done.stderr
+
+
+@pytest.mark.parametrize(("blocking", "asynchronous"), [(tutti.Client, tutti.AsyncClient), (tutti.Run, tutti.AsyncRun)])
+def test_the_async_classes_have_the_same_methods(blocking, asynchronous):
+    def signatures(cls):
+        return {name: str(inspect.signature(method)).replace("AsyncRun", "Run") for name, method in public_methods(cls).items()}
+
+    assert signatures(asynchronous) == signatures(blocking)
+    assert all(map(inspect.iscoroutinefunction, public_methods(asynchronous).values()))
+
+
+def test_the_client_types_agree_with_the_api():
+    directory = pathlib.Path(__file__).parents[3] / "actors/api/openapi"
+    schemas = {name: schema for file in ("document.json", "insight.json")
+               for name, schema in json.loads((directory / file).read_text())["components"]["schemas"].items()}
+    assert set(typing.get_args(tutti.RunStatus)) == set(schemas["RunStatus"]["enum"])
+    assert set(typing.get_args(tutti.StepStatus)) == set(schemas["StepStatus"]["enum"])
+    assert tutti.Reason.__required_keys__ == set(schemas["Reason"]["required"])
+    assert tutti.Reason.__annotations__.keys() <= schemas["Reason"]["properties"].keys()

@@ -42,6 +42,9 @@ def sweep(goal: float = 0.1) -> int:
 tutti.Client().start(sweep, goal="low")  # wrong
 count: int = tutti.Client().start(sweep, goal=0.2).result()
 text: str = tutti.Client().start(sweep).result()  # wrong
+done: tutti.RunStatus = tutti.Client().start(sweep).wait()
+done = "SUCCESS"  # wrong
+count = tutti.Client().start(sweep).why()[0]["message"]  # wrong
 '''
 WRONG_LINES = {number for number, line in enumerate(SOURCE.splitlines(), 1) if line.endswith("# wrong")}
 

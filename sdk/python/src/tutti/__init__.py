@@ -19,14 +19,17 @@ _EXPORTS = {
     "Fatal": "errors",
     "HttpResponse": "steps.http",
     "Job": "_api.job",
+    "Reason": "client.responses",
     "Run": "client.sync_client",
     "RunFailed": "errors",
+    "RunStatus": "client.responses",
     "Source": "_api.source",
     "SourceCheck": "_api.source",
     "SourceEvent": "_api.source",
     "SparkResult": "steps.spark",
     "Step": "_api.step",
     "StepOptions": "_api.options",
+    "StepStatus": "client.responses",
     "Stored": "_values.stored",
     "TuttiError": "errors",
     "Worker": "_api.worker",
@@ -88,6 +91,9 @@ if TYPE_CHECKING:
     from tutti._values.stored import Stored as Stored
     from tutti.client.async_client import AsyncClient as AsyncClient
     from tutti.client.async_client import AsyncRun as AsyncRun
+    from tutti.client.responses import Reason as Reason
+    from tutti.client.responses import RunStatus as RunStatus
+    from tutti.client.responses import StepStatus as StepStatus
     from tutti.client.sync_client import Client as Client
     from tutti.client.sync_client import Run as Run
     from tutti.errors import DefinitionError as DefinitionError

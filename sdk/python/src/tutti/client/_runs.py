@@ -6,7 +6,7 @@ import contextlib
 import json
 import time
 from collections.abc import Callable, Mapping
-from typing import Any
+from typing import Any, cast
 
 from tutti._api.workflow import Workflow
 from tutti._http.blobs import ServerStore
@@ -17,6 +17,7 @@ from tutti._values.params import from_param
 from tutti._values.schema import ANY, NONE, STR, Schema
 from tutti._values.signature import result_schema
 from tutti.client._workflows import request_uuid, run_params
+from tutti.client.responses import RunStatus
 from tutti.errors import NotFound, RunFailed, StepNotFound, WaitTimeout
 
 UNFINISHED = ("CREATED", "IN_PROGRESS", "PAUSED")
@@ -58,11 +59,11 @@ class RunOperations:
     def get(self, *segments: object, **query: object) -> Operation[Any]:
         return self.api.call("GET", self._path(*segments, **query))
 
-    def wait(self, timeout: float | None) -> Operation[str]:
+    def wait(self, timeout: float | None) -> Operation[RunStatus]:
         deadline = None if timeout is None else time.monotonic() + timeout
         while True:
             wait_ms = _WAIT_MS_MAX if deadline is None else max(0, min(_WAIT_MS_MAX, round((deadline - time.monotonic()) * 1000)))
-            status: str = (yield from self.get("status", wait_ms=wait_ms))["status"]
+            status: RunStatus = (yield from self.get("status", wait_ms=wait_ms))["status"]
             if status not in UNFINISHED:
                 return status
             if deadline is not None and time.monotonic() >= deadline:
@@ -121,7 +122,7 @@ class RunOperations:
         restarted = yield from self.api.call("GET", api_path("workflows", self.workflow_id, "requests", body["request_id"]))
         return RunOperations(self.api, self.workflow, self.instance_id, restarted["workflow_run_id"])
 
-    def watch(self, show: Callable[[dict[str, Any]], None]) -> Operation[str]:
+    def watch(self, show: Callable[[dict[str, Any]], None]) -> Operation[RunStatus]:
         """Calls `show` with each change of the progress. A stream that breaks is opened again."""
         pending = bytearray()
 
@@ -140,7 +141,7 @@ class RunOperations:
             progress = yield from self.get("progress")
             show(progress)
             if progress["status"] not in UNFINISHED:
-                return str(progress["status"])
+                return cast(RunStatus, progress["status"])
             yield 0.5
 
     def decode(self, raw: Any, schema: Schema, connection: Connection, trust: bool) -> Any:

@@ -1,27 +1,22 @@
-"""Operations on workflows and signals."""
+"""Starts runs and sends signal events."""
 
 from __future__ import annotations
 
 import datetime as dt
 import inspect
-import io
 import uuid
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from tutti._api.workflow import Workflow
 from tutti._compile.step_options import setting_param
-from tutti._http.blobs import upload
 from tutti._http.protocol import Api, Operation, api_path
 from tutti._values.annotations import schema_of_value
 from tutti._values.codec import Codec
 from tutti._values.params import literal_param
 from tutti._values.schema import FLOAT, list_of
 from tutti._values.signature import argument_schemas
-from tutti.errors import Conflict, EncodingError, InvalidDefinition, InvalidParameter
-
-if TYPE_CHECKING:
-    from tutti._project.export import Exported
+from tutti.errors import Conflict, EncodingError, InvalidParameter
 
 _REQUEST_NAMESPACE = uuid.UUID("5d1c7d0e-6a0b-4f5e-9d55-7475747469aa")
 
@@ -34,44 +29,6 @@ def request_uuid(request_id: str | None) -> str:
         return str(uuid.UUID(request_id))
     except ValueError:
         return str(uuid.uuid5(_REQUEST_NAMESPACE, request_id))
-
-
-def _set_pointer(document: Any, pointer: str, value: Any) -> None:
-    *parents, last = pointer.split("/")[1:]
-    for key in parents:
-        document = document[int(key) if isinstance(document, list) else key]
-    document[last] = value
-
-
-def _push_definition(api: Api, definition: dict[str, Any], user: str) -> Operation[int]:
-    path = api_path("workflows", if_changed=True)
-    try:
-        response = yield from api.call("POST", path, definition)
-    except InvalidDefinition as error:
-        # Only a new workflow on a server without authentication needs an owner. Any other push must not change it.
-        if error.reason != "owner_required":
-            raise
-        response = yield from api.call("POST", path, definition | {"properties": {**definition["properties"], "owner": user}})
-    return int(response["workflow_definition"]["metadata"]["workflow_version_id"])
-
-
-def push_json(api: Api, definition: dict[str, Any], bundle: bytes | None, user: str) -> Operation[int]:
-    if bundle is not None:
-        yield from upload(api, {"workflow_id": definition["workflow"]["id"]}, io.BytesIO(bundle))
-    return (yield from _push_definition(api, {"properties": {}, **definition}, user))
-
-
-def push(api: Api, exported: list[Exported], user: str) -> Operation[int]:
-    """Returns the version of the last workflow."""
-    versions: dict[str, int] = {}
-    for entry in exported:
-        compiled = entry.compiled
-        if entry.bundle:
-            yield from upload(api, {"workflow_id": compiled.workflow.id}, io.BytesIO(entry.bundle.data))
-        for pointer, child in compiled.version_pointers():
-            _set_pointer(compiled.definition, pointer, str(versions[child]))
-        versions[compiled.workflow.id] = yield from _push_definition(api, compiled.definition, user)
-    return versions[exported[-1].compiled.workflow.id]
 
 
 def bind_arguments(workflow: Workflow[..., Any] | str, args: tuple[Any, ...], kwargs: dict[str, Any]) -> dict[str, Any]:

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import asyncio
 import datetime as dt
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, TypeVar, cast, overload
 
 from tutti._api.workflow import Workflow
 from tutti._http.connection import Connection
-from tutti._http.protocol import Api
+from tutti._http.protocol import Api, Request
 from tutti._http.settings import load_settings
-from tutti.client import _workflows
+from tutti.client import _deployments, _workflows
 from tutti.client._display import live_display
 from tutti.client._runs import RunOperations, find_run
+from tutti.client.responses import Reason, RunStatus, StepStatus
+from tutti.client.sync_client import Client, Run
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -22,10 +24,23 @@ if TYPE_CHECKING:
 
 P = ParamSpec("P")
 R = TypeVar("R")
+C = TypeVar("C", bound=type)
 
 
+def _documented_like(model: type) -> Callable[[C], C]:
+    """Gives the coroutines the documentation of the methods that they mirror."""
+    def decorate(cls: C) -> C:
+        for name, method in vars(cls).items():
+            if not name.startswith("_"):
+                method.__doc__ = getattr(model, name).__doc__
+        return cls
+
+    return decorate
+
+
+@_documented_like(Run)
 class AsyncRun(Generic[R]):
-    """Like `tutti.Run`."""
+    """Like `tutti.Run`, with coroutines. `AsyncClient.start`, `submit` and `get_run` return it."""
 
     def __init__(self, connection: AsyncConnection, operations: RunOperations) -> None:
         self._connection = connection
@@ -34,10 +49,10 @@ class AsyncRun(Generic[R]):
         self.instance_id = operations.instance_id
         self.run_id = operations.run_id
 
-    async def status(self) -> str:
-        return str((await self._connection.run(self._operations.get("status")))["status"])
+    async def status(self) -> RunStatus:
+        return cast(RunStatus, (await self._connection.run(self._operations.get("status")))["status"])
 
-    async def wait(self, timeout: float | None = None) -> str:
+    async def wait(self, timeout: float | None = None) -> RunStatus:
         return await self._connection.run(self._operations.wait(timeout))
 
     async def result(self, timeout: float | None = None, *, trust: bool = False) -> R:
@@ -48,10 +63,10 @@ class AsyncRun(Generic[R]):
         finally:
             blocking.close()
 
-    async def watch(self) -> str:
+    async def watch(self) -> RunStatus:
         return await self._connection.run(self._operations.watch(live_display(self._connection.server)))
 
-    async def steps(self) -> dict[str, str]:
+    async def steps(self) -> dict[str, StepStatus]:
         return {step["step_id"]: step["status"] for step in (await self._connection.run(self._operations.get("progress")))["steps"]}
 
     async def outputs(self) -> dict[str, dict[str, Any]]:
@@ -60,7 +75,7 @@ class AsyncRun(Generic[R]):
     async def logs(self, step_id: str, stream: Literal["stdout", "stderr"] = "stdout", attempt: int | str = "latest") -> str:
         return await self._connection.run(self._operations.logs(step_id, stream, attempt))
 
-    async def why(self) -> list[dict[str, Any]]:
+    async def why(self) -> list[Reason]:
         return list((await self._connection.run(self._operations.get("why")))["reasons"])
 
     async def stop(self) -> None:
@@ -77,8 +92,22 @@ class AsyncRun(Generic[R]):
         return f"<AsyncRun {self._operations}>"
 
 
+@_documented_like(Client)
 class AsyncClient:
-    """Like `tutti.Client`. Needs httpx."""
+    """Like `tutti.Client`, with coroutines. Use it in an `async with` statement, or await `close`.
+
+    Args:
+        server: A URL, or the URLs of several nodes of a cluster. Default: TUTTI_SERVER, the CLI's current context, or
+            http://127.0.0.1:8080.
+        context: The name of a context that `tutti login` has saved, in place of `server`.
+        token: An API token. Default: TUTTI_TOKEN, or the token that is saved for this server.
+        user: The user to act as. Default without a credential: TUTTI_USER or USER.
+        retry_timeout: For how many seconds a request is repeated after transient failures. It never takes effect twice. Default: 30.
+
+    Raises:
+        TuttiError: The context does not exist, or belongs to another server.
+        ImportError: The package httpx is not installed.
+    """
 
     def __init__(self, server: str | Sequence[str] | None = None, *, context: str | None = None, token: str | None = None,
                  user: str | None = None, retry_timeout: float = 30) -> None:
@@ -88,10 +117,16 @@ class AsyncClient:
         self._api = Api(retry_timeout)
 
     async def push(self, workflow: Workflow[..., Any]) -> int:
+        return await self._push(workflow, for_start=False)
+
+    async def _push(self, workflow: Workflow[..., Any], for_start: bool) -> int:
         from tutti._project.export import export
 
         exported = await asyncio.to_thread(export, [workflow])
-        return await self._connection.run(_workflows.push(self._api, exported, self._connection.settings.user))
+        return await self._connection.run(_deployments.push(self._api, exported, self._connection.settings.user, for_start))
+
+    async def push_definition(self, definition: dict[str, Any], bundle: bytes | None = None) -> int:
+        return await self._connection.run(_deployments.push_json(self._api, definition, bundle, self._connection.settings.user))
 
     @overload
     async def start(self, workflow: Workflow[P, R], /, *args: P.args, **kwargs: P.kwargs) -> AsyncRun[R]: ...
@@ -102,7 +137,7 @@ class AsyncClient:
 
     async def submit(self, workflow: Workflow[..., R] | str, params: Mapping[str, Any] | None = None, *, request_id: str | None = None,
                      version: int | str | None = None, run_time: dt.datetime | None = None) -> AsyncRun[R]:
-        version = version or ("active" if isinstance(workflow, str) else await self.push(workflow))
+        version = version or ("active" if isinstance(workflow, str) else await self._push(workflow, for_start=True))
         operation = _workflows.start(self._api, workflow, version, params or {}, request_id, run_time)
         _, instance_id, run_id = await self._connection.run(operation)
         return AsyncRun(self._connection, RunOperations(self._api, workflow, instance_id, run_id))
@@ -114,7 +149,13 @@ class AsyncClient:
         return await self._connection.run(_workflows.send_signal(self._api, name, params))
 
     async def get(self, path: str) -> Any:
-        return await self._connection.run(self._api.call("GET", f"/api/v3/{path.lstrip('/')}"))
+        return await self.request("GET", path)
+
+    async def request(self, method: str, path: str, body: Any = None) -> Any:
+        return await self._connection.run(self._api.call(method, f"/api/v3/{path.lstrip('/')}", body))
+
+    async def download(self, url: str) -> bytes:
+        return (await self._connection.run(self._api.send(Request("GET", url)))).body
 
     async def close(self) -> None:
         await self._connection.close()

@@ -10,9 +10,10 @@ from tutti._api.workflow import Workflow
 from tutti._http.connection import Connection
 from tutti._http.protocol import Api, Request
 from tutti._http.settings import load_settings
-from tutti.client import _workflows
+from tutti.client import _deployments, _workflows
 from tutti.client._display import live_display, progress_html
 from tutti.client._runs import RunOperations, find_run
+from tutti.client.responses import Reason, RunStatus, StepStatus
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -22,7 +23,10 @@ R = TypeVar("R")
 
 
 class Run(Generic[R]):
-    """One run of a workflow instance. In a notebook, it is displayed as a table of its steps."""
+    """One run of a workflow instance. `Client.start`, `submit` and `get_run` return it. A notebook displays it as a table of its steps.
+
+    It has the attributes `workflow_id`, `instance_id` and `run_id`. Each method raises `RunExpired` once retention has deleted the run.
+    """
 
     def __init__(self, connection: Connection, operations: RunOperations) -> None:
         self._connection = connection
@@ -31,46 +35,93 @@ class Run(Generic[R]):
         self.instance_id = operations.instance_id
         self.run_id = operations.run_id
 
-    def status(self) -> str:
-        return str(self._connection.run(self._operations.get("status"))["status"])
+    def status(self) -> RunStatus:
+        """Returns the current status, such as "IN_PROGRESS", without waiting."""
+        return cast(RunStatus, self._connection.run(self._operations.get("status"))["status"])
 
-    def wait(self, timeout: float | None = None) -> str:
-        """Returns the final status. Raises WaitTimeout after `timeout` seconds."""
+    def wait(self, timeout: float | None = None) -> RunStatus:
+        """Waits until the run finishes, and returns its status: "SUCCEEDED", "FAILED", "STOPPED" or "TIMED_OUT".
+
+        Args:
+            timeout: Seconds to wait. Default: no limit.
+
+        Raises:
+            WaitTimeout: The run has not finished in time. It keeps running.
+        """
         return self._connection.run(self._operations.wait(timeout))
 
     def result(self, timeout: float | None = None, *, trust: bool = False) -> R:
-        """Waits, and returns what the workflow function returns. Raises RunFailed. Pickles are loaded only with `trust`."""
+        """Waits until the run finishes, and returns what the workflow function returns. For a workflow that was named by its ID, records are dicts.
+
+        Args:
+            timeout: Seconds to wait. Default: no limit.
+            trust: Also load pickles, and classes that the annotation does not name. That runs code which the workflow chooses. Default: False.
+
+        Raises:
+            RunFailed: The run did not succeed. Its `failures` has a message for each failed step.
+            WaitTimeout: The run has not finished in time. It keeps running.
+            UntrustedValue: The result needs `trust`.
+        """
         raw, schema = self._connection.run(self._operations.raw_result(timeout))
         return cast(R, self._operations.decode(raw, schema, self._connection, trust))
 
-    def watch(self) -> str:
-        """Shows the progress until the run finishes, and returns its status."""
+    def watch(self) -> RunStatus:
+        """Shows the progress until the run finishes, as lines of text or as a table in a notebook. Returns the final status."""
         return self._connection.run(self._operations.watch(live_display(self._connection.server)))
 
-    def steps(self) -> dict[str, str]:
-        """The status of each step."""
+    def steps(self) -> dict[str, StepStatus]:
+        """Returns the current status of each step, by its ID."""
         return {step["step_id"]: step["status"] for step in self._connection.run(self._operations.get("progress"))["steps"]}
 
     def outputs(self) -> dict[str, dict[str, Any]]:
-        """The outputs of each step, as plain JSON values."""
+        """Returns the outputs of each step, by step ID and name, as plain JSON values. A large value is a reference to a blob."""
         return dict(self._connection.run(self._operations.get("outputs"))["outputs"])
 
     def logs(self, step_id: str, stream: Literal["stdout", "stderr"] = "stdout", attempt: int | str = "latest") -> str:
-        """What a step has written so far."""
+        """Returns what a step has written so far.
+
+        Args:
+            step_id: A key of `steps()`.
+            stream: "stdout" (the default), or "stderr", which has tracebacks, warnings and the records of `logging`.
+            attempt: The number of an attempt, from 1. Default: "latest".
+
+        Raises:
+            StepNotFound: The step does not exist, or has not started.
+        """
         return self._connection.run(self._operations.logs(step_id, stream, attempt))
 
-    def why(self) -> list[dict[str, Any]]:
-        """What the run is waiting for, or why it failed. Each entry has a `reason` code and a `message`."""
+    def why(self) -> list[Reason]:
+        """Returns what the run is waiting for, or why it failed. See `tutti.Reason` for the keys of each entry."""
         return list(self._connection.run(self._operations.get("why"))["reasons"])
 
     def stop(self) -> None:
+        """Stops the run, which then finishes as "STOPPED". Its processes get SIGTERM and a grace period. Call `wait` to wait for them.
+
+        Raises:
+            ApiError: The run has finished already.
+        """
         self._connection.run(self._operations.end("stop"))
 
     def kill(self) -> None:
+        """Like `stop`, but the run finishes as "FAILED".
+
+        Raises:
+            ApiError: The run has finished already.
+        """
         self._connection.run(self._operations.end("kill"))
 
     def restart(self, *, from_beginning: bool = False, version: int | str | None = None, params: Mapping[str, Any] | None = None) -> Run[R]:
-        """Starts the next run of the instance, which repeats the steps that did not succeed."""
+        """Starts the next run of the instance, and returns it.
+
+        Args:
+            from_beginning: Repeat all steps. Default: only those that did not succeed.
+            version: A version of the workflow, such as the result of `Client.push`, or "latest". Default: the version of this run.
+            params: New values for arguments of the workflow. Default: all keep their values.
+
+        Raises:
+            InvalidParameter: A value does not match its annotation.
+            ApiError: The instance is still running, or has nothing to repeat.
+        """
         return Run(self._connection, self._connection.run(self._operations.restart(from_beginning, version, params or {})))
 
     def __repr__(self) -> str:
@@ -81,9 +132,22 @@ class Run(Generic[R]):
 
 
 class Client:
-    """A thread-safe connection to a server, or to several nodes of a cluster. Without arguments, it finds the server as the CLI does.
+    """A thread-safe connection to a server. Without arguments, it finds the server and the login as the CLI does.
 
-    A request that fails for a transient reason is repeated for `retry_timeout` seconds, and never takes effect twice."""
+    Use it in a `with` statement, or call `close`. Each request raises `ConnectionFailed` if no server responds, and a subclass of
+    `ApiError`, such as `NotAuthenticated` or `PermissionDenied`, if the server rejects it. These are in `tutti.errors`.
+
+    Args:
+        server: A URL, or the URLs of several nodes of a cluster. Default: TUTTI_SERVER, the CLI's current context, or
+            http://127.0.0.1:8080.
+        context: The name of a context that `tutti login` has saved, in place of `server`.
+        token: An API token. Default: TUTTI_TOKEN, or the token that is saved for this server.
+        user: The user to act as. Default without a credential: TUTTI_USER or USER.
+        retry_timeout: For how many seconds a request is repeated after transient failures. It never takes effect twice. Default: 30.
+
+    Raises:
+        TuttiError: The context does not exist, or belongs to another server.
+    """
 
     def __init__(self, server: str | Sequence[str] | None = None, *, context: str | None = None, token: str | None = None,
                  user: str | None = None, retry_timeout: float = 30) -> None:
@@ -91,50 +155,144 @@ class Client:
         self._api = Api(retry_timeout)
 
     def push(self, workflow: Workflow[..., Any]) -> int:
-        """Pushes a workflow with its code and its subworkflows, unless nothing has changed. Returns the version."""
+        """Deploys a workflow with its code and its subworkflows: it becomes the active version, and its triggers start runs.
+
+        Returns the version, which is new only if something has changed. For a new version, standard error shows which Python environment
+        the steps get, and any warnings.
+
+        Args:
+            workflow: A function with `@tutti.workflow`.
+
+        Raises:
+            DefinitionError: The workflow function cannot be traced.
+            InvalidDefinition: The server rejects the definition.
+            TuttiError: The project is too large, or its lock cannot be exported.
+        """
+        return self._push(workflow, for_start=False)
+
+    def _push(self, workflow: Workflow[..., Any], for_start: bool) -> int:
         from tutti._project.export import export
 
-        return self._connection.run(_workflows.push(self._api, export([workflow]), self._connection.settings.user))
+        return self._connection.run(_deployments.push(self._api, export([workflow]), self._connection.settings.user, for_start))
 
     def push_definition(self, definition: dict[str, Any], bundle: bytes | None = None) -> int:
-        """Pushes a definition in the JSON format, after the zip archive that its steps name as their `bundle`. Returns the version."""
-        return self._connection.run(_workflows.push_json(self._api, definition, bundle, self._connection.settings.user))
+        """Pushes a definition in the JSON format, unless it is unchanged. Returns the version.
+
+        Args:
+            definition: The body of the request, with `workflow` and optionally `properties`.
+            bundle: The zip archive that its steps name as their `bundle`. Default: none is uploaded.
+
+        Raises:
+            InvalidDefinition: The server rejects the definition.
+        """
+        return self._connection.run(_deployments.push_json(self._api, definition, bundle, self._connection.settings.user))
 
     @overload
     def start(self, workflow: Workflow[P, R], /, *args: P.args, **kwargs: P.kwargs) -> Run[R]: ...
     @overload
     def start(self, workflow: str, /, **kwargs: Any) -> Run[Any]: ...
     def start(self, workflow: Workflow[..., Any] | str, /, *args: Any, **kwargs: Any) -> Run[Any]:
-        """Pushes and starts a workflow function, or starts the active version of the workflow with this ID."""
+        """Starts a run, and returns it without waiting.
+
+        A workflow function is pushed first, as by `push`. If that would change the triggers of a workflow that exists already, the run uses
+        an inactive version instead, and a warning says so.
+
+        Args:
+            workflow: A function with `@tutti.workflow`, or the ID of a workflow, whose active version is started.
+            args, kwargs: The arguments of the workflow. With an ID, only keyword arguments.
+
+        Raises:
+            DefinitionError: The workflow function cannot be traced.
+            InvalidDefinition: The server rejects the definition.
+            InvalidParameter: An argument is missing, or does not match its annotation.
+            WorkflowNotFound: No workflow has this ID, or it has no such version.
+            TypeError: The function does not take these arguments.
+        """
         return self.submit(workflow, _workflows.bind_arguments(workflow, args, kwargs))
 
     def submit(self, workflow: Workflow[..., R] | str, params: Mapping[str, Any] | None = None, *, request_id: str | None = None,
                version: int | str | None = None, run_time: dt.datetime | None = None) -> Run[R]:
-        """`start` with options. Starts with the same `request_id` give the same run. With `version`, nothing is pushed."""
-        version = version or ("active" if isinstance(workflow, str) else self.push(workflow))
+        """`start` with options.
+
+        Args:
+            workflow: A function with `@tutti.workflow`, or the ID of a workflow.
+            params: The arguments of the workflow, by name. Default: none.
+            request_id: Any string. Starts with the same one return the same run. Default: each call starts a run.
+            version: A version to start, without pushing. Default: the one that is pushed, or for an ID the active one.
+            run_time: The logical time of the run, which `tutti.run_time` returns. Default: now.
+
+        Raises:
+            DefinitionError: The workflow function cannot be traced.
+            InvalidDefinition: The server rejects the definition.
+            InvalidParameter: An argument is missing, or does not match its annotation.
+            WorkflowNotFound: No workflow has this ID, or it has no such version.
+        """
+        version = version or ("active" if isinstance(workflow, str) else self._push(workflow, for_start=True))
         _, instance_id, run_id = self._connection.run(_workflows.start(self._api, workflow, version, params or {}, request_id, run_time))
         return Run(self._connection, RunOperations(self._api, workflow, instance_id, run_id))
 
     def get_run(self, workflow: Workflow[..., R] | str, instance_id: int | str = "latest", run_id: int | str = "latest") -> Run[R]:
+        """Returns an existing run.
+
+        Args:
+            workflow: The ID of a workflow, or its function, whose annotation then decides how `Run.result` decodes the result.
+            instance_id: Default: "latest".
+            run_id: Each restart of an instance adds a run. Default: "latest".
+
+        Raises:
+            NotFound: The workflow, the instance or the run does not exist.
+        """
         return Run(self._connection, self._connection.run(find_run(self._api, workflow, instance_id, run_id)))
 
     def signal(self, name: str, /, **params: int | str | dt.date) -> bool:
-        """Sends a signal event. Returns False if the same event exists already."""
+        """Sends a signal event. Returns False if the same event exists already.
+
+        Args:
+            name: The name of the signal, such as "db/sales".
+            params: The values of the event. A date is sent as "2026-01-31".
+
+        Raises:
+            BadRequest: The name or a value is invalid.
+        """
         return self._connection.run(_workflows.send_signal(self._api, name, params))
 
     def get(self, path: str) -> Any:
-        """Reads any route of the REST API, such as `/runs?status=failed`."""
+        """Reads any route of the REST API, and returns its JSON.
+
+        Args:
+            path: The part after /api/v3, such as "/runs?status=failed".
+
+        Raises:
+            ApiError: The server rejects the request.
+        """
         return self.request("GET", path)
 
     def request(self, method: str, path: str, body: Any = None) -> Any:
-        """Calls any route of the REST API with a JSON body. The request is repeated after a transient failure, so it must be idempotent."""
+        """Calls any route of the REST API, and returns its JSON. The request is repeated after a transient failure, so it must be idempotent.
+
+        Args:
+            method: An HTTP method, such as "PUT".
+            path: The part after /api/v3.
+            body: A value to send as JSON. Default: no body.
+
+        Raises:
+            ApiError: The server rejects the request.
+        """
         return self._connection.run(self._api.call(method, f"/api/v3/{path.lstrip('/')}", body))
 
     def download(self, url: str) -> bytes:
-        """The content of a step's file, by the `url` that the API lists for it."""
+        """Returns the content of a step's file.
+
+        Args:
+            url: The field `url` that the API lists for the file.
+
+        Raises:
+            NotFound: The file does not exist, or retention has deleted it.
+        """
         return self._connection.run(self._api.send(Request("GET", url))).body
 
     def close(self) -> None:
+        """Closes the connections. Runs keep running."""
         self._connection.close()
 
     def __enter__(self) -> Self:

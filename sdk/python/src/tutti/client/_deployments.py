@@ -1,0 +1,100 @@
+"""Pushes workflows. A push for a start leaves the triggers of a deployed workflow as they are."""
+
+from __future__ import annotations
+
+import io
+import sys
+from typing import TYPE_CHECKING, Any
+
+from tutti._http.blobs import upload
+from tutti._http.protocol import Api, Operation, api_path
+from tutti.errors import InvalidDefinition, NotFound, PermissionDenied
+
+if TYPE_CHECKING:
+    from tutti._project.export import Exported
+
+Json = dict[str, Any]
+
+_TRIGGER_FIELDS = ("time_triggers", "signal_triggers", "start_on")
+_TRIGGER_SWITCHES = ("time_trigger_disabled", "signal_trigger_disabled")
+
+
+def _set_pointer(document: Any, pointer: str, value: Any) -> None:
+    *parents, last = pointer.split("/")[1:]
+    for key in parents:
+        document = document[int(key) if isinstance(document, list) else key]
+    document[last] = value
+
+
+def _version_of(stored: Json) -> int:
+    return int(stored["metadata"]["workflow_version_id"])
+
+
+def _triggers(workflow: Json) -> Json:
+    return {name: workflow[name] for name in _TRIGGER_FIELDS if workflow.get(name)}
+
+
+def _notify(*lines: str) -> None:
+    for line in lines:
+        print(f"tutti: {line}", file=sys.stderr)
+
+
+def _push_definition(api: Api, definition: Json, user: str, notices: list[str]) -> Operation[int]:
+    """Prints `notices` and the server's warnings if the push creates a version."""
+    path = api_path("workflows", if_changed=True)
+    try:
+        response = yield from api.call("POST", path, definition)
+    except InvalidDefinition as error:
+        # Only a new workflow on a server without authentication needs an owner. Any other push must not change it.
+        if error.reason != "owner_required":
+            raise
+        response = yield from api.call("POST", path, definition | {"properties": {**definition["properties"], "owner": user}})
+    if not response.get("unchanged"):
+        _notify(*notices, *(f"warning: {warning}" for warning in response.get("warnings", ())))
+    return _version_of(response["workflow_definition"])
+
+
+def _push_for_start(api: Api, definition: Json, user: str, notices: list[str]) -> Operation[int]:
+    """If activating the definition would change the triggers of an existing workflow, it becomes an inactive version."""
+    workflow = definition["workflow"]
+    try:
+        deployed = yield from api.call("GET", api_path("workflows", workflow["id"], "versions", "default"))
+    except (NotFound, PermissionDenied):  # Whoever cannot read an existing workflow cannot push it either.
+        return (yield from _push_definition(api, definition, user, notices))
+    triggers = _triggers(deployed["workflow"]) if deployed.get("is_active") else {}
+    if triggers or _triggers(workflow):
+        # Only the server's form of a definition can be compared with a stored one.
+        checked = yield from api.call("PUT", api_path("workflows", "actions", "validate", details=True), definition)
+        workflow = (checked["definition"] or definition)["workflow"]
+    properties, stored = definition["properties"], deployed["properties_snapshot"]
+    is_switched = any(name in properties and bool(properties[name]) != bool(stored.get(name)) for name in _TRIGGER_SWITCHES)
+    if _triggers(workflow) == triggers and not (triggers and is_switched):
+        return (yield from _push_definition(api, definition, user, notices))
+    latest = yield from api.call("GET", api_path("workflows", workflow["id"], "versions", "latest"))
+    version = _version_of(latest)
+    if latest["workflow"] != workflow:
+        # Properties, such as the run strategy, belong to all versions.
+        version = yield from _push_definition(api, {"workflow": definition["workflow"], "is_active": False}, user, notices)
+    _notify(f"warning: the deployed workflow {workflow['id']} has other triggers, so it stays as it is, and this run uses version {version}. "
+            "To deploy that code, call Client.push. To keep the two apart, give one another ID with id=")
+    return version
+
+
+def push_json(api: Api, definition: Json, bundle: bytes | None, user: str) -> Operation[int]:
+    if bundle is not None:
+        yield from upload(api, {"workflow_id": definition["workflow"]["id"]}, io.BytesIO(bundle))
+    return (yield from _push_definition(api, {"properties": {}, **definition}, user, []))
+
+
+def push(api: Api, exported: list[Exported], user: str, for_start: bool) -> Operation[int]:
+    """Returns the version of the last workflow."""
+    versions: dict[str, int] = {}
+    send = _push_for_start if for_start else _push_definition
+    for entry in exported:
+        compiled = entry.compiled
+        if entry.bundle:
+            yield from upload(api, {"workflow_id": compiled.workflow.id}, io.BytesIO(entry.bundle.data))
+        for pointer, child in compiled.version_pointers():
+            _set_pointer(compiled.definition, pointer, str(versions[child]))
+        versions[compiled.workflow.id] = yield from send(api, compiled.definition, user, entry.notices)
+    return versions[exported[-1].compiled.workflow.id]
