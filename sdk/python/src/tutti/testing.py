@@ -30,7 +30,14 @@ def _find_server() -> str:
 class Node(Client):
     """Starts `tuttid` on a free loopback port with a temporary data directory, and is its client. Steps use this interpreter.
 
-    `options` are further command-line options. Use it in a `with` statement, or call `close`."""
+    Use it in a `with` statement, or call `close`. `url` is the address of the server.
+
+    Args:
+        options: Further command-line options of `tuttid`.
+
+    Raises:
+        TuttiError: `tuttid` is not in TUTTI_BIN, beside the interpreter or on the PATH, or it does not start.
+    """
 
     def __init__(self, *options: str) -> None:
         program = _find_server()
@@ -54,7 +61,7 @@ class Node(Client):
 
     @contextlib.contextmanager
     def serving(self, *workers: Worker[..., Any]) -> Iterator[None]:
-        """Runs workers in the background."""
+        """Runs `workers`, which are functions with `@tutti.worker`, in the background until the `with` block ends."""
         from tutti.workers.serve import serve
 
         stop = threading.Event()

@@ -23,6 +23,8 @@ _INPUT_TYPES = {"str": "string", "int": "integer", "float": "number", "bool": "b
 
 
 class Approval(NamedTuple):
+    """The result of `tutti.approval`: whether the request was `approved`, the name of the `approver`, and their `comment`."""
+
     approved: bool
     approver: str
     comment: str
@@ -62,9 +64,20 @@ def approval(prompt: str, **options: Unpack[ApprovalOptions]) -> Job[Approval]: 
 @overload
 def approval(prompt: str, *, inputs: type[R], **options: Unpack[ApprovalOptions]) -> Job[R]: ...
 def approval(prompt: str, *, inputs: type[Any] = Approval, **options: Unpack[ApprovalOptions]) -> Job[Any]:
-    """A step that waits for a person. `prompt` can refer to parameters as `${name}`.
+    """Describes a step that waits for a person. Call the result in a workflow. Later calls wait for it.
 
-    The fields of the record class `inputs` are the values to ask for, except those that `Approval` has."""
+    Args:
+        prompt: The question. It can refer to parameters as `${name}`.
+        inputs: A record class whose fields are the values to ask for, except those that `Approval` has. The call returns an instance of it.
+            Default: `Approval`.
+        approvers: The users and groups that may respond, such as "group:finance". Default: everyone who can run the workflow.
+        on_timeout: "reject" (the default) or "approve": what happens when the option `timeout` expires.
+        notify: One or more messages, such as `tutti.mail(...)`, that are sent when the step starts to wait.
+        options: The keys of `tutti.StepOptions`, such as `retries` and `timeout`.
+
+    Raises:
+        TypeError: A field of `inputs` is not a str, an int, a float, a bool or a Literal.
+    """
     settings, step_options = split_options(options, ApprovalOptions)
     notify = settings.pop("notify", ())
     if asked := _inputs(inputs):

@@ -14,6 +14,8 @@ if TYPE_CHECKING:
 
 
 class CopyResult(NamedTuple):
+    """The result of `tutti.copy`: the `row_count` that was written, and the `location` of the target."""
+
     row_count: int
     location: str
 
@@ -31,7 +33,18 @@ class _CopyJob(Job[CopyResult]):
 def copy(source: Mapping[str, Any], target: Mapping[str, Any], *, mode: Literal["replace", "append", "merge"] | None = None,
          key: str | Sequence[str] | None = None, columns: Mapping[str, str] | None = None, rename: Mapping[str, str] | None = None,
          allow_empty: bool = False, **options: Unpack[StepOptions]) -> Job[CopyResult]:
-    """A Copy step. `source` and `target` have the entries of `from` and `to` in YAML. A query binds the arguments of the call."""
+    """Describes a Copy step, which moves rows between files and databases. Call the result in a workflow, where it returns a `CopyResult`.
+
+    Args:
+        source: The entries of `from` in YAML, such as {"path": "s3://bucket/orders.csv"}. A `query` binds the arguments of the call.
+        target: The entries of `to` in YAML, such as {"connection": "warehouse", "table": "orders"}.
+        mode: "replace", "append" or "merge". Required for a table or a Google sheet. Default for a file: "replace".
+        key: The column or columns that identify a row in a merge.
+        columns: The types of columns, by name. Default: those of the source, or inferred from its cells.
+        rename: New names of columns, by their old names.
+        allow_empty: Succeed if the source has no rows. Default: the step fails.
+        options: The keys of `tutti.StepOptions`, such as `retries` and `timeout`.
+    """
     source = dict(source)
     if isinstance(source.get("query"), str):  # The server does not search a query for references, so its dollars must not be escaped.
         source["query"] = Reference(source["query"])

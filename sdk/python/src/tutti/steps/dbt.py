@@ -15,6 +15,8 @@ if TYPE_CHECKING:
 
 
 class DbtResult(NamedTuple):
+    """The result of `tutti.dbt`: how many nodes `passed`, `failed` and were `skipped`, and the names of the `failed_nodes`."""
+
     passed: int
     failed: int
     skipped: int
@@ -39,7 +41,21 @@ class DbtOptions(StepOptions, total=False):
 
 
 def dbt(project: str | os.PathLike[str], **options: Unpack[DbtOptions]) -> Job[DbtResult]:
-    """A dbt command. Without `git_repo`, a relative `project` starts at the calling file, and is shipped with the workflow."""
+    """Describes a dbt command. Call the result in a workflow, where it returns a `DbtResult`. Later calls wait for it.
+
+    Args:
+        project: The directory of the project. Without `git_repo`, a relative one starts at the calling file, and is shipped with the workflow.
+        command: "build" (the default), "run", "test", "seed" or "snapshot".
+        select, exclude: Selectors for nodes, as in dbt. Default: all nodes.
+        vars: Variables of the project.
+        full_refresh: Rebuild incremental models. Default: False.
+        threads: How many nodes run at the same time. Default: as in the profile.
+        connection, schema: The connection from which the profile is generated, and the schema to build in.
+        profiles_dir, target: The directory of your own profiles.yml, and its target, in place of `connection`.
+        git_repo, git_branch, git_commit: A repository to clone the project from, and what to check out.
+        program: The dbt executable. Default: "dbt".
+        options: The keys of `tutti.StepOptions`, such as `retries` and `timeout`.
+    """
     settings, step_options = split_options(options, DbtOptions)
     directory = project if "git_repo" in settings else location(project, calling_directory())
     return Job(type="Dbt", name="dbt", params={"dbt": {"project": directory, **settings}}, outputs=DbtResult, options=step_options,

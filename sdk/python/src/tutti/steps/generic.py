@@ -20,7 +20,15 @@ def job(step_type: str, *, outputs: type[R], template: str | None = None, bundle
         **options: Unpack[StepOptions]) -> Job[R]: ...
 def job(step_type: str, *, outputs: type[Any] | None = None, template: str | None = None, bundle: bool = False,
         **options: Unpack[StepOptions]) -> Job[Any]:
-    """A step of a built-in type, such as `Kubernetes` or `Sleep`, or of a worker type, whose name starts with a lowercase letter."""
+    """Describes a step of any type. Call the result in a workflow; the arguments of that call become the step's parameters.
+
+    Args:
+        step_type: A built-in type, such as "Kubernetes" or "Sleep", or a worker type, whose name starts with a lowercase letter.
+        outputs: A dataclass, NamedTuple or TypedDict whose fields are the step's outputs. Default: the call returns None.
+        template: The name of a job template of that type. Default: none.
+        bundle: Ship the project with the step. Default: False.
+        options: The keys of `tutti.StepOptions`, such as `retries` and `timeout`.
+    """
     if step_type[:1].islower() and not template:
         return Job(type="Worker", name=step_type, params={}, outputs=outputs, options=options, fields={"sub_type": step_type})
     return Job(type=step_type, name=template or step_type.lower(), params={}, outputs=outputs, options=options,

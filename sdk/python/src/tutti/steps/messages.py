@@ -35,7 +35,16 @@ exit 1
 
 def mail(to: str | Sequence[str], *, subject: str = "${workflow_id}/${workflow_instance_id} ${run_status}",
          message: str = "${run_message}", sender: str = "", smtp: str = "", **options: Unpack[StepOptions]) -> Job[None]:
-    """A hook that sends an email. `subject` and `message` can refer to parameters as `${name}`."""
+    """Describes an email, for hooks such as `on_failure`. The subject and the text can refer to parameters as `${name}`.
+
+    Args:
+        to: One or more addresses.
+        subject: Default: "${workflow_id}/${workflow_instance_id} ${run_status}".
+        message: The text. Default: "${run_message}".
+        sender: The address in From. Default: the server's.
+        smtp: The mail server, such as "smtp://mail.example.com". Default: the server's setting, or else sendmail.
+        options: The keys of `tutti.StepOptions`. Defaults: a `timeout` of one minute, and two `retries`.
+    """
     env = {"MAIL_TO": to if isinstance(to, str) else ", ".join(to), "MAIL_FROM": sender, "MAIL_SUBJECT": Reference(subject),
            "MAIL_TEXT": Reference(message), "MAIL_SMTP": smtp}
     return Job(type="Shell", name="mail", params={"env": env, "script": _MAIL_SCRIPT}, options=_DEFAULTS | options)
@@ -55,13 +64,35 @@ def _post(name: str, url: str | None, secret: str | None, headers: Mapping[str, 
 
 def chat(url: str | None = None, *, secret: str | None = None, message: str = "${run_message}",
          headers: Mapping[str, str] | None = None, **options: Unpack[StepOptions]) -> Job[None]:
-    """A hook that posts to a Slack or Mattermost incoming webhook."""
+    """Describes a message to a Slack or Mattermost incoming webhook, for hooks such as `on_failure`.
+
+    Args:
+        url: The URL to post to.
+        secret: The name of a secret that holds the URL, in place of `url`.
+        message: The text, which can refer to parameters as `${name}`. Default: "${run_message}".
+        headers: Further request headers.
+        options: The keys of `tutti.StepOptions`. Defaults: a `timeout` of one minute, and two `retries`.
+
+    Raises:
+        TypeError: Both or neither of `url` and `secret` are given.
+    """
     return _post("chat", url, secret, headers, {"text": Reference(message)}, options)
 
 
 def webhook(url: str | None = None, *, secret: str | None = None, message: str = "${run_message}",
             headers: Mapping[str, str] | None = None, **options: Unpack[StepOptions]) -> Job[None]:
-    """A hook that posts the result of the run as JSON."""
+    """Describes a request that posts the IDs, the status and the failure of the run as JSON, for hooks such as `on_failure`.
+
+    Args:
+        url: The URL to post to.
+        secret: The name of a secret that holds the URL, in place of `url`.
+        message: The text, which can refer to parameters as `${name}`. Default: "${run_message}".
+        headers: Further request headers.
+        options: The keys of `tutti.StepOptions`. Defaults: a `timeout` of one minute, and two `retries`.
+
+    Raises:
+        TypeError: Both or neither of `url` and `secret` are given.
+    """
     body = {"text": Reference(message), "status": Reference("${run_status}"), "workflow_id": Reference("${workflow_id}"),
             "workflow_instance_id": Placeholder(Builtin("workflow_instance_id", INT)),
             "workflow_run_id": Placeholder(Builtin("params.getFromInstance('workflow_run_id')", INT)),

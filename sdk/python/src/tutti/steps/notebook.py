@@ -20,7 +20,13 @@ def notebook(path: str | os.PathLike[str], **options: Unpack[StepOptions]) -> Jo
 @overload
 def notebook(path: str | os.PathLike[str], *, outputs: type[R], **options: Unpack[StepOptions]) -> Job[R]: ...
 def notebook(path: str | os.PathLike[str], *, outputs: type[Any] | None = None, **options: Unpack[StepOptions]) -> Job[Any]:
-    """A notebook step, whose parameters are the arguments of the call. `path` is relative to the calling file."""
+    """Describes a notebook step. Call the result in a workflow; the arguments of that call become the notebook's parameters.
+
+    Args:
+        path: A notebook of the project, relative to the calling file. The push fails if it does not exist.
+        outputs: A dataclass, NamedTuple or TypedDict whose fields are the step's outputs. Default: the call returns None.
+        options: The keys of `tutti.StepOptions`, such as `retries` and `timeout`.
+    """
     directory = os.path.dirname(sys._getframe(1).f_globals.get("__file__", ""))
     file = ProjectFile(os.path.abspath(os.path.join(directory, path)))
     name = os.path.splitext(os.path.basename(file))[0]

@@ -18,5 +18,12 @@ def shell(script: str, *, bundle: bool = False, **options: Unpack[StepOptions]) 
 @overload
 def shell(script: str, *, outputs: type[R], bundle: bool = False, **options: Unpack[StepOptions]) -> Job[R]: ...
 def shell(script: str, *, outputs: type[Any] | None = None, bundle: bool = False, **options: Unpack[StepOptions]) -> Job[Any]:
-    """A shell step. The arguments of the call become environment variables. With `bundle`, it starts in a copy of the project."""
+    """Describes a shell step. Call the result in a workflow; the arguments of that call become environment variables.
+
+    Args:
+        script: The script. `$` needs no escaping. It reports outputs by writing JSON to the file $TUTTI_OUTPUT.
+        outputs: A dataclass, NamedTuple or TypedDict whose fields are the step's outputs. Default: the call returns None.
+        bundle: Start in a copy of the project. Default: in an empty directory.
+        options: The keys of `tutti.StepOptions`, such as `retries` and `timeout`.
+    """
     return Job(type="Shell", name="shell", params={"script": script}, outputs=outputs, options=options, bundle=bundle)

@@ -17,6 +17,8 @@ R = TypeVar("R")
 
 
 class SparkResult(NamedTuple):
+    """The result of `tutti.spark`: the `application_id` that Spark has assigned."""
+
     application_id: str
 
 
@@ -42,7 +44,26 @@ def spark(query: str | None = None, *, app: str | os.PathLike[str] | None = None
 def spark(query: str, *, outputs: type[R], **options: Unpack[SparkOptions]) -> Job[R]: ...
 def spark(query: str | None = None, *, app: str | os.PathLike[str] | None = None, outputs: type[Any] = SparkResult,
           **options: Unpack[SparkOptions]) -> Job[Any]:
-    """A Spark SQL query, in which `:name` binds an argument of the call, or an application. A relative `app` starts at the calling file."""
+    """Describes a Spark SQL query or a Spark application. Call the result in a workflow. Later calls wait for it.
+
+    Args:
+        query: A query, in which `:name` binds an argument of the call.
+        app: A JAR or Python file, in place of `query`. A relative path starts at the calling file, and the file is shipped with the workflow.
+        outputs: A record class whose fields are the step's outputs. Default: `SparkResult`.
+        connection: The connection that names the cluster. Default: the default master of spark-submit.
+        main_class, args: The class of a JAR application, and the arguments of the application.
+        deploy_mode: "client" or "cluster": where the driver runs. Default: as in the connection.
+        memory, driver_memory: The memory of each executor and of the driver, such as "4g". Default: Spark's.
+        cores, executors: The cores of each executor, and the number of executors. Default: Spark's.
+        conf: Spark properties.
+        jars, py_files: Further files for the class path and for the Python path.
+        result, max_rows: Whether a query's outputs are its "rows", its only "row" or "none", and how many rows it may return.
+            Defaults: "rows" and 10,000.
+        options: The keys of `tutti.StepOptions`, such as `retries` and `timeout`.
+
+    Raises:
+        TypeError: Both or neither of `query` and `app` are given, or the query is known only when the workflow runs.
+    """
     if (query is None) == (app is None):
         raise TypeError("tutti.spark takes either a query or app")
     if query is not None and not is_literal(query, str):

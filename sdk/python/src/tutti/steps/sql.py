@@ -39,9 +39,20 @@ def sql(query: Query, *, connection: str, columns: type[R], max_rows: int | None
         **options: Unpack[StepOptions]) -> Job[R]: ...
 def sql(query: Query, *, connection: str, row: type[Any] | None = None, columns: type[Any] | None = None,
         max_rows: int | None = None, transaction: bool = True, **options: Unpack[StepOptions]) -> Job[Any]:
-    """A SQL step. The arguments of the call are bound to `:name`. A `pathlib.Path` names a file, relative to the calling file.
+    """Describes a SQL step. Call the result in a workflow; the arguments of that call are bound to `:name`. Later calls wait for it.
 
-    `row` is a record class for the only row. `columns` is one whose fields are lists."""
+    Args:
+        query: One or more statements, a list of them, or the `pathlib.Path` of a file, relative to the calling file.
+        connection: The name of the connection to the database.
+        row: A record class for the only row of the result, which the call returns.
+        columns: A record class whose fields are lists, for a result of several rows. Without either class, the call returns None.
+        max_rows: With `columns`, the step fails if there are more rows. Default: 10,000.
+        transaction: Run all statements in one transaction. Default: True.
+        options: The keys of `tutti.StepOptions`, such as `retries` and `timeout`.
+
+    Raises:
+        DefinitionError: Both `row` and `columns` are given, the file cannot be read, or the query is known only when the workflow runs.
+    """
     from tutti._trace.frames import user_location
 
     if (row and columns) or (max_rows is not None and not columns):

@@ -56,10 +56,22 @@ def _shut_down(pollers: list[Poller | SourcePoller], grace: float) -> None:
 
 def serve(*workers: Worker[..., Any] | Source, server: str | Sequence[str] | None = None, context: str | None = None, token: str | None = None,
           labels: Sequence[str] = (), processes: int = 0, lease: float = 30, grace: float = 30, stop: threading.Event | None = None) -> None:
-    """Runs jobs until SIGINT, SIGTERM or `stop`. Running jobs then get `grace` seconds to finish, and are handed back after that.
+    """Runs the jobs of workers and the checks of sources in this process, until SIGINT, SIGTERM or `stop`.
 
-    With `processes`, jobs run in that many processes instead of threads. Use this for code that holds the interpreter lock for longer than
-    the `lease`, which would keep the worker from sending heartbeats."""
+    Args:
+        workers: Functions with `@tutti.worker` or `@tutti.source`.
+        server, context, token: Where to fetch jobs, as for `tutti.Client`. Default: the CLI's server and login.
+        labels: The labels of this worker, which a step can require. Default: none.
+        processes: Run jobs in this many processes instead of threads. Use it for code that holds the interpreter lock for longer than the
+            `lease`, which would keep the worker from sending heartbeats. Default: 0.
+        lease: Seconds without a heartbeat after which a job goes to another worker. Default: 30.
+        grace: Seconds that running jobs get to finish at shutdown, before they are handed back. Default: 30.
+        stop: An event that also ends the worker.
+
+    Raises:
+        TypeError: No function is given, or one lacks its decorator.
+        ApiError: The server rejects the worker, for example because of its token.
+    """
     if not workers or not all(isinstance(worker, Worker | Source) for worker in workers):
         raise TypeError("tutti.serve takes one or more functions that are decorated with @tutti.worker or @tutti.source")
     settings = load_settings(server, context=context, token=token)
