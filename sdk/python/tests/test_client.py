@@ -211,3 +211,16 @@ def test_a_start_with_the_same_triggers_deploys_its_code(node, name, options):
         node.start(echoing(word, name, **options)).wait(PATIENCE)
     run = node.start(name)
     assert (run.wait(PATIENCE), run.logs("shell")) == ("SUCCEEDED", "new\n")
+
+
+def test_a_start_leaves_the_schedule_of_a_subworkflow(node):
+    node.push(echoing("billing", "called", **NEW_YEAR))
+    child = echoing("experiment", "called")
+
+    @tutti.workflow
+    def caller() -> None:
+        child()
+
+    assert node.start(caller).wait(PATIENCE) == "SUCCEEDED"
+    assert node.get_run("called").logs("shell") == "experiment\n"
+    assert node.get("/workflows/called/versions/active")["workflow"]["time_triggers"]

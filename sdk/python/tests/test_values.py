@@ -213,6 +213,7 @@ def test_readers_in_other_languages_get_plain_json():
     assert codec.encode(Order(total=1), schema_of_type(Order)) == {"total": "1", "day": None}
     assert codec.encode(dt.datetime(2026, 7, 1, tzinfo=ZoneInfo("Europe/Berlin")), Schema("datetime")) == "2026-07-01T00:00:00+02:00"
     assert codec.losses == {"the time zone Europe/Berlin is reduced to its UTC offset"}
+    assert codec.encode(dt.datetime(2026, 1, 1, tzinfo=tz.tzstr("EST5EDT")), Schema("datetime")) == "2026-01-01T00:00:00-05:00"
 
 
 @pytest.mark.parametrize(("items", "annotation", "blobs_max"), [

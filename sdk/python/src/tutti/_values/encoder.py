@@ -86,11 +86,13 @@ class Encoder:
             tree = ATOMS[schema.kind][0](value)
         except (TypeError, ValueError, OverflowError):
             raise mismatch(value, schema) from None
-        if schema.kind not in ("datetime", "time") or not (annotation := zone_annotation(value)):
+        if schema.kind not in ("datetime", "time") or value.tzinfo is None:
             return tree
-        if not self._exact:
-            self.losses.append(f"the time zone {annotation[1:].partition(']')[0]} is reduced to its UTC offset")
-        return tree + annotation if self._exact else tree
+        if self._exact:
+            return tree + zone_annotation(value)
+        if value.tzinfo.utcoffset(None) is None:
+            self.losses.append(f"the time zone {value.tzinfo} is reduced to its UTC offset")
+        return tree
 
     def _encode_record(self, value: Any, schema: Schema) -> Any:
         cls = resolve(schema.cls)
@@ -102,7 +104,7 @@ class Encoder:
             raise mismatch(value, schema)
         if type(value) is not cls:
             return self._encode_any(value)
-        if records.has_hidden_state(value, schema):
+        if not all(hasattr(value, name) for name in schema.names) or (self._exact and records.has_builtin_base(value, schema)):
             return self._encode_pickle(value)
         if id(value) in self._open_records:
             raise _Cycle(id(value))

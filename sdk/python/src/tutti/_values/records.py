@@ -14,10 +14,10 @@ STATE = "__tutti_state__"
 _HEAP_TYPE_FLAG = 1 << 9
 
 
-def has_hidden_state(record: Any, schema: Schema) -> bool:
-    """Whether the record lacks a field, or derives from a built-in class such as `list`, whose content is not in attributes."""
+def has_builtin_base(record: Any, schema: Schema) -> bool:
+    """Whether the record derives from a built-in class such as `list`, whose content is not in attributes."""
     bases = type(record).__mro__[:-1] if schema.kind == "dataclass" else ()
-    return any(not base.__flags__ & _HEAP_TYPE_FLAG for base in bases) or not all(hasattr(record, name) for name in schema.names)
+    return any(not base.__flags__ & _HEAP_TYPE_FLAG for base in bases)
 
 
 def other_attributes(record: Any, schema: Schema) -> dict[str, Any]:
