@@ -148,6 +148,8 @@ def test_connect_runs_queries_and_applications(connect, tmp_path):
     assert outcome.outputs.pop("application_id").startswith("local-"), outcome.log
     assert outcome.outputs == {"row_count": 1, "m": 4, "zone": "Asia/Tokyo"}
     assert connect_host(connect, tmp_path, {"query": "select * from range(50)", "result": "none"}).run().outputs["row_count"] == 50
+    late_check = {"query": "select assert_true(id < 49) from range(0, 50, 1, 1)", "result": "none"}
+    assert "is not true" in connect_host(connect, tmp_path, late_check).run().message
     outcome = connect_host(connect, tmp_path, {"query": ["select 1", "select * from missing"]}).run()
     assert outcome.message.startswith("statement 2: AnalysisException: [TABLE_OR_VIEW_NOT_FOUND]")
     assert (outcome.retryable, outcome.external_id) == (False, "")

@@ -5,7 +5,7 @@ import json
 import pytest
 from harness import free_address
 from host_harness import Host
-from spark_harness import ENV, Standalone
+from spark_harness import ENV, SPARK_SUBMIT, Standalone
 
 from tutti._data.connection import Connection
 from tutti._data.errors import DataError
@@ -44,6 +44,16 @@ def test_a_query_binds_params_and_returns_typed_outputs(spark, tmp_path):
                                "text": ["$a;b:c"] * 2, "application_id": application["id"]}
     assert outcome.data["preview"]["rows"][0][:2] == ["1", "it's; --"]
     assert (tmp_path / f"attachments/{application['id']}.url").read_text() == f"{spark.ui_url}/app/?appId={application['id']}"
+
+
+def test_a_check_before_the_last_statement_runs(tmp_path):
+    if not SPARK_SUBMIT.exists():
+        pytest.skip("Spark is not installed; run tools/dev/setup --tests")
+    connection = {"name": "local", "kind": "spark", "url": f"spark://{free_address()}",
+                  "options": {"master": "local[1]", "spark_submit": str(SPARK_SUBMIT), "conf": {"spark.ui.enabled": False}}}
+    query = "select 1 as a, 2 as a; select assert_true(count(*) = 0) from range(5); select 1 as done"
+    outcome = Host(tmp_path, ENTRY, {"spark": {"connection": "local", "query": query}}, {"TUTTI_CONNECTION": connection}, ENV).start().wait(600)
+    assert (outcome.message.startswith("statement 2: "), "is not true" in outcome.message, outcome.retryable) == (True, True, False), outcome.log
 
 
 def test_a_failed_driver_in_cluster_mode_fails_the_step(spark, node, tmp_path):

@@ -20,6 +20,7 @@ _COLUMN_TYPES = {"byte": "integer", "short": "integer", "integer": "integer", "l
 _PLAIN_TYPES = (type(None), bool, int, float, str, bytes, decimal.Decimal, datetime.date, datetime.time, datetime.timedelta)
 # Repeating the statement cannot fix these.
 _FINAL_ERRORS = {"AnalysisException", "ParseException", "ArithmeticException", "NumberFormatException", "DateTimeException"}
+_FAILED_CHECK = "USER_RAISED_EXCEPTION"
 
 
 def _plain(value: Any) -> Any:
@@ -43,11 +44,22 @@ def _run_query(session: Any, request: dict[str, Any], response: dict[str, Any]) 
     for number, statement in enumerate(request["statements"], 1):
         response["statement"] = number
         frame = session.sql(statement["text"], args=statement["args"] or None)
+        # Spark runs a command immediately, but a query only when its rows are needed.
+        if number < len(request["statements"]) and frame.columns:
+            _evaluate(frame)
     columns = [(field.name, _COLUMN_TYPES.get(field.dataType.typeName(), "string"), field.dataType.simpleString()) for field in frame.schema]
     rows = frame.limit(request["limit"]).collect() if columns else []
     response["columns"] = columns
     response["rows"] = [tuple(_cell(value, column[1]) for value, column in zip(row, columns, strict=True)) for row in rows]
-    response["row_count"] = frame.count() if request["counts_rows"] and len(rows) == request["limit"] else len(rows)
+    response["row_count"] = len(rows)
+    if request["counts_rows"] and len(rows) == request["limit"]:
+        _evaluate(frame)
+        response["row_count"] = frame.count()
+
+
+def _evaluate(frame: Any) -> None:
+    """Computes every value of every row. `count` would leave out the columns, and so a check in one of them."""
+    frame.toDF(*(f"c{index}" for index in range(len(frame.columns)))).write.format("noop").mode("overwrite").save()
 
 
 def _run_application(session: Any, request: dict[str, Any]) -> None:
@@ -95,7 +107,8 @@ def main(request_path: str, response_path: str) -> None:
     try:
         _run(request, response)
     except Exception as error:
-        is_final = request["action"] == "query" and any(base.__name__ in _FINAL_ERRORS for base in type(error).__mro__)
+        is_failed_check = getattr(error, "getCondition", lambda: None)() == _FAILED_CHECK
+        is_final = request["action"] == "query" and (is_failed_check or any(base.__name__ in _FINAL_ERRORS for base in type(error).__mro__))
         summary = str(error).strip().partition("\n\nJVM stacktrace")[0].partition("\n\tat ")[0]
         response.setdefault("error", (f"{type(error).__name__}: {summary[:2000]}", not is_final))
         raise
