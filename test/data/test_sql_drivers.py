@@ -111,7 +111,7 @@ def test_postgresql_infers_the_type_of_each_use(step):
 
 @ALL_KINDS
 def test_a_result_that_does_not_fit_fails_before_the_commit(step):
-    for query, settings, named in [("select n, s from t order by n", {}, "column s is NULL in row 2"),
+    for query, settings, named in [("select s as day from t order by n", {}, "column day is NULL in row 2"),
                                    ("select n from t", {"max_rows": 1}, "max_rows"),
                                    ("select n from t", {"result": "row"}, "several rows"),
                                    ("select n from t where n > 9", {"result": "row"}, "no row"),
@@ -150,6 +150,73 @@ def test_without_a_transaction_earlier_statements_stay(step, kind):
     error = step.failure("delete from t; select * from missing", transaction=False)
     assert "statement 2 of 2" in str(error)
     assert step.value("select count(*) as v from t") == 0
+
+
+@ALL_KINDS
+def test_a_null_is_a_result_without_an_output(step):
+    assert step("select max(n) as last_id, count(*) as c from t where n > 9", result="row") == {"row_count": ("LONG", 1), "c": ("LONG", 0)}
+    assert step.data["preview"]["rows"] == [[None, "0"]]
+    assert step("select n, s from t order by n") == {"row_count": ("LONG", 3), "n": ("LONG_ARRAY", [1, 2, 3])}
+
+
+@pytest.mark.parametrize("kind", ["postgresql", "mariadb", "duckdb", "sqlite"])
+def test_a_string_is_bound_where_any_type_would_do(step, kind):
+    for transaction in (True, False):
+        assert step("select n from t where :t is null or s = :t", {"t": "a"}, transaction=transaction)["n"][1] == [1]
+    if kind == "postgresql":
+        assert step.value("select concat(:t, 'x', :u) as v", {"t": AWKWARD, "u": "y"}) == f"{AWKWARD}xy"
+        assert step.value("delete from t; select json_build_object('a', :t, 'day', :d::date + 1, 'n', count(*)) as v from t",
+                          {"t": "5", "d": "2026-01-05"}) == '{"a" : "5", "day" : "2026-01-06", "n" : 0}'
+
+
+@ALL_KINDS
+def test_a_check_fails_or_warns_and_shows_the_rows(step):
+    for expect, query, failed, shown in [
+        ("no_rows", "select n from t where n > 9", None, None),
+        ("no_rows", "select n, s from t where n > 1 order by n", 2, "returned 2: n=2, s=b; n=3, s=NULL"),
+        (True, "select 'label' as name, count(*) = 3 as a, min(n) = 1 as b from t", None, None),
+        (True, "select 1 = 0 as a, 1 = 1 as b", 1, "1 of 1 row did not pass"),
+        (True, "select s, n <> 2 as ok from t where n < 3", 1, "1 of 2 rows did not pass: s=b"),
+        (True, "select max(n) > 0 as ok from t where n > 9", 1, "ok=NULL"),
+        (True, "select n > 0 as ok from t where n > 9", 0, "no row"),
+        ({"min": 1, "max": "3"}, "select n from t", None, None),
+        ({"max": 0.1}, "select 0.1 as share", None, None),
+        ({"min": 2}, "select n from t", 1, "at least 2, but 1 of 3 rows did not pass: n=1"),
+        ({"max": 2**53}, "select 9007199254740993 as big", 1, "big=9007199254740993"),
+        ({"min": 0}, "select sum(n) as total from t where n > 9", 1, "total=NULL"),
+    ]:
+        outputs = step(query, expect=expect, severity="warn" if shown else "error")
+        assert (outputs["check_passed"][1], outputs["failed_rows"][1]) == (shown is None, failed or 0), query
+        if shown:
+            assert len(step.data["preview"]["rows"]) == failed
+            error = step.failure(query, expect=expect)
+            assert (shown in str(error), error.tutti_retryable) == (True, False), error
+
+
+@ALL_KINDS
+def test_a_failed_check_rolls_back_and_a_warning_commits(step):
+    query = "delete from t where n = 1; select a.n from t a, t b, t c, t d, t e"
+    assert "and 29 more" in str(step.failure(query, expect="no_rows", max_rows=1))
+    assert step.value("select count(*) as v from t") == 3
+    assert step(query, expect="no_rows", severity="warn", max_rows=1)["failed_rows"] == ("LONG", 32)
+    assert step.value("select count(*) as v from t") == 2
+
+
+@pytest.mark.parametrize("kind", ["sqlite"])
+@pytest.mark.parametrize(("query", "settings", "named"), [
+    ("select 'false' as ok", {"expect": True}, "needs a column with a condition"),
+    ("delete from t", {"expect": "no_rows"}, "needs a query"),
+    ("select 1", {"expect": False}, "sql.expect must be"),
+    ("select 1", {"expect": {}}, "sql.expect must be"),
+    ("select 1", {"expect": {"minimum": "1"}}, "minimum is unknown"),
+    ("select 1", {"expect": {"min": "1,5"}}, "must be a number"),
+    ("select 1", {"expect": {"min": 2, "max": 1}}, "greater"),
+    ("select 1", {"expect": "no_rows", "result": "row"}, "remove result"),
+    ("select 1", {"severity": "warn"}, "requires sql.expect"),
+])
+def test_a_check_that_could_not_fail_is_rejected(step, query, settings, named):
+    assert named in str(step.failure(query, **settings))
+    assert step.value("select count(*) as v from t") == 3
 
 
 @POSTGRESQL

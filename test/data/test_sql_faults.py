@@ -1,14 +1,13 @@
-"""A step's process is stopped or killed at each point of its transaction. The test plays the supervisor."""
+"""A step's process is stopped or killed at each point of its transaction in PostgreSQL. The test plays the supervisor."""
 
 import json
 import signal
 
 import pytest
 from harness import eventually
-from sql_harness import file_connection, sql_host
+from sql_harness import sql_host
 
 INSERT = "insert into writes values (1) returning n"
-ENDLESS = "with recursive r(n) as (select 1 union all select 1 - n from r) select count(*) from r"
 
 
 class Case:
@@ -26,9 +25,6 @@ class Case:
         host = self.host(query).start()
         eventually(lambda: "transaction" in host.confirm(unless=lambda text: "transaction" in text))
         return host
-
-    def writes(self):
-        return self.host("select count(*) as n from writes", result="row").run().outputs["n"]
 
 
 @pytest.fixture
@@ -58,17 +54,6 @@ def test_a_retry_ends_the_session_of_a_frozen_process(case):
     finally:
         frozen.process.send_signal(signal.SIGCONT)
     assert (frozen.wait().code, case.writes()) == (1, 1)
-
-
-def test_a_cancel_run_ends_the_query_of_a_frozen_process(case, postgres):
-    frozen = case.host(f"{INSERT}; select pg_sleep(600)").start()
-    eventually(frozen.confirm)
-    frozen.process.send_signal(signal.SIGSTOP)
-    try:
-        assert case.host(earlier=frozen.external_id, cancel=True).run().code == 0
-        assert postgres.psql("select count(*) from pg_stat_activity where wait_event = 'PgSleep'") == "0"
-    finally:
-        frozen.process.kill()
 
 
 def test_a_committed_transaction_is_not_repeated(case):
@@ -102,25 +87,3 @@ def test_a_stop_before_the_commit_rolls_back(case):
     host.process.wait()
     stopped = host.wait()
     assert (stopped.code, stopped.external_id, case.writes()) == (143, "", 0)
-
-
-def test_a_killed_step_without_a_transaction_is_not_repeated(case):
-    query = f"{INSERT}; select pg_sleep(600)"
-    host = case.host(query, transaction=False).start()
-    eventually(lambda: host.confirm() and case.writes())
-    host.process.kill()
-    retry = case.host(query, earlier=host.wait().external_id, transaction=False).run()
-    assert (retry.code, retry.retryable, case.writes()) == (1, False, 1)
-
-
-@pytest.mark.parametrize("kind", ["duckdb", "sqlite"])
-def test_a_database_file_is_never_written_twice(kind, tmp_path):
-    case = Case(tmp_path, file_connection(kind, tmp_path))
-    committed = case.host().run()
-    assert case.host(earlier=committed.external_id).run().outputs == committed.outputs
-    unknown = case.host(earlier=before_confirmation(committed)).run()
-    assert (unknown.code, unknown.retryable, unknown.external_id) == (1, False, "")
-    running = case.host(f"{INSERT}; {ENDLESS}").start()
-    eventually(lambda: "statement 1" in running.log())
-    running.process.terminate()
-    assert (running.wait().code, case.writes()) == (143, 1)

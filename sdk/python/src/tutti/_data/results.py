@@ -129,12 +129,24 @@ def _outputs(columns: Sequence[Column], rows: Sequence[Row], mode: str, params: 
             print(f"The column {column.name} is the output {name}. Use AS to choose its name.")
         if name in outputs:
             raise DataError(f"the query returns two columns named {name}; rename one with AS")
+        if null_row := next((number for number, row in enumerate(rows, start=1) if row[index] is None), None):
+            _leave_out(name, null_row, params)
+            outputs[name] = None
+            continue
         param_type, values = _typed_values(column, [row[index] for row in rows])
         outputs[name] = report.typed(param_type, values[0]) if mode == "row" else report.typed(f"{param_type}_ARRAY", values)
         conflicts = name in params.get("tutti_step_params", ()) and report.type_of(params.get(name)) != outputs[name]["type"]
         if conflicts or name in _ENGINE_PARAMS or (name == "row_count" and mode == "rows"):
             raise DataError(f"the column {name} cannot be an output, because the step has another param of that name; rename it with AS")
-    return outputs
+    return {name: output for name, output in outputs.items() if output is not None}
+
+
+def _leave_out(name: str, row_number: int, params: Mapping[str, Any]) -> None:
+    """Params have no NULL. As for the null output of any step, a param of the same name must not pass for the result."""
+    if name in params.get("tutti_step_params", ()) or name in _ENGINE_PARAMS or name == "row_count":
+        raise DataError(f"the column {name} is NULL in row {row_number}, so later steps would get the step's param of that name instead. "
+                        "Use COALESCE, or rename the column with AS")
+    print(f"The column {name} is NULL in row {row_number}, so the step has no output {name}. Use COALESCE if a later step needs it.")
 
 
 def _inferred_type(values: Sequence[Any]) -> str:
@@ -147,10 +159,6 @@ def _inferred_type(values: Sequence[Any]) -> str:
 
 
 def _typed_values(column: Column, values: list[Any]) -> tuple[str, list[Any]]:
-    for number, value in enumerate(values, start=1):
-        if value is None:
-            raise DataError(f"the column {column.name} is NULL in row {number}, which an output cannot hold. Use COALESCE, or set "
-                            "result: none")
     param_type = _OUTPUT_TYPES.get(column.type or _inferred_type(values), "STRING")
     if param_type == "STRING":
         return param_type, [to_text(value) for value in values]

@@ -6,8 +6,10 @@ import dataclasses
 import functools
 import re
 from collections.abc import Iterator
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
+from tutti._data import sqlglot_mask
+from tutti._data.blocks import Blocks
 from tutti._data.errors import DataError
 
 
@@ -21,26 +23,41 @@ class Dialect:
     hash_comments: bool = False
     bracket_names: bool = False
     backtick_names: bool = False
+    mysql_comments: bool = False  # `--` needs a space after it, and the server runs `/*! ... */`
+    procedural: bool = False  # A statement can be a block, such as BEGIN ... END.
+    separator: str = ""  # a pattern for a line that ends a statement
+    batch_start: str = ""  # a pattern for the first words of a statement that only a separator ends
+    backend: str = ""  # for sqlglot, if it is installed
 
 
 POSTGRESQL = Dialect("postgresql", dollar_quotes=True, escape_strings=True, nested_comments=True)
 DUCKDB = dataclasses.replace(POSTGRESQL, name="duckdb")
 SQLITE = Dialect("sqlite", bracket_names=True, backtick_names=True)
 SPARK = Dialect("spark", backslash_escapes=True, nested_comments=True, backtick_names=True)
-OTHER = Dialect("other", dollar_quotes=True, backtick_names=True)
-MYSQL = Dialect("mysql", backslash_escapes=True, hash_comments=True, backtick_names=True)
+STANDARD = Dialect("other", procedural=True)
+OTHER = dataclasses.replace(STANDARD, dollar_quotes=True, backtick_names=True)
+MYSQL = Dialect("mysql", backslash_escapes=True, hash_comments=True, backtick_names=True, mysql_comments=True, procedural=True)
 
 _BY_BACKEND = {"postgresql": POSTGRESQL, "duckdb": DUCKDB, "sqlite": SQLITE, "mysql": MYSQL, "mariadb": MYSQL}
+# In these databases, a variable lasts only for the text that is sent with its declaration.
+_BATCHES: dict[str, dict[str, Any]] = {
+    "mssql": {"separator": "go", "batch_start": "declare ", "bracket_names": True},
+    "oracle": {"separator": "/",
+               "batch_start": r"declare |begin |create (or replace )?(\w*editionable )?(procedure|function|package|trigger|type body) "},
+    "bigquery": {"batch_start": "declare "},
+    "snowflake": {"batch_start": "declare "},
+}
 
 _ROW_KEYWORDS = frozenset({"select", "with", "insert", "update", "delete", "replace", "merge", "savepoint", "release", "use"})
+_COMMITTING_SETTINGS = frozenset({"autocommit", "implicit_transactions", "password", "role", "statement", "global", "persist"})
 _QUERY_KEYWORDS = frozenset({"select", "with", "values", "table", "from", "show", "describe", "summarize", "explain"})
 _WRITE_WORDS = frozenset({"insert", "update", "delete", "merge", "into", "create", "nextval"})
-_ROUTINE_WORDS = frozenset({"trigger", "function", "procedure"})
+_DELIMITER_LINE = re.compile(r"delimiter[ \t]+(\S+)[ \t]*(?=[\r\n]|\Z)", re.IGNORECASE)
 _COMMENT_MARKS = re.compile(r"/\*|\*/")
 
 
 class Token(NamedTuple):
-    kind: str  # word, param, quoted or symbol
+    kind: str  # word, param, quoted, executable (a comment) or symbol; after DELIMITER also delimiter, and inner for `;`
     text: str
     start: int  # in the text of its statement
 
@@ -60,7 +77,9 @@ class Statement:
 
     @property
     def keyword(self) -> str:
-        return next((token.text.lower() for token in self.tokens if token.kind == "word"), "")
+        """Empty if the statement starts inside an executable comment."""
+        first = next((token for token in self.tokens if token.kind in ("word", "executable")), None)
+        return first.text.lower() if first and first.kind == "word" else ""
 
     @property
     def names(self) -> list[str]:
@@ -80,33 +99,50 @@ class Statement:
     @property
     def changes_only_rows(self) -> bool:
         """Or the session. No database commits at such a statement."""
-        first = [token.text.lower() for token in self.tokens[:3]]
-        sets_variable = first[:2] == ["set", "@"] and "autocommit" not in self.words
-        is_temporary = first[0] in ("create", "drop") and first[1:] == ["temporary", "table"]
-        return not self.is_compound and (self.keyword in _ROW_KEYWORDS or sets_variable or is_temporary)
+        sets_variable = self.keyword == "set" and _COMMITTING_SETTINGS.isdisjoint(self.words)
+        return not self.is_compound and (self.keyword in _ROW_KEYWORDS or sets_variable)
 
 
 def dialect_of_backend(backend: str) -> Dialect:
     """`backend` is the scheme of a URL without the driver."""
-    return _BY_BACKEND.get(backend, OTHER)
+    return _BY_BACKEND.get(backend) or dataclasses.replace(OTHER, backend=backend, **_BATCHES.get(backend, {}))
 
 
 def split(text: str, dialect: Dialect, *, single: bool = False) -> list[Statement]:
     """Leaves out empty statements. With `single`, a semicolon does not end the statement."""
     statements = []
-    tokens: list[Token] = []
-    start = parentheses = blocks = 0
-    for token in (*_scan(text, dialect), Token("end", "", len(text))):
-        if token.kind == "end" or (token.text == ";" and not single and parentheses <= 0 and blocks <= 0):
-            if tokens:
-                statements.append(Statement(_with_newlines(text[start:token.start], tokens), tuple(tokens)))
-            tokens, start, parentheses, blocks = [], token.end, 0, 0
-            continue
-        parentheses += (token.text == "(") - (token.text == ")")
-        if token.kind == "word" and parentheses == 0:
-            blocks += _block_change(token.text.lower(), tokens, blocks)
-        tokens.append(token._replace(start=token.start - start))
+    scanned = list(_scan(text, dialect))
+    start = 0
+    while start < len(scanned):
+        end = _statement_end(text, scanned, start, dialect, single=single)
+        if end > start:
+            offset = scanned[start - 1].end if start else 0
+            tokens = [token._replace(start=token.start - offset) for token in scanned[start:end]]
+            body = text[offset:scanned[end].start if end < len(scanned) else len(text)]
+            statements.append(Statement(_with_newlines(body, tokens), tuple(tokens)))
+        start = end + 1
     return statements
+
+
+def _statement_end(text: str, tokens: list[Token], start: int, dialect: Dialect, *, single: bool) -> int:
+    """The index of the token that ends the statement, or the number of tokens."""
+    blocks = Blocks(procedural=dialect.procedural, optional_semicolons=dialect.backend == "mssql")
+    opening = "".join(f"{token.text.lower()} " for token in tokens[start:start + 6])
+    is_batch = single or bool(dialect.batch_start and re.match(dialect.batch_start, opening))
+    for index in range(start, len(tokens)):
+        token = tokens[index]
+        word = token.text.lower()
+        if token.kind == "delimiter" or (word == dialect.separator and not single and _is_whole_line(text, token)):
+            return index
+        if word == ";" and token.kind == "symbol" and not is_batch and not blocks.is_open:
+            return index
+        blocks.add(word, tokens[index + 1].text.lower() if index + 1 < len(tokens) else "")
+    return len(tokens)
+
+
+def _is_whole_line(text: str, token: Token) -> bool:
+    """At the start of the line, because a formatter may leave a division alone on an indented one."""
+    return text[token.start - 1:token.start] in ("", "\n", "\r") and re.compile(r"[ \t]*([\r\n]|\Z)").match(text, token.end) is not None
 
 
 def _with_newlines(text: str, tokens: list[Token]) -> str:
@@ -119,16 +155,6 @@ def _with_newlines(text: str, tokens: list[Token]) -> str:
         parts += [text[position:token.start].replace("\r\n", " \n").replace("\r", "\n"), token.text]
         position = token.end
     return "".join(parts)
-
-
-def _block_change(word: str, earlier: list[Token], blocks: int) -> int:
-    """The body of a trigger or a function has semicolons between BEGIN and END."""
-    if blocks > 0:
-        return (word == "case") - (word == "end")
-    if word != "begin":
-        return 0
-    start = [token.text.lower() for token in earlier[:4]]
-    return int(start[:1] == ["create"] and not _ROUTINE_WORDS.isdisjoint(start))
 
 
 @functools.cache
@@ -147,8 +173,9 @@ def pattern_of(dialect: Dialect) -> re.Pattern[str]:
         opening.append("`")
     if dialect.bracket_names:
         quoted.append(r"\[[^\]]*\]")
+    after_dashes = r"(?!\S)" if dialect.mysql_comments else ""
     parts = {
-        "blank": r"\s+|--[^\n\r]*" + (r"|\#[^\n\r]*" if dialect.hash_comments else ""),
+        "blank": rf"\s+|--{after_dashes}[^\n\r]*" + (r"|\#[^\n\r]*" if dialect.hash_comments else ""),
         "comment": r"/\*",
         "quoted": "|".join(quoted),
         "unclosed": "|".join(opening),
@@ -161,15 +188,33 @@ def pattern_of(dialect: Dialect) -> re.Pattern[str]:
 
 
 def _scan(text: str, dialect: Dialect) -> Iterator[Token]:
+    if dialect.backend and sqlglot_mask.tokenizer_of(dialect.backend):
+        for token in _scan(sqlglot_mask.masked(text, dialect.backend), STANDARD):
+            yield token._replace(text=text[token.start:token.end])
+        return
     pattern = pattern_of(dialect)
     position = 0
+    delimiter = ";"
+    at_start = True
     while match := pattern.match(text, position):
-        kind = match.lastgroup or ""
-        if kind == "unclosed":
-            raise _unclosed(text, position, f"quote {match[0]}")
+        kind, end = match.lastgroup or "", match.end()
+        # The command DELIMITER of MySQL's client, which scripts use around procedures.
+        if dialect.mysql_comments and at_start and (line := _DELIMITER_LINE.match(text, position)):
+            kind, end, delimiter = "delimiter", line.end(), line[1]
+        elif delimiter != ";" and text.startswith(delimiter, position):
+            kind, end = "delimiter", position + len(delimiter)
+        elif delimiter != ";" and kind in ("word", "symbol"):
+            end = found if (found := text.find(delimiter, position, end + len(delimiter) - 1)) > position else end
+            kind = "inner" if match[0] == ";" else kind
+        elif kind == "unclosed":
+            raise _unclosed(text, position, f"quote {match[0]}", dialect)
+        elif kind == "comment":
+            end = _comment_end(text, position, dialect)
+            kind = "executable" if dialect.mysql_comments and text.startswith(("/*!", "/*M!"), position) else kind
         if kind not in ("blank", "comment"):
-            yield Token(kind, match[0], position)
-        position = _comment_end(text, position, dialect) if kind == "comment" else match.end()
+            yield Token(kind, text[position:end], position)
+            at_start = kind == "delimiter" or (kind, match[0]) == ("symbol", ";")
+        position = end
 
 
 def _comment_end(text: str, start: int, dialect: Dialect) -> int:
@@ -180,10 +225,11 @@ def _comment_end(text: str, start: int, dialect: Dialect) -> int:
         depth += 1 if mark[0] == "/*" else -1
         if depth == 0:
             return mark.end()
-    raise _unclosed(text, start, "comment")
+    raise _unclosed(text, start, "comment", dialect)
 
 
-def _unclosed(text: str, position: int, what: str) -> DataError:
+def _unclosed(text: str, position: int, what: str, dialect: Dialect) -> DataError:
     line = text.count("\n", 0, position) + 1
     column = position - text.rfind("\n", 0, position)
-    return DataError(f"the {what} at line {line}, column {column} of the query is not closed")
+    advice = ". Tutti reads the quotes of other databases with the package that 'tutti drivers sqlglot' prints" if dialect.backend else ""
+    return DataError(f"the {what} at line {line}, column {column} of the query is not closed{advice}")

@@ -5,10 +5,11 @@ from __future__ import annotations
 import importlib
 from typing import Any
 
-from tutti._data import connection, datasets, drivers, external_id, results, scanner, stop, table_names, transaction
+from tutti._data import blocks, connection, datasets, drivers, expectation, external_id, results, scanner, stop, table_names, transaction
 from tutti._data.binding import Bindings
 from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
+from tutti._data.expectation import Expectation
 from tutti._data.report import Report
 from tutti._data.scanner import Statement
 
@@ -27,6 +28,7 @@ def main(params: dict[str, Any]) -> None:
     settings = params["sql"]
     if settings["max_rows"] < 0:
         raise DataError("sql.max_rows must not be negative")
+    check = expectation.from_settings(settings)
     statements = read_statements(settings["query"], drivers.dialect_of(target))
     if settings["transaction"]:
         _reject_transaction_control(statements)
@@ -36,7 +38,7 @@ def main(params: dict[str, Any]) -> None:
             bindings[name]  # A missing param fails the step before anything runs.
     read_only = all(statement.is_read_only for statement in statements)
     with drivers.connect(target, read_only=read_only) as database:
-        return transaction.run_once(database, lambda: _run(database, statements, bindings, params), read_only=read_only,
+        return transaction.run_once(database, lambda: _run(database, statements, bindings, params, check), read_only=read_only,
                                     atomic=settings["transaction"])
 
 
@@ -45,7 +47,7 @@ def read_statements(query: Any, dialect: scanner.Dialect) -> list[Statement]:
     texts = query if is_list else [query]
     if not all(isinstance(text, str) and "\0" not in text for text in texts):
         raise DataError("the query must be a string or a list of strings, without NUL characters")
-    # The scanner does not know the procedural blocks of other databases, so a list is the way to keep one whole.
+    # In a list, the user can keep any procedural block whole.
     single = is_list and dialect.name in ("other", "mysql")
     statements = [statement for text in texts for statement in scanner.split(text, dialect, single=single)]
     if not statements:
@@ -56,11 +58,35 @@ def read_statements(query: Any, dialect: scanner.Dialect) -> list[Statement]:
 def _reject_transaction_control(statements: list[Statement]) -> None:
     for statement in statements:
         keyword, *rest = statement.words or [""]
-        starts = keyword == "begin" and "end" not in rest
+        starts = blocks.starts_transaction([token.text.lower() for token in statement.tokens])
         if starts or keyword in ("commit", "end", "abort") or (keyword == "rollback" and "to" not in rest) or (
                 keyword in ("start", "prepare") and rest[:1] == ["transaction"]):
             raise DataError(f"the query has a {keyword.upper()} statement, but the step runs in a transaction of its own. Remove the "
                             "statement, or set transaction: false")
+
+
+class _Guard:
+    """Ends the step's retries before the first statement that a rollback may not undo."""
+
+    def __init__(self, database: Database, bindings: Bindings, *, atomic: bool) -> None:
+        self._database = database
+        self._bindings = bindings
+        self._is_needed = atomic and not database.capabilities.transactional_ddl
+        self._is_preamble = True
+
+    def before(self, statement: Statement) -> None:
+        # At the start there is nothing to commit, and these statements can be repeated.
+        self._is_preamble = self._is_preamble and _creates_if_missing(statement)
+        if not self._is_needed or self._is_preamble:
+            return
+        if reason := self._database.why_permanent(statement, _written_tables(statement, self._bindings)):
+            transaction.before_permanent_change(self._database, reason)
+            self._is_needed = False
+
+
+def _creates_if_missing(statement: Statement) -> bool:
+    words = statement.words
+    return words[:1] == ["create"] and words[2:5] == ["if", "not", "exists"] and "select" not in words and not statement.is_compound
 
 
 def _written_tables(statement: Statement, bindings: Bindings) -> list[table_names.Name]:
@@ -69,25 +95,29 @@ def _written_tables(statement: Statement, bindings: Bindings) -> list[table_name
     return writes if statement.keyword in ("insert", "replace") else reads + writes
 
 
-def _run(database: Database, statements: list[Statement], bindings: Bindings, params: dict[str, Any]) -> Report:
+def _run(database: Database, statements: list[Statement], bindings: Bindings, params: dict[str, Any], check: Expectation | None) -> Report:
     settings = params["sql"]
+    guard = _Guard(database, bindings, atomic=settings["transaction"])
     for number, statement in enumerate(statements, start=1):
         place = f"statement {number} of {len(statements)}"
         try:
             with database.translated_errors():
-                if settings["transaction"] and (reason := database.why_permanent(statement, _written_tables(statement, bindings))):
-                    transaction.before_permanent_change(database, reason)
+                guard.before(statement)
                 result = database.run(statement, bindings)
                 if number < len(statements):
                     count = results.drain(result) or result.changed
                 else:
-                    report = results.collect(result, mode=settings["result"], max_rows=settings["max_rows"], reserved=params)
+                    mode = "none" if check and check.wants_no_rows else settings["result"]
+                    report = results.collect(check.watch(result) if check else result, mode=mode, max_rows=settings["max_rows"], reserved=params)
                     count = report.data["row_count"]
         except DataError as error:
             if len(statements) > 1:
                 error.args = (f"{place}: {error}",)
             raise
         print(f"{place}: {statement.keyword.upper()}, {count:,} {'row' if count == 1 else 'rows'}", flush=True)
+    report.data["connection"] = database.connection.name
+    if check:
+        check.conclude(report)
     reads, writes = datasets.of_statements(database, statements, bindings)
-    report.data |= {"connection": database.connection.name, "reads": datasets.to_json(reads), "writes": datasets.to_json(writes)}
+    report.data |= {"reads": datasets.to_json(reads), "writes": datasets.to_json(writes)}
     return report

@@ -126,9 +126,11 @@ class Driver(Database):
         return Engines(self).obstacle_in([tuple(table.split("."))]) is None
 
     def why_permanent(self, statement: Statement, tables: Sequence[tuple[str, ...]]) -> str | None:
-        if reason := super().why_permanent(statement, tables):
-            self._engines.forget()
-        return reason or (None if statement.is_read_only else self._engines.obstacle_in(tables))
+        if statement.keyword == "use":
+            self._engines = Engines(self)
+        if statement.keyword in ("create", "drop") and statement.words[1:3] == ["temporary", "table"] and not statement.is_compound:
+            return None
+        return super().why_permanent(statement, tables) or (None if statement.is_read_only else self._engines.obstacle_in(tables))
 
     def key_collation(self) -> str:
         # The collations that end in _bin alone ignore trailing spaces.

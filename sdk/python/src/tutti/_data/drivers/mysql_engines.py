@@ -13,7 +13,7 @@ _INDIRECT_WRITERS = """SELECT table_name FROM information_schema.views WHERE tab
 
 
 class Engines:
-    """Reads each schema once, until `forget`."""
+    """Reads each schema once."""
 
     def __init__(self, database: Database) -> None:
         self._database = database
@@ -25,9 +25,6 @@ class Engines:
             if obstacle := self._obstacles_of(schema[-1] if schema else "").get(name.lower()):
                 return obstacle
         return None
-
-    def forget(self) -> None:
-        self._obstacles.clear()
 
     def _obstacles_of(self, schema: str) -> dict[str, str]:
         if schema not in self._obstacles:

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 import contextlib
+import re
 import select
 import sys
 import time
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from tutti._data import stop
+from tutti._data import binding, stop
 from tutti._data.connection import Connection
 from tutti._data.drivers import capabilities, require
 from tutti._data.drivers.base import FETCH_ROWS, SESSION_END_SECONDS, Database, Outcome
 from tutti._data.errors import ConnectionLost, DataError
 from tutti._data.results import Column, Result, Row, drain
-from tutti._data.scanner import POSTGRESQL
+from tutti._data.scanner import POSTGRESQL, Statement
 
 psycopg = require("psycopg", "postgresql")
 _Status = psycopg.pq.ExecStatus
@@ -31,6 +32,7 @@ _PLATFORM_STATES = ("08", "40001", "40P01", "53300", "57P01", "57P02", "57P03")
 # Connection, rollback, resources, operator intervention, system; and a lock or an object that is in use.
 _RETRYABLE_STATES = ("08", "40", "53", "57", "58", "55P03", "55006", "25006")
 _APPLICATION_NAME_BYTES_MAX = 63
+_TEXT_TYPE = 25
 _SERVER_START = "extract(epoch from pg_postmaster_start_time())::bigint::text"
 
 
@@ -46,20 +48,51 @@ class Driver(Database):
             self.native.adapters.register_loader(name, psycopg.types.string.TextLoader)
         self.native.add_notice_handler(lambda notice: print(f"{notice.severity}: {notice.message_primary}", flush=True))
 
+    def run(self, statement: Statement, bindings: binding.Bindings) -> Result:
+        stop.check()
+        text, values = binding.bind(statement, bindings, self)
+        return self._execute(text, values, self._types_of(text, values) if any(isinstance(value, str) for value in values) else None)
+
+    def _types_of(self, text: str, values: Sequence[Any]) -> list[int]:
+        """A string gets the type that its place needs. Where any type would do, as in `$1 IS NULL`, the server must be told text."""
+        self._abandon_statement()
+        transformer = psycopg.adapt.Transformer(self.native)
+        _dump(transformer, values)
+        types = list(transformer.types)
+        in_transaction = self.native.info.transaction_status == psycopg.pq.TransactionStatus.INTRANS
+        if in_transaction:
+            self.execute("SAVEPOINT tutti_types")
+        while True:
+            self.native.pgconn.send_prepare(b"", text.encode(), types)
+            try:
+                self._first_batch()
+                break
+            except (psycopg.errors.IndeterminateDatatype, psycopg.errors.AmbiguousParameter) as error:
+                number = re.search(r"\$(\d+)", error.diag.message_primary or "")
+                if not number or int(number[1]) > len(types) or types[int(number[1]) - 1]:
+                    raise
+                types[int(number[1]) - 1] = _TEXT_TYPE
+            if in_transaction:
+                self.execute("ROLLBACK TO tutti_types")
+        if in_transaction:
+            self.execute("RELEASE tutti_types")
+        return types
+
     def execute(self, text: str, values: Sequence[Any] = ()) -> Result:
+        return self._execute(text, values, None)
+
+    def _execute(self, text: str, values: Sequence[Any], types: list[int] | None) -> Result:
         # A cursor of psycopg either holds all rows in memory, or does not describe a result that has none.
         self._abandon_statement()
         link = self.native.pgconn
         transformer = psycopg.adapt.Transformer(self.native)
-        data = transformer.dump_sequence(list(map(_with_literal_type, values)), [psycopg.adapt.PyFormat.TEXT] * len(values))
-        link.send_query_params(text.encode(), data, transformer.types, transformer.formats)
+        data = _dump(transformer, values)
+        link.send_query_params(text.encode(), data, types or transformer.types, transformer.formats)
         if psycopg.capabilities.has_stream_chunked():
             link.set_chunked_rows_mode(FETCH_ROWS)
         else:
             link.set_single_row_mode()
-        while link.flush():
-            self._wait(select.POLLIN | select.POLLOUT)
-        first = self._next_batch()
+        first = self._first_batch()
         if first.status not in (*_ROW_BATCHES, _Status.TUPLES_OK):
             return Result(changed=first.command_tuples or 0)
         columns = [self._column(first.fname(index).decode(), first.ftype(index)) for index in range(first.nfields)]
@@ -91,6 +124,11 @@ class Driver(Database):
         while self.native.pgconn.is_busy():
             self._wait(select.POLLIN)
         return self.native.pgconn.get_result()
+
+    def _first_batch(self) -> Any:
+        while self.native.pgconn.flush():
+            self._wait(select.POLLIN | select.POLLOUT)
+        return self._next_batch()
 
     def _next_batch(self) -> Any:
         batch = self._receive()
@@ -180,6 +218,10 @@ class Driver(Database):
 
     def list_membership(self, placeholder: str, *, negated: bool) -> str | None:
         return f"<> ALL({placeholder})" if negated else f"= ANY({placeholder})"
+
+
+def _dump(transformer: Any, values: Sequence[Any]) -> Any:
+    return transformer.dump_sequence(list(map(_with_literal_type, values)), [psycopg.adapt.PyFormat.TEXT] * len(values))
 
 
 def _with_literal_type(value: Any) -> Any:

@@ -1,0 +1,119 @@
+"""The setting `expect` of a SQL step: a check of the rows that its last statement returns."""
+
+from __future__ import annotations
+
+import decimal
+import re
+import sys
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from tutti._data import programs, results
+from tutti._data.errors import DataError
+from tutti._data.report import Report
+from tutti._data.results import Column, Result, Row
+
+_LABEL_TYPES = ("string", "date", "time", "timestamp", "timestamptz", "binary")
+_NUMBER_TYPES = (int, float, decimal.Decimal)
+_ROWS_IN_MESSAGE = 3
+_MESSAGE_ROWS_CHARACTERS_MAX = 1500
+_OUTPUTS = ("check_passed", "failed_rows")
+
+
+class Expectation:
+    """Watches the rows pass, and keeps the first ones that fail."""
+
+    def __init__(self, settings: Mapping[str, Any]) -> None:
+        expect = settings["expect"]
+        self._warns = settings.get("severity") == "warn"
+        self._bounds = _bounds_of(expect) if isinstance(expect, dict) else {}
+        self.wants_no_rows = expect == "no_rows"
+        if not (self._bounds or self.wants_no_rows or expect is True or expect == "true"):
+            raise DataError("sql.expect must be no_rows, true, or bounds such as {min: 1, max: 100}")
+        if self.wants_no_rows and settings["result"] == "row":
+            raise DataError("sql.expect is no_rows, but result: row needs a row; remove result")
+        self._columns: list[Column] = []
+        self._examples: list[Row] = []
+        self._rows = self._failed_rows = 0
+
+    def watch(self, result: Result) -> Result:
+        if not result.columns:
+            raise DataError("sql.expect needs a query as the last statement")
+        self._columns = result.columns
+        return Result(result.columns, self._checked(result.rows))
+
+    def _checked(self, rows: Iterator[Row]) -> Iterator[Row]:
+        for row in rows:
+            self._rows += 1
+            if self.wants_no_rows or not self._passes(row):
+                self._failed_rows += 1
+                if len(self._examples) < results.PREVIEW_ROWS:
+                    self._examples.append(row)
+            yield row
+
+    def _passes(self, row: Row) -> bool:
+        values = [value for column, value in zip(self._columns, row, strict=True)
+                  if (column.type not in _LABEL_TYPES if value is None else isinstance(value, _NUMBER_TYPES))]
+        if not values:
+            raise DataError(f"sql.expect needs a column with a {'number' if self._bounds else 'condition'}, but row {self._rows} has none; "
+                            "strings, dates and times only label a row")
+        return all(value is not None and self._holds(value) for value in values)
+
+    def _holds(self, value: Any) -> bool:
+        if not self._bounds:
+            return bool(value == 1)  # SQLite and MySQL have no boolean type.
+        # Through text, so that the float 0.1 is not above the bound 0.1.
+        number = decimal.Decimal(int(value) if isinstance(value, bool) else str(value))
+        return not number.is_nan() and self._bounds.get("min", number) <= number <= self._bounds.get("max", number)
+
+    def conclude(self, report: Report) -> None:
+        """Called after the last row. Adds the result to the report, and fails the step unless the check passed or only warns."""
+        if taken := next((name for name in _OUTPUTS if name in report.outputs), None):
+            raise DataError(f"the column {taken} cannot be an output, because a check has that output itself; rename it with AS")
+        passed = self._failed_rows == 0 and (self.wants_no_rows or self._rows > 0)
+        report.outputs |= {"check_passed": passed, "failed_rows": self._failed_rows}
+        if passed:
+            return
+        preview = report.data["preview"] = results.preview(self._columns, self._examples, truncated=self._failed_rows > len(self._examples))
+        names = [column.name for column in self._columns]
+        rows = [["NULL" if cell is None else cell for cell in row] for row in preview["rows"]]
+        lines = [", ".join(f"{name}={cell}" for name, cell in zip(names, row, strict=True)) for row in rows]
+        print(f"{'warning' if self._warns else 'error'}: {self._summary()}", *lines, sep="\n  ", file=sys.stderr, flush=True)
+        table = "".join(map(_markdown_row, [names, ["---"] * len(names), *rows])) if rows else ""
+        programs.attach("failed check.md", f"{self._summary().capitalize()}.\n\n{table}")
+        if not self._warns:
+            # Nothing is committed, so the report names no dataset. A row is never cut, because a part of a secret is not masked.
+            Report({name: report.outputs[name] for name in _OUTPUTS}, report.data).write()
+            shown = [line for line in lines[:_ROWS_IN_MESSAGE] if len(line) <= _MESSAGE_ROWS_CHARACTERS_MAX // _ROWS_IN_MESSAGE]
+            more = f"; and {self._failed_rows - len(shown):,} more" if shown and self._failed_rows > len(shown) else ""
+            raise DataError(self._summary() + (f": {'; '.join(shown)}" if shown else "") + more)
+
+    def _summary(self) -> str:
+        if self.wants_no_rows:
+            return f"the check failed: expected no rows, but the query returned {self._rows:,}"
+        limits = [f"at {'least' if name == 'min' else 'most'} {bound}" for name, bound in self._bounds.items()]
+        found = f"{self._failed_rows:,} of {self._rows:,} {'row' if self._rows == 1 else 'rows'} did not pass"
+        return f"the check failed: expected {' and '.join(limits) or 'true'}, but {found if self._rows else 'the query returned no row'}"
+
+
+def from_settings(settings: Mapping[str, Any]) -> Expectation | None:
+    if "severity" in settings and "expect" not in settings:
+        raise DataError("sql.severity requires sql.expect")
+    return Expectation(settings) if "expect" in settings else None
+
+
+def _bounds_of(expect: Mapping[str, Any]) -> dict[str, decimal.Decimal]:
+    if unknown := expect.keys() - {"min", "max"}:
+        raise DataError(f"sql.expect.{min(unknown)} is unknown; sql.expect accepts min, max")
+    bounds = {}
+    for name in sorted(expect, reverse=True):
+        if not re.fullmatch(r"[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d{1,4})?", text := str(expect[name]).strip()):
+            raise DataError(f"sql.expect.{name} must be a number, but is {expect[name]!r:.100}")
+        bounds[name] = decimal.Decimal(text)
+    if len(bounds) == 2 and bounds["min"] > bounds["max"]:
+        raise DataError("sql.expect.min must not be greater than sql.expect.max")
+    return bounds
+
+
+def _markdown_row(cells: list[str]) -> str:
+    return "| " + " | ".join(re.sub(r"([\\`*_\[\]<>|&~!])", r"\\\1", " ".join(cell.split())) for cell in cells) + " |\n"
