@@ -78,6 +78,8 @@ COMMENT_OR_TEXT = re.compile(r'//[^\n]*|/\*.*?\*/|"(?:[^"\\\n]|\\.)*"|\'(?:[^\'\
 SOURCES_PER_FOLDER_MAX = 60
 # A flat list, in which the name of a command is the name of its file.
 COMMANDS = pathlib.Path("tools/ctl/commands")
+# The bottom of the engine: every other module includes these, so they include no other.
+ENGINE_BASE = ("messages", "rows")
 ROOM = re.compile(r"runtime/engine/(\w+)/")
 OURS = re.compile(r'^#include "((?:\w+/)+\w+\.hpp)"', re.M)
 THEIRS = re.compile(r"^#\s*include <([\w+/-]+)[./]", re.M)
@@ -131,6 +133,8 @@ def broken_room_rule(room: str, header: str) -> str | None:
     other = room_of(header)
     if other in (None, room):
         return None
+    if room in ENGINE_BASE and other not in ENGINE_BASE:
+        return "messages and rows are the bottom of the engine; move the shared type down"
     if other == "views":
         return "no room uses views"
     if room == "views" and header.endswith(("/entity.hpp", "/processor.hpp")):

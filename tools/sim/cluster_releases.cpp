@@ -2,6 +2,7 @@
 #include "runtime/base/log.hpp"
 #include "runtime/engine/membership/state.hpp"
 #include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/protocol/message_protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/model/stored.hpp"
 #include "tools/sim/cluster_world.hpp"

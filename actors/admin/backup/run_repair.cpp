@@ -6,6 +6,8 @@
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/rows/tables.hpp"
+#include "runtime/engine/run/state.hpp"
+#include "runtime/engine/workflow/state.hpp"
 
 #include <unordered_set>
 

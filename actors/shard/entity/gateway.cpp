@@ -2,6 +2,7 @@
 
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/protocol/message_protocol.hpp"
 
 #include <caf/typed_event_based_actor.hpp>
 

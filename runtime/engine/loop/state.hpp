@@ -2,6 +2,7 @@
 
 #include "runtime/engine/loop/digest.hpp"
 #include "runtime/engine/messages/outcome.hpp"
+#include "runtime/engine/run/spec.hpp"
 
 #include <cstdint>
 #include <optional>

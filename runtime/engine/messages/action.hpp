@@ -1,7 +1,7 @@
 #pragma once
 
+#include "runtime/engine/messages/run_spec.hpp"
 #include "runtime/engine/messages/traits.hpp"
-#include "runtime/engine/run/spec.hpp"
 #include "runtime/model/restart.hpp"
 
 #include <cstdint>

@@ -1,8 +1,8 @@
 #pragma once
 
+#include "runtime/engine/messages/run_spec.hpp"
 #include "runtime/engine/messages/termination.hpp"
 #include "runtime/engine/messages/traits.hpp"
-#include "runtime/engine/run/spec.hpp"
 
 #include <cstdint>
 #include <optional>

@@ -7,11 +7,6 @@
 
 namespace tutti::engine {
 
-/// The protocol that whoever reads a message has to speak (runtime/cluster/protocol.hpp), and
-/// whoever hears what follows from it. It is the newer of what the message declares and what its
-/// content requires.
-std::uint64_t protocol_of(const message& x);
-
 /// From this protocol on steps may ask for permits. Older nodes start them without.
 inline constexpr std::uint64_t permits_protocol = 2;
 /// Iterations may begin again while their loop runs, and there may be breakpoints.

@@ -2,11 +2,11 @@
 
 #include "runtime/base/value_members.hpp"
 #include "runtime/engine/messages/backfill.hpp"
+#include "runtime/engine/messages/run_spec.hpp"
 #include "runtime/engine/messages/subworkflow.hpp"
 #include "runtime/engine/messages/termination.hpp"
 #include "runtime/engine/messages/traits.hpp"
 #include "runtime/engine/messages/workflow.hpp"
-#include "runtime/engine/run/spec.hpp"
 #include "runtime/model/definition.hpp"
 #include "runtime/model/requests.hpp"
 

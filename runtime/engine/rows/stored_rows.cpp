@@ -1,17 +1,14 @@
 #include "runtime/engine/rows/stored_rows.hpp"
 
-#define TUTTI_MADE_HERE(type)                                                                      \
-  template std::string encode<type>(const type&);                                                  \
-  template result<type> decode<type>(std::string_view);
-
-#define TUTTI_FIELDS_MADE_HERE(type)                                                               \
-  template void store_fields<type>(byte_writer&, const type&);                                     \
-  template void load_fields<type>(byte_reader&, type&);
+TUTTI_DEFINE_CODEC(engine::loop_spec)
+TUTTI_DEFINE_CODEC(engine::run_spec)
+TUTTI_DEFINE_CODEC(model::job_template)
+TUTTI_DEFINE_CODEC(model::workflow)
+TUTTI_DEFINE_CODEC(model::workflow_version)
 
 namespace tutti::model {
 
-TUTTI_LARGE_STRUCTS(TUTTI_FIELDS_MADE_HERE)
-TUTTI_LARGE_STRUCTS(TUTTI_MADE_HERE)
-TUTTI_MADE_HERE(param_map)
+template std::string encode<param_map>(const param_map&);
+template result<param_map> decode<param_map>(std::string_view);
 
 } // namespace tutti::model

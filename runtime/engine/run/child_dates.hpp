@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/message.hpp"
+#include "runtime/engine/run/spec.hpp"
 
 namespace tutti::engine {
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/base/error.hpp"
+#include "runtime/engine/messages/run_handles.hpp"
 #include "runtime/model/definition.hpp"
 
 #include <cstdint>
@@ -51,8 +52,6 @@ std::vector<std::uint32_t> client_order(const compiled_workflow& of,
 
 /// Whether a step is among these, or in a loop of theirs.
 bool has_step(const std::vector<model::step>& steps, const std::string& id);
-
-using workflow_ptr = std::shared_ptr<const compiled_workflow>;
 
 result<workflow_ptr> compile(model::workflow definition);
 

@@ -2,6 +2,7 @@
 
 #include "runtime/engine/messages/message.hpp"
 #include "runtime/engine/rows/row_reader.hpp"
+#include "runtime/engine/run/spec.hpp"
 
 #include <cstdint>
 #include <optional>

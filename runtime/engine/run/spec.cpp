@@ -7,24 +7,11 @@
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/engine/run/scheduled_dates.hpp"
 #include "runtime/engine/step/state.hpp"
-#include "runtime/model/requests.hpp"
 
 #include <algorithm>
 #include <cassert>
 
 namespace tutti::engine {
-
-void adopt_alerting(model::raw_json&& old, run_properties& x) {
-  model::properties read;
-  model::adopt_alerting(std::move(old), read);
-  x.alerting = std::move(read.alerting);
-}
-
-void adopt_artifacts(model::raw_json&& old, run_spec& x) {
-  model::workflow_start_request read;
-  model::adopt_artifacts(std::move(old), read);
-  x.artifacts = std::move(read.artifacts);
-}
 
 const model::param_map& run_context::params() const {
   if (time_of_unstored_dates(spec)) {

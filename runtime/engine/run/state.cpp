@@ -12,7 +12,11 @@
 
 #include <algorithm>
 
+TUTTI_DEFINE_CODEC(engine::run_state)
+
 namespace tutti::engine {
+
+TUTTI_DEFINE_VALUE(run_state)
 
 using model::step_status;
 

@@ -2,6 +2,8 @@
 
 #include "runtime/base/value_members.hpp"
 #include "runtime/engine/messages/outcome.hpp"
+#include "runtime/engine/rows/codec.hpp"
+#include "runtime/engine/run/spec.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -129,3 +131,5 @@ std::vector<carried_step> aggregated_view(const run_context& run,
                                           const std::vector<bool>& in_dag);
 
 } // namespace tutti::engine
+
+TUTTI_DECLARE_CODEC(engine::run_state)

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/outcome.hpp"
+#include "runtime/engine/run/spec.hpp"
 
 #include <vector>
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/outcome.hpp"
+#include "runtime/engine/run/spec.hpp"
 #include "runtime/engine/sink/event.hpp"
 
 /// How decisions add events to their outcomes. @pre `ctx.sinks` is not null

@@ -2,6 +2,7 @@
 
 #include "runtime/base/overload.hpp"
 #include "runtime/engine/machine/processor.hpp"
+#include "runtime/engine/run/spec.hpp"
 
 namespace tutti::engine {
 

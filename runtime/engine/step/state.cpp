@@ -7,7 +7,11 @@
 #include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/params/defaults.hpp"
 
+TUTTI_DEFINE_CODEC(engine::step_state)
+
 namespace tutti::engine {
+
+TUTTI_DEFINE_VALUE(step_state)
 
 using model::step_status;
 

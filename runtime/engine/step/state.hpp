@@ -2,6 +2,8 @@
 
 #include "runtime/base/value_members.hpp"
 #include "runtime/engine/messages/outcome.hpp"
+#include "runtime/engine/rows/codec.hpp"
+#include "runtime/engine/run/spec.hpp"
 
 #include <cstdint>
 #include <map>
@@ -454,3 +456,5 @@ result<std::optional<model::param>> load_step_param(const entity_id& step, std::
 result<loop_ptr> load_loop(const std::string& inline_id, std::int64_t run, const row_reader& rows);
 
 } // namespace tutti::engine
+
+TUTTI_DECLARE_CODEC(engine::step_state)

@@ -2,6 +2,7 @@
 
 #include "runtime/access/run_params.hpp"
 #include "runtime/cron/wall_time.hpp"
+#include "runtime/engine/run/spec.hpp"
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 #include "runtime/params/interpolate.hpp"

@@ -2,8 +2,8 @@
 
 #include "runtime/access/right.hpp"
 #include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/run_signals.hpp"
 #include "runtime/engine/rows/row_reader.hpp"
-#include "runtime/engine/run/signals.hpp"
 #include "runtime/engine/template/use.hpp"
 #include "runtime/model/jobs/executor_job.hpp"
 #include "runtime/model/instance.hpp"

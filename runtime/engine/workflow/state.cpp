@@ -10,7 +10,12 @@
 
 #include <algorithm>
 
+TUTTI_DEFINE_CODEC(engine::workflow_state)
+TUTTI_DEFINE_CODEC(engine::run_summary)
+
 namespace tutti::engine {
+
+TUTTI_DEFINE_VALUE(workflow_state)
 
 namespace {
 

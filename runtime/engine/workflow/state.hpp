@@ -2,7 +2,9 @@
 
 #include "runtime/base/value_members.hpp"
 #include "runtime/engine/messages/outcome.hpp"
+#include "runtime/engine/rows/codec.hpp"
 #include "runtime/engine/rows/row_reader.hpp"
+#include "runtime/engine/run/spec.hpp"
 #include "runtime/engine/schedule/state.hpp"
 #include "runtime/engine/workflow/queue_stop.hpp"
 
@@ -377,3 +379,6 @@ result<std::optional<error>> expiry_of(const workflow_state& state, std::int64_t
 result<workflow_memory> load_workflow(const std::string& workflow_id, const row_reader& rows);
 
 } // namespace tutti::engine
+
+TUTTI_DECLARE_CODEC(engine::workflow_state)
+TUTTI_DECLARE_CODEC(engine::run_summary)

@@ -1,4 +1,5 @@
 #include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/protocol/message_protocol.hpp"
 #include "runtime/engine/run/entity.hpp"
 #include "runtime/engine/workflow/entity.hpp"
 #include "test/support/engine_world.hpp"

@@ -15,11 +15,11 @@ struct run_signals {
 
   bool operator==(const run_signals&) const = default;
 
-  template <class self = run_signals>
+  template <class Self = run_signals>
   static constexpr auto fields() {
-    return field_list(model::field(1, "params", &self::params),
-                      model::field(2, "by_name", &self::by_name),
-                      model::field(330, "chain", &self::chain));
+    return field_list(model::field(1, "params", &Self::params),
+                      model::field(2, "by_name", &Self::by_name),
+                      model::field(330, "chain", &Self::chain));
   }
 };
 

@@ -1,0 +1,46 @@
+#pragma once
+
+#include "runtime/base/ordered_map.hpp"
+#include "runtime/model/instance.hpp"
+
+#include <cstdint>
+
+namespace tutti::engine {
+
+/// Counts of leaf steps by status (spec 04a §9); index = `model::step_status`.
+struct leaf_counts {
+  ordered_map<std::int64_t> by_status;
+
+  void add(model::step_status status, std::int64_t n) {
+    if (n != 0)
+      by_status[model::to_string(status)] += n;
+  }
+
+  void add(const leaf_counts& other) {
+    for (const auto& [name, n] : other.by_status)
+      if ((by_status[name] += n) == 0)
+        by_status.erase(name);
+  }
+
+  void subtract(const leaf_counts& other) {
+    for (const auto& [name, n] : other.by_status)
+      if ((by_status[name] -= n) == 0)
+        by_status.erase(name);
+  }
+
+  std::int64_t total() const {
+    std::int64_t n = 0;
+    for (const auto& x : by_status)
+      n += x.second;
+    return n;
+  }
+
+  bool operator==(const leaf_counts&) const = default;
+
+  template <class Self = leaf_counts>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "by_status", &Self::by_status));
+  }
+};
+
+} // namespace tutti::engine

@@ -1,0 +1,251 @@
+#pragma once
+
+#include "runtime/base/value_members.hpp"
+#include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/intervals.hpp"
+#include "runtime/engine/messages/leaf_counts.hpp"
+#include "runtime/engine/messages/run_signals.hpp"
+#include "runtime/model/artifact.hpp"
+#include "runtime/model/definition.hpp"
+#include "runtime/model/instance.hpp"
+#include "runtime/model/restart.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+/// The immutable parts of runs and loops. They are stored, and sent between nodes.
+namespace tutti::engine {
+
+struct run_properties;
+struct run_spec;
+
+// What earlier versions stored as JSON text; text that is not readable as the member is dropped.
+void adopt_alerting(model::raw_json&& old, run_properties& x);
+void adopt_artifacts(model::raw_json&& old, run_spec& x);
+
+/// How many runs of a workflow its run strategy lets go on at a time.
+constexpr std::int64_t runs_at_a_time(const model::run_strategy& x) {
+  return x.rule == model::run_rule::parallel ? x.workflow_concurrency : 1;
+}
+
+/// The properties snapshot as a run keeps it (spec 04a §2 `run_properties`).
+struct run_properties {
+  std::int64_t create_time = 0;
+  std::string owner;
+  std::optional<model::alerting> alerting;
+  std::optional<std::int64_t> step_concurrency;
+  std::optional<std::vector<model::tag>> tags;
+  /// `runs_at_a_time` when the run was made; 0 = not known.
+  std::int64_t runs_max = 0;
+  /// Of the subworkflow step above the run; for steps that see no param `priority`.
+  std::int64_t parent_priority = 0;
+  /// For steps that name no account. From the definition, so that no start can change it.
+  std::string run_as{};
+  /// Only the lists of params in `access_control`; absent if it has none.
+  std::optional<model::access_control> param_access{};
+  bool trial = false; ///< it sends no signals, because it or a run above it is a trial
+
+  bool operator==(const run_properties&) const = default;
+
+  template <class Self = run_properties>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "create_time", &Self::create_time), field(2, "owner", &Self::owner),
+                      field(6, "alerting", &Self::alerting),
+                      field(4, "step_concurrency", &Self::step_concurrency),
+                      field(5, "tags", &Self::tags), field(7, "runs_max", &Self::runs_max),
+                      field(400, "parent_priority", &Self::parent_priority),
+                      field(20, "run_as", &Self::run_as), field(370, "trial", &Self::trial),
+                      field(110, "param_access", &Self::param_access));
+  }
+
+  static constexpr auto retired_fields() { return field_list(model::retired(3, &adopt_alerting)); }
+};
+
+/// Whether the runs of an instance may have different versions. Stored: append only.
+enum class version_history : std::uint8_t {
+  one_version = 0,
+  changed_earlier = 1,
+  /// This restart named a version, so subworkflows that it continues take today's, too.
+  changed_now = 2,
+};
+
+/// A loop as all its iterations share it: one row per shard that runs some of them.
+struct loop_spec {
+  TUTTI_DECLARE_VALUE(loop_spec);
+
+  std::string inline_id;
+  std::int64_t inline_run = 1;
+  entity_id parent;     ///< the foreach step
+  model::workflow body; ///< id = inline id; steps = body of the loop
+  model::param_map
+    params; ///< evaluated: the parent's, then the loop step's own, without loop_params
+  model::value_map loop_values; ///< name to array; ranges stay ranges
+  model::initiator initiator;
+  std::string correlation_id;
+  std::int64_t version_id = 0;
+  std::int64_t internal_id = 0;
+  std::int64_t group_info = 0;
+  run_properties properties;
+  model::run_policy policy = model::run_policy::start_fresh_new_run;
+  std::int64_t create_time = 0;
+  /// Restart: iterations up to this number have earlier runs; what those completed is not run
+  /// again (spec 04c §3.4).
+  std::int64_t ancestor_iterations = 0;
+  std::int64_t run_ts = 0; ///< RUN_TS of the tree
+  /// What the parameters `workflow_id` and `owner` say: those of the instance with the loop.
+  std::string shown_workflow_id;
+  std::string shown_owner;
+  /// Restart of one iteration: the path ends with it, and it alone takes this.
+  std::optional<model::restart_config> restart;
+  std::string first_timezone; ///< of the time triggers of the workflow with the loop
+  /// Of an iteration that began again while the loop went on: the run of the loop, whose part
+  /// counts it; 0 = its own.
+  std::int64_t counted_in = 0;
+  std::optional<run_signals> signals; ///< that started the run with the loop
+  version_history versions = version_history::one_version;
+  /// The origins of the loop values, where they are not 0.
+  ordered_map<model::param_origin> value_origins;
+  /// What the body reads of steps before the loop, by `step__param`.
+  model::param_map outer_params{};
+  std::optional<model::time_trigger> schedule{}; ///< defines the data interval
+
+  template <class Self = loop_spec>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(
+      field(1, "inline_id", &Self::inline_id), field(2, "inline_run", &Self::inline_run),
+      field(3, "parent", &Self::parent), field(4, "body", &Self::body),
+      field(5, "params", &Self::params), field(6, "loop_values", &Self::loop_values),
+      field(7, "initiator", &Self::initiator), field(8, "correlation_id", &Self::correlation_id),
+      field(9, "version_id", &Self::version_id), field(10, "internal_id", &Self::internal_id),
+      field(11, "group_info", &Self::group_info), field(12, "properties", &Self::properties),
+      field(13, "policy", &Self::policy), field(14, "create_time", &Self::create_time),
+      field(15, "ancestor_iterations", &Self::ancestor_iterations),
+      field(16, "run_ts", &Self::run_ts), field(17, "shown_workflow_id", &Self::shown_workflow_id),
+      field(18, "shown_owner", &Self::shown_owner), field(19, "restart", &Self::restart),
+      field(20, "first_timezone", &Self::first_timezone), field(370, "schedule", &Self::schedule),
+      field(110, "value_origins", &Self::value_origins), field(30, "counted_in", &Self::counted_in),
+      field(31, "signals", &Self::signals), field(70, "versions", &Self::versions),
+      field(100, "outer_params", &Self::outer_params));
+  }
+};
+
+/// A step of an earlier run that a restarted run does not run again.
+struct carried_step {
+  std::string step_id;
+  std::int64_t run_id = 0;
+  model::step_status status = model::step_status::not_created;
+  std::int64_t start_time = 0;
+  std::int64_t end_time = 0;
+
+  bool operator==(const carried_step&) const = default;
+
+  template <class Self = carried_step>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "step_id", &Self::step_id), field(2, "run_id", &Self::run_id),
+                      field(3, "status", &Self::status), field(4, "start_time", &Self::start_time),
+                      field(5, "end_time", &Self::end_time));
+  }
+};
+
+/// The immutable part of a run. For an iteration only the first members are set: the rest comes
+/// from its `loop_spec`, so that a million of them cost little.
+struct run_spec {
+  TUTTI_DECLARE_VALUE(run_spec);
+
+  std::string workflow_id;
+  std::int64_t instance_id = 0;
+  std::int64_t run_id = 0;
+  std::string uuid;
+  std::int64_t create_time = 0;
+  bool iteration = false;
+  std::int64_t request_time = 0;
+  std::int64_t version_id = 0;
+  std::int64_t internal_id = 0;
+  std::int64_t group_info = 0;
+  std::string correlation_id;
+  model::run_policy policy = model::run_policy::start_fresh_new_run;
+  model::initiator initiator;
+  model::param_map run_params;
+  model::param_map params; ///< evaluated
+  std::optional<std::vector<model::tag>> runtime_tags;
+  std::optional<model::artifact_map> artifacts;
+  run_properties properties;
+  std::int64_t timeout_ms = 0; ///< 0 = the default of ten days
+  bool explicit_timeout = false;
+  /// Restart: the steps that run in this run (empty on a fresh run = all).
+  bool partial = false;
+  std::vector<std::string> start_steps;
+  /// Restart: the aggregated view of the runs before (spec 04a §10).
+  std::vector<carried_step> carried;
+  std::optional<model::run_status> baseline_status;
+  /// RUN_TS of the first run, which all runs of an instance and of its tree share;
+  /// 0 = `create_time`.
+  std::int64_t run_ts = 0;
+  /// Iteration of a while: its loop values.
+  model::value_map loop_values;
+  /// A subworkflow or template step has started it, the last ancestor of its initiator.
+  bool is_child = false;
+  /// Child of a step that handed on all parameters: what `workflow_id` and `owner` say, those of
+  /// the parent. Empty = its own.
+  std::string shown_workflow_id;
+  std::string shown_owner;
+  /// Child of a step: takes the place of the definition's `instance_step_concurrency`.
+  std::optional<std::int64_t> tree_concurrency;
+  /// Restart that was asked of a step or of a run below: the path ends with this run. An iteration
+  /// that has it has a `policy` of its own.
+  std::optional<model::restart_config> restart;
+  /// Child of a step: the zone of its parent. Without `shown_workflow_id`, empty = its own.
+  std::string first_timezone;
+  /// That started it, an earlier run of the instance, or the run above.
+  std::optional<run_signals> signals;
+  version_history versions = version_history::one_version;
+  /// Restart: where the work that it keeps no longer matches the run.
+  std::vector<std::string> warnings{};
+  /// Restart: what the API shows as `run_properties`, if `properties` has newer limits.
+  std::optional<run_properties> shown_properties{};
+  std::int64_t backfill_id = 0; ///< the backfill that created the instance; 0 = none
+  /// Defines the data interval, if the first trigger of the definition does not.
+  std::optional<model::time_trigger> schedule{};
+  std::int64_t past_instance_id = 0; ///< that `depends_on_past` refers to; 0 = none
+
+  template <class Self = run_spec>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(
+      field(1, "workflow_id", &Self::workflow_id), field(2, "instance_id", &Self::instance_id),
+      field(3, "run_id", &Self::run_id), field(4, "uuid", &Self::uuid),
+      field(5, "create_time", &Self::create_time), field(6, "iteration", &Self::iteration),
+      field(7, "request_time", &Self::request_time), field(8, "version_id", &Self::version_id),
+      field(9, "internal_id", &Self::internal_id), field(10, "group_info", &Self::group_info),
+      field(11, "correlation_id", &Self::correlation_id), field(12, "policy", &Self::policy),
+      field(13, "initiator", &Self::initiator), field(14, "run_params", &Self::run_params),
+      field(15, "params", &Self::params), field(16, "runtime_tags", &Self::runtime_tags),
+      field(30, "artifacts", &Self::artifacts), field(18, "properties", &Self::properties),
+      field(19, "timeout_ms", &Self::timeout_ms),
+      field(20, "explicit_timeout", &Self::explicit_timeout), field(21, "partial", &Self::partial),
+      field(22, "start_steps", &Self::start_steps), field(23, "carried", &Self::carried),
+      field(24, "baseline_status", &Self::baseline_status), field(25, "run_ts", &Self::run_ts),
+      field(26, "loop_values", &Self::loop_values),
+      field(27, "shown_workflow_id", &Self::shown_workflow_id),
+      field(28, "shown_owner", &Self::shown_owner),
+      field(29, "tree_concurrency", &Self::tree_concurrency),
+      field(31, "is_child", &Self::is_child), field(32, "restart", &Self::restart),
+      field(33, "first_timezone", &Self::first_timezone), field(40, "signals", &Self::signals),
+      field(100, "warnings", &Self::warnings),
+      field(101, "shown_properties", &Self::shown_properties),
+      field(125, "backfill_id", &Self::backfill_id), field(370, "schedule", &Self::schedule),
+      field(371, "past_instance_id", &Self::past_instance_id),
+      field(70, "versions", &Self::versions));
+  }
+
+  static constexpr auto retired_fields() {
+    return field_list(model::retired(17, &adopt_artifacts));
+  }
+};
+
+} // namespace tutti::engine

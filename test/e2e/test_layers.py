@@ -1,0 +1,35 @@
+"""The layer check fails for each kind of violation. It runs on small trees, and needs no node."""
+
+import pathlib
+import subprocess
+import sys
+
+import pytest
+
+CHECK = pathlib.Path(__file__).resolve().parents[2] / "tools/dev/check_layers.py"
+
+
+def check(root, files):
+    """Runs the check on a tree with these files of runtime/engine."""
+    for name, text in files.items():
+        path = root / "runtime/engine" / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(text)
+    return subprocess.run([sys.executable, CHECK], cwd=root, capture_output=True, text=True, check=False)
+
+
+def include(name):
+    return f'#include "runtime/engine/{name}"\n'
+
+
+def test_modules_may_include_messages_and_rows(tmp_path):
+    done = check(tmp_path, {"step/state.hpp": include("messages/step.hpp"), "messages/step.hpp": include("rows/rows.hpp")})
+    assert done.returncode == 0, done.stdout
+
+
+@pytest.mark.parametrize("name", ["messages/step.hpp", "messages/protocol.cpp", "rows/rows.hpp"])
+@pytest.mark.parametrize("module", ["run", "step", "job", "workflow", "added_later"])
+def test_messages_and_rows_may_include_no_other_module(tmp_path, name, module):
+    done = check(tmp_path, {name: include(f"{module}/state.hpp")})
+    assert done.returncode == 1
+    assert f"runtime/engine/{name}: must not include runtime/engine/{module}/state.hpp" in done.stdout
