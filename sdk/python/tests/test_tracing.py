@@ -1,9 +1,15 @@
 """What a workflow function becomes, and which mistakes in it are reported. No server is involved."""
 
+import ast
 import datetime as dt
+import graphlib
 import itertools
 import json
+import os
+import pathlib
+import pickle
 import random
+import re
 import runpy
 import subprocess
 import textwrap
@@ -14,7 +20,10 @@ from control_flow import add, numbers, trial
 from harness import BIN
 
 import tutti
+from tutti._api.control import LoopOptions
+from tutti._api.options import StepOptions, WorkflowOptions
 from tutti._compile.durations import duration_text
+from tutti.errors import DefinitionWarning
 
 
 @tutti.step
@@ -39,12 +48,13 @@ def edges_of(workflow):
 def test_steps_are_ordered_by_data_and_by_calls_that_return_none():
     @tutti.workflow
     def flow():
-        a, b = add(1), add(2)
+        a, _ = add(1), add(2)
         publish(a)
         c = add.named("third")(3)
-        add.named("last").after(b)(c)
+        add.named("last").after(add(4))(c)
 
-    assert edges_of(flow) == {("add", "publish"), ("publish", "third"), ("third", "last"), ("add_2", "last")}
+    assert edges_of(flow) == {("add", "publish"), ("add_2", "publish"), ("publish", "third"), ("publish", "add_3"), ("third", "last"),
+                              ("add_3", "last")}
 
 
 def test_later_calls_wait_for_a_loop_with_side_effects_and_a_signal_for_everything():
@@ -136,38 +146,41 @@ def test_durations(duration, text):
 
 # The body of a workflow with the arguments `n: int` and `xs: list[int]`, and a part of the remedy. `# !` marks the line to report.
 MISTAKES = [
-    ("add(len(xs))  # !", "Count in a step"),
-    ("for x in xs:  # !\n    add(x)", "tutti.each"),
-    ("for i in range(n):  # !\n    add(i)", "tutti.each"),
-    ("for i, x in enumerate(tutti.each(xs)):\n    add(x, i)  # !", "put the index into the items"),
     ("for x in tutti.each(xs):\n    n = add(x, n)  # !", "tutti.repeat"),
+    ("i = 0\nfor x in xs:\n    i += 1\n    add(x, i)  # !", "enumerate()"),
     ("for x in tutti.each(xs):  # !\n    add(x)\n    break\nadd(1)", "left early"),
     ("for x in tutti.each(xs):  # !\n    if x > 1:\n        return", "left early"),
-    ("for x, y in zip(tutti.each(xs), tutti.each(xs)):  # !\n    add(x, y)", "left early"),
     ("for x in tutti.each(xs):\n    y = add(x)\nadd(y)  # !", "Collect the values in a list"),
     ("for x in tutti.each(xs):\n    y = add(x)\ntotal([y, y])  # !", "Collect the values in a list"),
-    ("ys = [add(x) for x in tutti.each(xs)]\nadd(sum(ys))  # !", "pass the whole list"),
-    ("ys = [add(x) for x in tutti.each(xs)]\ntotal(list(reversed(ys)))  # !", "pass the whole list"),
-    ("ys = [add(x) for x in tutti.each(xs)]\ntotal(ys[:10])  # !", "slice it there"),
-    ("ys = [add(x) for x in tutti.each(xs)]\nif ys:  # !\n    total(ys)", "pass the whole list"),
-    ("ys = [add(x) for x in tutti.each(xs)]\nadd(len(ys))  # !", "len()"),
-    ("found = False\nfor x in tutti.each(xs):\n    if x > 1:\n        found = True\nif found:\n    add(1)  # !", "decide in a step"),
+    ("found = False\nfor x in tutti.each(xs):\n    if x > 1:\n        found = True\nif found:  # !\n    add(1)", "found changes in the loop"),
+    ("count = 0\nfor x in tutti.each(xs):\n    count += 1\nif count > 5:  # !\n    add(1)", "count changes in the loop"),
+    ("seen = []\nfor x in xs:\n    if x not in seen:  # !\n        seen.append(add(x))", "seen changes in the loop"),
+    ("flags = bytearray(1)\nfor x in xs:\n    flags[0] = 1  # !\nadd(flags[0])", "older than the loop"),
+    ("def f(): pass\nf.calls = 0\nfor x in xs:\n    f.calls += 1\nadd(f.calls)  # !", "changes in the loop"),
+    ("names = iter('abc')\nfor x in xs:\n    echo(next(names))  # !", "older than the loop"),
+    ("if any(add(x) > 1 for x in xs):  # !\n    add(1)", "in a list first"),
+    ("ys = [add(x) for x in tutti.each(xs, skip_failed=True)]\necho(dict(zip(xs, ys)))  # !", "fill_failed"),
     ("total(add(x) for x in tutti.each(xs))  # !", "Pass a list"),
+    ("xs.append(1)  # !", "call the method there"),
     ("while add(n) < 3:  # !\n    n = add(n)", "tutti.repeat"),
-    ("echo(f'n={n}')  # !", "build the string there"),
     ("echo(dt.date.today())  # !", "tutti.run_date()"),
-    ("echo(random.random())  # !", "random numbers"),
-    ("y = add(n)\nif y is None:  # !\n    add(1)", "tutti.is_none"),
-    ("if trial(1, 2).parent is not None:  # !\n    add(1)", "tutti.is_none"),
+    ("echo(time.strftime('%F'))  # !", "tutti.run_date()"),
+    ("if random.random() < 2:  # !\n    add(1)", "random numbers"),
+    ("echo(os.urandom(9))  # !", "differs between two traces"),
+    ("echo(os.path.exists(f'{n}.csv'))  # !", "make the call there"),
+    ("match add(n):  # !\n    case int():\n        add(1)", "isinstance()"),
     ("try:\n    add(n)  # !\nexcept ValueError:\n    add(1)", "retries="),
     ("try:\n    add(n)  # !\nexcept Exception:\n    add(1)", "retries="),
-    ("try:\n    n = hash(n)  # !\nexcept BaseException:\n    n = 0\nadd(n)", "dict key"),
-    ("if n in {1, 2}:  # !\n    add(1)", "with a list"),
+    ("try:\n    n = hash(n)  # !\nexcept BaseException:\n    n = 0\nadd(n)", "make the call there"),
+    ("try:\n    n = xs[0]  # !\nexcept IndexError:\n    n = 0\nadd(n)", "inside a step"),
+    ("with contextlib.suppress(ValueError):  # !\n    add(n)", "retries="),
     ("if n < 0:\n    raise ValueError('negative')  # !\nadd(n)", "raise the exception in a step"),
+    ("if n < 0:\n    return\nos.makedirs(os.path.dirname(__file__), exist_ok=True)  # !\nadd(n)", "Move it into a step"),
+    ("@tutti.step\ndef inner() -> int:\n    return n\ninner()  # !", "Pass it as an argument"),
+    ("with ThreadPoolExecutor(1) as pool:\n    pool.submit(lambda: add(1)).result()  # !", "Call it directly"),
     ("echo(trial(1, 2).los)  # !", "its fields are loss"),
-    ("echo(trial(1, 2).name.upper())  # !", "call the method there"),
     ("add(1, 2, 3)  # !", "too many positional arguments"),
-    ("echo(random.Random())  # !", "Create the value in a step"),
+    ("echo(threading.Lock())  # !", "Create the value in a step"),
     ("add(1)\ntutti.shell('true')  # !", "Call it"),
     ("add.options(retires=1)(1)  # !", "did you mean retries"),
     ("add.options(timeout='soon')(1)  # !", "not a duration"),
@@ -179,7 +192,8 @@ MISTAKES = [
 
 @pytest.mark.parametrize(("body", "remedy"), MISTAKES, ids=[body.replace("\n", ";") for body, _ in MISTAKES])
 def test_a_mistake_is_reported_with_its_line_and_a_remedy(body, remedy, tmp_path):
-    source = ("import datetime as dt, random, tutti\nfrom control_flow import add, echo, total, trial\n"
+    source = ("import contextlib, datetime as dt, os, random, threading, time, tutti\nfrom concurrent.futures import ThreadPoolExecutor\n"
+              "from control_flow import add, echo, total, trial\n"
               f"@tutti.workflow\ndef flow(n: int, xs: list[int]) -> None:\n{textwrap.indent(body, '    ')}\n")
     (tmp_path / "flow.py").write_text(source)
     with pytest.raises(tutti.DefinitionError) as raised:
@@ -187,6 +201,95 @@ def test_a_mistake_is_reported_with_its_line_and_a_remedy(body, remedy, tmp_path
     line = next(number for number, text in enumerate(source.splitlines(), 1) if text.endswith("# !"))
     assert remedy in raised.value.message
     assert raised.value.location.endswith(f"flow.py:{line}")
+
+
+def load(tmp_path, source):
+    (tmp_path / "flow.py").write_text("import datetime as dt, os, tutti\nfrom control_flow import add, echo, numbers, total\n" + source)
+    return runpy.run_path(str(tmp_path / "flow.py"))
+
+
+@pytest.mark.parametrize(("body", "warning"), [
+    ("open(__file__ + '.log', 'w').close()", "changes files"),
+    ("os.environ['UNRELATED'] = '1'", "changes an environment variable"),
+    ("SEEN.append(1)", "changes SEEN"),
+    ("echo(TODAY)", "the date of the push"),
+    ("tutti.shell(f'echo {n}')()", "runs any command"),
+    ("xs = numbers(n); echo(xs, [add(x) for x in tutti.each(xs, skip_failed=True)])", "fill_failed"),
+])
+def test_a_side_effect_at_the_push_gets_a_warning(body, warning, tmp_path):
+    module = load(tmp_path, f"SEEN, TODAY = [], dt.date.today()\n@tutti.workflow\ndef flow(n: int):\n    {body}\n    add(1)\n")
+    with pytest.warns(DefinitionWarning, match=warning):
+        module["flow"].definition()
+    assert "UNRELATED" not in os.environ
+
+
+@pytest.mark.filterwarnings("error")
+def test_files_and_variables_can_be_read_at_the_push(tmp_path, capsys):
+    (tmp_path / "sizes.txt").write_text("1\n2\n")
+    flow = load(tmp_path, """
+@tutti.workflow
+def flow():
+    print("reading", os.environ.get("NO_SUCH_VARIABLE", "sizes"))
+    with open(os.path.join(os.path.dirname(__file__), "sizes.txt")) as file:
+        for line in file:
+            add(int(line))
+""")["flow"]
+    code = flow.function.__code__
+    assert list(steps_of(flow)) == ["add", "add_2"]
+    assert capsys.readouterr().out == "reading sizes\n"
+    assert flow.function.__code__ is code
+
+
+def test_a_function_whose_file_has_changed_is_traced_as_it_was_loaded(tmp_path):
+    source = "@tutti.workflow\ndef flow(n: int):\n    total([add(x, 1) for x in tutti.each(numbers(n)) if x > 1])\n"
+    flow = load(tmp_path, source)["flow"]
+    expected = flow.definition()
+    load(tmp_path, source.replace("x > 1", "x < 1 "))
+    with pytest.warns(DefinitionWarning, match="source of this function"):
+        assert flow.definition() == expected
+
+
+def test_a_loop_without_steps_adds_no_step():
+    @tutti.workflow
+    def flow(xs: list[int]):
+        publish(sum(x * x for x in xs if x % 2))
+
+    assert list(steps_of(flow)) == ["publish"]
+
+
+def test_steps_that_tracing_adds_leave_the_other_ids_alone():
+    @tutti.workflow
+    def flow(n: int, xs: list[int]):
+        print(xs)
+        if n + 1 > 2 and xs:
+            publish.named("print")()
+
+    steps = steps_of(flow)
+    assert steps["print"]["params"]["python"]["value"]["function"]["value"].endswith(":publish")
+    assert '"truth"' in steps["condition"]["params"]["python"]["value"]["runner"]["value"]
+    assert {"print_2", "condition_2"} <= steps.keys()
+
+
+def test_a_step_can_be_sent_to_another_process():
+    assert pickle.loads(pickle.dumps(add)) is add
+
+
+def test_the_packages_that_trace_and_compile_have_no_import_cycle():
+    root = pathlib.Path(tutti.__file__).parent
+    imports = {}
+    for path in (path for package in ("_api", "_trace", "_compile") for path in (root / package).glob("*.py")):
+        nodes = [node for node in ast.walk(ast.parse(path.read_text())) if isinstance(node, (ast.Import, ast.ImportFrom))]
+        modules = [(getattr(node, "module", ""), alias.name) for node in nodes for alias in node.names]
+        imports[f"tutti.{path.parent.name}.{path.stem}"] = {name for module, member in modules for name in (module, member, f"{module}.{member}")}
+    graphlib.TopologicalSorter(imports).prepare()
+    for lower, upper in (("tutti._api", "tutti._trace"), ("tutti._api", "tutti._compile"), ("tutti._trace", "tutti._compile")):
+        assert not [name for name, used in imports.items() if name.startswith(lower) and any(other.startswith(upper) for other in used)]
+
+
+@pytest.mark.parametrize(("function", "options"), [(tutti.step, StepOptions), (tutti.workflow, WorkflowOptions), (tutti.each, LoopOptions)])
+def test_a_docstring_names_all_options(function, options):
+    documented = {name for names in re.findall(r"^ +([\w, ]+): ", function.__doc__, re.MULTILINE) for name in names.split(", ")}
+    assert options.__annotations__.keys() <= documented
 
 
 def test_is_and_try_are_allowed_on_ordinary_values():

@@ -27,6 +27,10 @@ class DefinitionError(TuttiError):
         self.location = location
 
 
+class DefinitionWarning(UserWarning):
+    """A workflow function does something at the push that its author may expect to happen in a run."""
+
+
 class EncodingError(TuttiError):
     """A value does not match its annotation, or cannot be passed between steps."""
 

@@ -1,11 +1,27 @@
-"""The trace that is in progress, if there is one."""
+"""The trace that is in progress, if there is one. tutti._trace implements the interface, so this package does not import it."""
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextvars import ContextVar
-from typing import TYPE_CHECKING
+from typing import Any, Protocol
 
-if TYPE_CHECKING:
-    from tutti._trace.tracer import Tracer
+from tutti.errors import DefinitionError
 
-active_tracer: ContextVar[Tracer | None] = ContextVar("tutti_tracer", default=None)
+
+class Trace(Protocol):
+    errors: list[DefinitionError]
+
+    def call_function(self, called: Any, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> Any: ...
+    def call_job(self, job: Any, inputs: Mapping[str, Any]) -> Any: ...
+    def call_signal(self, is_wait: bool, signal: str, params: Mapping[str, Any], options: Mapping[str, Any]) -> None: ...
+    def each(self, lists: tuple[Iterable[Any], ...], options: Mapping[str, Any]) -> Iterator[Any]: ...
+    def repeat(self, body: Callable[[Any], Any], state: Any, until: Callable[[Any], object], name: str) -> Any: ...
+    def is_none(self, value: object) -> Any: ...
+    def built_in(self, name: str) -> Any: ...
+    def note_created_job(self) -> str: ...
+    def check_other_thread(self) -> None: ...
+
+
+active_tracer: ContextVar[Trace | None] = ContextVar("tutti_tracer", default=None)
+running_traces: list[Trace] = []  # Of all threads.

@@ -21,7 +21,7 @@ class Configurable:
         self._after: tuple[Any, ...] = ()
 
     def named(self, step_id: str) -> Self:
-        """Sets the ID of the step."""
+        """Sets the ID of the step. Characters that an ID cannot have become `_`, and an ID that is taken gets a number."""
         changed = copy.copy(self)
         changed._name = step_id
         return changed
@@ -33,7 +33,7 @@ class Configurable:
         return changed
 
     def options(self, **options: Unpack[StepOptions]) -> Self:
-        """Overrides options."""
+        """Overrides options of `tutti.step`. Raises DefinitionError for an unknown one."""
         check_options(options, StepOptions)
         changed = copy.copy(self)
         changed._options = self._options | options

@@ -15,7 +15,10 @@ _IMAGE_SUFFIXES = (".png", ".jpg", ".jpeg", ".gif", ".webp", ".svg")
 
 
 class Context:
-    """The running attempt of a step. In a plain call, the IDs are empty and attachments are only kept in `attachments`."""
+    """The running attempt of a step. In a plain call, the IDs are empty and attachments are only kept in `attachments`.
+
+    `workflow_id`, `instance_id`, `step_id` and `attempt` identify the attempt, and `uuid` is unique to it. `params` and `secrets` are
+    mappings by name. `fence` is the fencing token of a worker's job."""
 
     def __init__(self) -> None:
         self.workflow_id = ""
@@ -53,17 +56,19 @@ class Context:
         print(f"{fraction:.0%} {message}".rstrip(), file=sys.stderr)
 
     def report(self, markdown: str, name: str = "report") -> None:
-        """Attaches a Markdown report for the web UI."""
+        """Attaches a Markdown report for the web UI. It replaces an earlier report with the same name."""
         self._attach(_file_name(name.removesuffix(".md")) + ".md", markdown.encode())
 
     def link(self, url: str, title: str = "link") -> None:
-        """Attaches a link."""
+        """Attaches a link. Raises ValueError unless the URL starts with http:// or https://."""
         if not url.startswith(("http://", "https://")):
             raise ValueError(f"a link must start with http:// or https://, found {url!r}")
         self._attach(_file_name(title) + ".url", url.encode())
 
     def image(self, image: Any, name: str = "") -> None:
-        """Attaches an image: the path of a file, the bytes of a PNG, or a Matplotlib figure."""
+        """Attaches an image: the path of a file, the bytes of a PNG, or a Matplotlib figure.
+
+        The name defaults to that of the file, or "image". Raises ValueError for a file that is no PNG, JPEG, GIF, WebP or SVG."""
         suffix = ".png"
         if isinstance(image, (str, os.PathLike)):
             stem, suffix = os.path.splitext(os.path.basename(image))
@@ -102,7 +107,7 @@ def set_process_context(context: Context) -> None:
 
 
 def current() -> Context:
-    """The context of the step or worker job that is running."""
+    """The context of the step or worker job that is running. Raises TuttiError in a workflow function that is being pushed."""
     if active_tracer.get():
         raise TuttiError("tutti.current() describes a running step, so call it inside a step")
     return job_context.get() or _process_context

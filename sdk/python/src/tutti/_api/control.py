@@ -25,6 +25,7 @@ class LoopOptions(TypedDict, total=False):
     concurrency: int
     rows: bool
     skip_failed: bool
+    fill_failed: bool
     max_failures: int | str
     name: str
 
@@ -41,34 +42,51 @@ def each(a: Iterable[A], b: Iterable[B], c: Iterable[C], d: Iterable[D], /, *mor
 def each(first: Iterable[Any], /, *more: Iterable[Any], **options: Unpack[LoopOptions]) -> Iterator[Any]:
     """Runs the body of a `for` in parallel, once for each item, or for each combination of items from several lists.
 
-    With `rows`, the lists are the columns of a table: they have the same length, and each iteration gets one item of each."""
+    Iterations are independent. A list or a dict that the body adds to has the entries of all iterations, in order. In a plain call, the
+    iterations run one after another, and an exception ends the loop whatever the options are.
+
+    Args:
+        concurrency: The maximum number of iterations at a time. Default: the workflow's `step_concurrency`.
+        rows: The lists are the columns of a table: they have the same length, and each iteration gets one item of each. Default: False.
+        skip_failed: The run continues after failed iterations, which add nothing to the lists of the loop. Default: False.
+        fill_failed: Like `skip_failed`, but a result that is missing is None, so the lists stay aligned with the items. Default: False.
+        max_failures: The failed iterations after which no more start: a number, a share such as "10%", or "all".
+        name: The ID of the loop. Default: `each_` and the names of the arguments that get the items.
+
+    Raises:
+        DefinitionError: An option is unknown. At the push: the loop is left early, or an iteration depends on an earlier one.
+    """
     check_options(options, LoopOptions)
     if tracer := active_tracer.get():
-        from tutti._trace.loops import trace_each
-
-        return trace_each(tracer, (first, *more), options)
+        return tracer.each((first, *more), options)
     if more and options.get("rows"):
         return zip(first, *more, strict=True)
     return itertools.product(first, *more) if more else iter(first)
 
 
 def repeat(body: Callable[[A], A], state: A, *, until: Callable[[A], object], name: str = "") -> A:
-    """Runs `state = body(state)` as long as `until(state)` is false, and returns the last state."""
-    if tracer := active_tracer.get():
-        from tutti._trace.loops import trace_repeat
+    """Runs `state = body(state)` as long as `until(state)` is false, and returns the last state.
 
-        return cast(A, trace_repeat(tracer, body, state, until, name))
+    Args:
+        body: A step, or a plain function that calls steps.
+        state: The first state. If `until` is true for it, the body does not run.
+        until: A step or a plain function.
+        name: The ID of the loop. Default: `repeat_` and the name of the body.
+
+    Raises:
+        DefinitionError: At the push, the body returns None, or a variable that it changes is used.
+    """
+    if tracer := active_tracer.get():
+        return cast(A, tracer.repeat(body, state, until, name))
     while not until(state):
         state = body(state)
     return state
 
 
 def is_none(value: object) -> TypeIs[None]:
-    """`value is None`, in a form that also works on the result of a step."""
-    if active_tracer.get():
-        from tutti._trace.placeholder import trace_is_none
-
-        return cast(bool, trace_is_none(value))
+    """The same as `value is None`. It also works on the result of a step in a function whose source is not available."""
+    if tracer := active_tracer.get():
+        return cast(bool, tracer.is_none(value))
     return value is None
 
 
@@ -81,34 +99,31 @@ def _built_in(name: str) -> str:
 
 
 def run_date() -> dt.date:
-    """The logical date of the run, in the time zone of its schedule. In a plain call, today."""
-    if active_tracer.get():
-        from tutti._trace.expr import RUN_DATE
-        from tutti._trace.placeholder import Placeholder
+    """The logical date of the run, in the time zone of its schedule. In a plain call, today.
 
-        return cast(dt.date, Placeholder(RUN_DATE))
+    It works in a workflow function and in a step. In a worker's job, it raises Fatal unless the job has that parameter."""
+    if tracer := active_tracer.get():
+        return cast(dt.date, tracer.built_in("run_date"))
     day = _built_in("TARGET_RUN_DATE")
     return dt.date(int(day[:4]), int(day[4:6]), int(day[6:])) if day else dt.date.today()
 
 
 def run_time() -> dt.datetime:
-    """The logical time of the run, in UTC. In a plain call, now."""
-    if active_tracer.get():
-        from tutti._trace.expr import RUN_TIME
-        from tutti._trace.placeholder import Placeholder
+    """The logical time of the run, in UTC. In a plain call, now.
 
-        return cast(dt.datetime, Placeholder(RUN_TIME))
+    It works in a workflow function and in a step. In a worker's job, it raises Fatal unless the job has that parameter."""
+    if tracer := active_tracer.get():
+        return cast(dt.datetime, tracer.built_in("run_time"))
     milliseconds = _built_in("RUN_TS")
     return dt.datetime.fromtimestamp(int(milliseconds) / 1000, dt.timezone.utc) if milliseconds else dt.datetime.now(dt.timezone.utc)
 
 
 def data_interval() -> tuple[dt.datetime, dt.datetime]:
-    """The start and end of the period that the run covers, in the time zone of its schedule. In a plain call, yesterday."""
-    if active_tracer.get():
-        from tutti._trace.expr import DATA_INTERVAL
-        from tutti._trace.placeholder import Placeholder
+    """The start and end of the period that the run covers, in the time zone of its schedule. In a plain call, yesterday.
 
-        return cast(tuple[dt.datetime, dt.datetime], tuple(map(Placeholder, DATA_INTERVAL)))
+    It works only in a workflow function. In a step, it raises Fatal."""
+    if tracer := active_tracer.get():
+        return cast(tuple[dt.datetime, dt.datetime], (tracer.built_in("interval_start"), tracer.built_in("interval_end")))
     if current().uuid:
         raise Fatal("call data_interval() in the workflow function, and pass its values to the step")
     today = dt.datetime.combine(dt.date.today(), dt.time()).astimezone()

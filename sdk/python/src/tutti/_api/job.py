@@ -43,8 +43,9 @@ class Job(Configurable, Generic[R_co]):
         self._created_at = tracer.note_created_job() if tracer else ""
 
     def __call__(self, /, **inputs: Any) -> R_co:
-        if tracer := active_tracer.get():
-            from tutti._trace.calls import call_job
+        """Adds the step to the workflow, and returns its outputs or None.
 
-            return cast(R_co, call_job(tracer, self, inputs))
+        Raises DefinitionError if an argument has the name of a setting, and TuttiError in a plain call."""
+        if tracer := active_tracer.get():
+            return cast(R_co, tracer.call_job(self, inputs))
         raise TuttiError(f"the {self.type} step {self._name} runs only on a server. In a test, use the fixture tutti_node, or mock the step")

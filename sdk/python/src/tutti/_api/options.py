@@ -4,16 +4,19 @@ from __future__ import annotations
 
 import datetime as dt
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Literal, TypedDict
+from typing import Any, Literal, Protocol, TypedDict
 
+from tutti._api.location import user_location
 from tutti.errors import DefinitionError
 
-if TYPE_CHECKING:
-    from tutti._api.job import Job
-    from tutti._api.step import Step
 
-    Hooks = Step[..., Any] | Job[Any] | Sequence[Step[..., Any] | Job[Any]]
+class Hook(Protocol):
+    """A step, a worker or a job."""
 
+    def named(self, step_id: str) -> Hook: ...
+
+
+Hooks = Hook | Sequence[Hook]
 Duration = str | float | dt.timedelta
 SignalKeys = Mapping[str, Mapping[str, Any] | Sequence[str]]
 HOOK_OPTIONS = ("on_failure", "on_success", "on_stop", "on_exit")
@@ -30,6 +33,8 @@ class Trigger(TypedDict, total=False):
 
 
 class StepOptions(TypedDict, total=False):
+    """The options of all kinds of steps. `tutti.step` describes them."""
+
     retries: int
     platform_retries: int
     timeout_retries: int
@@ -93,8 +98,6 @@ class WorkflowOptions(TypedDict, total=False):
 def check_options(options: Mapping[str, Any], declared: Any) -> None:
     for name in options.keys() - declared.__annotations__.keys():
         import difflib
-
-        from tutti._trace.frames import user_location
 
         similar = difflib.get_close_matches(name, declared.__annotations__, 1)
         advice = f"did you mean {similar[0]}?" if similar else f"the options are {', '.join(declared.__annotations__)}"

@@ -1,17 +1,81 @@
-"""Calls of steps outside a workflow, as in tests."""
+"""Calls of steps and workflows outside a push, as in tests."""
 
 from __future__ import annotations
 
+import copy
+import sys
 from collections.abc import Callable, Coroutine
+from contextvars import ContextVar
+from types import FrameType
 from typing import Any
 
+from tutti._api.active import running_traces
+from tutti._api.location import calling_frames, format_location, is_package_file
 from tutti._values.codec import Codec
 from tutti._values.params import from_param, to_outputs
 from tutti._values.signature import result_schema
 from tutti._values.store import BlobStore
-from tutti.errors import EncodingError
+from tutti.errors import DefinitionError, DefinitionWarning, EncodingError
 
+_MOVE_THE_CALL = 'Remove the call, or put it under `if __name__ == "__main__":`'
 _codec = Codec(BlobStore(), trust=True)
+_caller_is_workflow = ContextVar("tutti_caller_is_workflow", default=False)
+
+
+def _import_in_progress() -> tuple[FrameType, FrameType] | None:
+    """The module whose top level makes this call, and the frame of this package that imports it, as a push and each step do."""
+    frame, module, is_importing = sys._getframe(), None, False
+    while frame.f_back:
+        frame = frame.f_back
+        path = frame.f_code.co_filename
+        if frame.f_code.co_name == "<module>":
+            module, is_importing = module or frame, True
+        elif is_importing and module and is_package_file(path):
+            return module, frame
+        elif "importlib" not in path:
+            is_importing = False
+    return None
+
+
+def _skip_at_import(name: str, is_workflow: bool, module: FrameType, importer: FrameType) -> None:
+    """Airflow's files end with a call of their workflow, which only declares it. Any other call is an error."""
+    import dis
+    import warnings
+
+    following = next(instruction for instruction in dis.get_instructions(module.f_code) if instruction.offset > module.f_lasti)
+    caller = calling_frames()[0]
+    if not is_workflow or caller is not module or following.opname != "POP_TOP":
+        raise DefinitionError(f"{name} is called while its module is imported, so it would run at the push and again in every step. "
+                              f"{_MOVE_THE_CALL}", format_location(module.f_code.co_filename, module.f_lineno))
+    if not importer.f_globals["__name__"].startswith(("tutti._runtime", "tutti._values")):
+        warnings.warn_explicit(f"a push and its steps skip this call of {name}. {_MOVE_THE_CALL}", DefinitionWarning,
+                               module.f_code.co_filename, module.f_lineno)
+
+
+def _copied(value: Any) -> Any:
+    if any(cls.__module__ == "unittest.mock" for cls in type(value).__mro__):
+        return value
+    try:
+        return copy.deepcopy(value)
+    except Exception:
+        return value
+
+
+def _call(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], is_workflow: bool) -> Any:
+    """As in a run, what a workflow function calls gets copies of its arguments."""
+    if frames := _import_in_progress():
+        _skip_at_import(function.__name__, is_workflow, *frames)
+        return None
+    for trace in list(running_traces):
+        trace.check_other_thread()
+    if _caller_is_workflow.get():
+        args, kwargs = tuple(map(_copied, args)), {name: _copied(value) for name, value in kwargs.items()}
+    token = _caller_is_workflow.set(is_workflow)
+    try:
+        result = function(*args, **kwargs)
+        return _run_coroutine(result) if isinstance(result, Coroutine) and not is_workflow else result
+    finally:
+        _caller_is_workflow.reset(token)
 
 
 def _run_coroutine(coroutine: Coroutine[Any, Any, Any]) -> Any:
@@ -24,11 +88,13 @@ def _run_coroutine(coroutine: Coroutine[Any, Any, Any]) -> Any:
         return pool.submit(contextvars.copy_context().run, asyncio.run, coroutine).result()
 
 
+def call_workflow(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
+    return _call(function, args, kwargs, is_workflow=True)
+
+
 def call_directly(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
     """The result is encoded and decoded, so that a test sees what the next step would."""
-    result = function(*args, **kwargs)
-    if isinstance(result, Coroutine):
-        result = _run_coroutine(result)
+    result = _call(function, args, kwargs, is_workflow=False)
     schema = result_schema(function)
     try:
         outputs = to_outputs(result, schema, _codec, inline=False)

@@ -53,7 +53,15 @@ def source(function: SourceFunction, /) -> Source: ...
 @overload
 def source(source_type: str | None = None, /, *, capacity: int = 1) -> Callable[[SourceFunction], Source]: ...
 def source(target: SourceFunction | str | None = None, /, *, capacity: int = 1) -> Any:
-    """Makes a function a source type. One process runs up to `capacity` of its checks at a time."""
+    """Makes a function a source type, for `tutti.serve`. The function takes a `SourceCheck`, and yields params or `SourceEvent`s.
+
+    Args:
+        source_type: Default: the function's name.
+        capacity: How many of its checks one process runs at a time. Default: 1.
+
+    Raises:
+        ValueError: The capacity is less than 1.
+    """
     if callable(target):
         return Source(target)
     return functools.partial(Source, source_type=target, capacity=capacity)

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import copy
 import functools
+import sys
 from collections.abc import Callable, Coroutine
-from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar, cast, overload
+from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, SupportsIndex, TypeVar, cast, overload
 
 from tutti._api.active import active_tracer
 from tutti._api.configurable import Configurable
@@ -18,21 +20,51 @@ R = TypeVar("R")
 
 
 class Step(Configurable, Generic[P, R]):
-    """A function that runs as a step when a workflow calls it. Anywhere else, a call runs it directly."""
+    """A function that runs as a step when a workflow calls it. Anywhere else, a call runs it directly.
+
+    `function` is the undecorated function. A direct call raises EncodingError if the result does not match the return annotation, and
+    DefinitionError at the top level of a module that a push or a step imports."""
 
     def __init__(self, function: Callable[..., Any], options: StepOptions) -> None:
         functools.update_wrapper(self, function, updated=())
         super().__init__(function.__name__, options)
         self.function = function
+        self._bound: tuple[Any, ...] = ()  # The instance of a method.
 
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> R:
         if tracer := active_tracer.get():
-            from tutti._trace.calls import call_step
-
-            return cast(R, call_step(tracer, self, args, kwargs))
+            return cast(R, tracer.call_function(self, (*self._bound, *args), kwargs))
         from tutti._api.plain import call_directly
 
-        return cast(R, call_directly(self.function, args, kwargs))
+        return cast(R, call_directly(self.function, (*self._bound, *args), kwargs))
+
+    @overload
+    def __get__(self, instance: None, owner: type | None = None) -> Step[P, R]: ...
+    @overload
+    def __get__(self, instance: object, owner: type | None = None) -> Step[..., R]: ...
+    def __get__(self, instance: object, owner: type | None = None) -> Step[..., R]:
+        """Binds a step whose first argument is `self` or `cls`."""
+        if instance is None or self._bound or not self._is_method():
+            return self
+        bound = copy.copy(self)
+        bound._bound = (instance,)
+        return bound
+
+    def _is_method(self) -> bool:
+        import inspect
+
+        return list(inspect.signature(self.function).parameters)[:1] in (["self"], ["cls"])
+
+    def __copy__(self) -> Step[P, R]:
+        copied = object.__new__(type(self))
+        vars(copied).update(vars(self))
+        return copied
+
+    def __reduce_ex__(self, protocol: SupportsIndex) -> str | tuple[Any, ...]:
+        """Like a function, a step at the top level of a module is pickled by name, which `multiprocessing` needs."""
+        name = self.function.__qualname__
+        is_importable = self.__module__ != "__main__" and getattr(sys.modules.get(self.__module__), name, None) is self
+        return name if is_importable else super().__reduce_ex__(protocol)
 
     def __repr__(self) -> str:
         return f"<step {self._name}>"
@@ -52,5 +84,41 @@ def step(function: Callable[P, R], /, **options: Unpack[StepOptions]) -> Step[P,
 @overload
 def step(**options: Unpack[StepOptions]) -> StepDecorator: ...
 def step(function: Callable[..., Any] | None = None, /, **options: Unpack[StepOptions]) -> Any:
-    """Makes a plain or `async` function a step. Write `@tutti.step`, or `@tutti.step(retries=3)` with options."""
+    """Makes a plain or `async` function, or a method, a step. Write `@tutti.step`, or `@tutti.step(retries=3)` with options.
+
+    The step gets copies of its arguments, and its result is encoded according to the return annotation. A call that returns None waits
+    for all earlier calls, and later calls wait for it. Other calls start as soon as their arguments are ready.
+
+    A duration is a `timedelta`, a number of seconds, or a string such as "90s" or "1.5h".
+
+    Args:
+        retries: Retries after an exception. Default: 0.
+        platform_retries: Retries after the loss of a node or a process. Default: 10.
+        timeout_retries: Retries after a timeout. Default: 0.
+        backoff: A fixed delay before each retry. Default: 60 seconds, doubling.
+        backoff_factor: Makes the delay exponential, starting at `backoff`. Default: 2.
+        backoff_max: The limit of an exponential delay. Default: one day.
+        timeout: The duration after which an attempt is stopped. Default: the server's.
+        failure_mode: "FAIL_AFTER_RUNNING" (the default), "FAIL_IMMEDIATELY" or "IGNORE_FAILURE".
+        tags: Tags for concurrency limits.
+        priority: From -100 to 100. Default: that of the workflow.
+        description: Default: the first paragraph of the docstring.
+        secrets: Environment variables and their secrets, such as `{"URL": "db/url"}`.
+        env: Environment variables and their values.
+        working_dir: Default: a new, empty directory.
+        memory_mb: Memory to reserve on the node.
+        labels: Labels that the node or the worker must have.
+        image: A container image to run in.
+        run_as: The account to run as.
+        sandbox: Resource limits, such as `{"network": False}`.
+        warm: False starts a new interpreter instead of forking one that has imported the libraries. Default: True.
+        depends_on_past: Requires that the previous instance has completed the step. Default: False.
+        wait_timeout: Limits the wait for `depends_on_past`.
+        on_failure, on_success, on_stop, on_exit: Steps or messages that run after this step. Not inside loops.
+        params: Further step parameters, such as `output_files`.
+        extra: Further fields of the step's JSON.
+
+    Raises:
+        DefinitionError: An option is unknown. An invalid value is reported when a workflow that calls the step is pushed.
+    """
     return functools.partial(Step, options=options) if function is None else Step(function, options)

@@ -39,7 +39,16 @@ def worker(function: Callable[P, R], /) -> Worker[P, R]: ...
 @overload
 def worker(step_type: str | None = None, /, *, capacity: int = 1, **options: Unpack[StepOptions]) -> WorkerDecorator: ...
 def worker(target: Callable[..., Any] | str | None = None, /, *, capacity: int = 1, **options: Unpack[StepOptions]) -> Any:
-    """Makes a function the handler of a worker step type. One process runs up to `capacity` of its jobs at a time."""
+    """Makes a plain or `async` function the handler of a worker step type, for `tutti.serve`.
+
+    Args:
+        step_type: Default: the function's name.
+        capacity: How many of its jobs one process runs at a time. Default: 1.
+        options: Those of `tutti.step`, except the ones that describe a process, such as `env` and `image`.
+
+    Raises:
+        DefinitionError: An option is unknown. At the push: an option does not apply, or an argument or the result would be a pickle.
+    """
     if callable(target):
         return Worker(target, None, capacity, options)
     return functools.partial(Worker, step_type=target, capacity=capacity, options=options)

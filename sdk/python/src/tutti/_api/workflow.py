@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import importlib
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar, cast, overload
 
@@ -30,16 +31,18 @@ class Workflow(Configurable, Generic[P, R]):
 
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> R:
         if tracer := active_tracer.get():
-            from tutti._trace.calls import call_workflow
+            return cast(R, tracer.call_function(self, args, kwargs))
+        from tutti._api.plain import call_workflow
 
-            return cast(R, call_workflow(tracer, self, args, kwargs))
-        return self.function(*args, **kwargs)
+        return cast(R, call_workflow(self.function, args, kwargs))
 
     def definition(self) -> dict[str, Any]:
-        """Traces the function and returns its JSON definition, without a code bundle."""
-        from tutti._compile.definition import compile_workflow
+        """Traces the function and returns its JSON definition, without a code bundle.
 
-        return compile_workflow(self).definition
+        Raises DefinitionError if a run could differ from a call of the function. Side effects of the trace get a DefinitionWarning."""
+        # The compiler depends on this package, so it is found by name.
+        definition: dict[str, Any] = importlib.import_module("tutti._compile.definition").compile_workflow(self).definition
+        return definition
 
     def __repr__(self) -> str:
         return f"<workflow {self.id}>"
@@ -54,5 +57,38 @@ def workflow(function: Callable[P, R], /, **options: Unpack[WorkflowOptions]) ->
 @overload
 def workflow(**options: Unpack[WorkflowOptions]) -> WorkflowDecorator: ...
 def workflow(function: Callable[..., Any] | None = None, /, **options: Unpack[WorkflowOptions]) -> Any:
-    """Makes a function a workflow. Write `@tutti.workflow`, or `@tutti.workflow(schedule="@daily")` with options."""
+    """Makes a function a workflow. Write `@tutti.workflow`, or `@tutti.workflow(schedule="@daily")` with options.
+
+    The function is traced when it is pushed. A run has the same result and effects as a call of the function, or the push fails with the
+    line and a remedy. The arguments become parameters, and one without a default is required.
+
+    Args:
+        id: Default: the function's name.
+        name: A name to display.
+        description: Default: the docstring.
+        owner: Default: the user who pushes the workflow first.
+        tags: Tags of the workflow.
+        schedule: A cron expression, a word such as "@daily", a `timedelta`, a dict with `cron` or `every` (and `timezone`, `catchup` and
+            `params`), or a list of these.
+        timezone: Of `schedule` and `due`. Default: "UTC".
+        catchup: Which missed runs start: "all", "latest", "none" or a duration. Needs `schedule`.
+        start_on: Signals that start a run, with the arguments that they set, such as `{"db/orders": ["day"]}`.
+        on_signal: A signal, or a list of signals that must all have a new event. A dict names the parameters that become arguments.
+        on_failure, on_success, on_stop, on_exit: Steps or messages that run after the other steps.
+        timeout: The duration after which a run is stopped.
+        due: The time by which a run should have finished.
+        on_late: Like `on_failure`, as soon as a run is expected to miss `due`.
+        priority: The default priority of the steps, from -100 to 100. Default: 0.
+        run_strategy: Default: "SEQUENTIAL" with a schedule, and otherwise "PARALLEL".
+        concurrency: The maximum number of parallel runs. Default: 20.
+        step_concurrency: The maximum number of concurrent steps, and of concurrent iterations in each loop. Default: 20.
+        retention: How long finished runs are kept, such as `{"max_age": timedelta(days=90)}`.
+        access_control: Who may see, run and change the workflow.
+        step_defaults: Options of `tutti.step` for all steps, except hooks, `depends_on_past` and `wait_timeout`.
+        shell: The shell of all shell steps, such as "bash -eo pipefail".
+        properties, extra: Further fields of `properties` and of `workflow` in the JSON definition.
+
+    Raises:
+        DefinitionError: An option is unknown. An invalid value is reported at the push.
+    """
     return functools.partial(Workflow, settings=options) if function is None else Workflow(function, options)

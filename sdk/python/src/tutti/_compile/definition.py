@@ -13,7 +13,7 @@ from tutti._compile.code import CodeReferences
 from tutti._compile.hooks import hook_nodes
 from tutti._compile.lower import lower
 from tutti._compile.names import assign_names
-from tutti._compile.reads import GATE_PARAM, Reads
+from tutti._compile.reads import GATE_PARAM, OrderConflict, Reads
 from tutti._compile.steps import Json, StepWriter
 from tutti._compile.workflow_options import signal_sources, workflow_json
 from tutti._trace.expr import Argument
@@ -61,7 +61,7 @@ def _connect(steps: dict[Node, Json], gates: dict[Node, Json], upstream: dict[No
 
 def _write_steps(nodes: list[Node], arguments: list[str], defaults: StepOptions, code: CodeReferences) -> list[Json]:
     reads = Reads(assign_names(nodes, arguments))
-    writer = StepWriter(reads, defaults, code)
+    writer = StepWriter(reads, defaults, code, nodes)
     written = {node: writer.write(node) for node in nodes}
     gates = {node: writer.write_gate(node) for node in nodes if node.condition is not None}
     writer.finish_plans()
@@ -80,6 +80,17 @@ def _write_steps(nodes: list[Node], arguments: list[str], defaults: StepOptions,
     return body(None)
 
 
+def _compile_steps(workflow: Workflow[..., Any], arguments: dict[str, Argument],
+                   separates_branches: bool) -> tuple[list[Node], list[Json], CodeReferences]:
+    nodes = merge_paths(trace_paths(workflow.function, arguments, separates_branches))
+    if not nodes:
+        raise DefinitionError(f"the workflow {workflow.id} calls no steps. Decorate the functions that it calls with @tutti.step",
+                              function_location(workflow.function))
+    nodes = lower(nodes + hook_nodes(workflow, arguments, nodes))
+    code = CodeReferences()
+    return nodes, _write_steps(nodes, list(arguments), workflow.settings.get("step_defaults", {}), code), code
+
+
 def compile_workflow(workflow: Workflow[..., Any]) -> Compiled:
     function = workflow.function
     location = function_location(function)
@@ -96,11 +107,9 @@ def compile_workflow(workflow: Workflow[..., Any]) -> Compiled:
         raise DefinitionError(f"workflow {workflow.id}: {error}", location) from None
     sources = signal_sources(workflow.settings)
     arguments = {name: Argument(name, schema, sources.get(name, "")) for name, schema in schemas.items()}
-    nodes = merge_paths(trace_paths(function, arguments))
-    if not nodes:
-        raise DefinitionError(f"the workflow {workflow.id} calls no steps. Decorate the functions that it calls with @tutti.step", location)
-    nodes = lower(nodes + hook_nodes(workflow, arguments, nodes))
-    code = CodeReferences()
-    steps = _write_steps(nodes, list(arguments), defaults, code)
+    try:
+        nodes, steps, code = _compile_steps(workflow, arguments, separates_branches=False)
+    except OrderConflict:
+        nodes, steps, code = _compile_steps(workflow, arguments, separates_branches=True)
     definition = {"properties": properties, "workflow": {"id": workflow.id, **fields, "steps": steps}}
     return Compiled(workflow, definition, code, [node.target for node in nodes if node.kind == "workflow"])

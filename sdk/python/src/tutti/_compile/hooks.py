@@ -12,7 +12,7 @@ from tutti._api.step import Step
 from tutti._api.worker import Worker
 from tutti._api.workflow import Workflow
 from tutti._compile.workflow_options import one_or_many
-from tutti._trace.capture import capture_ungrouped
+from tutti._trace.capture import capture
 from tutti._trace.expr import Builtin, Expr
 from tutti._trace.frames import function_location
 from tutti._trace.graph import Node
@@ -30,7 +30,7 @@ def _function_node(hook: Step[..., Any], available: Mapping[str, Expr]) -> Node:
         if name not in available and parameter.default is parameter.empty:
             raise DefinitionError(f"the hook {hook._name} cannot get the argument {name}; it can take {', '.join(available)}", location)
     return Node("worker" if isinstance(hook, Worker) else "python", hook._name, None, location, result_schema(hook.function), hook,
-                dict(hook._options), args={name: available[name] for name in parameters if name in available})
+                dict(hook._options), function=hook.function, args={name: available[name] for name in parameters if name in available})
 
 
 def _hook_node(hook: object, option: str, event: str, arguments: Mapping[str, Expr], location: str) -> Node:
@@ -38,7 +38,7 @@ def _hook_node(hook: object, option: str, event: str, arguments: Mapping[str, Ex
         node = _function_node(hook, {**arguments, **_HOOK_PARAMS})
     elif isinstance(hook, Job):
         node = Node("job", hook._name, None, location, target=hook, options=dict(hook._options),
-                    args={name: capture_ungrouped(value) for name, value in hook.params.items()})
+                    args={name: capture(value) for name, value in hook.params.items()})
     else:
         raise DefinitionError(f"{option} takes steps, such as a @tutti.step or tutti.mail(...), found {hook!r}", location)
     node.options["extra"] = {**node.options.get("extra", {}), "runs_on": event}

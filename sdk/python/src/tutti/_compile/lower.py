@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from tutti._compile.sel import as_leaf, is_computable
 from tutti._trace.capture import literal
-from tutti._trace.expr import Argument, Collection, Compound, Expr, Gather, Literal, Output, Select
+from tutti._trace.computable import as_leaf, is_computable
+from tutti._trace.expr import Argument, Collection, Compound, Expr, Gather, Literal, Output, Pickled, Select, Splice
 from tutti._trace.graph import Kind, Node
 from tutti._values.codec import Codec, build_record, to_text
 from tutti._values.params import native_problem
@@ -91,6 +91,7 @@ class _Lowering:
         key = (kind, expr, schema, beside.parent, beside.condition)
         if key not in self._inserted:
             node = Node(kind, name, beside.parent, beside.location, schema, condition=beside.condition, after=set(beside.after))
+            node.is_named_last = kind == "evaluate" and name != "collect" and is_computable(expr, exact=False) and expr.schema == schema
             node.args = {"value": expr if kind == "value" else self._for_runner(expr, node)}
             self._inserted[key] = node
             self._nodes.append(node)
@@ -98,12 +99,19 @@ class _Lowering:
 
     def _for_runner(self, expr: Expr, node: Node, gathering: tuple[Node, ...] = ()) -> Expr:
         """The runner reads outputs from the loops beside its step, and from the loops inside those."""
+
+        def is_outer(part: Expr) -> bool:
+            return isinstance(part, Gather) and not part.loop.is_inline and part.loop.parent not in (node.parent, *gathering)
+
         if isinstance(expr, Gather):
+            if is_outer(expr):
+                return Splice((self._from_outer_loop(Collection((expr,), "list"), node, expr.loop),))
             return expr.map(lambda body: self._for_runner(body, node, (*gathering, expr.loop)))
-        if isinstance(expr, Collection):
-            outer = [part.loop for part in expr.parts if isinstance(part, Gather) and part.loop.parent not in (node.parent, *gathering)]
-            if outer:
-                return self._from_outer_loop(expr, node, outer[0])
+        if isinstance(expr, Collection) and not expr.record:
+            loops = [part.loop for part in expr.parts if isinstance(part, Gather) and is_outer(part)]
+            if loops and all(is_outer(part) or is_constant(part) for part in expr.parts) \
+                    and len({(loop.parent, loop.condition) for loop in loops}) == 1:
+                return self._from_outer_loop(expr, node, loops[0])
         if isinstance(expr, Compound):
             return expr.map(lambda part: self._for_runner(part, node, gathering))
         if isinstance(expr, Output) and expr.node.parent in gathering and expr.node.kind in ("workflow", "while"):
@@ -113,10 +121,7 @@ class _Lowering:
     def _from_outer_loop(self, expr: Collection, node: Node, loop: Node) -> Expr:
         """Results of a loop that are used inside a later loop are collected once, instead of in each iteration."""
         consumer = next(step for step in [*node.loops, node] if step.parent is loop.parent)
-        if not expr.loops() <= set(loop.loops):
-            raise DefinitionError("a list mixes the results of an earlier loop with values of this one; pass them as two arguments",
-                                  node.location)
-        return self._insert("evaluate", "collect", expr, expr.schema, consumer)
+        return self._insert("evaluate", "collect", expr, expr.schema, consumer if loop.condition is None else loop)
 
     def _is_passed_on(self, expr: Expr, schema: Schema, keeps_trust: bool) -> bool:
         """Whether the engine can copy the value without understanding it."""
@@ -145,6 +150,8 @@ class _Lowering:
             if len(pairs) == len(expr.parts) and all(isinstance(key, Literal) and key.schema == STR for key, _ in pairs):
                 return Collection(tuple(Collection((key, self._job_param(item, node)), "tuple") for key, item in pairs), "dict")
         schema = expr.schema
+        if isinstance(expr, Pickled) and schema.kind == "pickle":
+            raise EncodingError("only a Python step can take an instance of this class. Pass plain data, such as a dict or a dataclass")
         if schema.kind in ("tuple", "vartuple") and len(set(schema.args)) == 1:
             schema = list_of(schema.args[0])
         if is_constant(expr):

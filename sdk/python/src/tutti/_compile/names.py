@@ -41,7 +41,8 @@ def assign_names(nodes: list[Node], arguments: Iterable[str]) -> Names:
     """Returns the names that are taken among the parameters of the workflow and its loops."""
     reserved = {*arguments, *RESERVED_NAMES}
     ids = Names()
-    for node in sorted(nodes, key=lambda node: not node.is_result):
+    late = [node for node in nodes if node.is_named_last]
+    for node in sorted((node for node in nodes if not node.is_named_last), key=lambda node: not node.is_result):
         if node.kind == "foreach":
             names = Names(reserved | {name for loop in node.loops for name in loop.item_names})
             node.item_names = [names.claim(_item_name(node, index, nodes)) for index in range(len(node.items))]
@@ -50,6 +51,9 @@ def assign_names(nodes: list[Node], arguments: Iterable[str]) -> Names:
     for node in nodes:
         if node.kind == "while":
             node.item_names = [params.claim(f"{node.id}_{name}".replace("-", "_")) for name in ("state", "done")]
-        if node.condition is not None:
+        if node.condition is not None and not node.is_named_last:
             node.gate_id = ids.claim(f"if_{node.id}")
+    for node in late:
+        node.id = ids.claim(node.name)
+        node.gate_id = "" if node.condition is None else ids.claim(f"if_{node.id}")
     return params

@@ -8,8 +8,8 @@ from typing import Any
 from tutti._compile.lower import constant_value, is_constant
 from tutti._compile.names import Names
 from tutti._compile.reads import Reads, needs_json
-from tutti._compile.sel import Leaf
-from tutti._trace.expr import Argument, Builtin, Collection, Expr, Gather, Item, Operation, Output, Select
+from tutti._trace.computable import Leaf
+from tutti._trace.expr import Argument, Builtin, Collection, Expr, Gather, Invocation, Item, Operation, Output, Pickled, Select, Splice
 from tutti._trace.graph import Node
 from tutti._values.codec import Codec
 from tutti._values.params import literal_param, native_problem
@@ -21,12 +21,24 @@ def _is_trusted(leaf: Leaf) -> bool:
     return not isinstance(leaf, Argument) and not (isinstance(leaf, Output) and leaf.node.kind in ("job", "worker"))
 
 
+def gathered_steps(nodes: list[Node]) -> dict[Node, set[Node]]:
+    """For each loop, the steps whose results go into any of its lists."""
+    steps: dict[Node, set[Node]] = {}
+    for gather in (part for node in nodes for expr in node.args.values() for part in expr.walk() if isinstance(part, Gather)):
+        outputs = {part.node for part in gather.walk() if isinstance(part, Output) and part.node.parent is gather.loop}
+        steps.setdefault(gather.loop, set()).update(outputs)
+    return steps
+
+
 class PlanWriter:
     """`inputs` are the parameters that the plan reads."""
 
-    def __init__(self, node: Node, reads: Reads) -> None:
+    def __init__(self, node: Node, reads: Reads, gathered: dict[Node, set[Node]]) -> None:
         self.inputs: dict[str, Any] = {}
         self.gathers = False
+        self.names: set[str] = set()  # The classes and functions that it needs.
+        self._gathered = gathered
+        self._variables: dict[Node, int] = {}  # Of inline loops.
         self._node = node
         self._reads = reads
         self._names = Names()
@@ -36,12 +48,25 @@ class PlanWriter:
     def write(self, expr: Expr, name: str) -> list[Any]:
         if is_constant(expr):
             return self._constant(expr, name)
+        if isinstance(expr, Item) and expr.loop.is_inline:
+            return ["variable", self._variables[expr.loop]]
         if isinstance(expr, (Argument, Builtin, Item, Output)):
             return self._leaf(expr, name)
+        if isinstance(expr, Gather) and expr.loop.is_inline:
+            return ["map", self._variables.setdefault(expr.loop, len(self._variables)), *(self.write(part, name) for part in expr.parts)]
         if isinstance(expr, Gather):
             return self._gather(expr, name)
-        assert isinstance(expr, (Collection, Operation, Select))
+        if isinstance(expr, Operation) and expr.name == "within":
+            return self.write(expr.parts[0], name)
+        assert isinstance(expr, (Collection, Invocation, Operation, Pickled, Select, Splice))
         parts = [self.write(part, name) for part in expr.parts]
+        if isinstance(expr, Splice):
+            return ["splice", *parts]
+        if isinstance(expr, Invocation):
+            return ["call", expr.function, *parts]
+        if isinstance(expr, Pickled):
+            self.names.update(expr.names)
+            return ["pickle", expr.data, parts]
         if isinstance(expr, Operation):
             return ["field", parts[0], expr.key] if expr.name == "field" else ["operator", expr.name, parts]
         if isinstance(expr, Select):
@@ -82,7 +107,9 @@ class PlanWriter:
         del self._columns[loop]
         self._columns |= {loop: enclosing} if enclosing else {}
         parent = loop.parent.id if loop.parent and loop.parent in self._columns else None
-        return ["gather", {"loop": loop.id, "inside": parent, "steps": sorted(steps), "outputs": sorted(outputs)}, body]
+        required = sorted(step.id for step in self._gathered[loop])
+        source = {"loop": loop.id, "inside": parent, "steps": sorted({*steps, *required}), "outputs": sorted(outputs)}
+        return ["gather", source | ({"fill": True} if loop.options.get("fill_failed") else {"required": required}), body]
 
 
 def plan_text(plan: dict[str, Any]) -> str:

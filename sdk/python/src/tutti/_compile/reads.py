@@ -7,13 +7,18 @@ from collections import defaultdict
 from typing import Any
 
 from tutti._compile.names import Names
-from tutti._compile.sel import Leaf, quote, zero
+from tutti._compile.sel import quote, zero
+from tutti._trace.computable import Leaf
 from tutti._trace.expr import Argument, Builtin, Item, Output
 from tutti._trace.graph import Node
 from tutti.errors import DefinitionError
 
 GATE_PARAM = "condition"
 SIGNALED_PARAM = "started_by_signal"
+
+
+class OrderConflict(DefinitionError):
+    """Two branches make the same calls in different orders."""
 
 
 def _own_level_code(output: Output) -> str:
@@ -84,8 +89,8 @@ class Reads:
         try:
             ordered = list(graphlib.TopologicalSorter({node: self._upstream[node] for node in nodes}).static_order())
         except graphlib.CycleError as error:
-            raise DefinitionError("the order of these calls differs between branches. Give each call its own ID with .named()",
-                                  error.args[1][0].location) from None
+            raise OrderConflict("the order of these calls differs between branches. Give each call its own ID with .named()",
+                                error.args[1][0].location) from None
         indirect: dict[Node, set[Node]] = {}
         for node in ordered:
             indirect[node] = {step for direct in self._upstream[node] for step in self._upstream[direct] | indirect[direct]}

@@ -12,11 +12,12 @@ from typing import Any
 from tutti._api.job import ProjectFile, Reference
 from tutti._compile.code import CodeReferences
 from tutti._compile.durations import duration_text
-from tutti._compile.plan import PlanWriter, plan_text
+from tutti._compile.plan import PlanWriter, gathered_steps, plan_text
 from tutti._compile.reads import GATE_PARAM, Reads
-from tutti._compile.sel import Leaf, render
+from tutti._compile.sel import render
 from tutti._compile.step_options import applies, apply_step_options
 from tutti._runtime.context import CONTEXT_FIELDS, CONTEXT_PARAM, RUN_PARAM
+from tutti._trace.computable import Leaf
 from tutti._trace.expr import Collection, Expr, Literal, Output
 from tutti._trace.graph import Node
 from tutti._values.names import name_of
@@ -39,11 +40,12 @@ def _map(entries: Json) -> Json:
 
 
 class StepWriter:
-    def __init__(self, reads: Reads, defaults: Mapping[str, Any], code: CodeReferences) -> None:
+    def __init__(self, reads: Reads, defaults: Mapping[str, Any], code: CodeReferences, nodes: list[Node]) -> None:
         self.plans: dict[Node, tuple[Json, Json]] = {}  # The plan of each Python step, and the parameter that will hold it.
         self._reads = reads
         self._defaults = defaults
         self._code = code
+        self._gathered = gathered_steps(nodes)
 
     def write(self, node: Node) -> tuple[str, Json]:
         """The kind of step and its fields, without transitions and without the body of a loop."""
@@ -119,13 +121,14 @@ class StepWriter:
         self._code.kinds |= {part.kind for part in parts}
 
     def _python(self, node: Node) -> Json:
-        writer = PlanWriter(node, self._reads)
+        writer = PlanWriter(node, self._reads, self._gathered)
         plan: Json = {"args": {name: writer.write(expr, name) for name, expr in node.args.items()}, "returns": node.schema.to_json()}
         self._note_schemas([node.schema, *node.items, *(part.schema for expr in node.args.values() for part in expr.walk())])
+        self._code.names |= writer.names
         step: Json = {"type": "Python"}
         function = "tutti._runtime.plan:identity"
         if node.kind == "python":
-            function = name_of(node.target.function)
+            function = name_of(node.function)
             self._code.names.add(function)
             parameters = inspect.signature(node.target.function).parameters.values()
             if any(parameter.kind not in (parameter.POSITIONAL_OR_KEYWORD, parameter.KEYWORD_ONLY) for parameter in parameters):
@@ -181,9 +184,9 @@ class StepWriter:
             else:
                 lists[name] = self._param(expr, node)
         step: Json = {"params": {"loop_params": _map(lists) | ({"rows": True} if node.options.get("rows") else {})}}
-        if node.options.get("skip_failed"):
+        if node.options.get("skip_failed") or node.options.get("fill_failed"):
             if "max_failures" in node.options:
-                raise ValueError("skip_failed runs all iterations, so it cannot be combined with max_failures")
+                raise ValueError("skip_failed and fill_failed run all iterations, so they cannot be combined with max_failures")
             step |= {"max_failures": "all", "failure_mode": "IGNORE_FAILURE"}
         return step | {name: node.options[name] for name in ("concurrency", "max_failures") if name in node.options}
 

@@ -8,6 +8,7 @@ import sys
 from collections.abc import Iterable
 from typing import Any
 
+from tutti._trace.frozen import dumps
 from tutti._values.names import PICKLED_MODULE, resolve
 from tutti.errors import TuttiError
 
@@ -37,7 +38,7 @@ def pickled_files(objects: dict[str, Any]) -> dict[str, bytes]:
         raise TuttiError(f"{next(iter(objects))} cannot be imported, because it is defined in a notebook or inside a function. Move it to "
                          "the top level of a file, or install cloudpickle") from None
     try:
-        files = {f"{PICKLED_MODULE}.pickle": cloudpickle.dumps(objects)}
+        files = {f"{PICKLED_MODULE}.pickle": dumps(objects)}
     except Exception as error:
         raise TuttiError(f"cannot pickle {', '.join(objects)} with the variables that they use: {error}") from None
     files[f"{PICKLED_MODULE}.py"] = _MODULE.format(version=sys.version_info[:2]).encode()

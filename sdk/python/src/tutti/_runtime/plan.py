@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
-import operator
 from typing import Any, NamedTuple
 
 from tutti._api.context import current
+from tutti._runtime import operations
 from tutti._runtime.context import RUN_PARAM
 from tutti._runtime.server import StepServer
 from tutti._values.codec import TAG, Codec, build_record
 from tutti._values.params import param_to_tree
-from tutti._values.schema import Schema
+from tutti._values.schema import ANY, Schema
 from tutti.errors import EncodingError
 
 _USABLE_ITERATIONS = ("SUCCEEDED", "COMPLETED_WITH_ERROR")
+_WITHOUT_RESULT = ("COMPLETED_WITH_ERROR", "SKIPPED")
 
 
 def identity(value: Any) -> Any:
@@ -34,31 +36,106 @@ class _NoOutput(Exception):
     """The step failed or was skipped in this iteration."""
 
 
+def _decoded(value: Any) -> Any:
+    return value.codec.decode(value.tree, value.schema) if isinstance(value, _Encoded) else value
+
+
+def _members(value: Any) -> list[Any] | dict[Any, Any] | None:
+    """The items of an encoded list or dict, still encoded. None for any other value."""
+    if not isinstance(value, _Encoded) or not value.codec.trust:
+        return None
+    tree, schema, codec = value
+    if schema.kind == "optional":
+        return _members(_Encoded(tree, schema.args[0], codec))
+    if isinstance(tree, dict) and TAG in tree:
+        return _members(_Encoded(tree["value"], Schema.from_json(tree[TAG]), codec)) if schema == ANY and tree.keys() == {TAG, "value"} else None
+    if isinstance(tree, list) and schema.kind in ("list", "vartuple", "tuple", "any"):
+        schemas = schema.args if schema.kind == "tuple" else (schema.args or (ANY,)) * len(tree)
+        return [_Encoded(item, part, codec) for item, part in zip(tree, schemas, strict=True)]
+    if isinstance(tree, (list, dict)) and schema.kind in ("dict", "any"):
+        keys, values = schema.args or (ANY, ANY)
+        return {codec.decode(key, keys): _Encoded(item, values, codec) for key, item in (tree.items() if isinstance(tree, dict) else tree)}
+    return None
+
+
 class Evaluator:
     def __init__(self, inputs: dict[str, Any], server: StepServer) -> None:
         self._inputs = inputs
         self._server = server
         self._iterations: dict[str, dict[str, Any]] = {}  # The current iteration of each loop that is being gathered.
+        self._variables: dict[int, Any] = {}  # The current item of each inline loop.
+        self._fetched: dict[str, list[dict[str, Any]]] = {}
+        self._read_inputs: dict[str, _Encoded] = {}
 
     def evaluate(self, plan: list[Any]) -> Any:
-        value = self._lazy(plan)
-        return value.codec.decode(value.tree, value.schema) if isinstance(value, _Encoded) else value
+        return _decoded(self._lazy(plan))
 
     def _lazy(self, plan: list[Any]) -> Any:
         operation, *operands = plan
-        if operation in ("input", "item", "output"):
+        if operation == "input":
+            if operands[0] not in self._read_inputs:
+                self._read_inputs[operands[0]] = self._read(operation, *operands)
+            return self._read_inputs[operands[0]]
+        if operation in ("item", "output"):
             return self._read(operation, *operands)
+        if operation == "variable":
+            return self._variables[operands[0]]
         if operation == "field":
             return self._field(*operands)
         if operation == "select":
             return self._lazy(operands[1] if self.evaluate(operands[0]) else operands[2])
-        values = [item for part in operands[1] for item in (self._gather(*part[1:]) if part[0] == "gather" else [self.evaluate(part)])]
+        if operation == "call":
+            return self._call(*operands)
+        if plan[:2] == ["operator", "getitem"]:
+            return self._item(*operands[1])
+        values = [_decoded(item) for part in operands[1] for item in self._entries(part)]
         if operation == "operator":
-            return values[0] is None if operands[0] == "is_none" else getattr(operator, operands[0])(*values)
+            return operations.operate(operands[0], values)
+        if operation == "pickle":
+            return operations.unpickle(operands[0], values)
         if operation == "record":
             schema = Schema.from_json(operands[0])
             return build_record(schema, dict(zip(schema.names, values, strict=True)), validate=False)
         return dict(values) if operands[0] == "dict" else tuple(values) if operands[0] == "tuple" else values
+
+    def _entries(self, part: list[Any]) -> list[Any]:
+        """What one part adds to a collection."""
+        if part[0] == "gather":
+            return self._gather(*part[1:])
+        if part[0] == "map":
+            return self._map(*part[1:])
+        return self._items(part[1]) if part[0] == "splice" else [self._lazy(part)]
+
+    def _container(self, plan: list[Any]) -> Any:
+        """The value, but a list or a dict may have items that are not decoded yet."""
+        if plan[:2] == ["collection", "list"]:
+            return [item for part in plan[2] for item in self._entries(part)]
+        if plan[0] == "select":
+            return self._container(plan[2] if self.evaluate(plan[1]) else plan[3])
+        value = self._lazy(plan)
+        members = _members(value)
+        return _decoded(value) if members is None else members
+
+    def _items(self, plan: list[Any]) -> list[Any]:
+        return list(operations.ordered(self._container(plan)))
+
+    def _item(self, plan: list[Any], key_plan: list[Any]) -> Any:
+        key = self.evaluate(key_plan)
+        return self.evaluate(plan)[key] if isinstance(key, slice) else self._container(plan)[key]
+
+    def _call(self, function: str, args: list[Any], kwargs: list[Any]) -> Any:
+        if function == "builtins:len" and args[0] == "collection" and len(args[2]) == 1 and args[2][0][0] not in ("gather", "map", "splice"):
+            return len(self._container(args[2][0]))
+        return operations.call(function, self.evaluate(args), self.evaluate(kwargs))
+
+    def _map(self, variable: int, body: list[Any], source: list[Any]) -> list[Any]:
+        items: list[Any] = []
+        enclosing = self._variables.get(variable)
+        for item in self._items(source):
+            self._variables[variable] = item
+            items += self._items(body)
+        self._variables[variable] = enclosing
+        return items
 
     def _read(self, source: str, key: Any, schema_json: Any, *flags: str) -> _Encoded:
         if source == "input":
@@ -96,12 +173,28 @@ class Evaluator:
         items: list[Any] = []
         loop = source["loop"]
         enclosing = self._iterations.get(loop, {})
-        for iteration in self._server.iterations(run, loop, source["steps"], source["outputs"]):
-            if iteration["status"] in _USABLE_ITERATIONS:
-                self._iterations[loop] = iteration
-                try:
-                    items += self.evaluate(body)
-                except _NoOutput:
-                    continue
+        request = json.dumps([run, source])
+        if request not in self._fetched:
+            self._fetched[request] = list(self._server.iterations(run, loop, source["steps"], source["outputs"]))
+        for iteration in self._fetched[request]:
+            self._iterations[loop] = iteration
+            # An iteration is in all lists of its loop or in none, so that their items belong together.
+            has_results = not any(iteration["steps"].get(step, {}).get("status") in _WITHOUT_RESULT for step in source.get("required", ()))
+            if source.get("fill"):
+                items += self._filled(body)
+            elif iteration["status"] in _USABLE_ITERATIONS and has_results:
+                with contextlib.suppress(_NoOutput):
+                    items += self._items(body)
         self._iterations[loop] = enclosing
         return items
+
+    def _filled(self, plan: list[Any]) -> list[Any]:
+        """What an iteration adds to a list, with None for each entry that needs a step that failed."""
+        try:
+            if plan[:2] == ["collection", "list"]:
+                return [item for part in plan[2] for item in self._filled(part if part[0] in ("gather", "map", "splice") else ["entry", part])]
+            if plan[0] == "select":
+                return self._filled(plan[2] if self.evaluate(plan[1]) else plan[3])
+            return [self._lazy(plan[1])] if plan[0] == "entry" else self._entries(plan) if plan[0] != "input" else self._items(plan)
+        except _NoOutput:
+            return [None]

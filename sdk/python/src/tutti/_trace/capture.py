@@ -1,92 +1,88 @@
-"""Turns the values that a workflow function passes around into expressions."""
+"""Turns the values that a workflow function passes around into expressions, which later changes to the values do not affect."""
 
 from __future__ import annotations
 
+import copy
 import itertools
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, MappingView
 from typing import Any
 
-from tutti._trace.expr import Collection, Expr, Gather, Literal
+from tutti._trace.expr import Collection, Expr, Literal, Unknown
 from tutti._trace.frames import error_here
-from tutti._trace.graph import Node
-from tutti._trace.placeholder import Placeholder
+from tutti._trace.frozen import pickled
+from tutti._trace.heap import has_placeholders, placeholders_in
+from tutti._trace.placeholder import Placeholder, Spread, is_open
 from tutti._values.annotations import schema_of_type, schema_of_value
 from tutti._values.codec import Codec, to_text
 from tutti._values.schema import STR, Schema
 from tutti.errors import EncodingError
 
+_PICKLE = Schema("pickle")
+Grouping = Callable[[list[Any]], list[Any]]
+
 
 def literal(value: Any) -> Literal:
-    try:
-        schema = STR if isinstance(value, str) and not hasattr(value, "_value_") else schema_of_value(value)
-        return Literal(to_text(Codec().encode(value, schema)), schema, value)
-    except EncodingError as error:
-        raise error_here(f"cannot pass this {type(value).__name__} to a step: {error}") from None
+    """Raises EncodingError for a value that a parameter cannot hold."""
+    schema = STR if isinstance(value, str) and not hasattr(value, "_value_") else schema_of_value(value)
+    if any(part.kind == "pickle" for part in schema.walk()):
+        raise EncodingError(f"a parameter cannot hold a {type(value).__name__}")
+    return Literal(to_text(Codec().encode(value, schema)), schema, copy.deepcopy(value))
 
 
-def _record_schema(value: Any) -> Schema | None:
-    is_record = hasattr(type(value), "__dataclass_fields__") or (isinstance(value, tuple) and hasattr(value, "_fields"))
-    return schema_of_type(type(value)) if is_record else None
+def _is_plain_record(value: Any) -> bool:
+    fields = getattr(type(value), "__dataclass_fields__", None)
+    if fields is None:
+        return isinstance(value, tuple) and hasattr(value, "_fields")
+    return set(getattr(value, "__dict__", ())) <= set(fields)
 
 
-def _children(value: Any) -> list[Any] | None:
-    if type(value) in (list, tuple):
-        return list(value)
-    if type(value) is dict:
-        return list(value.items())
-    record = _record_schema(value)
-    return [getattr(value, name) for name in record.names] if record else None
+def capture(value: Any, group: Grouping = list) -> Expr:
+    """`group` may replace entries of a list by a `Spread`."""
 
+    def entry(item: Any) -> Expr:
+        return item._wrap(capture(item._entries, group)) if isinstance(item, Spread) else capture(item, group)
 
-def placeholders_in(value: Any) -> Iterator[Placeholder]:
-    if isinstance(value, Placeholder):
-        yield value
-    else:
-        for child in _children(value) or ():
-            yield from placeholders_in(child)
-
-
-def _capture(value: Any, capture_items: Callable[[list[Any]], list[Expr]], capture_field: Callable[[Any], Expr]) -> Expr:
+    cls = type(value)
     if isinstance(value, Placeholder):
         return value._expr
-    if isinstance(value, Iterator) or type(value).__name__ in ("dict_keys", "dict_values", "dict_items"):
+    if isinstance(value, Iterator):
         raise error_here("cannot pass a generator or another iterator to a step. Pass a list, such as `[f(x) for x in ...]`")
-    children = _children(value)
-    if children is None:
-        return literal(value)
-    if record := _record_schema(value):
-        return Collection(tuple(map(capture_field, children)), "record", record)
-    return Collection(tuple(capture_items(children)), type(value).__name__)
+    if isinstance(value, MappingView):
+        return capture(list(value), group)  # type: ignore[call-overload]
+    if cls in (list, tuple):
+        return Collection(tuple(map(entry, group(list(value)))), cls.__name__)
+    if isinstance(value, dict) and (cls is dict or is_open(value)):
+        return Collection(tuple(entry(pair[0] if isinstance(pair[0], Spread) else pair) for pair in value.items()), "dict")
+    if is_open(value):
+        return next(item._expr for item in placeholders_in(value) if isinstance(item._expr, Unknown))
+    if _is_plain_record(value):
+        record = schema_of_type(cls)
+        return Collection(tuple(capture(getattr(value, name), group) for name in record.names), "record", record)
+    if not has_placeholders(value) and not hasattr(cls, "__dataclass_fields__"):
+        try:
+            return literal(value)
+        except EncodingError:
+            pass
+    schema = schema_of_type(cls)
+    return pickled(value, schema if schema.fields else _PICKLE, lambda part: capture(part, group))
 
 
-def capture_ungrouped(value: Any) -> Expr:
-    """Leaves lists as they are, with one entry for each pass through a loop."""
-    return _capture(value, lambda items: list(map(capture_ungrouped, items)), capture_ungrouped)
+def group_passes(open_loops: frozenset[Any], passes: int, spread: Callable[[Any, list[Any]], Spread]) -> Grouping:
+    """Code without source fills its lists unobserved. Entries that belong to a finished loop are that loop's results, once for each pass."""
 
+    def finished_loop(item: Any) -> Any:
+        loops = {loop for part in placeholders_in(item) for loop in part._expr.loops()} - open_loops
+        return min(loops, key=lambda loop: len(loop.loops), default=None)
 
-def capture(value: Any, open_loops: frozenset[Node], passes: int) -> Expr:
-    """Entries of a list that were added by the `passes` passes through a finished loop become that loop's gathered results."""
-
-    def finished_loop(item: Any) -> Node | None:
-        return min(capture_ungrouped(item).loops() - open_loops, key=lambda loop: len(loop.loops), default=None)
-
-    def capture_items(items: list[Any]) -> list[Expr]:
-        parts: list[Expr] = []
-        for loop, group in itertools.groupby(items, finished_loop):
-            run = list(group)
-            if loop and loop.kind == "foreach" and _is_repeated(run, passes):
-                parts.append(Gather((capture(run[:len(run) // passes], open_loops | {loop}, passes),), loop))
+    def group(items: list[Any]) -> list[Any]:
+        grouped: list[Any] = []
+        for loop, entries in itertools.groupby(items, finished_loop):
+            run = list(entries)
+            if loop and loop.kind == "foreach" and not loop.is_inline and len(run) % passes == 0:
+                body = capture(run[:len(run) // passes], group_passes(open_loops | {loop}, passes, spread))
+                grouped.append(spread(loop, Placeholder(body)))  # type: ignore[arg-type]
             else:
-                parts += [capture(item, open_loops, passes) for item in run]
-        return parts
+                grouped += run
+        return grouped
 
-    return _capture(value, capture_items, lambda field: capture(field, open_loops, passes))
-
-
-def _is_repeated(items: Sequence[Any], passes: int) -> bool:
-    size = len(items) // passes
-    exprs = list(map(capture_ungrouped, items))
-    if exprs != exprs[:size] * passes:
-        return False
-    serials = [sum(placeholder._serial for placeholder in placeholders_in(item)) for item in items[::size]]
-    return all(earlier < later for earlier, later in itertools.pairwise(serials))
+    return group

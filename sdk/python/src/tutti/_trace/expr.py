@@ -1,4 +1,4 @@
-"""Expressions: values that are known only when the workflow runs. Equal expressions have equal values."""
+"""Expressions: values that are known only when the workflow runs."""
 
 from __future__ import annotations
 
@@ -6,24 +6,23 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from tutti._trace.graph import Expr as Expr
 from tutti._trace.graph import Node
+from tutti._trace.result_types import call_schema, item_schema, method_schema
 from tutti._values.schema import ANY, BOOL, DATE, DATETIME, FLOAT, INT, TIMEDELTA, Schema, common_schema, list_of
 
 COMPARISONS = frozenset({"eq", "ne", "lt", "le", "gt", "ge"})
 
 
 @dataclass(frozen=True)
-class Expr:
+class Unknown(Expr):
+    """A value that no step can compute. Using it is an error with the message `problem`."""
+
+    problem: str
+
     @property
     def schema(self) -> Schema:
-        raise NotImplementedError
-
-    def walk(self) -> Iterator[Expr]:
-        yield self
-
-    def loops(self) -> frozenset[Node]:
-        """The loops in whose iterations the expression has a value."""
-        return frozenset()
+        return ANY
 
 
 @dataclass(frozen=True)
@@ -111,19 +110,25 @@ class Compound(Expr):
 
 @dataclass(frozen=True)
 class Operation(Compound):
-    """`name` is a function of the module `operator`, `is_none`, or `field` with the name of an attribute or key in `key`."""
+    """`name` is a function of the module `operator`, or one of these:
+
+    - `is_none`, and `slice` with the value and the three bounds.
+    - `field`, with the name of an attribute or key in `key`.
+    - `within`: the first part, tied to the loop of the second."""
 
     name: str
     key: str = ""
 
     @property
     def schema(self) -> Schema:
-        if self.name in COMPARISONS or self.name in ("truth", "is_none"):
+        if self.name in COMPARISONS or self.name in ("truth", "is_none", "is_", "contains", "within"):
             return BOOL if self.name not in COMPARISONS or all(_is_plain(part.schema) for part in self.parts) else ANY
         schemas = [part.schema.args[0] if part.schema.kind == "optional" else part.schema for part in self.parts]
         if self.name == "field":
             is_date_part = schemas[0] in (DATE, DATETIME) and self.key in ("year", "month", "day", "hour", "minute", "second")
             return INT if is_date_part else schemas[0].fields.get(self.key, ANY)
+        if self.name == "slice":
+            return schemas[0] if schemas[0].kind in ("list", "vartuple", "str") else ANY
         if self.name == "getitem":
             return _item_schema(schemas[0], self.parts[1])
         if all(schema in (INT, FLOAT) for schema in schemas):
@@ -131,6 +136,37 @@ class Operation(Compound):
         if schemas[0] in (DATE, DATETIME) and schemas[-1] == TIMEDELTA:
             return schemas[0]
         return schemas[0] if self.name == "add" and schemas[0] == schemas[1] and schemas[0].kind in ("str", "list") else ANY
+
+
+@dataclass(frozen=True)
+class Invocation(Compound):
+    """A call of a pure function, as `module:name`, or of a method of the first argument. The parts are `args` and `kwargs`."""
+
+    function: str
+    type: Schema | None = None
+
+    @property
+    def schema(self) -> Schema:
+        args, kwargs = self.parts
+        if self.type or args.schema.kind != "tuple":
+            return self.type or ANY
+        if ":" not in self.function:
+            return method_schema(self.function, args.schema.args[0])
+        return call_schema(self.function, args.schema.args, has_keywords=kwargs != Collection((), "dict"))
+
+
+@dataclass(frozen=True)
+class Pickled(Compound):
+    """An object that the workflow function made. The pickle refers to the parts, and to the classes and functions in `names`."""
+
+    digest: str
+    type: Schema
+    data: str = field(compare=False)
+    names: tuple[str, ...] = field(compare=False)
+
+    @property
+    def schema(self) -> Schema:
+        return self.type
 
 
 @dataclass(frozen=True)
@@ -144,26 +180,39 @@ class Collection(Compound):
     def schema(self) -> Schema:
         if self.record:
             return self.record
-        schemas = [part.schema.args[0] if isinstance(part, Gather) else part.schema for part in self.parts]
+        schemas = [part.schema.args[0] if isinstance(part, Splice) else part.schema for part in self.parts]
         if self.kind == "dict":
-            return Schema("dict", tuple(common_schema([pair.args[side] for pair in schemas]) for side in (0, 1)))
-        if self.kind == "tuple" and not any(isinstance(part, Gather) for part in self.parts):
+            pairs = [pair.args if pair.kind == "tuple" and len(pair.args) == 2 else (ANY, ANY) for pair in schemas]
+            return Schema("dict", tuple(common_schema([pair[side] for pair in pairs]) for side in (0, 1)))
+        if self.kind == "tuple" and not any(isinstance(part, Splice) for part in self.parts):
             return Schema("tuple", tuple(schemas))
         return Schema("list" if self.kind == "list" else "vartuple", (common_schema(schemas),))
 
 
 @dataclass(frozen=True)
-class Gather(Compound):
-    """Inside a list: the items that all iterations of a loop add to it. The only part is the list that one iteration adds."""
-
-    loop: Node
+class Splice(Compound):
+    """Inside a collection: the items of the first part."""
 
     @property
     def schema(self) -> Schema:
-        return self.parts[0].schema
+        return list_of(item_schema(self.parts[0].schema))
+
+
+@dataclass(frozen=True)
+class Gather(Splice):
+    """The items that all iterations of a loop add to a collection. The first part is the list that one iteration adds.
+
+    For an inline loop, the second part is the list to loop over."""
+
+    loop: Node
+    item: Schema
+
+    @property
+    def schema(self) -> Schema:
+        return list_of(self.item)
 
     def loops(self) -> frozenset[Node]:
-        return self.parts[0].loops() - {self.loop} | frozenset(self.loop.loops)
+        return super().loops() - {self.loop} | frozenset(self.loop.loops)
 
 
 @dataclass(frozen=True)
@@ -183,15 +232,19 @@ def _is_plain(schema: Schema) -> bool:
 
 
 def _item_schema(container: Schema, key: Expr) -> Schema:
-    if container.kind in ("list", "vartuple", "dict"):
+    if container.kind in ("list", "vartuple", "dict") and key.schema.kind not in ("any", "pickle"):
         return container.args[-1]
-    if container.kind in ("tuple", "namedtuple") and isinstance(key, Literal) and key.value in range(-len(container.args), len(container.args)):
+    if container.kind in ("tuple", "namedtuple") and isinstance(key, Literal) and key.schema == INT \
+            and key.value in range(-len(container.args), len(container.args)):
         return container.args[int(key.value)]
     return container if container.kind == "str" else ANY
 
 
 TRUE, FALSE = Literal("true", BOOL, True), Literal("false", BOOL, False)
 EMPTY_LIST = Collection((), "list")
-RUN_DATE = Builtin("(TARGET_RUN_DATE.substring(0, 4) + '-' + TARGET_RUN_DATE.substring(4, 6) + '-' + TARGET_RUN_DATE.substring(6, 8))", DATE)
-RUN_TIME = Builtin("(new DateTime(RUN_TS).withZone(DateTimeZone.UTC).toString(\"yyyy-MM-dd'T'HH:mm:ss.SSSZZ\"))", DATETIME)
-DATA_INTERVAL = (Builtin("DATA_INTERVAL_START", DATETIME), Builtin("DATA_INTERVAL_END", DATETIME))
+BUILTINS = {
+    "run_date": Builtin("(TARGET_RUN_DATE.substring(0, 4) + '-' + TARGET_RUN_DATE.substring(4, 6) + '-' + TARGET_RUN_DATE.substring(6, 8))", DATE),
+    "run_time": Builtin("(new DateTime(RUN_TS).withZone(DateTimeZone.UTC).toString(\"yyyy-MM-dd'T'HH:mm:ss.SSSZZ\"))", DATETIME),
+    "interval_start": Builtin("DATA_INTERVAL_START", DATETIME),
+    "interval_end": Builtin("DATA_INTERVAL_END", DATETIME),
+}

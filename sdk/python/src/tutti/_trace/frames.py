@@ -1,54 +1,18 @@
-"""Finds the user's code on the call stack."""
+"""Reports errors at the user's code on the call stack."""
 
 from __future__ import annotations
 
 import functools
 import itertools
-import os
 import sys
-import sysconfig
-from types import CodeType, FrameType
+from types import CodeType
 
 from tutti._api.active import active_tracer
+from tutti._api.location import calling_frames, format_location, function_location, is_package_file, is_user_file, user_location
 from tutti.errors import DefinitionError
 
-_PACKAGE = os.path.dirname(os.path.dirname(os.path.abspath(__file__))) + os.sep
-_LIBRARIES = tuple(sysconfig.get_path(name) + os.sep for name in ("stdlib", "purelib", "platlib"))
-
-
-def is_package_file(path: str) -> bool:
-    return path.startswith(_PACKAGE)
-
-
-def is_user_file(path: str) -> bool:
-    return not path.startswith((_PACKAGE, "<frozen", "<string>", *_LIBRARIES))
-
-
-def format_location(path: str, line: int | None) -> str:
-    relative = os.path.relpath(path) if os.path.isabs(path) else path
-    return f"{path if relative.startswith('..') else relative}:{line}"
-
-
-def calling_frames(root: FrameType | None = None) -> list[FrameType]:
-    """The frames outside this package, from the innermost up to `root`."""
-    frames = []
-    frame: FrameType | None = sys._getframe()
-    while frame is not None and frame is not root:
-        if not is_package_file(frame.f_code.co_filename):
-            frames.append(frame)
-        frame = frame.f_back
-    return frames
-
-
-def user_location() -> str:
-    frames = calling_frames()
-    frame = next((frame for frame in frames if is_user_file(frame.f_code.co_filename)), frames[0])
-    return format_location(frame.f_code.co_filename, frame.f_lineno)
-
-
-def function_location(function: object) -> str:
-    code = getattr(function, "__code__", None)
-    return format_location(code.co_filename, code.co_firstlineno) if code else ""
+__all__ = ["call_position", "calling_frames", "error_at", "error_here", "format_location", "function_location", "is_package_file",
+           "is_user_file", "user_location"]
 
 
 def error_at(message: str, location: str) -> DefinitionError:

@@ -2,17 +2,31 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Literal
+from typing import Any, Literal
 
 from tutti._values.schema import NONE, Schema
-
-if TYPE_CHECKING:
-    from tutti._trace.expr import Expr
 
 # `evaluate` and `split` are Python steps of this package, for expressions that the engine cannot evaluate. `value` is a NoOp that holds a
 # value, and `next` is the NoOp that sets the state of a while loop.
 Kind = Literal["python", "evaluate", "split", "worker", "job", "workflow", "foreach", "while", "next", "value", "wait_for", "announce"]
+
+
+@dataclass(frozen=True)
+class Expr:
+    """A value that is known only when the workflow runs. Equal expressions have equal values. tutti._trace.expr has the subclasses."""
+
+    @property
+    def schema(self) -> Schema:
+        raise NotImplementedError
+
+    def walk(self) -> Iterator[Expr]:
+        yield self
+
+    def loops(self) -> frozenset[Node]:
+        """The loops in whose iterations the expression has a value."""
+        return frozenset()
 
 
 @dataclass(eq=False)
@@ -29,6 +43,10 @@ class Node:
     items: list[Schema] = field(default_factory=list)  # Of a loop's parameters.
     is_result: bool = False  # The step that holds the result of the workflow.
     hook_for: Node | None = None  # The step that this one is a hook of.
+    function: Any = None  # What a Python step runs: the function of `target`, or a frozen copy of it.
+    is_inline: bool = False  # A loop that calls no steps. It is no step itself: whatever reads its results computes them.
+    has_effects: bool = False  # A loop with a call that later calls wait for.
+    is_named_last: bool = False  # A step that must not take an ID from the steps that earlier releases made of the same function.
 
     # Set when the paths are merged.
     args: dict[str, Expr] = field(default_factory=dict)

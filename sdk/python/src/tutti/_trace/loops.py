@@ -1,4 +1,4 @@
-"""Records `tutti.each` and `tutti.repeat`."""
+"""Records `tutti.each`, `tutti.repeat`, and a plain `for` over a value that is known only when the workflow runs."""
 
 from __future__ import annotations
 
@@ -11,35 +11,66 @@ from tutti._api.workflow import Workflow
 from tutti._trace.expr import FALSE, TRUE, Expr, Item, Operation, Output
 from tutti._trace.frames import error_at, error_here
 from tutti._trace.graph import Node
-from tutti._trace.placeholder import Placeholder
+from tutti._trace.heap import placeholders_in
+from tutti._trace.loop_state import LoopState
+from tutti._trace.placeholder import Placeholder, Spread, is_open, is_tuple, is_unknown
+from tutti._trace.result_types import item_schema
 from tutti._trace.tracer import Scope, Tracer
-from tutti._values.schema import ANY, BOOL, INT, SEQUENCE_KINDS, Schema, common_schema, optional
+from tutti._values.schema import ANY, BOOL, SEQUENCE_KINDS, Schema, optional
 from tutti._values.signature import result_schema
 
+_ITERABLE_KINDS = frozenset({*SEQUENCE_KINDS, "dict", "tuple", "namedtuple", "typeddict", "range", "any", "pickle", "numpy", "optional"})
 
-def _item_schema(items: Schema) -> Schema:
-    if items.kind == "optional":
-        return _item_schema(items.args[0])
-    if items.kind in SEQUENCE_KINDS or items.kind == "dict":
-        return items.args[0]
-    if items.kind == "tuple":
-        return common_schema(list(items.args))
-    if items.kind not in ("range", "any", "pickle", "numpy"):
-        raise error_here(f"tutti.each takes lists, found {items}")
-    return INT if items.kind == "range" else ANY
+
+class Each(Iterator[Any]):
+    """A loop that starts when its first item is requested. Until then, enumerate() and zip() can make another loop of it."""
+
+    def __init__(self, tracer: Tracer, lists: tuple[Any, ...], options: Mapping[str, Any], is_plain: bool = False) -> None:
+        self.lists, self.options, self.has_started = lists, options, False
+        self._items = _trace_each(tracer, lists, options, is_plain)
+
+    def __next__(self) -> Any:
+        self.has_started = True
+        return next(self._items)
+
+
+def check_iterator(tracer: Tracer, value: Any) -> None:
+    if any(id(value) in scope.older for scope in tracer.scopes) and isinstance(value, Iterator):
+        raise error_here("this iterator or file is older than the loop, so each iteration would continue where the previous one stopped. "
+                         "Iterations are independent: loop over zip() or enumerate() of lists")
+
+
+def loop_over(tracer: Tracer, value: Any) -> Any:
+    """What a plain `for` iterates over."""
+    check_iterator(tracer, value)
+    return Each(tracer, (value,), {}, is_plain=True) if is_unknown(value) and not is_tuple(value) else value
+
+
+def collect(tracer: Tracer, items: Iterable[Any]) -> list[Any]:
+    """`list(items)`, also if a loop produces the items."""
+    check_iterator(tracer, items)
+    collected: list[Any] = []
+    tracer.collecting.append(collected)
+    try:
+        for item in items:
+            collected.append(item)
+    finally:
+        tracer.collecting.pop()
+    return collected
+
+
+def as_list(tracer: Tracer, items: Any) -> Any:
+    """The items of a loop, in an order that every step agrees on."""
+    if isinstance(items, Placeholder):
+        return tracer.invoke("builtins:list", (items,)) if items._expr.schema.kind in ("set", "frozenset", "str") else items
+    if isinstance(items, (set, frozenset)) and not is_open(items):
+        return sorted(items, key=repr)
+    return items if isinstance(items, range) or is_open(items) else collect(tracer, items)
 
 
 def _loop_param(schema: Schema) -> Schema:
     """A loop parameter cannot be an array, so a list gets a schema that makes it JSON text."""
     return optional(schema) if schema.is_array else schema
-
-
-def _materialized(items: Iterable[Any]) -> Any:
-    if isinstance(items, (str, bytes)):
-        raise error_here(f"tutti.each takes lists, found the string {items!r}")
-    if isinstance(items, (set, frozenset)):
-        return sorted(items, key=repr)
-    return items if isinstance(items, (Placeholder, range)) else list(items)
 
 
 def _leave(tracer: Tracer, loop: Node) -> Scope:
@@ -49,39 +80,73 @@ def _leave(tracer: Tracer, loop: Node) -> Scope:
     return tracer.scopes.pop()
 
 
-def _finish(tracer: Tracer, loop: Node, body: Scope) -> None:
-    tracer.scopes[-1].calls += body.calls
-    if body.barrier:
-        tracer.scopes[-1].barrier = loop
+def _check_expressions(tracer: Tracer, loop: Node, added: Any) -> None:
+    """Expressions that the loop adds to lists are evaluated with those lists. A step of the iteration evaluates the others."""
+    scope = tracer.scopes[-1]
+    if scope.loop is not loop or not scope.unchecked:
+        return
+    count = len(scope.unchecked)
+    if any(added.values()):
+        scope.unchecked.pop(None, None)
+    pending = list(placeholders_in(added))
+    for part in pending:
+        tracer.forget(part._expr)
+        if isinstance(part, Spread):
+            pending += placeholders_in(part._entries)
+            scope.unchecked = {key: value for key, value in scope.unchecked.items() if value is not part}
+    if len(scope.unchecked) < count and loop not in tracer.shared.fallible_loops:
+        tracer.shared.fallible_loops.add(loop)
+        tracer.shared.has_learned = True
+    tracer.check_expressions()
 
 
-def trace_each(tracer: Tracer, lists: tuple[Iterable[Any], ...], options: Mapping[str, Any]) -> Iterator[Any]:
-    """Goes through the body several times. Iterations are independent only if all passes make the same calls."""
-    args = {str(index): tracer.capture(_materialized(items)) for index, items in enumerate(lists)}
-    loop = tracer.add("foreach", options.get("name", ""), args, options=options)
-    schemas = [_loop_param(_item_schema(expr.schema)) for expr in args.values()]
+def _loop_arguments(tracer: Tracer, lists: tuple[Any, ...], is_plain: bool) -> dict[str, Expr]:
+    for items in lists:
+        kind = items._expr.schema.kind if isinstance(items, Placeholder) else "str" if isinstance(items, (str, bytes)) else "list"
+        if kind not in _ITERABLE_KINDS and not (is_plain and kind == "str"):
+            raise error_here(f"a loop takes lists, found {kind}. Return a list from a step")
+    return {str(index): tracer.capture(as_list(tracer, items)) for index, items in enumerate(lists)}
+
+
+def _trace_each(tracer: Tracer, lists: tuple[Any, ...], options: Mapping[str, Any], is_plain: bool) -> Iterator[Any]:
+    args = _loop_arguments(tracer, lists, is_plain)
+    loop = tracer.node("foreach", options.get("name", ""), (is_plain, tuple(args)), options=dict(options), is_inline=is_plain)
+    if is_plain and loop.has_effects:
+        loop.options["concurrency"] = 1
     # On a path on which a list is empty, its items have no type.
-    loop.items = [new if known == ANY else known for new, known in itertools.zip_longest(schemas, loop.items, fillvalue=ANY)]
-    bodies = []
+    types = [[] if getattr(expr, "parts", None) == () else [_loop_param(item_schema(expr.schema))] for expr in args.values()]
+    loop.items = [tracer.shared.common_type((loop, index), schemas) for index, schemas in enumerate(types)]
+    if not loop.is_inline:
+        tracer.record(loop, args, ordered=loop.has_effects)
+    if options.get("skip_failed") and not options.get("fill_failed"):
+        tracer.skipping[loop] = list(args.values())
+    state = LoopState(tracer, loop)
+    bodies, added = [], {}
     for _ in range(tracer.passes):
-        tracer.scopes.append(Scope(loop))
+        state.start_pass()
+        tracer.scopes.append(Scope(loop, older=state.objects))
         items = tuple(Placeholder(Item(loop, index)) for index in range(len(lists)))
         try:
             yield items if len(items) > 1 else items[0]
         except GeneratorExit:
             tracer.abandoned_loop = loop
             raise
+        added = state.finish_pass()
+        _check_expressions(tracer, loop, added)
         bodies.append(_leave(tracer, loop))
         for first, later in itertools.zip_longest(bodies[0].calls, bodies[-1].calls):
             if first != later:
-                raise error_at("this call changes from one iteration of the loop to the next, because of enumerate(), a counter or a "
-                                      "result of the previous iteration. Iterations are independent: put the index into the items, or "
-                                      "use tutti.repeat for a sequence", (later or first).node.location)
-    _finish(tracer, loop, bodies[0])
+                raise error_at("this call changes from one iteration of the loop to the next. Iterations are independent: take an index "
+                               "from enumerate(), or use tutti.repeat for a sequence", (later or first).node.location)
+    tracer.scopes[-1].calls += bodies[0].calls
+    source = tuple(args.values()) if loop.is_inline else ()
+    gathered = state.finish(added, lambda entries, route: tracer.spread(loop, entries, route, source))
+    if gathered and loop in tracer.shared.fallible_loops:
+        tracer.scopes[-1].unchecked[loop] = gathered[0]
 
 
 def _truth(tracer: Tracer, value: object) -> Expr:
-    if not isinstance(value, Placeholder):
+    if not is_unknown(value):
         return TRUE if value else FALSE
     expr = tracer.capture(value)
     return expr if expr.schema == BOOL else Operation((expr,), "truth")
@@ -90,15 +155,21 @@ def _truth(tracer: Tracer, value: object) -> Expr:
 def trace_repeat(tracer: Tracer, body: Callable[[Any], Any], state: Any, until: Callable[[Any], object], name: str) -> Placeholder:
     initial = tracer.capture(state)
     args = {"state": initial, "done": _truth(tracer, until(state))}
-    loop = tracer.add("while", name or f"repeat_{getattr(body, '__name__', '').replace('<lambda>', '')}", args)
+    loop = tracer.node("while", name or f"repeat_{getattr(body, '__name__', '').replace('<lambda>', '')}", None)
+    tracer.record(loop, args, ordered=loop.has_effects)
     if not loop.items:
         loop.items = [_loop_param(result_schema(body.function) if isinstance(body, (Step, Workflow)) else initial.schema)]
-    tracer.scopes.append(Scope(loop))
+    variables = LoopState(tracer, loop, (body, until))
+    variables.start_pass()
+    tracer.scopes.append(Scope(loop, older=variables.objects))
     state = body(Placeholder(Item(loop, 0)))
     if state is None:
         raise error_here("the body of tutti.repeat must return the next state")
     following = tracer.capture(state)
     loop.schema = loop.items[0] = loop.items[0] if loop.items[0] == ANY else _loop_param(following.schema)
     tracer.add("next", "next", {"state": following, "done": _truth(tracer, until(state))}, after_all=True)
-    _finish(tracer, loop, _leave(tracer, loop))
+    variables.finish_pass()
+    variables.hide()
+    calls = _leave(tracer, loop).calls
+    tracer.scopes[-1].calls += calls
     return Placeholder(Output(loop))

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Callable
 from dataclasses import replace
 
-from tutti._trace.expr import EMPTY_LIST, FALSE, TRUE, Collection, Expr, Gather, Select
+from tutti._trace.expr import EMPTY_LIST, FALSE, TRUE, Collection, Compound, Expr, Gather, Select, Splice
 from tutti._trace.graph import Node
 from tutti._trace.paths import Path
 from tutti.errors import DefinitionError
@@ -22,7 +23,7 @@ def _keys(mapping: Collection) -> list[Expr]:
 def _same_shape(one: Expr, other: Expr) -> bool:
     if not (isinstance(one, Collection) and isinstance(other, Collection)) or len(one.parts) != len(other.parts):
         return False
-    if replace(one, parts=()) != replace(other, parts=()) or any(isinstance(part, Gather) for part in one.parts + other.parts):
+    if replace(one, parts=()) != replace(other, parts=()) or any(isinstance(part, Splice) for part in one.parts + other.parts):
         return False
     return one.kind != "dict" or _keys(one) == _keys(other)
 
@@ -35,6 +36,10 @@ def _select(condition: Expr, yes: Expr, no: Expr, loops: frozenset[Node]) -> Exp
         return replace(yes, parts=tuple(_select(condition, one, other, loops) for one, other in zip(yes.parts, no.parts, strict=True)))
     if condition.loops() <= loops:
         return Select((condition, yes, no))
+    if isinstance(yes, Compound) and isinstance(no, Compound) and replace(yes, parts=()) == replace(no, parts=()) and len(yes.parts) == len(no.parts):
+        inner = loops | {yes.loop} if isinstance(yes, Gather) else loops
+        with contextlib.suppress(_BranchLeavesLoop):
+            return replace(yes, parts=tuple(_select(condition, one, other, inner) for one, other in zip(yes.parts, no.parts, strict=True)))
     for side in (yes, no):
         if isinstance(side, Select):
             later = side.parts[0]
@@ -47,16 +52,17 @@ def _select(condition: Expr, yes: Expr, no: Expr, loops: frozenset[Node]) -> Exp
 
 
 def _filtered_parts(condition: Expr, yes: tuple[Expr, ...], no: tuple[Expr, ...], loops: frozenset[Node]) -> tuple[Expr, ...]:
+    """In code without source, a path on which a loop adds nothing to a list leaves no trace of the loop there."""
     if yes and no and yes[0] == no[0]:
         return (yes[0], *_filtered_parts(condition, yes[1:], no[1:], loops))
     if yes and no and yes[-1] == no[-1]:
         return (*_filtered_parts(condition, yes[:-1], no[:-1], loops), yes[-1])
-    gathers = [part for part in yes + no if isinstance(part, Gather) and part.loop in condition.loops()]
+    gathers = [part for part in yes + no if isinstance(part, Gather) and part.loop in condition.loops() and not part.loop.is_inline]
     if len(yes) > 1 or len(no) > 1 or len(gathers) != len(yes + no) or gathers[0].loop is not gathers[-1].loop:
         raise _BranchLeavesLoop
     loop = gathers[0].loop
     if_true, if_false = gathers[0].parts[0] if yes else EMPTY_LIST, gathers[-1].parts[0] if no else EMPTY_LIST
-    return (Gather((_select(condition, if_true, if_false, loops | {loop}),), loop),)
+    return (replace(gathers[0], parts=(_select(condition, if_true, if_false, loops | {loop}),)),)
 
 
 def _fold(paths: list[Path], value_of: Callable[[Path], Expr], loops: frozenset[Node], depth: int = 0) -> Expr:

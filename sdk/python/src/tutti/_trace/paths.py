@@ -2,26 +2,39 @@
 
 from __future__ import annotations
 
+import ast
 import inspect
 import itertools
 import sys
+import threading
 import traceback
+import warnings
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from tutti._api.active import active_tracer
+from tutti._api.active import active_tracer, running_traces
+from tutti._trace import intercept
+from tutti._trace.effects import DEPENDS_ON_RUN, restore_environment, watch_effects
 from tutti._trace.expr import Expr
 from tutti._trace.frames import format_location, function_location, is_user_file
 from tutti._trace.graph import Node
-from tutti._trace.placeholder import Placeholder
-from tutti._trace.source import watching_lines
-from tutti._trace.tracer import Call, Shared, Tracer
+from tutti._trace.outside import CLOCK, CLOCK_METHODS
+from tutti._trace.placeholder import Placeholder, Spread
+from tutti._trace.program import Program
+from tutti._trace.recorder import Recorder
+from tutti._trace.shared import Shared
+from tutti._trace.source import source_of
+from tutti._trace.tracer import Call, Tracer
 from tutti._values.schema import NONE
 from tutti._values.signature import result_schema
-from tutti.errors import DefinitionError, TuttiError
+from tutti.errors import DefinitionError, DefinitionWarning, TuttiError
 
 PATHS_MAX = 256
+_ROUNDS_MAX = 50
+_WITHOUT_SOURCE = "the source of this function is not available or has changed since its import, so `is`, type(), `try` and the length " \
+                  "of a loop's results are not checked. Define it in a file or a notebook, and import it again"
+_lock = threading.RLock()  # A trace replaces the code of the user's functions.
 
 
 @dataclass
@@ -30,7 +43,7 @@ class Path:
     calls: dict[Node, Call]
 
 
-def _user_error(error: Exception, tracer: Tracer, function: Callable[..., Any]) -> DefinitionError:
+def _user_error(error: BaseException, tracer: Tracer, function: Callable[..., Any]) -> DefinitionError:
     frames = [frame for frame in traceback.extract_tb(error.__traceback__) if is_user_file(frame.filename)]
     location = format_location(frames[-1].filename, frames[-1].lineno) if frames else function_location(function)
     if isinstance(error, TuttiError):
@@ -54,25 +67,34 @@ def _add_result(tracer: Tracer, function: Callable[..., Any], value: Any) -> Non
 
 
 def _trace_path(function: Callable[..., Any], arguments: Mapping[str, Expr], shared: Shared, answers: list[bool], passes: int) -> Tracer:
-    tracer = Tracer(shared, answers, passes, sys._getframe())
+    tracer = Recorder(shared, answers, passes, sys._getframe())
     bound = inspect.signature(function).bind_partial()
     bound.arguments.update({name: Placeholder(expr) for name, expr in arguments.items()})
+    shared.traces += 1
+    Spread.exist = False
     token = active_tracer.set(tracer)
+    running_traces.append(tracer)
     try:
-        with watching_lines(lambda placeholder: not placeholder._expr.loops() <= tracer.open_loops):
-            value = function(*bound.args, **bound.kwargs)
+        value = function(*bound.args, **bound.kwargs)
         tracer.abandoned_loop = tracer.abandoned_loop or tracer.scopes[-1].loop
         tracer.check_loops()
         tracer.scopes[0].repetition = 0
         _add_result(tracer, function, value)
-    except DefinitionError:
-        raise
-    except Exception as error:
-        raise _user_error(error, tracer, function) from error
+        tracer.check_expressions()
+    except DefinitionError as error:
+        tracer.errors.append(error)
+    except (Exception, SystemExit) as error:
+        tracer.errors.append(_user_error(error, tracer, function))
+        tracer.errors[-1].__cause__ = error
     finally:
+        running_traces.remove(tracer)
         active_tracer.reset(token)
-        if tracer.errors:
-            raise tracer.errors[0]
+        restore_environment(tracer)
+        for name in shared.program.restore_variables(has_failed=bool(tracer.errors)):
+            tracer.warn(f"the workflow function changes {name} when it is pushed, which no step sees. Pass values as arguments",
+                        function_location(function))
+    if tracer.errors:
+        raise tracer.errors[0]
     return tracer
 
 
@@ -80,26 +102,72 @@ def _check_agreement(first: Tracer, second: Tracer) -> None:
     pairs = itertools.zip_longest(first.scopes[0].calls, second.scopes[0].calls)
     locations = [(one or other).node.location for one, other in pairs if one != other]
     if locations or first.decisions != second.decisions:
-        raise DefinitionError("this differs between two traces of the workflow. It depends on the clock, on random numbers, or on the "
-                              "number of iterations of a tutti.each, as with len() or a constant appended in the loop. Compute the value "
-                              "in a step", [*locations, *first.decision_locations, *second.decision_locations][0])
+        raise DefinitionError("this differs between two traces of the workflow. It depends on the clock, on random numbers, or on something "
+                              "else that changes while the workflow is pushed. Compute the value in a step",
+                              [*locations, *first.decision_locations, *second.decision_locations][0])
 
 
-def trace_paths(function: Callable[..., Any], arguments: Mapping[str, Expr]) -> list[Path]:
-    """Each path is traced twice, with two and with three passes through every loop. Anything that counts iterations differs."""
-    shared = Shared()
-    paths: list[Path] = []
+def _trace_round(function: Callable[..., Any], arguments: Mapping[str, Expr], shared: Shared) -> list[Tracer]:
+    tracers: list[Tracer] = []
     pending: list[list[bool]] = [[]]
     while pending:
         answers = pending.pop()
-        tracer = _trace_path(function, arguments, shared, answers, passes=2)
-        _check_agreement(tracer, _trace_path(function, arguments, shared, answers, passes=3))
-        paths.append(Path(list(tracer.decisions.items()), {call.node: call for call in tracer.scopes[0].calls}))
+        tracers.append(tracer := _trace_path(function, arguments, shared, answers, passes=1))
         taken = list(tracer.decisions.values())
         pending += [[*taken[:depth], False] for depth in range(len(answers), len(taken))]
-        if len(paths) + len(pending) > PATHS_MAX:
+        if len(tracers) + len(pending) > PATHS_MAX:
             raise DefinitionError(f"the workflow has more than {PATHS_MAX} combinations of branches. Move some of its conditions into steps "
                                   "or subworkflows, or replace a plain `for` with tutti.each", tracer.decision_locations[-1])
+    return tracers
+
+
+def _trace_until_stable(function: Callable[..., Any], arguments: Mapping[str, Expr], shared: Shared) -> list[Tracer]:
+    for _ in range(_ROUNDS_MAX):
+        try:
+            tracers = _trace_round(function, arguments, shared)
+        except DefinitionError:
+            if not shared.finish_round():
+                raise
+        else:
+            if not shared.finish_round():
+                return tracers
+    raise DefinitionError("the loops of this workflow behave differently in each trace. Compute their items in a step", function_location(function))
+
+
+def _check_defaults(function: Callable[..., Any]) -> None:
+    code = inspect.unwrap(function).__code__
+    statement = source_of(code.co_filename).statement_at(code.co_firstlineno)
+    for node in ast.walk(statement) if statement else ():
+        if isinstance(node, ast.FunctionDef) and min([node.lineno, *(part.lineno for part in node.decorator_list)]) == code.co_firstlineno:
+            for part in (part for default in (*node.args.defaults, *node.args.kw_defaults) if default for part in ast.walk(default)):
+                if isinstance(part, ast.Call) and isinstance(part.func, ast.Attribute) and part.func.attr in CLOCK_METHODS:
+                    raise DefinitionError(CLOCK, format_location(code.co_filename, part.lineno))
+
+
+def _check_effects(tracers: list[Tracer]) -> None:
+    for location, effect in (entry for tracer in tracers for entry in tracer.effects.items()):
+        if any(location not in tracer.effects for tracer in tracers):
+            raise DefinitionError(f"this {effect} {DEPENDS_ON_RUN}", location)
+
+
+def trace_paths(function: Callable[..., Any], arguments: Mapping[str, Expr], separates_branches: bool = False) -> list[Path]:
+    """Each path is traced once more, with two passes through every loop. That reveals state that is hidden in libraries."""
+    watch_effects()
+    with _lock:
+        shared = Shared(Program(intercept), separates_branches)
+        try:
+            _check_defaults(function)
+            shared.program.adopt(function)
+            tracers = _trace_until_stable(function, arguments, shared)
+            _check_effects(tracers)
+            for tracer in tracers:
+                _check_agreement(tracer, _trace_path(function, arguments, shared, list(tracer.decisions.values()), passes=2))
+        finally:
+            shared.program.close()
     if unused := shared.created_jobs - shared.called_jobs:
         raise DefinitionError("this describes a step but does not run it. Call it, as in `tutti.shell(script)()`", min(unused))
-    return paths
+    unchecked = [(function_location(found), _WITHOUT_SOURCE) for found in shared.program.without_source]
+    for location, message in [*unchecked, *shared.warnings]:
+        path, _, line = location.rpartition(":")
+        warnings.warn_explicit(message, DefinitionWarning, path, int(line or 0))
+    return [Path(list(tracer.decisions.items()), {call.node: call for call in tracer.scopes[0].calls}) for tracer in tracers]

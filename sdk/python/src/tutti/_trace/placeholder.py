@@ -2,58 +2,67 @@
 
 from __future__ import annotations
 
-import itertools
-from collections.abc import Callable, Iterator
-from typing import Any, NoReturn
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import Any, ClassVar, NoReturn, Protocol, cast
 
 from tutti._api.active import active_tracer
-from tutti._trace.expr import Collection, Expr, Operation
+from tutti._trace.expr import Collection, Expr, Operation, Splice, Unknown
 from tutti._trace.frames import error_here
+from tutti._trace.result_types import PURE_METHODS
 from tutti._values.names import resolve
 from tutti._values.schema import RECORD_KINDS
 
-_serials = itertools.count()
-_UNKNOWN = "this value is known only when the workflow runs"
+UNKNOWN = "this value is known only when the workflow runs"
+_OPERATORS = ("add", "sub", "mul", "truediv", "floordiv", "mod", "pow", "and", "or", "xor", "lshift", "rshift", "matmul")
+_OPAQUE_KINDS = frozenset({"pickle", "pandas", "polars", "numpy", "arrow", "stored", "dataclass", "pydantic"})
+
+
+class _Operations(Protocol):
+    def operation(self, name: str, operands: Iterable[Any], key: str = "") -> Placeholder: ...
+    def invoke(self, function: str, args: Sequence[Any], kwargs: Mapping[str, Any] | None = None) -> Placeholder: ...
+    def forget(self, expr: Expr) -> None: ...
+    def decide(self, expr: Expr) -> bool: ...
+
+
+def _tracer() -> _Operations:
+    tracer = active_tracer.get()
+    if tracer is None:
+        raise error_here(f"cannot use a value outside its workflow function, or in another thread: {UNKNOWN}")
+    return cast(_Operations, tracer)
 
 
 def _operator(name: str, reflected: bool = False) -> Callable[..., Any]:
     def apply(self: Placeholder, *others: object) -> Placeholder:
-        from tutti._trace.capture import capture_ungrouped
-
-        operands = (*others, self) if reflected else (self, *others)
-        serial = sum(operand._serial for operand in operands if isinstance(operand, Placeholder))
-        return Placeholder(Operation(tuple(map(capture_ungrouped, operands)), name), serial)
+        return _tracer().operation(name, (*others, self) if reflected else (self, *others))
 
     return apply
 
 
 def _unsupported(action: str, remedy: str) -> Callable[..., NoReturn]:
-    def reject(*_: object) -> NoReturn:
-        raise error_here(f"cannot {action}: {_UNKNOWN}. {remedy}")
+    def reject(self: Placeholder, *_: object) -> NoReturn:
+        raise error_here(self._expr.problem if isinstance(self._expr, Unknown) else f"cannot {action}: {UNKNOWN}. {remedy}")
 
     return reject
 
 
 class Placeholder:
-    """Records operations as an expression. `_serial` grows with each step call and loop item, which tells the passes of a loop apart."""
+    """Records operations as an expression. Whatever must return a real value is an error, so code that is not traced cannot look inside."""
 
-    __slots__ = ("_expr", "_serial")
+    __slots__ = ("_expr", "_owner")
     _expr: Expr
-    _serial: int
+    _owner: Placeholder | None  # The value that this one is a field or an item of.
     __array_ufunc__ = None  # Makes NumPy's scalars use the reflected operators.
 
-    def __init__(self, expr: Expr, serial: int | None = None) -> None:
+    def __init__(self, expr: Expr, owner: Placeholder | None = None) -> None:
         object.__setattr__(self, "_expr", expr)
-        object.__setattr__(self, "_serial", next(_serials) if serial is None else serial)
+        object.__setattr__(self, "_owner", owner)
 
     def __repr__(self) -> str:
-        return f"<{self._expr.schema} that is known when the workflow runs>"
+        return str(self) if active_tracer.get() else f"<{self._expr.schema} that is known when the workflow runs>"
 
     def __bool__(self) -> bool:
-        tracer = active_tracer.get()
-        if tracer is None:
-            raise error_here(f"cannot test a value outside its workflow function: {_UNKNOWN}")
-        return tracer.decide(self._expr)
+        return _tracer().decide(self._expr)
 
     def __getattr__(self, name: str) -> Placeholder:
         if name.startswith("_"):
@@ -67,47 +76,104 @@ class Placeholder:
     def __getitem__(self, key: object) -> Any:
         schema = self._expr.schema
         if isinstance(key, slice):
-            raise error_here(f"cannot slice a value: {_UNKNOWN}. Slice it in a step")
+            return _tracer().operation("slice", (self, key.start, key.stop, key.step))
         if schema.kind == "typeddict" and isinstance(key, str):
             if key not in schema.fields:
                 raise error_here(f"{schema} has no key {key!r}; its keys are {', '.join(schema.names)}")
             return self._field(key)
         if schema.kind == "namedtuple" and isinstance(key, int):
             return self._field(schema.names[key])
-        return _operator("getitem")(self, key)
+        return Placeholder(_tracer().operation("getitem", (self, key))._expr, self)
 
     def __iter__(self) -> Iterator[Any]:
         if self._expr.schema.kind not in ("tuple", "namedtuple"):
-            raise error_here(f"cannot iterate over a value: {_UNKNOWN}. Write `for item in tutti.each(items)`, or pass the whole value to "
-                             "a step. To unpack a result, annotate it as a tuple, such as `tuple[int, str]`")
+            _unsupported("iterate over a value here", "Write `for item in tutti.each(items)`, or pass the whole value to a step")(self)
         return iter([self[index] for index in range(len(self._expr.schema.args))])
+
+    def __len__(self) -> int:
+        if not is_tuple(self):
+            _unsupported("take the length of a value here", "Call len() in the workflow function, or in a step")(self)
+        return len(self._expr.schema.args)
+
+    def __call__(self, /, *args: Any, **kwargs: Any) -> Placeholder:
+        expr, owner = self._expr, self._owner
+        if owner is None or not isinstance(expr, Operation) or expr.key not in PURE_METHODS or owner._expr.schema.kind in _OPAQUE_KINDS:
+            _unsupported("call this method of a value", "Pass the value to a step, call the method there, and return what you need")(self)
+        assert isinstance(expr, Operation)
+        _tracer().forget(expr)
+        return _tracer().invoke(expr.key, (owner, *args), kwargs)
+
+    def __contains__(self, item: object) -> bool:
+        return bool(_tracer().operation("contains", (self, item)))
+
+    def __round__(self, *digits: Any) -> Any:
+        return _tracer().invoke("builtins:round", (self, *digits))
+
+    def __copy__(self) -> Placeholder:
+        return Placeholder(self._expr)
+
+    def __deepcopy__(self, memo: object) -> Placeholder:
+        return self.__copy__()
 
     def _field(self, name: str) -> Placeholder:
         expr = self._expr
         if isinstance(expr, Collection) and name in expr.schema.fields:
-            return Placeholder(expr.parts[expr.schema.names.index(name)], self._serial)
-        return Placeholder(Operation((expr,), "field", name), self._serial)
+            return Placeholder(expr.parts[expr.schema.names.index(name)], self)
+        return Placeholder(_tracer().operation("field", (self,), name)._expr, self)
 
     __eq__, __ne__, __lt__, __le__, __gt__, __ge__ = (_operator(name) for name in ("eq", "ne", "lt", "le", "gt", "ge"))
-    __add__, __sub__, __mul__, __truediv__, __floordiv__, __mod__, __pow__, __neg__, __abs__ = (
-        _operator(name) for name in ("add", "sub", "mul", "truediv", "floordiv", "mod", "pow", "neg", "abs"))
-    __radd__, __rsub__, __rmul__, __rtruediv__, __rfloordiv__, __rmod__, __rpow__ = (
-        _operator(name, reflected=True) for name in ("add", "sub", "mul", "truediv", "floordiv", "mod", "pow"))
-
-    def __contains__(self, item: object) -> bool:
-        return bool(_operator("contains")(self, item))
-
-    __and__ = __or__ = __rand__ = __ror__ = __invert__ = _unsupported("use &, | or ~ on a value", "Write `and`, `or` and `not`")
-    __len__ = _unsupported("take the length of a value", "Count in a step and return the number, or write `if items:`")
-    __str__ = __format__ = __fspath__ = _unsupported("format or print a value", "Pass the value to a step and build the string there")
-    __int__ = __float__ = __index__ = __round__ = _unsupported(
-        "use a value as a Python number", "Convert it in a step. For `range(n)`, return the list from a step and use tutti.each")
-    __hash__ = _unsupported("use a value as a dict key or in a set", "Use a list of pairs, `in [...]` with a list, or a step")
-    __call__ = _unsupported("call a method of a value", "Pass the value to a step and call the method there")
-    __setattr__ = __setitem__ = _unsupported("modify a value", "Return the modified value from a step")
+    __neg__, __pos__, __abs__, __invert__ = (_operator(name) for name in ("neg", "pos", "abs", "invert"))
+    __str__ = __format__ = __fspath__ = _unsupported("format a value here", "Use an f-string, or build the string in a step")
+    __int__ = __float__ = __index__ = _unsupported("use a value as a Python number here", "Pass it to a step")
+    __hash__ = _unsupported("use a value as a dict key or in a set here", "Use a list of pairs, a comprehension, or a step")
+    __setattr__ = __setitem__ = __delitem__ = _unsupported("modify a value", "Return the modified value from a step")
+    __reduce_ex__ = _unsupported("pickle a value", "Pass it to the step as an argument")
 
 
-def trace_is_none(value: object) -> Placeholder | bool:
-    if not isinstance(value, Placeholder):
-        return value is None
-    return Placeholder(Operation((value._expr,), "is_none"), value._serial)
+for _name in _OPERATORS:
+    _function = f"{_name}_" if _name in ("and", "or") else _name
+    setattr(Placeholder, f"__{_name}__", _operator(_function))
+    setattr(Placeholder, f"__r{_name}__", _operator(_function, reflected=True))
+
+
+class Spread(Placeholder):
+    """An entry of an ordinary container that stands for any number of entries. In a dict it is a key, and stands for pairs.
+
+    `_wrap` makes the expression for all of them from that of `_entries`."""
+
+    __slots__ = ("_entries", "_wrap")
+    exist: ClassVar[bool] = False  # Until the trace has made one, no container needs to be searched.
+    _entries: Any
+    _wrap: Callable[[Expr], Expr]
+
+    def __init__(self, entries: Any, wrap: Callable[[Expr], Expr] = lambda items: Splice((items,))) -> None:
+        Spread.exist = True
+        is_unknown = isinstance(entries, Placeholder) and isinstance(entries._expr, Unknown)
+        super().__init__(entries._expr if is_unknown else Unknown(
+            "the length of this list is known only when the workflow runs, so pass the whole list to a step, and use it there"))
+        object.__setattr__(self, "_entries", entries)
+        object.__setattr__(self, "_wrap", wrap)
+
+    def __hash__(self) -> int:  # type: ignore[override]
+        return id(self)
+
+    def __copy__(self) -> Placeholder:
+        return self
+
+
+def is_open(value: Any) -> bool:
+    """Whether this is an ordinary container whose length is known only when the workflow runs."""
+    if not Spread.exist:
+        return False
+    if isinstance(value, dict):
+        return Spread in map(type, value) or Spread in map(type, value.values())
+    return isinstance(value, (list, tuple, set, deque)) and Spread in map(type, value)
+
+
+def is_unknown(value: Any) -> bool:
+    return isinstance(value, Placeholder) or is_open(value)
+
+
+def is_tuple(value: Any) -> bool:
+    """Whether this is a placeholder with a known number of items."""
+    return isinstance(value, Placeholder) and value._expr.schema.kind in ("tuple", "namedtuple")

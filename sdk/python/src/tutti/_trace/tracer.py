@@ -2,24 +2,32 @@
 
 from __future__ import annotations
 
+import threading
 from collections import Counter
-from collections.abc import Hashable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from types import FrameType
-from typing import Any
+from typing import Any, cast
 
-from tutti._compile.sel import is_computable
-from tutti._trace.capture import capture
-from tutti._trace.expr import Expr, Gather, Operation, Output
-from tutti._trace.frames import call_position, calling_frames, error_at, error_here, format_location, user_location
+from tutti._api.active import active_tracer
+from tutti._trace.capture import capture, group_passes
+from tutti._trace.computable import can_fail, is_computable
+from tutti._trace.expr import Collection, Expr, Gather, Invocation, Item, Operation, Output, Splice, Unknown
+from tutti._trace.frames import call_position, calling_frames, error_at, error_here, format_location, is_user_file, user_location
 from tutti._trace.graph import Kind, Node
-from tutti._trace.source import is_inside_try, is_while_test
-from tutti._values.schema import BOOL, NONE, Schema
+from tutti._trace.placeholder import Placeholder, Spread
+from tutti._trace.recompile import is_rewritten
+from tutti._trace.shared import Shared
+from tutti._trace.source import branch_lines, enclosing_tries, is_while_test
+from tutti._values.schema import BOOL, NONE, Schema, optional
 from tutti.errors import DefinitionError
 
 CALLS_MAX = 10_000
-LEAVES_LOOP = "a value from inside a loop is used after the loop. Collect the values in a list, as in `[f(x) for x in tutti.each(xs)]`, " \
-              "and pass the whole list to a step or to another tutti.each"
+OPERATIONS = "tutti._runtime.operations"
+LEAVES_LOOP = "a value from inside a loop is used after the loop. Collect the values in a list, as in `[f(x) for x in tutti.each(xs)]`"
+OTHER_THREAD = "a step is called from a thread or a process pool, where it would run at the push. Call it directly: steps that do not " \
+               "depend on each other run in parallel, and so do the iterations of tutti.each"
+_CATCH_IN_STEP = "Catch the exception inside a step, or use retries=, skip_failed=, on_failure= or on_exit="
 
 
 @dataclass(frozen=True)
@@ -36,18 +44,23 @@ class Scope:
     loop: Node | None
     calls: list[Call] = field(default_factory=list)  # Including those in nested loops.
     barrier: Node | None = None  # The last call that all later calls wait for.
+    barrier_index: int = 0
     occurrences: dict[Hashable, int] = field(default_factory=dict)
     tests: Counter[Hashable] = field(default_factory=Counter)
     repetition: int = 0  # How often the latest test has been reached before, as in a plain `for` loop.
+    unchecked: dict[Hashable, Placeholder] = field(default_factory=dict)  # Expressions and loops that can fail, and that no step evaluates yet.
+    older: dict[int, Any] = field(default_factory=dict)  # The objects that are older than the loop, by their IDs.
 
 
 @dataclass
-class Shared:
-    """What the traces of all paths have in common."""
+class Manager:
+    """A `with` statement that the trace is in."""
 
-    nodes: dict[Hashable, Node] = field(default_factory=dict)
-    created_jobs: set[str] = field(default_factory=set)
-    called_jobs: set[str] = field(default_factory=set)
+    location: str
+    can_swallow: Callable[[], bool]
+    exits_on_failure: bool = False
+    has_calls: bool = False
+    is_exiting: bool = False
 
 
 class Tracer:
@@ -59,8 +72,16 @@ class Tracer:
         self.scopes = [Scope(None)]
         self.decisions: dict[Expr, bool] = {}
         self.decision_locations: list[str] = []
+        self.branches: list[tuple[FrameType, range]] = []  # The lines that run only because of a decision.
+        self.managers: list[Manager] = []
+        self.collecting: list[list[Any]] = []  # The lists that comprehensions are filling.
+        self.skipping: dict[Node, list[Expr]] = {}  # The items of the loops that leave out failed iterations.
+        self.effects: dict[str, str] = {}  # What the function has done outside the process, by location.
+        self.environment: dict[str, str | None] = {}  # The earlier values of the variables that it has set.
+        self.has_seed = False  # Whether it has seeded the module `random`.
         self.abandoned_loop: Node | None = None
         self.errors: list[DefinitionError] = []
+        self.thread = threading.get_ident()
         self._answers = answers
         self._root = root
         self._tested: dict[Expr, Expr] = {}
@@ -70,55 +91,133 @@ class Tracer:
     def open_loops(self) -> frozenset[Node]:
         return frozenset(scope.loop for scope in self.scopes if scope.loop)
 
-    def note_created_job(self) -> str:
-        self.shared.created_jobs.add(location := user_location())
-        return location
+    def frames(self) -> list[FrameType]:
+        """The user's frames in this trace, from the innermost."""
+        if threading.get_ident() != self.thread:
+            raise error_here(OTHER_THREAD)
+        return [frame for frame in calling_frames(self._root) if is_rewritten(frame.f_code) or is_user_file(frame.f_code.co_filename)
+                or frame.f_code.co_filename == "<string>" or frame.f_back is self._root]
+
+    def warn(self, message: str, location: str = "") -> None:
+        self.shared.warnings[location or user_location(), message] = None
+
+    def spread(self, loop: Node, entries: Any, key: Hashable = None, items: tuple[Expr, ...] = ()) -> Spread:
+        """Stands for the `entries` of all iterations. `items` is what an inline loop goes over."""
+
+        def wrap(body: Expr) -> Expr:
+            assert isinstance(body, Collection)
+            schemas = [part.schema.args[0] if isinstance(part, Splice) else part.schema for part in body.parts]
+            item = self.shared.common_type((loop, key or user_location()), schemas)
+            return Gather((body, *items), loop, optional(item) if loop.options.get("fill_failed") else item)
+
+        return Spread(entries, wrap)
+
+    def expression(self, value: Any) -> Expr:
+        if self.shared.program.without_source:
+            return capture(value, group_passes(self.open_loops, self.passes, self.spread))
+        return capture(value)
 
     def capture(self, value: Any, location: str = "") -> Expr:
-        expr = capture(value, self.open_loops, self.passes)
-        if not expr.loops() <= self.open_loops:
-            raise error_at(LEAVES_LOOP, location or user_location())
+        """An expression that a step at this point can evaluate."""
+        expr = self.expression(value)
+        problem = next((part.problem for part in expr.walk() if isinstance(part, Unknown)), "")
+        if problem or not expr.loops() <= self.open_loops:
+            raise error_at(problem or LEAVES_LOOP, location or user_location())
         return expr
+
+    def operation(self, name: str, operands: Iterable[Any], key: str = "") -> Placeholder:
+        return self._computed(Operation(tuple(map(self.expression, operands)), name, key))
+
+    def invoke(self, function: str, args: Sequence[Any], kwargs: Mapping[str, Any] | None = None, schema: Schema | None = None) -> Placeholder:
+        return self._computed(Invocation((self.expression(tuple(args)), self.expression(dict(kwargs or {}))), function, schema))
+
+    def _computed(self, expr: Expr) -> Placeholder:
+        if unknown := next((part for part in expr.walk() if isinstance(part, Unknown)), None):
+            return Placeholder(unknown)
+        if can_fail(expr) and expr.loops() <= self.open_loops:
+            self._check_handlers("an operation on a value that is known only when the workflow runs", is_step=False)
+            self.scopes[-1].unchecked[expr] = Placeholder(expr)
+        return Placeholder(expr)
+
+    def forget(self, expr: Expr) -> None:
+        """Notes that something evaluates the expression, so that its failure is not lost."""
+        if unchecked := self.scopes[-1].unchecked:
+            for part in expr.walk():
+                unchecked.pop(part.loop if isinstance(part, Gather) else part, None)
+
+    def check_expressions(self) -> None:
+        """In a plain call, an expression fails where it stands. A step evaluates those that no step has needed so far."""
+        unchecked, self.scopes[-1].unchecked = self.scopes[-1].unchecked, {}
+        if unchecked:
+            value = Invocation((self.capture(tuple(unchecked.values())), Collection((), "dict")), f"{OPERATIONS}:discard", NONE)
+            self.add("evaluate", "check", {"value": value}).is_named_last = True
 
     def check_loops(self) -> None:
         if self.abandoned_loop:
-            raise error_at("this loop is left early. Its iterations run in parallel, so `break`, `return`, zip() and next() cannot "
-                                  "end it. Use `if` or `continue` in the loop, or tutti.repeat", self.abandoned_loop.location)
+            raise error_at("this loop is left early. Its iterations are independent, so `break`, `return` and next() cannot end it. "
+                           "Use `if` or `continue` in the loop, or tutti.repeat", self.abandoned_loop.location)
 
-    def add(self, kind: Kind, name: str, args: Mapping[str, Expr], *, schema: Schema = NONE, target: Any = None,
-            options: Mapping[str, Any] | None = None, after: Iterable[Any] = (), identity: Hashable = None, ordered: bool = False,
-            after_all: bool = False) -> Node:
-        """Records a call. `identity` tells apart different targets with the same name that are called from the same place."""
+    def _check_handlers(self, what: str, is_step: bool) -> None:
+        for frame in self.frames():
+            if any(is_step or has_handlers for has_handlers in enclosing_tries(frame)):
+                raise error_at(f"`try` cannot catch the failure of {what}. {_CATCH_IN_STEP}",
+                               format_location(frame.f_code.co_filename, frame.f_lineno))
+        for manager in self.managers:
+            if not manager.is_exiting and manager.can_swallow():
+                raise error_at(f"this context manager cannot catch the failure of {what}. {_CATCH_IN_STEP}", manager.location)
+            if is_step and manager.is_exiting and manager.exits_on_failure and manager.has_calls:
+                raise error_at("this context manager calls a step when it exits, which would not run after a failure in the block. "
+                               "Give that step to the workflow as on_exit=", manager.location)
+            manager.has_calls |= not manager.is_exiting
+
+    def node(self, kind: Kind, name: str, identity: Hashable, **fields: Any) -> Node:
+        """The node of this call, which other paths share. `identity` tells apart different calls from the same place."""
         self.check_loops()
-        frames = calling_frames(self._root)
-        if frame := next(filter(is_inside_try, frames), None):
-            raise error_at("`try` cannot catch the failure of a step, which runs later. Catch the exception inside the step, or use "
-                                  "retries=, skip_failed= or on_failure=", format_location(frame.f_code.co_filename, frame.f_lineno))
         scope = self.scopes[-1]
-        site = (scope.loop, tuple((frame.f_code, call_position(frame.f_code, frame.f_lasti)) for frame in frames), kind, name, identity,
-                tuple(args), repr(options))
+        stack = tuple((frame.f_code, call_position(frame.f_code, frame.f_lasti)) for frame in self.frames())
+        path = [decision for decision in self.decisions.items() if self.shared.separates_branches and decision[0].loops() <= self.open_loops]
+        site = (scope.loop, stack, kind, name, identity, repr(fields.get("options")), tuple(path))
         occurrence = max(scope.occurrences.get(site, 0), scope.repetition)
         scope.occurrences[site] = occurrence + 1
-        node = self.shared.nodes.setdefault((site, occurrence), Node(kind, name, scope.loop, user_location(), schema, target, dict(options or {})))
-        upstream = {call.node for call in scope.calls} if after_all else {scope.barrier} if scope.barrier else set()
-        for expr in capture(list(after), self.open_loops, self.passes).walk():
-            upstream |= {expr.node} if isinstance(expr, Output) else {expr.loop} if isinstance(expr, Gather) else set()
+        return self.shared.nodes.setdefault((site, occurrence), Node(kind, name, scope.loop, user_location(), **fields))
+
+    def add(self, kind: Kind, name: str, args: Mapping[str, Expr], *, after: Iterable[Any] = (), identity: Hashable = None,
+            ordered: bool = False, after_all: bool = False, **fields: Any) -> Node:
+        node = self.node(kind, name, (identity, tuple(args)), **fields)
+        self.record(node, args, after, ordered, after_all)
+        return node
+
+    def record(self, node: Node, args: Mapping[str, Expr], after: Iterable[Any] = (), ordered: bool = False, after_all: bool = False) -> None:
+        """With `after_all`, the call waits for all earlier ones. With `ordered`, all later ones also wait for it."""
+        if node.kind not in ("evaluate", "value"):
+            self._check_handlers("a step, which runs later", is_step=True)
+        for loop in self.open_loops:
+            if loop.is_inline or (ordered and not loop.has_effects):
+                loop.is_inline, self.shared.has_learned = False, True
+                loop.has_effects |= ordered
+        for expr in args.values():
+            self.forget(expr)
+        if ordered or after_all:
+            self.check_expressions()
+        scope = self.scopes[-1]
+        upstream = {call.node for call in scope.calls[scope.barrier_index:]} if ordered or after_all else {scope.barrier} if scope.barrier else set()
+        for expr in self.expression(list(after)).walk() if after else ():
+            upstream |= {expr.node} if isinstance(expr, Output) else {expr.loop} if isinstance(expr, Gather) and not expr.loop.is_inline else set()
+        if ordered:
+            scope.barrier, scope.barrier_index = node, len(scope.calls)
         scope.calls.append(Call(node, tuple(args.items()), frozenset(upstream)))
         if len(scope.calls) > CALLS_MAX:
             raise error_here(f"the workflow calls more than {CALLS_MAX} steps. Use tutti.each or tutti.repeat, which are one step each")
-        if ordered:
-            scope.barrier = node
-        return node
 
     def decide(self, expr: Expr) -> bool:
         """Forks the trace."""
         self.check_loops()
-        frames = calling_frames(self._root)
+        frames = self.frames()
         self._test_count += 1
         if self._test_count > CALLS_MAX or any(map(is_while_test, frames)):
             raise error_here("`while` cannot test a value that is known only when the workflow runs. Use tutti.repeat(step, state, until=...)")
-        if not expr.loops() <= self.open_loops:
-            raise error_here(LEAVES_LOOP)
+        self.capture(Placeholder(expr))
+        self.branches += [(frame, branch_lines(frame)) for frame in frames]
         scope = self.scopes[-1]
         site = tuple((frame.f_code, frame.f_lasti) for frame in frames)
         scope.repetition = scope.tests[site]
@@ -126,10 +225,12 @@ class Tracer:
         condition = expr if expr.schema == BOOL else Operation((expr,), "truth")
         # As one decision, `a == b` and `a != b` give no path on which both are false.
         if isinstance(condition, Operation) and condition.name == "ne":
+            self.forget(condition)
             return not self._answer(Operation(condition.parts, "eq"))
         return self._answer(condition)
 
     def _answer(self, condition: Expr) -> bool:
+        self.forget(condition)
         if not is_computable(condition):
             condition = self._evaluated(condition)
         if condition not in self.decisions:
@@ -140,8 +241,18 @@ class Tracer:
 
     def _evaluated(self, condition: Expr) -> Expr:
         """A step evaluates the condition, once for each iteration of the loops that it is tested in."""
-        known = self._tested.get(condition)
-        if not isinstance(known, Output) or not any(call.node is known.node and call.node.parent is scope.loop
-                                                    for scope in self.scopes for call in scope.calls):
-            self._tested[condition] = Output(self.add("evaluate", "condition", {"value": condition}, schema=BOOL))
-        return self._tested[condition]
+        known, loop = self._tested.get(condition), self.scopes[-1].loop
+        if isinstance(known, Output) and any(call.node is known.node and call.node.parent is scope.loop
+                                             for scope in self.scopes for call in scope.calls):
+            return known
+        if loop and loop.is_inline:
+            self.scopes[-1].unchecked.update({None: Placeholder(condition)} if any(map(can_fail, condition.walk())) else {})
+            return Operation((condition, Item(loop, 0)), "within")
+        node = self.add("evaluate", "condition", {"value": condition}, schema=BOOL)
+        node.is_named_last = is_computable(condition, exact=False)
+        self._tested[condition] = Output(node)
+        return Output(node)
+
+
+def current_tracer() -> Tracer | None:
+    return cast(Tracer | None, active_tracer.get())

@@ -30,17 +30,26 @@ def _importable_module(target: Any) -> str | None:
     if "<" in target.__qualname__ or not path or not os.path.isfile(path):
         return None
     found: Any = module
-    for part in target.__qualname__.split("."):
+    for part in _attribute_name(target).split("."):
         found = getattr(found, part, None)
     if found is not target and getattr(found, "__wrapped__", None) is not target:
         return None
     return module_of_file(path)[1] if target.__module__ in ("__main__", "__mp_main__") else str(target.__module__)
 
 
+def _attribute_name(target: Any) -> str:
+    """A class may have another name in its module, as after `Output = NamedTuple("OP", ...)`."""
+    name: str = target.__qualname__
+    attributes = getattr(sys.modules.get(target.__module__), "__dict__", {})
+    if isinstance(target, type) and "." not in name and name not in attributes:
+        return next((key for key, value in attributes.items() if value is target), name)
+    return name
+
+
 def name_of(target: Any) -> str:
     module = _importable_module(target)
     if module is not None:
-        name = f"{module}:{target.__qualname__}"
+        name = f"{module}:{_attribute_name(target)}"
     else:
         base = name = f"{PICKLED_MODULE}:{target.__name__.strip('<>')}"
         count = 1

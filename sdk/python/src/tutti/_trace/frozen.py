@@ -1,0 +1,114 @@
+"""Copies of functions and objects as they are when a step is called."""
+
+from __future__ import annotations
+
+import base64
+import importlib
+import io
+import pickle
+from collections.abc import Callable
+from types import CodeType, FunctionType
+from typing import Any
+
+from tutti._trace.digest import value_digest
+from tutti._trace.expr import Expr, Pickled
+from tutti._trace.frames import error_here
+from tutti._trace.heap import walk
+from tutti._trace.ownership import is_importable, is_own_class, is_own_function
+from tutti._trace.placeholder import Placeholder, is_unknown
+from tutti._trace.recompile import original
+from tutti._values.names import name_of
+from tutti._values.schema import Schema
+from tutti.errors import DefinitionError
+
+_OBJECT_BYTES_MAX = 64 * 1024
+_PROTOCOL = 4
+
+
+def dumps(value: Any) -> bytes:
+    """Pickles with cloudpickle, which raises ImportError if it is missing. Functions get their code as it was written."""
+    cloudpickle = importlib.import_module("cloudpickle")
+
+    class Pickler(cloudpickle.CloudPickler):  # type: ignore[name-defined,misc]
+        def reducer_override(self, target: Any) -> Any:
+            if isinstance(target, CodeType) and original(target) is not target:
+                return self.dispatch_table[CodeType](original(target))
+            return super().reducer_override(target)
+
+    buffer = io.BytesIO()
+    Pickler(buffer).dump(value)
+    return buffer.getvalue()
+
+
+class FrozenFunction:
+    """Stands for a function that cannot be imported. Unpickling it gives the function with the variables that it had at the call."""
+
+    def __init__(self, function: Callable[..., Any]) -> None:
+        self.__wrapped__, self.__module__ = function, function.__module__
+        self.variables = value_digest(function, dumps, with_code=False)
+        self._pickle: bytes | Exception
+        try:
+            self._pickle = dumps(function)
+        except Exception as error:  # A definition without a bundle needs no pickle.
+            self._pickle = error
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self.__wrapped__, name)
+
+    def __reduce_ex__(self, protocol: object) -> tuple[Any, ...]:
+        if isinstance(self._pickle, Exception):
+            raise self._pickle
+        return pickle.loads, (self._pickle,)
+
+
+# An unchanged function gets the same copy, and so the same name, in each trace and each push.
+_frozen: dict[tuple[str, str], FrozenFunction] = {}
+
+
+def freeze(function: Callable[..., Any]) -> Any:
+    if is_importable(function):
+        return function
+    for route, value in walk([function], into_steps=True, skip=lambda value: isinstance(value, (FunctionType, type)) and is_importable(value)):
+        if isinstance(value, Placeholder):
+            raise error_here(f"{function.__name__} uses the variable {route[1]} of the workflow function, whose value is known only when "
+                             "the workflow runs. Pass it as an argument")
+    key = (function.__module__, value_digest(function, dumps))
+    if key not in _frozen or isinstance(_frozen[key]._pickle, Exception):
+        _frozen[key] = FrozenFunction(function)
+    return _frozen[key]
+
+
+class _ObjectPickler(pickle.Pickler):
+    """Leaves out placeholders, and the user's classes and functions, which a step finds by name."""
+
+    def __init__(self, buffer: io.BytesIO) -> None:
+        super().__init__(buffer, _PROTOCOL)
+        self.parts: list[Any] = []
+        self.names: list[str] = []
+
+    def persistent_id(self, value: Any) -> int | str | None:
+        if is_unknown(value):
+            self.parts.append(value)
+            return len(self.parts) - 1
+        if isinstance(value, FunctionType) and is_own_function(value):
+            self.names.append(name_of(freeze(value)))
+        elif isinstance(value, type) and is_own_class(value):
+            self.names.append(name_of(value))
+        else:
+            return None
+        return self.names[-1]
+
+
+def pickled(value: Any, schema: Schema, capture: Callable[[Any], Expr]) -> Pickled:
+    buffer = io.BytesIO()
+    pickler = _ObjectPickler(buffer)
+    try:
+        pickler.dump(value)
+        if buffer.tell() > _OBJECT_BYTES_MAX:
+            raise ValueError(f"it has more than {_OBJECT_BYTES_MAX // 1024} KiB")
+    except DefinitionError:
+        raise
+    except Exception as error:
+        raise error_here(f"cannot pass this {type(value).__name__} to a step: {error}. Create the value in a step") from None
+    return Pickled(tuple(map(capture, pickler.parts)), value_digest(value), schema, base64.b64encode(buffer.getvalue()).decode(),
+                   tuple(pickler.names))

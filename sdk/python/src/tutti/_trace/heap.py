@@ -1,0 +1,207 @@
+"""The variables and containers that the user's code can reach, and the changes to them."""
+
+from __future__ import annotations
+
+import contextlib
+import copy
+import functools
+import operator
+import sys
+import types
+from collections import deque
+from collections.abc import Callable, Hashable, Iterable, Iterator, KeysView, MappingView
+from typing import Any
+
+from tutti._api.configurable import Configurable
+from tutti._trace.expr import Expr
+from tutti._trace.ownership import global_names, is_own_class, is_own_function, is_own_module, used_names
+from tutti._trace.placeholder import Placeholder, Spread
+
+Route = tuple[Hashable, ...]
+ATOMS = frozenset({type(None), bool, int, float, complex, str, bytes, range})
+MISSING: Any = object()
+_SEARCHED_ITEMS_MAX = 2000  # A larger container is a table of data. Changes to it are noticed, but not those inside its items.
+
+
+class Place:
+    """Something that can change, with the keys and values that it had when it was found. A list or a set has no keys."""
+
+    def __init__(self, target: Any) -> None:
+        self.target = target
+        self.identity: Hashable = id(target)
+        self.keys, self.values = self.read()
+
+    def read(self) -> tuple[list[Any], list[Any]]:
+        return (list(self.target), list(self.target.values())) if isinstance(self.target, dict) else ([], list(self.target))
+
+    def write(self, key: Any, value: Any) -> None:
+        (dict if isinstance(self.target, dict) else list).__setitem__(self.target, key, value)
+
+    def reset(self, keys: list[Any], values: list[Any]) -> None:
+        self.target.clear()
+        if isinstance(self.target, dict):
+            for key, value in zip(keys, values, strict=True):
+                self.target[key] = value
+        else:
+            (self.target.update if isinstance(self.target, set) else self.target.extend)(values)
+
+    def again(self) -> Place:
+        """The same place, with its current content."""
+        place = copy.copy(self)
+        place.keys, place.values = self.read()
+        return place
+
+    def has_changed(self) -> bool:
+        keys, values = self.read()
+        return len(values) != len(self.values) or not all(map(operator.is_, keys + values, self.keys + self.values))
+
+
+class Variable(Place):
+    """A local or global variable, a cell or an attribute. Its value is MISSING while it is unbound."""
+
+    def __init__(self, owner: Any, name: str) -> None:
+        self.name = name
+        super().__init__(owner)
+        self.identity = (id(owner), name)
+
+    def read(self) -> tuple[list[Any], list[Any]]:
+        owner = self.target
+        if isinstance(owner, (types.FrameType, dict, type)):
+            namespace = owner.f_locals if isinstance(owner, types.FrameType) else owner if isinstance(owner, dict) else vars(owner)
+            return [], [namespace.get(self.name, MISSING)]
+        try:
+            return [], [object.__getattribute__(owner, self.name)]
+        except (AttributeError, ValueError):
+            return [], [MISSING]
+
+    def write(self, key: Any, value: Any) -> None:
+        owner = self.target
+        if isinstance(owner, types.FrameType):
+            owner.f_locals[self.name] = value
+            if sys.version_info < (3, 13):
+                import ctypes
+
+                ctypes.pythonapi.PyFrame_LocalsToFast(ctypes.py_object(owner), ctypes.c_int(0))
+        elif isinstance(owner, dict):
+            owner.pop(self.name, None) if value is MISSING else owner.update({self.name: value})
+        else:
+            base = type if isinstance(owner, type) else object
+            base.__delattr__(owner, self.name) if value is MISSING else base.__setattr__(owner, self.name, value)
+
+    def reset(self, keys: list[Any], values: list[Any]) -> None:
+        self.write(0, values[0])
+
+
+def is_record(value: Any) -> bool:
+    """Whether the attributes of the object belong to the user."""
+    cls = type(value)
+    return cls is types.SimpleNamespace or hasattr(cls, "__dataclass_fields__") or hasattr(cls, "__pydantic_fields__") or is_own_class(cls)
+
+
+def _slots(value: Any) -> list[str]:
+    return [name for cls in type(value).__mro__ if is_own_class(cls) for name, member in vars(cls).items()
+            if isinstance(member, types.MemberDescriptorType)]
+
+
+def contents(value: Any) -> Iterable[Any]:
+    """The data in a container or a record."""
+    if isinstance(value, slice):
+        return value.start, value.stop, value.step
+    items: list[Any] = [*value, *value.values()] if isinstance(value, dict) else []
+    if isinstance(value, (list, tuple, set, frozenset, deque, MappingView, KeysView)):
+        items += value  # type: ignore[arg-type]
+    if not isinstance(value, type) and is_record(value):
+        items += [*getattr(value, "__dict__", {}).values(), *(getattr(value, name, None) for name in _slots(value))]
+    return items
+
+
+def placeholders_in(value: Any) -> Iterator[Placeholder]:
+    pending, seen = [value], {}
+    while pending:
+        item = pending.pop()
+        if isinstance(item, Placeholder):
+            yield item
+        elif type(item) not in ATOMS and id(item) not in seen:
+            seen[id(item)] = item
+            pending += contents(item)
+
+
+def has_placeholders(value: Any) -> bool:
+    return any(True for _ in placeholders_in(value))
+
+
+def global_variables(code: types.CodeType, own_globals: dict[str, Any]) -> list[Variable]:
+    """The globals that a function names, also those in the user's other modules."""
+    names, own = used_names(code), global_names(code)
+    namespaces, variables = [own_globals], []
+    for namespace in namespaces:
+        found = [Variable(namespace, name) for name in names if (name in own if namespace is own_globals else name in namespace)]
+        modules = [vars(value) for variable in found if isinstance(value := variable.values[0], types.ModuleType) and is_own_module(value)]
+        namespaces += [module for module in modules if not any(module is known for known in namespaces)]
+        variables += found
+    return variables
+
+
+def _named(variables: list[Variable]) -> Iterator[tuple[Hashable, Any]]:
+    """Variables of different modules may have the same name."""
+    for variable in variables:
+        is_own = variable.target is variables[0].target
+        yield variable.name if is_own else f"{variable.target.get('__name__')}.{variable.name}", variable
+
+
+def _parts(value: Any, into_steps: bool) -> Iterator[tuple[Hashable, Any]]:
+    """Places, and other objects that lead to places."""
+    if isinstance(value, Place):
+        keys = [key if type(key) in ATOMS else index for index, key in enumerate(value.keys)] or range(len(value.values))
+        yield from () if isinstance(value.target, set) or len(keys) > _SEARCHED_ITEMS_MAX else zip(keys, value.values, strict=True)
+        yield from ((("key", index), key) for index, key in enumerate(value.keys) if type(key) is Spread)
+    elif isinstance(value, Placeholder):
+        yield ("entries", value._entries) if isinstance(value, Spread) else ("value", Variable(value, "_expr"))
+    elif isinstance(value, Configurable):
+        yield "self", getattr(value, "_bound", None)
+        yield "function", getattr(value, "function", None) if into_steps else None
+    elif isinstance(value, types.FrameType):
+        code = value.f_code
+        yield from ((name, Variable(value, name)) for name in (*code.co_varnames, *code.co_cellvars, *code.co_freevars))
+        yield from _named(global_variables(code, value.f_globals))
+    elif isinstance(value, types.FunctionType):
+        yield "wrapped", getattr(value, "__wrapped__", None)
+        if is_own_function(value):
+            cells = zip(value.__code__.co_freevars, value.__closure__ or (), strict=True)
+            yield from ((name, Variable(cell, "cell_contents")) for name, cell in cells)
+            yield from _named(global_variables(value.__code__, value.__globals__))
+            yield "defaults", (value.__defaults__, value.__kwdefaults__)
+            yield "attributes", vars(value)
+    elif isinstance(value, type):
+        for cls in filter(is_own_class, value.__mro__):
+            yield from ((name, Variable(cls, name)) for name, member in list(vars(cls).items()) if name[:2] != "__" or callable(member))
+    elif isinstance(value, (types.MethodType, types.BuiltinMethodType, classmethod, staticmethod, property, functools.partial,
+                            functools.cached_property, functools._lru_cache_wrapper)):
+        yield from ((name, getattr(value, name, None)) for name in ("__self__", "__func__", "__wrapped__", "fget", "fset", "func", "args"))
+    else:
+        yield from _data_parts(value)
+
+
+def _data_parts(value: Any) -> Iterator[tuple[Hashable, Any]]:
+    if isinstance(value, (list, dict, set, deque)):
+        yield "items", Place(value)
+    elif isinstance(value, tuple):
+        yield from enumerate(value)
+    if not isinstance(value, (Expr, types.ModuleType)) and is_record(value):
+        with contextlib.suppress(TypeError):
+            yield "attributes", vars(value)
+        yield from ((name, Variable(value, name)) for name in _slots(value))
+        yield "class", type(value)
+
+
+def walk(roots: Iterable[Any], into_steps: bool = False, skip: Callable[[Any], bool] | None = None) -> Iterator[tuple[Route, Any]]:
+    """Each place and object once, with the keys that lead to it. In equal states, the routes are equal."""
+    pending: deque[tuple[Route, Any]] = deque(((index,), root) for index, root in enumerate(roots))
+    seen: dict[Hashable, Any] = {}
+    while pending:
+        route, value = pending.popleft()
+        identity = ("place", value.identity) if isinstance(value, Place) else id(value)
+        if identity not in seen and not (skip and skip(value)):
+            seen[identity] = value
+            yield route, value
+            pending += (((*route, key), part) for key, part in _parts(value, into_steps) if type(part) not in ATOMS and part is not MISSING)

@@ -1,0 +1,259 @@
+"""What rewritten code calls in place of Python's operations. Without placeholders, or outside a trace, each does what Python does."""
+
+from __future__ import annotations
+
+import enum
+import functools
+import operator
+from collections import deque
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from tutti._trace import builtin_calls, library
+from tutti._trace.expr import Invocation, Unknown
+from tutti._trace.frames import error_here
+from tutti._trace.heap import contents, has_placeholders
+from tutti._trace.loops import collect, loop_over
+from tutti._trace.managers import Managed
+from tutti._trace.ownership import is_own_class
+from tutti._trace.placeholder import UNKNOWN, Placeholder, Spread, is_open, is_tuple, is_unknown
+from tutti._trace.result_types import item_schema
+from tutti._trace.tracer import OPERATIONS, Tracer, current_tracer
+from tutti._values.schema import STR, Schema, list_of
+
+_CONVERSIONS: dict[int, Callable[[Any], str]] = {ord("s"): str, ord("r"): repr, ord("a"): ascii}
+_MAY_BE_NONE = frozenset({"any", "optional", "none", "pickle"})
+_MUTABLE_KINDS = frozenset({"list", "set", "dict", "typeddict", "pandas", "numpy", "pickle", "any", "optional"})
+
+
+def prepare(function: Any, /, *args: Any, **kwargs: Any) -> Callable[[], Any]:
+    tracer = current_tracer()
+    return library.prepare(tracer, function, args, kwargs) if tracer else functools.partial(function, *args, **kwargs)
+
+
+def lift(value: Any) -> Any:
+    """Precedes each test for truth."""
+    return builtin_calls.lift(tracer, value) if (tracer := current_tracer()) else value
+
+
+def entries(value: Any) -> Any:
+    return builtin_calls.entries(tracer, value) if (tracer := current_tracer()) else value
+
+
+def managed(manager: Any) -> Any:
+    return Managed(tracer, manager) if (tracer := current_tracer()) else manager
+
+
+def iterate(value: Any, shape: Any) -> Any:
+    items = loop_over(tracer, value) if (tracer := current_tracer()) else value
+    return items if shape is None else map(functools.partial(unpack, shape=shape), items)
+
+
+def comprehension(kind: str, items: Iterator[Any]) -> Any:
+    tracer = current_tracer()
+    values = collect(tracer, items) if tracer else list(items)
+    return values if kind == "list" else builtin_calls.mapping(values) if kind == "dict" else prepare(set, values)()
+
+
+def unpack(value: Any, shape: tuple[Any, ...]) -> Any:
+    """The value to assign to several targets."""
+    tracer = current_tracer()
+    if tracer is None:
+        return value
+    star = shape.index("*") if "*" in shape else None
+    value = collect(tracer, value) if isinstance(value, Iterator) else value
+    if is_unknown(value) and not is_tuple(value):
+        item = item_schema(tracer.expression(value).schema)
+        schema = Schema("tuple", tuple(list_of(item) if target == "*" else item for target in shape))
+        parts = tracer.invoke(f"{OPERATIONS}:unpack", (value, len(shape), star), None, schema)
+        value = [Spread(parts[index]) if target == "*" else parts[index] for index, target in enumerate(shape)]
+    if not any(isinstance(target, tuple) for target in shape) or len(values := list(value)) < len(shape) - (star is not None):
+        return value
+    for index, target in enumerate(shape):
+        if isinstance(target, tuple):
+            position = index if star is None or index < star else index - len(shape)
+            values[position] = unpack(values[position], target)
+    return values
+
+
+def _defines(value: Any, name: str) -> bool:
+    """Whether the operator is the user's code, which is traced."""
+    return any(is_own_class(cls) and f"__{name.rstrip('_')}__" in vars(cls) for cls in type(value).__mro__)
+
+
+def binary(name: str, left: Any, right: Any) -> Any:
+    tracer = current_tracer()
+    is_concatenation = name == "add" and isinstance(left, (list, tuple)) and isinstance(right, (list, tuple))
+    is_deferred = is_unknown(left) or is_unknown(right) or (isinstance(left, (str, bytes)) and has_placeholders(right))
+    if tracer and is_deferred and not is_concatenation and not _defines(left, name):
+        return tracer.operation(name, (left, right))
+    return getattr(operator, name)(left, right)
+
+
+def _check_change(target: Any) -> None:
+    """A loop notices changes only to built-in containers and to the user's objects."""
+    tracer = current_tracer()
+    if tracer and not isinstance(target, (list, dict, set, deque, Placeholder)) and not is_own_class(type(target)) \
+            and any(id(target) in scope.older for scope in tracer.scopes):
+        raise error_here(f"this {type(target).__name__} is older than the loop, whose iterations are independent and cannot change it. "
+                         "Collect the values in a list")
+
+
+def in_place(name: str, left: Any, right: Any) -> Any:
+    tracer, method = current_tracer(), f"i{name.rstrip('_')}"
+    if tracer and isinstance(left, list) and name == "add":
+        right = entries(right)
+    elif tracer and isinstance(left, Placeholder):
+        return _change(tracer, name, left, right)
+    elif tracer and not _defines(left, method):
+        if not hasattr(left, f"__{method}__"):
+            return binary(name, left, right)
+        _check_change(left)
+        if is_unknown(left) or is_unknown(right):
+            raise error_here(f"cannot change this {type(left).__name__} in place: {UNKNOWN}. Assign the result instead, as in `a = a | b`")
+    return getattr(operator, method)(left, right)
+
+
+def _change(tracer: Tracer, name: str, left: Placeholder, right: Any) -> Placeholder:
+    """`+=` changes a list for all variables that refer to it."""
+    kind, other = left._expr.schema.kind, tracer.expression(right).schema
+    if kind not in _MUTABLE_KINDS or (kind in ("any", "optional") and other.is_scalar):
+        return tracer.operation(name, (left, right))
+    if (name, kind, other.kind) == ("add", "list", "list"):
+        result = changed = tracer.operation(name, (left, right))
+    else:
+        result = tracer.invoke(f"{OPERATIONS}:in_place", (name, left, right))
+        changed = tracer.invoke(f"{OPERATIONS}:after_in_place", (name, left, result))
+        tracer.scopes[-1].unchecked.pop(changed._expr, None)
+    object.__setattr__(left, "_expr", changed._expr)
+    owner = left._owner
+    while owner is not None and (kind != "any" or other.kind == "list"):
+        object.__setattr__(owner, "_expr", Unknown("a part of this value was changed in place. Write `a = a + b` instead of `a += b`"))
+        owner = owner._owner
+    return left if result is changed else result
+
+
+def _is_identical(tracer: Tracer, left: Any, right: Any) -> Any:
+    value, other = (left, right) if isinstance(left, Placeholder) else (right, left)
+    if other is None:
+        return tracer.operation("is_none", (value,)) if value._expr.schema.kind in _MAY_BE_NONE else False
+    if isinstance(other, (bool, enum.Enum, type)):
+        return tracer.operation("is_", (value, other))
+    if type(other) is object or other is Ellipsis or other is value:
+        return other is value
+    raise error_here(f"`is` can compare a value only with None, True, False, an enum member or a class: {UNKNOWN}. Write `==`")
+
+
+def _contains(tracer: Tracer, container: Any, item: Any) -> bool:
+    container = collect(tracer, container) if isinstance(container, Iterator) and has_placeholders(item) else container
+    if isinstance(container, Iterator):
+        return bool(prepare(any, (Side(entry, "") < Side(item, "eq") for entry in container))())
+    is_searchable = isinstance(container, (list, tuple)) and not builtin_calls.has_open_parts((container, item))
+    if is_searchable or _defines(container, "contains") or not (is_unknown(container) or has_placeholders(item)):
+        return item in container
+    return bool(tracer.operation("contains", (list(container) if isinstance(container, dict) and not is_open(container) else container, item)))
+
+
+class Side:
+    """An operand of a comparison, with the operator before it."""
+
+    def __init__(self, value: Any, name: str) -> None:
+        self.value, self.name = value, name
+
+    def __lt__(self, other: Side) -> Any:
+        left, right, name, tracer = self.value, other.value, other.name, current_tracer()
+        has_placeholder = isinstance(left, Placeholder) or isinstance(right, Placeholder)
+        if name in ("is", "is not"):
+            result = _is_identical(tracer, left, right) if tracer and has_placeholder else left is right
+            return result if name == "is" else not result
+        if name in ("in", "not in"):
+            return (_contains(tracer, right, left) if tracer else left in right) == (name == "in")
+        if tracer and (has_placeholder or builtin_calls.has_open_parts((left, right))) and not _defines(left, name):
+            return tracer.operation(name, (left, right))
+        return getattr(operator, name)(left, right)
+
+
+class Items:
+    """The target of a subscript."""
+
+    def __init__(self, target: Any) -> None:
+        self._target = target
+
+    def _is_known(self, key: Any, method: str) -> bool:
+        target = self._target
+        if current_tracer() is None or isinstance(target, Placeholder) or _defines(target, method):
+            return True
+        if has_placeholders(key):
+            return False
+        if isinstance(target, dict):
+            return not Spread.exist or Spread not in map(type, target)
+        return not is_open(target) or (type(key) is int and key >= 0 and not isinstance(target, deque) and not is_open(target[:key + 1]))
+
+    def __getitem__(self, key: Any) -> Any:
+        tracer, target = current_tracer(), self._target
+        if tracer is None or self._is_known(key, "getitem"):
+            return target[key]
+        if type(target) not in (list, tuple, dict, str, bytes, range):
+            raise error_here(f"cannot index a {type(target).__name__} here: {UNKNOWN}. Pass both to a step")
+        return Placeholder(tracer.expression(target))[key]
+
+    def __setitem__(self, key: Any, value: Any) -> None:
+        _check_change(self._target)
+        if self._is_known(key, "setitem"):
+            self._target[key] = entries(value) if isinstance(key, slice) and isinstance(self._target, list) else value
+        elif type(self._target) is dict:
+            self._target[Spread([(key, value)])] = None
+        else:
+            raise error_here(f"cannot assign to this item: its position {UNKNOWN.removeprefix('this value ')}. Append to a list, or use a step")
+
+    def __delitem__(self, key: Any) -> None:
+        _check_change(self._target)
+        if not self._is_known(key, "delitem"):
+            raise error_here(f"cannot delete this item: its position {UNKNOWN.removeprefix('this value ')}. Filter with a comprehension")
+        del self._target[key]
+
+
+class _Key:
+    def __getitem__(self, key: Any) -> Any:
+        return key
+
+
+KEY = _Key()
+
+
+def internals(value: Any, name: str) -> Any:
+    """Precedes the access to an attribute that starts with an underscore."""
+    tracer = current_tracer()
+    if tracer is None or not isinstance(value, Placeholder):
+        return value
+    if name == "__class__" or (name == "__name__" and isinstance(value._expr, Invocation)):
+        result = tracer.invoke("builtins:getattr", (value, name))
+        return type("Attribute", (), {name: property(lambda _: result)})()
+    raise error_here(f"cannot read the attribute {name}: {UNKNOWN}. Read it in a step")
+
+
+def subject(value: Any, depth: int) -> Any:
+    """The subject of `match`, whose patterns examine `depth` levels of it with more than `==`."""
+    level = [value]
+    for _ in range(depth):
+        if any(map(is_unknown, level)):
+            raise error_here(f"`match` can compare a value only with constants: {UNKNOWN}. Write `if` with `is None` or isinstance()")
+        level = [part for item in level for part in contents(item)]
+    return lift(value)
+
+
+def formatted(value: Any, conversion: int, spec: Any) -> Any:
+    if conversion in _CONVERSIONS:
+        value = prepare(_CONVERSIONS[conversion], value)()
+    if isinstance(value, Placeholder) and isinstance(spec, str) and not spec:
+        schema = value._expr.schema
+        if schema.is_scalar or schema.is_array:
+            return value if schema == STR else prepare(str, value)()
+    return prepare(format, value, spec)()
+
+
+def text(*parts: Any) -> Any:
+    tracer = current_tracer()
+    if tracer is None or not any(map(is_unknown, parts)):
+        return "".join(parts)
+    return functools.reduce(lambda left, right: binary("add", left, right), parts)

@@ -1,0 +1,171 @@
+"""Calls of built-in and library functions in a workflow function.
+
+A function gets a placeholder only if it is listed here. Either it merely stores or passes on what it gets, or it is pure, and the step
+that needs its result calls it. Any other call with a placeholder is an error."""
+
+from __future__ import annotations
+
+import enum
+import functools
+import sys
+from collections import deque
+from collections.abc import Callable, Iterator
+from types import BuiltinMethodType, FunctionType, GeneratorType, MethodDescriptorType, MethodType, ModuleType
+from typing import Any
+
+from tutti._api.configurable import Configurable
+from tutti._trace import builtin_calls
+from tutti._trace.frames import error_here, is_package_file
+from tutti._trace.heap import has_placeholders
+from tutti._trace.loops import Each, check_iterator, collect
+from tutti._trace.outside import check_ambient, output_call
+from tutti._trace.ownership import is_own_class, is_own_function
+from tutti._trace.placeholder import UNKNOWN, Placeholder, Spread, is_open, is_tuple, is_unknown
+from tutti._trace.result_types import PURE_METHODS
+from tutti._trace.tracer import OTHER_THREAD, Tracer
+from tutti._values.annotations import schema_of_type
+from tutti._values.names import name_of
+
+Call = Callable[[], Any]
+
+
+def _names(module: str, names: str) -> set[str]:
+    return {f"{module}:{name}" for name in names.split()}
+
+
+# These look at no value.
+_STORING = {"typing:cast", "functools:partial", "types:SimpleNamespace", "itertools:repeat", *_names("copy", "copy deepcopy"),
+            *_names("builtins", "slice super abs")}
+# These look only at their first two arguments, and not at the items of those.
+_SHALLOW = {"dataclasses:replace", *_names("builtins", "isinstance type id callable getattr setattr hasattr vars next")}
+# These need the number of items in their arguments, and use the items only through operators.
+_COUNTING = {"_functools:reduce", "math:prod", *_names("dataclasses", "asdict astuple"), *_names("collections", "OrderedDict defaultdict deque"),
+             *_names("builtins", "len list tuple dict iter reversed sum min max sorted enumerate zip")}
+_PURE = {
+    *_names("builtins", "len range str repr ascii format int float round divmod pow sum min max sorted reversed list tuple set frozenset "
+                        "dict zip enumerate isinstance type hasattr getattr chr ord hex bin oct"),
+    *_names("itertools", "product pairwise combinations permutations zip_longest islice accumulate batched"),
+    *_names("datetime", "date datetime timedelta date.fromisoformat datetime.fromisoformat datetime.strptime datetime.combine"),
+    *_names("posixpath", "join basename dirname splitext"), *_names("json", "dumps loads"), *_names("statistics", "mean fmean median stdev"),
+    "decimal:Decimal", "pathlib:Path", "collections:Counter", "shlex:quote", "urllib.parse:quote", "urllib.parse:urlencode",
+}
+_CONSUMING = {*_names("builtins", "list tuple dict set frozenset sum min max sorted"), "_functools:reduce", "math:prod", "collections:Counter",
+              *_names("statistics", "mean fmean median stdev"), "join", "extend", "update"}
+_PLAIN_MODULES = ("builtins", "datetime", "decimal", "collections")
+_POOL_MODULES = ("concurrent", "multiprocessing", "threading", "joblib")
+_SORTED_ITEMS_MAX = 3  # Each comparison doubles the paths.
+
+
+def _identify(function: Any) -> tuple[str, tuple[Any, ...]]:
+    """`module:name` and nothing, or the name of a method and its receiver."""
+    receiver, name = getattr(function, "__self__", None), getattr(function, "__name__", type(function).__name__)
+    if not isinstance(function, (BuiltinMethodType, MethodType)) or receiver is None or isinstance(receiver, ModuleType):
+        return f"{getattr(function, '__module__', None) or ''}:{name}".replace("pathlib._local", "pathlib"), ()
+    return (f"{receiver.__module__}:{receiver.__name__}.{name}", ()) if isinstance(receiver, type) else (name, (receiver,))
+
+
+def _own_target(function: Any) -> Any:
+    """The user's function or class that a call runs."""
+    target = function.__func__ if isinstance(function, MethodType) else function
+    if isinstance(target, type):
+        return target if is_own_class(target) else None
+    if isinstance(target, FunctionType) and is_own_function(target):
+        return target
+    if is_own_class(type(target)):
+        return type(target)
+    wrapped = getattr(target, "__wrapped__", None)
+    return wrapped and _own_target(wrapped)
+
+
+def _guarded(tracer: Tracer, items: Iterator[Any], name: str, may_be_unknown: bool) -> Iterator[Any]:
+    depth = len(tracer.scopes)
+    for item in items:
+        if len(tracer.scopes) > depth or (not may_be_unknown and has_placeholders(item)):
+            raise _refusal(name)
+        yield item
+        depth = len(tracer.scopes)
+
+
+def _refusal(name: str) -> Exception:
+    shown = name.removeprefix("builtins:").replace(":", ".").strip(".")
+    return error_here(f"cannot call {shown}() with this value: {UNKNOWN}. Pass the value to a step and make the call there")
+
+
+def prepare(tracer: Tracer, function: Any, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Call:
+    """Returns what to call in place of the function."""
+    while type(function) is functools.partial:
+        function, args, kwargs = function.func, (*function.args, *args), function.keywords | kwargs
+    if isinstance(function, MethodDescriptorType) and args:
+        function, args = getattr(args[0], function.__name__), args[1:]
+    call = functools.partial(function, *args, **kwargs)
+    if isinstance(function, (Placeholder, Configurable)) or str(getattr(function, "__module__", "")).partition(".")[0] == "tutti":
+        return call
+    if target := _own_target(function):
+        tracer.shared.program.adopt(target)
+        is_validating = isinstance(function, type) and (issubclass(function, enum.Enum) or hasattr(function, "__pydantic_fields__"))
+        if is_validating and has_placeholders((args, kwargs)):
+            return functools.partial(tracer.invoke, name_of(function), args, kwargs, schema_of_type(function))
+        return call
+    name, receiver = _identify(function)
+    check_ambient(tracer, function, name, args)
+    if special := output_call(tracer, function, name, args, kwargs) or builtin_calls.special(tracer, name, args, kwargs, prepare):
+        return special
+    if name in _STORING or (name in _SHALLOW and not any(isinstance(arg, Placeholder) for arg in args[:1 if name == "builtins:next" else 2])):
+        if name == "builtins:next" and args:
+            check_iterator(tracer, args[0])
+        return call
+    if receiver and name in ("append", "add", "appendleft") and isinstance(receiver[0], (list, set, deque)):
+        return call
+    if name == "builtins:len" and not any(map(is_unknown, args)):
+        return call
+    return _library_call(tracer, function, name, receiver, args, kwargs)
+
+
+def _library_call(tracer: Tracer, function: Any, name: str, receiver: tuple[Any, ...], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Call:
+    module = str(getattr(function, "__module__", "")).partition(".")[0]
+    if module in _POOL_MODULES and any(isinstance(arg, Configurable) for arg in (*args, *kwargs.values())):
+        raise error_here(OTHER_THREAD)
+    for value in (*receiver, *args):
+        check_iterator(tracer, value)
+    is_counting = name in _COUNTING or module == "itertools"
+
+    def argument(value: Any) -> Any:
+        if isinstance(value, (GeneratorType, Each)) or (isinstance(value, Iterator) and type(value).__module__ in ("builtins", "itertools")):
+            return collect(tracer, value) if name in _CONSUMING else _guarded(tracer, value, name, is_counting)
+        return tuple(value) if is_counting and is_tuple(value) else value
+
+    args = tuple(map(argument, args))
+    call = functools.partial(function, *args, **kwargs)
+    is_container = receiver and isinstance(receiver[0], (list, dict, tuple, deque))
+    if is_container and (method := builtin_calls.container_method(tracer, call, receiver[0], name)):
+        return method
+    if not has_placeholders((receiver, args, kwargs)):
+        return call
+    if special := builtin_calls.on_unknown(tracer, name, args, kwargs, prepare):
+        return special
+    if is_counting and _can_count(name, args, kwargs):
+        return call
+    if name in _PURE or module == "math":
+        return functools.partial(tracer.invoke, name, args, kwargs)
+    if receiver and name in PURE_METHODS and type(receiver[0]).__module__ in _PLAIN_MODULES:
+        return functools.partial(tracer.invoke, name, (*receiver, *args), kwargs)
+    if isinstance(function, type) and (issubclass(function, BaseException) or hasattr(function, "__dataclass_fields__")):
+        return call
+    if module in ("operator", "_operator") and not name.startswith("_operator:is_"):
+        return functools.partial(function, *(builtin_calls.lift(tracer, arg) for arg in args))
+    python = function.__func__ if isinstance(function, MethodType) else function
+    if isinstance(python, FunctionType) and module not in sys.stdlib_module_names and not is_package_file(python.__code__.co_filename) \
+            and tracer.shared.program.rewrite(python):
+        return call
+    raise _refusal(name)
+
+
+def _can_count(name: str, args: tuple[Any, ...], kwargs: dict[str, Any]) -> bool:
+    if name in ("builtins:min", "builtins:max", "builtins:sorted"):
+        items = args[0] if len(args) == 1 else args
+        return not is_unknown(items) and ("key" in kwargs or len(items) <= _SORTED_ITEMS_MAX)
+    if name in ("builtins:list", "builtins:tuple") and args and isinstance(args[0], (list, tuple)):
+        return True
+    counted = args[:1] if name == "builtins:sum" else args[1:2] if name == "_functools:reduce" else args
+    is_copy = name == "builtins:dict" and len(args) == 1 and isinstance(args[0], dict) and not kwargs
+    return is_copy or not (any(map(is_unknown, counted)) or (is_open(args) and Spread in map(type, args)))

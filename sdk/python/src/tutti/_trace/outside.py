@@ -1,0 +1,66 @@
+"""Calls in a workflow function that reach outside it: output, the clock and random numbers."""
+
+from __future__ import annotations
+
+import datetime as dt
+import functools
+import logging
+import sys
+from collections.abc import Callable
+from typing import Any
+
+from tutti._trace.expr import Invocation
+from tutti._trace.frames import error_here
+from tutti._trace.heap import has_placeholders
+from tutti._trace.tracer import OPERATIONS, Tracer
+from tutti._values.schema import NONE
+
+CLOCK = "a workflow function runs when it is pushed, so this would keep the time of the push. Use tutti.run_date(), tutti.run_time() or a step"
+CLOCK_METHODS = frozenset({"today", "now", "utcnow"})
+# With this many arguments, these functions take the current time.
+_CLOCK_FUNCTIONS = {"time:strftime": 1, "time:localtime": 0, "time:gmtime": 0, "time:ctime": 0, "time:asctime": 0}
+_CONSTANT_OUTPUTS_MAX = 20  # Each is a step, of which a workflow can have only so many.
+_LEVELS = {"debug": logging.DEBUG, "info": logging.INFO, "warning": logging.WARNING, "error": logging.ERROR, "critical": logging.CRITICAL}
+
+
+def check_ambient(tracer: Tracer, function: Any, name: str, args: tuple[Any, ...]) -> None:
+    owner = getattr(function, "__self__", None)
+    is_date_class = isinstance(owner, type) and issubclass(owner, dt.date)
+    if (is_date_class and function.__name__ in CLOCK_METHODS) or _CLOCK_FUNCTIONS.get(name) == len(args):
+        raise error_here(CLOCK)
+    if name in ("time:time", "time:time_ns", "time:monotonic", "time:perf_counter", "pendulum:now", "pendulum:today"):
+        tracer.warn("this reads the clock when the workflow is pushed, and not in a run. Use tutti.run_time() or a step")
+    elif owner is not None and owner is getattr(sys.modules.get("random"), "_inst", None):
+        tracer.has_seed |= name == "seed" and bool(args)
+        if not tracer.has_seed:
+            raise error_here("a workflow function runs when it is pushed, so every run would get the same random numbers. Draw them in a step")
+
+
+def output_call(tracer: Tracer, function: Any, name: str, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Callable[[], Any] | None:
+    """`print`, logging and `time.sleep` become steps if they depend on the run. Otherwise they happen now, and output only once."""
+    if name == "time:sleep" and (tracer.scopes[0].calls or tracer.decisions or tracer.open_loops or has_placeholders(args)):
+        pause = Invocation((tracer.capture(args), tracer.capture({})), name, NONE)
+        tracer.add("evaluate", "sleep", {"value": pause}, ordered=True).is_named_last = True
+        return lambda: None
+    if name == "time:sleep":
+        tracer.warn("this waits when the workflow is pushed, and not in a run. Move it into a step, unless that is intended")
+    logger = logging.root if name.startswith("logging:") else getattr(function, "__self__", None)
+    level = _LEVELS.get(name.removeprefix("logging:"))
+    if name == "builtins:print" and any(kwargs.get("file") is stream for stream in (None, sys.stdout, sys.stderr)):
+        step, operands = "print", (kwargs.get("file") is sys.stderr, *args)
+        options = {key: value for key, value in kwargs.items() if key in ("sep", "end")}
+    elif level and isinstance(logger, logging.Logger):
+        step, operands, options = "log", (logger.name, level, *args), {}
+    else:
+        return None
+    calls = [call.node for call in tracer.scopes[0].calls]
+    follows_steps = any(node.kind == "python" for node in calls) and sum(node.is_named_last for node in calls) < _CONSTANT_OUTPUTS_MAX
+    if not (follows_steps or tracer.decisions or tracer.open_loops or has_placeholders((args, options))):
+        return functools.partial(function, *args, **kwargs) if tracer.shared.traces == 1 else lambda: None
+    if step == "print":
+        operands = (operands[0], *(arg if has_placeholders(arg) else str(arg) for arg in args))
+    else:
+        operands = tuple(arg if isinstance(arg, (int, float, dict)) or has_placeholders(arg) else str(arg) for arg in operands)
+    value = Invocation((tracer.capture(operands), tracer.capture(options)), f"{OPERATIONS}:{'show' if step == 'print' else 'log'}", NONE)
+    tracer.add("evaluate", step, {"value": value}, after_all=True).is_named_last = True
+    return lambda: None

@@ -1,0 +1,137 @@
+"""Records what the functions of the package `tutti` do in a workflow function."""
+
+from __future__ import annotations
+
+import datetime as dt
+import inspect
+import sys
+import threading
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Any
+
+from tutti._api.job import Job
+from tutti._api.step import Step
+from tutti._api.worker import Worker
+from tutti._api.workflow import Workflow
+from tutti._trace.effects import changed_variables, check_step_state
+from tutti._trace.expr import BUILTINS, Collection, Expr, Gather, Literal, Output
+from tutti._trace.frames import error_here, format_location, is_user_file, user_location
+from tutti._trace.frozen import FrozenFunction, freeze
+from tutti._trace.graph import Kind, Node
+from tutti._trace.loops import Each, trace_repeat
+from tutti._trace.placeholder import Placeholder
+from tutti._trace.tracer import OTHER_THREAD, Tracer
+from tutti._values.annotations import schema_of_type
+from tutti._values.schema import NONE, Schema
+from tutti._values.signature import result_schema
+from tutti.errors import DefinitionError
+
+
+def _outputs_schema(job: Job[Any]) -> Schema:
+    schema = schema_of_type(job.outputs)
+    if schema != NONE and (not schema.fields or any(part.kind == "pickle" for part in schema.walk())):
+        raise error_here(f"outputs= takes a dataclass, NamedTuple or TypedDict whose fields are plain data, found {job.outputs!r}")
+    return schema
+
+
+def _outputs(node: Node) -> Placeholder:
+    return Placeholder(Collection(tuple(Output(node, name, field) for name, field in node.schema.fields.items()), "record", node.schema))
+
+
+def _step_name(name: object) -> str:
+    if not isinstance(name, str):
+        raise error_here("the ID of a step must be a string that is known when the workflow is pushed")
+    return name
+
+
+class Recorder(Tracer):
+    """Implements `tutti._api.active.Trace`."""
+
+    def call_function(self, called: Step[..., Any] | Workflow[..., Any], args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> Placeholder | None:
+        function, name = called.function, _step_name(called._name)
+        kind: Kind = "workflow" if isinstance(called, Workflow) else "worker" if isinstance(called, Worker) else "python"
+        try:
+            bound = inspect.signature(function).bind(*args, **kwargs)
+        except TypeError as error:
+            raise error_here(f"cannot call {function.__name__}: {error}") from None
+        arguments = self._arguments(bound.arguments)
+        frozen = None
+        if kind == "python":
+            check_step_state(self, function, getattr(called, "_bound", ()), name, dict(called._options))
+            frozen = freeze(function)
+        # A function that the workflow function defines is a new object in each trace, but has the same code.
+        identity = (getattr(inspect.unwrap(function), "__code__", function), frozen.variables if isinstance(frozen, FrozenFunction) else "")
+        schema = result_schema(function)
+        node = self.add(kind, name, arguments, schema=schema, target=called, function=frozen, options=dict(called._options), after=called._after,
+                        identity=identity, ordered=schema == NONE)
+        return None if schema == NONE else Placeholder(Output(node))
+
+    def _arguments(self, values: Mapping[str, Any]) -> dict[str, Expr]:
+        arguments = {name: self.capture(value) for name, value in values.items()}
+        today = dt.date.today()
+        for part in (part for expr in arguments.values() for part in expr.walk()):
+            if isinstance(part, Literal) and (today.isoformat() in part.text or part.text.strip('"') == f"{today:%Y%m%d}"):
+                self.warn("this argument has the date of the push, and keeps it in every run. For the date of the run, use tutti.run_date()")
+            if isinstance(part, Gather) and (items := self.skipping.get(part.loop)) and any(expr in items for expr in arguments.values()):
+                self.warn("this call gets the items of a loop and its results, but skip_failed leaves out the results of failed iterations. "
+                          "To keep the two lists aligned, use fill_failed=True")
+        return arguments
+
+    def call_job(self, job: Job[Any], inputs: Mapping[str, Any]) -> Placeholder | None:
+        self.shared.called_jobs.add(job._created_at)
+        self.shared.called_jobs.update(hook._created_at for hook in job.notify if isinstance(hook, Job))
+        if taken := inputs.keys() & job.params.keys():
+            raise error_here(f"the argument {min(taken)} has the name of a setting of the {job.type} step; choose another name")
+        schema = _outputs_schema(job)
+        args = self._arguments({**job.params, **inputs})
+        if job.type == "Shell" and "script" in job.params:
+            self._check_script(job, args["script"], inputs)
+        node = self.add("job", _step_name(job._name), args, schema=schema, target=job, options=dict(job._options), after=job._after,
+                        identity=(job.type, repr(job.fields), schema), ordered=job.ordered or schema == NONE)
+        return None if schema == NONE else _outputs(node)
+
+    def _check_script(self, job: Job[Any], script: Expr, inputs: Mapping[str, Any]) -> None:
+        if not isinstance(script, Literal):
+            self.warn("the shell runs any command that is in this value. Pass it as an argument instead, as in "
+                      "`tutti.shell('echo \"$name\"')(name=name)`")
+            return
+        for name in set(changed_variables(self)) - {*inputs, *job._options.get("env", ()), *job._options.get("secrets", ())}:
+            if f"${name}" in script.value or f"${{{name}" in script.value:
+                raise error_here(f"the script reads the environment variable {name}, which the workflow function has changed only at the "
+                                 "push. Pass the value as an argument, or set it with env=")
+
+    def call_signal(self, is_wait: bool, signal: str, params: Mapping[str, Any], options: Mapping[str, Any]) -> None:
+        if not isinstance(signal, str):
+            raise error_here("the name of a signal must be a string that is known when the workflow is pushed; put the rest in its parameters")
+        args = self._arguments(params)
+        for name, expr in args.items():
+            if expr.schema.kind not in ("int", "str", "date", "datetime"):
+                raise error_here(f"the signal parameter {name} is of type {expr.schema}, but must be an int, a str or a date")
+        kind: Kind = "wait_for" if is_wait else "announce"
+        self.add(kind, f"{kind}_{signal}", args, target=signal, options=dict(options), ordered=True)
+
+    def each(self, lists: tuple[Iterable[Any], ...], options: Mapping[str, Any]) -> Iterator[Any]:
+        return Each(self, lists, options)
+
+    def repeat(self, body: Callable[[Any], Any], state: Any, until: Callable[[Any], object], name: str) -> Placeholder:
+        return trace_repeat(self, body, state, until, name)
+
+    def is_none(self, value: object) -> Placeholder | bool:
+        return self.operation("is_none", (value,)) if isinstance(value, Placeholder) else value is None
+
+    def built_in(self, name: str) -> Placeholder:
+        return Placeholder(BUILTINS[name])
+
+    def note_created_job(self) -> str:
+        self.shared.created_jobs.add(location := user_location())
+        return location
+
+    def check_other_thread(self) -> None:
+        """Another thread calls a step. That is the workflow function's doing if it has started the thread, or waits for one."""
+        frame = sys._current_frames().get(self.thread)
+        is_waiting = frame is not None and frame.f_globals.get("__name__") in ("threading", "queue", "concurrent.futures._base")
+        if is_waiting or threading.current_thread() not in self.shared.threads:
+            while frame and not is_user_file(frame.f_code.co_filename):
+                frame = frame.f_back
+            self.errors.append(DefinitionError(OTHER_THREAD, format_location(frame.f_code.co_filename, frame.f_lineno) if frame else ""))
+            raise self.errors[-1]

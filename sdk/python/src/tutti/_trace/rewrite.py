@@ -1,0 +1,153 @@
+"""Rewrites a syntax tree, so that every operation that could look at a value calls tutti._trace.intercept with its real operands."""
+
+from __future__ import annotations
+
+import ast
+from typing import Any
+
+# The compiled code gets the module in place of this constant. A name would show up in the user's globals or closures.
+INTERCEPT = "\0tutti.intercept"
+
+_OPERATORS = {ast.Add: "add", ast.Sub: "sub", ast.Mult: "mul", ast.Div: "truediv", ast.FloorDiv: "floordiv", ast.Mod: "mod", ast.Pow: "pow",
+              ast.BitAnd: "and_", ast.BitOr: "or_", ast.BitXor: "xor", ast.LShift: "lshift", ast.RShift: "rshift", ast.MatMult: "matmul",
+              ast.Eq: "eq", ast.NotEq: "ne", ast.Lt: "lt", ast.LtE: "le", ast.Gt: "gt", ast.GtE: "ge", ast.Is: "is", ast.IsNot: "is not",
+              ast.In: "in", ast.NotIn: "not in"}
+_NOT_EXECUTED = frozenset({"annotation", "returns", "type_params", "pattern"})
+
+
+def _hook(name: str, at: ast.AST, *args: Any) -> ast.Call:
+    operands = [arg if isinstance(arg, ast.expr) else ast.Constant(arg) for arg in args]
+    return ast.copy_location(ast.Call(ast.Attribute(ast.Constant(INTERCEPT), name, ast.Load()), operands, []), at)
+
+
+def _shape(target: ast.expr) -> Any:
+    """None for one variable, "*" for a starred one, and a tuple for several."""
+    if isinstance(target, (ast.Tuple, ast.List)):
+        return tuple(map(_shape, target.elts))
+    return "*" if isinstance(target, ast.Starred) else None
+
+
+def _inspected_depth(pattern: ast.AST) -> int:
+    """How many levels of a subject the pattern examines with more than `==`."""
+    below = max(map(_inspected_depth, ast.iter_child_nodes(pattern)), default=0)
+    return below + isinstance(pattern, (ast.MatchSingleton, ast.MatchClass, ast.MatchSequence, ast.MatchMapping))
+
+
+class Rewriter(ast.NodeTransformer):
+    def generic_visit(self, node: ast.AST) -> ast.AST:
+        kept = {name: getattr(node, name) for name in _NOT_EXECUTED if getattr(node, name, None)}
+        for name in kept:
+            setattr(node, name, None)
+        super().generic_visit(node)
+        for name, value in kept.items():
+            setattr(node, name, value)
+        for name in ("test", "guard"):
+            if test := getattr(node, name, None):
+                setattr(node, name, _hook("lift", test, test))
+        return node
+
+    def visit_Call(self, node: ast.Call) -> ast.AST:
+        """The call itself stays in the user's frame, where `super()` and `locals()` need it."""
+        self.generic_visit(node)
+        prepared = _hook("prepare", node, node.func, *node.args)
+        prepared.keywords = node.keywords
+        return ast.copy_location(ast.Call(prepared, [], []), node)
+
+    def visit_BinOp(self, node: ast.BinOp) -> ast.AST:
+        return _hook("binary", node, _OPERATORS[type(node.op)], self.visit(node.left), self.visit(node.right))
+
+    def visit_BoolOp(self, node: ast.BoolOp) -> ast.AST:
+        node.values = [_hook("lift", value, self.visit(value)) for value in node.values]
+        return node
+
+    def visit_UnaryOp(self, node: ast.UnaryOp) -> ast.AST:
+        operand = self.visit(node.operand)
+        node.operand = _hook("lift", node, operand) if isinstance(node.op, ast.Not) else operand
+        return node
+
+    def visit_Compare(self, node: ast.Compare) -> ast.AST:
+        """Every operator becomes `<` between wrappers, which keeps the evaluation order of a chain."""
+        sides = [_hook("Side", node, self.visit(side), _OPERATORS[type(op)]) for op, side in zip(node.ops, node.comparators, strict=True)]
+        return ast.copy_location(ast.Compare(_hook("Side", node, self.visit(node.left), ""), [ast.Lt() for _ in sides], [*sides]), node)
+
+    def visit_Subscript(self, node: ast.Subscript) -> ast.AST:
+        self.generic_visit(node)
+        node.value = _hook("Items", node, node.value)
+        return node
+
+    def visit_Attribute(self, node: ast.Attribute) -> ast.AST:
+        self.generic_visit(node)
+        if node.attr.startswith("_") and isinstance(node.ctx, ast.Load):
+            node.value = _hook("internals", node, node.value, node.attr)
+        return node
+
+    def visit_Starred(self, node: ast.Starred) -> ast.AST:
+        self.generic_visit(node)
+        if isinstance(node.ctx, ast.Load):
+            node.value = _hook("entries", node, node.value)
+        return node
+
+    def visit_JoinedStr(self, node: ast.JoinedStr) -> ast.AST:
+        return _hook("text", node, *map(self.visit, node.values))
+
+    def visit_FormattedValue(self, node: ast.FormattedValue) -> ast.AST:
+        return _hook("formatted", node.value, self.visit(node.value), node.conversion, self.visit(node.format_spec) if node.format_spec else "")
+
+    def visit_Assign(self, node: ast.Assign) -> ast.AST:
+        self.generic_visit(node)
+        if len(node.targets) == 1 and (shape := _shape(node.targets[0])):
+            node.value = _hook("unpack", node, node.value, shape)
+        return node
+
+    def visit_AugAssign(self, node: ast.AugAssign) -> Any:
+        self.generic_visit(node)
+        target, statements = node.target, []
+
+        def once(value: ast.expr, name: str) -> ast.expr:
+            statements.append(ast.copy_location(ast.Assign([ast.Name(name, ast.Store())], value), node))
+            return ast.Name(name, ast.Load())
+
+        if isinstance(target, (ast.Attribute, ast.Subscript)):
+            target.value = once(target.value, f"_tutti_target_{node.lineno}")
+        if isinstance(target, ast.Subscript):
+            key = ast.Subscript(ast.Attribute(ast.Constant(INTERCEPT), "KEY", ast.Load()), target.slice, ast.Load())
+            target.slice = once(key, f"_tutti_key_{node.lineno}")
+        current = type(target)(**{**dict(ast.iter_fields(target)), "ctx": ast.Load()})
+        value = _hook("in_place", node, _OPERATORS[type(node.op)], current, node.value)
+        return [*statements, ast.copy_location(ast.Assign([target], value), node)]
+
+    def visit_For(self, node: ast.For) -> ast.AST:
+        self.generic_visit(node)
+        node.iter = _hook("iterate", node.iter, node.iter, _shape(node.target))
+        return node
+
+    def visit_comprehension(self, node: ast.comprehension) -> ast.AST:
+        self.generic_visit(node)
+        node.iter = node.iter if node.is_async else _hook("iterate", node.iter, node.iter, _shape(node.target))
+        node.ifs = [_hook("lift", test, test) for test in node.ifs]
+        return node
+
+    def visit_YieldFrom(self, node: ast.YieldFrom) -> ast.AST:
+        node.value = _hook("iterate", node, self.visit(node.value), None)
+        return node
+
+    def _comprehension(self, node: ast.ListComp | ast.SetComp | ast.DictComp) -> ast.AST:
+        self.generic_visit(node)
+        if any(isinstance(part, ast.Await) or getattr(part, "is_async", False) for part in ast.walk(node)):
+            return node
+        item = ast.Tuple([node.key, node.value], ast.Load()) if isinstance(node, ast.DictComp) else node.elt
+        kind = type(node).__name__.removesuffix("Comp").lower()
+        return _hook("comprehension", node, kind, ast.copy_location(ast.GeneratorExp(item, node.generators), node))
+
+    visit_ListComp = visit_SetComp = visit_DictComp = _comprehension
+
+    def visit_With(self, node: ast.With) -> ast.AST:
+        self.generic_visit(node)
+        for item in node.items:
+            item.context_expr = _hook("managed", item.context_expr, item.context_expr)
+        return node
+
+    def visit_Match(self, node: ast.Match) -> ast.AST:
+        self.generic_visit(node)
+        node.subject = _hook("subject", node.subject, node.subject, max(_inspected_depth(case.pattern) for case in node.cases))
+        return node

@@ -1,0 +1,121 @@
+"""Compares runs of generated workflows with plain calls of their functions."""
+
+import copy
+import importlib
+import itertools
+import json
+import sys
+from collections import Counter
+from dataclasses import replace
+from unittest import mock
+
+import programs
+from harness import PATIENCE
+
+import tutti
+from tutti._compile.code import CodeReferences
+from tutti._compile.definition import compile_workflow
+from tutti._project.export import _Bundler
+
+_PARALLEL_RUNS = 4
+
+
+def plain_call(module, program):
+    """The result, or the exception, and the calls of steps with the iterations that they were in."""
+
+    def each(items):
+        loop = object()
+        for index, item in enumerate(items):
+            module.iterations.append((loop, index))
+            try:
+                yield item
+            finally:
+                module.iterations[:] = [entry for entry in module.iterations if entry[0] is not loop]
+
+    module.events.clear()
+    module.iterations.clear()
+    with mock.patch.object(tutti, "each", each):
+        try:
+            outcome = getattr(module, program.name)(**copy.deepcopy(program.arguments))
+        except Exception as error:
+            outcome = error
+    return outcome, list(module.events)
+
+
+def order_problem(expected, found):
+    """An effect keeps its place among all calls, except those of other iterations of a tutti.each."""
+    counts = Counter(event for event, _ in expected)
+    unique = [(event, loops) for event, loops in expected if counts[event] == 1 and found.count(event) == 1]
+    for (first, first_loops), (second, second_loops) in itertools.combinations(unique, 2):
+        are_parallel = any(dict(first_loops).get(loop, index) != index for loop, index in second_loops)
+        if "effect" in (first[0], second[0]) and not are_parallel and found.index(first) > found.index(second):
+            return f"{second} ran before {first}"
+    return None
+
+
+def disagreement(program, outcome, expected, run, journal):
+    status = run.wait(PATIENCE)
+    found = [tuple(json.loads(line)) for line in journal.read_text().splitlines()] if journal.exists() else []
+    if isinstance(outcome, Exception):
+        if status != "FAILED":
+            return f"the call raised {outcome!r}, but the run is {status}"
+        effects = Counter(event for event in found if event[0] == "effect")
+        required = Counter(event for event, loops in expected if event[0] == "effect" and not loops)
+        if required - effects or (effects - required and "tutti.each" not in program.source):
+            return f"before the failure, the call had the effects {required}, and the run {effects}"
+        return order_problem(expected, found)
+    try:
+        result = run.result()
+    except tutti.RunFailed as error:
+        return f"the call returned {outcome!r}, but {error}"
+    if repr(result) != repr(outcome):
+        return f"the call returned {outcome!r}, and the run {result!r}"
+    if Counter(found) != Counter(event for event, _ in expected):
+        return f"the call ran {[event for event, _ in expected]}, and the run {found}"
+    return order_problem(expected, found)
+
+
+def shared_bundle(compiled):
+    """One bundle for all workflows, so that they share a warm parent process."""
+    codes = [entry.code for entry in compiled]
+    code = CodeReferences(bundled_params=[params for code in codes for params in code.bundled_params],
+                          python_settings=[settings for code in codes for settings in code.python_settings],
+                          names={name for code in codes for name in code.names})
+    return _Bundler().link(replace(compiled[0], code=code)).bundle.data
+
+
+def compare(node, seeds, directory):
+    """Returns the problems, and how many programs were refused, failed like their call, or returned what it returns."""
+    written = [programs.program(seed) for seed in seeds]
+    project, journals, name = directory / "project", directory / "journals", f"generated_{seeds[0]}"
+    project.mkdir()
+    journals.mkdir()
+    # Steps import only the small module.
+    (project / f"{name}_steps.py").write_text(f"JOURNALS = {str(journals)!r}\n{programs.STEPS}")
+    (project / f"{name}.py").write_text("\n".join([f"from {name}_steps import *", *(entry.source for entry in written)]))
+    with mock.patch.object(sys, "path", [str(project), *sys.path]):
+        module = importlib.import_module(name)
+    problems, counts, accepted = [], Counter(), []
+
+    def report(program, problem):
+        problems.append(f"{program.source}with {program.arguments}: {problem}")
+
+    for program in written:
+        try:
+            accepted.append((program, compile_workflow(getattr(module, program.name))))
+        except tutti.DefinitionError as error:
+            counts["refused"] += 1
+            if program.supported or name not in error.location:
+                report(program, f"refused: {error}")
+    bundle = shared_bundle([compiled for _, compiled in accepted])
+    for start in range(0, len(accepted), _PARALLEL_RUNS):
+        runs = []
+        for program, compiled in accepted[start:start + _PARALLEL_RUNS]:
+            node.push_definition(compiled.definition, bundle)
+            runs.append((program, node.submit(getattr(module, program.name), program.arguments, version=1)))
+        for program, run in runs:
+            outcome, expected = plain_call(module, program)
+            counts["failed" if isinstance(outcome, Exception) else "returned"] += 1
+            if problem := disagreement(program, outcome, expected, run, journals / program.name):
+                report(program, problem)
+    return problems, counts

@@ -1,0 +1,14 @@
+"""The comparison of test_agreement.py, for 5,000 more workflows."""
+
+import pytest
+from agreement import compare
+
+BATCH = 250
+
+
+@pytest.mark.parametrize("first", range(1000, 6000, BATCH))
+def test_generated_workflows_run_like_their_plain_calls(node, first, tmp_path):
+    problems, counts = compare(node, range(first, first + BATCH), tmp_path)
+    print(dict(counts))
+    assert not problems, "\n\n".join(problems)
+    assert counts["returned"] > BATCH / 2, counts

@@ -1,0 +1,223 @@
+"""Writes random workflow functions. A `supported` program uses only what the guide documents, so its push must not be refused."""
+
+import random
+import re
+import textwrap
+from dataclasses import dataclass, field, replace
+
+# Each step gets the name of its program and call site, and appends its call to a journal.
+STEPS = '''\
+import contextlib, itertools, json, os
+from dataclasses import dataclass
+import tutti
+
+events = []  # Of a plain call.
+iterations = []  # The iterations of tutti.each that a plain call is in.
+
+def note(kind, tag, value):
+    if "TUTTI_STEP_UUID" in os.environ:
+        with open(os.path.join(JOURNALS, tag.partition(".")[0]), "a") as file:
+            file.write(json.dumps([kind, tag, repr(value)]) + "\\n")
+    else:
+        events.append(((kind, tag, repr(value)), tuple(iterations)))
+
+@tutti.step
+def inc(tag, x) -> int:
+    note("value", tag, x)
+    return x + 1
+
+@tutti.step
+def numbers(tag, n) -> list[int]:
+    note("value", tag, n)
+    return [n - i for i in range(n % 3)]
+
+@tutti.step
+def maybe(tag, x) -> int | None:
+    note("value", tag, x)
+    return x if x % 2 else None
+
+@tutti.step
+def untyped(tag, x):
+    note("value", tag, x)
+    return x, [x, 1]
+
+@tutti.step
+def drain(tag, items) -> int:
+    note("value", tag, items)
+    count = len(items)
+    items.clear()
+    return count
+
+@tutti.step
+def risky(tag, x) -> int:
+    note("value", tag, x)
+    return 12 // (x % 3)
+
+@tutti.step
+def say(tag, value) -> None:
+    note("effect", tag, value)
+
+@dataclass
+class Config:
+    rate: int
+
+class Scaler:
+    def __init__(self, factor):
+        self.factor = factor
+
+    @property
+    def is_unset(self):
+        return self.factor is None
+
+    @tutti.step
+    def scale(self, tag, x) -> int:
+        note("value", tag, (self.factor, x))
+        return self.factor * x
+
+def default(value, otherwise):
+    return otherwise if value is None else value
+
+@contextlib.contextmanager
+def section(tag):
+    say(tag, "enter")
+    yield
+    say(tag, "exit")
+
+@contextlib.contextmanager
+def resource(tag):
+    try:
+        yield
+    finally:
+        say(tag, "release")
+
+SETTINGS = {"level": 0}
+
+@tutti.step
+def level(tag) -> int:
+    note("value", tag, SETTINGS["level"])
+    return SETTINGS["level"]
+'''
+
+# In a template, I is an int, L a list of ints, C a condition, K a constant, T a tag, V and W new variables, and BODY a block.
+INTS = ["inc(T, I)", "inc(T, I)", "len(L)", "sum(L)", "(I + I)", "(I * K)", "(I if C else I)", "default(maybe(T, I), K)", "max(L, default=K)",
+        "max(I, K)", "len(f'{I}:{L!r}')", "untyped(T, I)[1][0]", "Scaler(I).scale(T, I)", "drain(T, list(L))", "int(str(I))",
+        "sum(V for V in L)", "{'a': I}.get('a')", "max(L + [K], key=lambda V: -V)"]
+FAILING_INTS = ["risky(T, I)", "L[0]", "(6 // I)"]
+LISTS = ["numbers(T, I)", "numbers(T, I)", "[I, I]", "L[:1]", "L[::-1]", "sorted(L)", "(L + L)", "[*L, I]", "list(range(I % 3))",
+         "[inc(T, V) for V in tutti.each(L)]", "[inc(T, V) for V in tutti.each(L) if V % 2]", "[V * K for V in L if V > K]",
+         "[K for V in tutti.each(L)]", "[inc(T, V + W) for V, W in enumerate(tutti.each(L))]", "[V - W for V, W in zip(L, L)]",
+         "[W for V in tutti.each(L) for W in tutti.each(numbers(T, V)) if W != K]", "list({V: V + 1 for V in L}.values())",
+         "list(map(lambda V: inc(T, V), L))"]
+CONDITIONS = ["I > K", "I > K", "I == I", "L", "not L", "len(L) == 0", "len(L) > 1", "maybe(T, I) is None", "I in L", "I in {1, 2}",
+              "(C and C)", "(C or C)", "K < I <= 3", "isinstance(maybe(T, I), int)", "any(V > K for V in L)", "Scaler(maybe(T, I)).is_unset",
+              "{'a': maybe(T, I)}.get('a') is not None", "type(untyped(T, I)) == tuple", "inc(T, 2**62) * 4 > I"]
+# The variables that a statement defines follow its text.
+STATEMENTS = [
+    ("V = I", "int"), ("V = L", "list"), ("say(T, I)", ""), ("say(T, L)", ""), ("say(T, f'{I:03d} and {L}')", ""), ("print(I)", ""),
+    ("V, W = untyped(T, I)", "int list"), ("V, *W = [I] + L", "int list"), ("V = L\ndrain(T, V)", "list"),
+    ("if C:\n    BODY", ""), ("if C:\n    BODY\nelse:\n    BODY", ""), ("if C:\n    V = I\nelse:\n    V = I", "int"),
+    ("for X in tutti.each(L):\n    BODY", ""), ("for X in L:\n    BODY", ""), ("for X in (1, 2):\n    BODY", ""),
+    ("for X, Y in zip(tutti.each(L), L):\n    BODY", ""), ("for X in tutti.each(L):\n    if X > K:\n        continue\n    BODY", ""),
+    ("V = []\nfor X in tutti.each(L):\n    if X > K:\n        V.append(inc(T, X))\n    else:\n        V += [K, X]", "list"),
+    ("V, W = [K], []\nfor X in tutti.each(L):\n    V.append(X)\n    W.extend(numbers(T, X))", "list list"),
+    ("W = {}\nfor X in tutti.each(L):\n    W[X] = inc(T, X)\nV = list(W.values())", "list"),
+    ("def W(X):\n    BODY\n    return X + K\nV = W(I)", "int"),
+    ("for W in (1, 2):\n    @tutti.step\n    def V(tag) -> None:\n        note('effect', tag, W)\n    V(T)", ""),
+    ("W = Config(K)\nsay(T, W)\nW.rate = I\nsay(T, W)", ""), ("V = [K]\nsay(T, V)\nV.append(I)", "list"),
+    ("V = numbers(T, I)\nW = V\nW += [K]", "list"), ("V = tutti.repeat(lambda W: inc(T, W), I % 3, until=lambda W: W > 1)", "int"),
+    ("with section(T):\n    BODY", ""), ("try:\n    V = int('x')\nexcept ValueError:\n    V = K", "int"),
+]
+UNSUPPORTED = [
+    ("try:\n    V = risky(T, I)\nexcept Exception:\n    V = K", "int"), ("try:\n    V = L[0]\nexcept IndexError:\n    V = K", "int"),
+    ("try:\n    risky(T, I)\nfinally:\n    say(T, K)", ""), ("with resource(T):\n    risky(T, I)", ""),
+    ("with contextlib.suppress(Exception):\n    risky(T, I)", ""), ("V = 0\nfor X in tutti.each(L):\n    V += 1", "int"),
+    ("V = 0\nfor X in L:\n    V = 1", "int"), ("V = 0\nfor X in tutti.each(L):\n    if X > K:\n        V = 1\n    else:\n        say(T, V)", ""),
+    ("V = []\nfor X in L:\n    if X not in V:\n        V.append(X)", "list"), ("W = set()\nfor X in L:\n    W.add(1)\nV = len(W)", "int"),
+    ("W = {}\nfor X in L:\n    W['seen'] = 1\nV = len(W)", "int"), ("W = Config(0)\nfor X in L:\n    W.rate = 1\nV = W.rate", "int"),
+    ("W = itertools.count()\nfor X in L:\n    if next(W) > 1:\n        say(T, X)", ""),
+    ("V = 0\ndef W():\n    nonlocal V\n    V = 1\nfor X in L:\n    W()", "int"),
+    ("for X in L:\n    if X > K:\n        break\n    say(T, X)", ""), ("V = K\nwhile inc(T, V) < 3:\n    V += 1", "int"),
+    ("W = [lambda: X for X in L]\nV = [Y() for Y in W]", "list"), ("V = numbers(T, I)\nV.append(K)", "list"),
+    ("SETTINGS['level'] = 7\nV = level(T)\nSETTINGS['level'] = 0", "int"), ("assert C", ""),
+    ("V = []\nfor X in L:\n    V.insert(0, X)", "list"), ("match maybe(T, I):\n    case None:\n        V = K\n    case _:\n        V = 9", "int"),
+]
+# Each test doubles the paths through the function, of which a workflow can have 256.
+_TESTS_MAX = 5
+_TEST_WORDS = ("if ", " and C", " or C", "default(", "max(I", " <= ", "I in L", "assert ")
+
+
+@dataclass
+class Program:
+    name: str
+    source: str
+    arguments: dict
+    supported: bool
+
+
+@dataclass
+class _Scope:
+    ints: list = field(default_factory=lambda: ["n"])
+    lists: list = field(default_factory=lambda: ["xs"])
+    repeats: int = 1  # How often a plain loop expands the code.
+
+
+class _Writer:
+    def __init__(self, name, rng):
+        self.name, self.rng, self.count, self.tests = name, rng, 0, 0
+
+    def choose(self, templates, scope):
+        def tests(template):
+            return scope.repeats * sum(map((template if isinstance(template, str) else template[0]).count, _TEST_WORDS))
+
+        chosen = self.rng.choice([template for template in templates if not tests(template) or self.tests + tests(template) <= _TESTS_MAX])
+        self.tests += tests(chosen)
+        return chosen
+
+    def fill(self, template, scope, depth, names=None):
+        self.count += 1
+        names = {} if names is None else names
+        names |= {letter: f"{letter.lower()}{self.count}" for letter in "VWXY"}
+
+        def part(match):
+            word = match[0]
+            if word == "BODY":
+                inner = replace(scope, ints=scope.ints + [names[letter] for letter in "XY" if letter in template.replace("BODY", "")],
+                                lists=list(scope.lists), repeats=scope.repeats * (2 if "(1, 2)" in template else 1))
+                return textwrap.indent(self.statement(inner, depth - 1), "    ").lstrip()
+            if word == "T":
+                self.count += 1
+                return f'"{self.name}.{self.count}"'
+            if word in "ILC":
+                # Before Python 3.12, an f-string cannot contain its own quotes.
+                return self.expression(word, scope, 0 if "f'" in template else depth - 1)
+            return names.get(word) or str(self.rng.randrange(4))
+
+        return re.sub(r"\b(BODY|[ILCKTVWXY])\b", part, template)
+
+    def expression(self, kind, scope, depth):
+        if kind == "C":
+            return self.fill(self.choose(CONDITIONS, scope), scope, max(depth, 1))
+        if depth <= 0 or self.rng.random() < 0.35:
+            return self.rng.choice((scope.ints if kind == "I" else scope.lists)[-2:])
+        failing = kind == "I" and self.rng.random() < 0.12
+        return self.fill(self.choose(FAILING_INTS if failing else INTS if kind == "I" else LISTS, scope), scope, depth)
+
+    def statement(self, scope, depth, templates=STATEMENTS):
+        template, kinds = self.choose([entry for entry in templates if depth > 0 or "BODY" not in entry[0]], scope)
+        names = {}
+        text = self.fill(template, scope, max(depth, 1) if "BODY" in template else 2, names)
+        for letter, kind in zip("VW", kinds.split(), strict=False):
+            (scope.ints if kind == "int" else scope.lists).append(names[letter])
+        return text
+
+
+def program(seed):
+    rng = random.Random(seed)
+    name, scope, supported = f"p{seed}", _Scope(), rng.random() < 0.75
+    writer = _Writer(name, rng)
+    kinds = [STATEMENTS] * rng.randint(1, 2) + ([] if supported else [UNSUPPORTED])
+    rng.shuffle(kinds)
+    lines = [writer.statement(scope, 2, templates) for templates in kinds] + [f"return {scope.ints[-1]}, {scope.lists[-1]}"]
+    body = textwrap.indent("\n".join(lines), "    ")
+    arguments = {"n": rng.randrange(4), "xs": [rng.randrange(4) for _ in range(rng.choice([0, 1, 2, 2, 3]))]}
+    return Program(name, f"@tutti.workflow\ndef {name}(n: int, xs: list[int]):\n{body}\n", arguments, supported)
