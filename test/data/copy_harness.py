@@ -1,12 +1,31 @@
 """Runs the host of Copy steps in the test's own process, which saves importing Arrow for each case."""
 
 import json
+import multiprocessing
+import os
+import pathlib
+import sys
+import time
 
 import pytest
 
-from tutti._data import external_id
-from tutti._data.copy import run, settings
+from tutti._data import external_id, stop
+from tutti._data.copy import run, settings, step
 from tutti._data.errors import DataError
+
+
+def _run_until_commit(directory, variables, entries, signal_number):
+    def report(text, wait=True):
+        pathlib.Path(".external_id").write_text(text)
+        if "transaction" in text:
+            os.kill(os.getpid(), signal_number)
+            while not stop.requested():
+                time.sleep(0.01)
+
+    os.chdir(directory)
+    os.environ.update(variables, TUTTI_WORK_DIR=str(directory))
+    external_id.report = report
+    step.main({"copy": entries})
 
 
 class Copier:
@@ -23,8 +42,7 @@ class Copier:
         (self.directory / name).write_bytes(content.encode() if isinstance(content, str) else content)
         return {"path": name, **options}
 
-    def __call__(self, source, target=None, *, params=None, earlier="", **entries):
-        """Returns the artifact, with the outputs. The `connection` of a location is the content of its file."""
+    def _prepare(self, source, target, earlier, entries):
         for side, location in (("from", source), ("to", target)):
             if location and "connection" in location:
                 (self.directory / f".{side}").write_text(json.dumps(location["connection"]))
@@ -33,6 +51,21 @@ class Copier:
             if location:
                 entries[side] = location
         self._monkeypatch.setenv("TUTTI_EXTERNAL_ID", earlier)
+
+    def interrupted(self, signal_number, source, target, **entries):
+        """Runs the step in a process that gets the signal when all rows are written. Returns its exit code and its external ID."""
+        self._prepare(source, target, "", entries)
+        self._monkeypatch.setenv("PYTHONPATH", os.pathsep.join(sys.path))
+        context = multiprocessing.get_context("forkserver")
+        context.set_forkserver_preload([__name__, "psycopg", "pymysql"])
+        process = context.Process(target=_run_until_commit, args=(self.directory, dict(os.environ), entries, signal_number))
+        process.start()
+        process.join()
+        return process.exitcode, (self.directory / ".external_id").read_text()
+
+    def __call__(self, source, target=None, *, params=None, earlier="", **entries):
+        """Returns the artifact, with the outputs. The `connection` of a location is the content of its file."""
+        self._prepare(source, target, earlier, entries)
         (self.directory / ".output").write_text('{"params": {}, "artifacts": {}}')
         with self._monkeypatch.context() as patch:
             patch.setattr("tempfile.tempdir", str(self.directory))

@@ -10,7 +10,7 @@ import openpyxl
 import pytest
 import xlsxwriter
 
-from tutti._data.copy.formats import csv_file, jsonl_file
+from tutti._data.copy.formats import csv_parser, jsonl_file
 from tutti._data.errors import DataError
 
 CLEAN = 'id,name,zip,total,day\n1,Müller,01234,1234.5,2026-01-15\n2,"Smith, J",98765,-3.75,2026-03-04\n'
@@ -93,7 +93,7 @@ def test_an_index_column_without_a_name_is_kept(copy):
 
 
 def test_late_rows_decide_types_and_conventions(copy, monkeypatch):
-    monkeypatch.setattr(csv_file, "BATCH_BYTES", 256)
+    monkeypatch.setattr(csv_parser, "BATCH_BYTES", 256)
     records = copy.records(copy.file("code;total;day\n" + "12;1.234;03/04/2026\n" * 300 + "012;0,5;13/04/2026\n"))
     assert records[0] == {"code": "12", "total": 1234, "day": "2026-04-03"}
 
@@ -160,7 +160,7 @@ def random_text(generator):
 @pytest.mark.parametrize("seed", range(30))
 def test_any_dialect_of_csv_gives_the_same_rows(copy, monkeypatch, seed):
     generator = random.Random(seed)
-    monkeypatch.setattr(csv_file, "BATCH_BYTES", generator.choice([16, 200, 1 << 20]))
+    monkeypatch.setattr(csv_parser, "BATCH_BYTES", generator.choice([16, 200, 1 << 20]))
     delimiter, point = generator.choice([(",", "."), (";", ","), ("\t", "."), ("|", ",")])
     date_format = generator.choice(["%Y-%m-%d", "%d/%m/%Y", "%m/%d/%Y", "%d.%m.%Y", "%d %b %Y"])
     days = [datetime.date(2026, 1, 1) + datetime.timedelta(generator.randrange(700)) for _ in range(generator.randrange(1, 25))]

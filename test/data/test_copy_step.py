@@ -35,6 +35,9 @@ def sheet_values(content):
     ("from: {path: a.csv}, to: {connection: c, table: t}", "copy.mode"),
     ("from: {path: a.csv}, to: {path: b.csv}, mode: merge", "copy.key"),
     ("from: {path: a.csv}, to: {path: b.csv}, key: [id]", "copy.key"),
+    ("from: {path: a.csv}, to: {path: b.csv}, where: a = 1", "to.partition_by"),
+    ("from: {path: a.csv}, to: {connection: c, table: t}, mode: append, where: a = 1", "copy.where"),
+    ("from: {path: a.csv}, to: {connection: c, table: t}, mode: replace, cursor: {column: a}", "copy.cursor"),
     ("from: {path: a.csv, delimeter: x}, to: {path: b.csv}", "delimeter"),
     ("from: {connection: c, query: 'select ${RUN_DATE}'}, to: {path: b.csv}", ":RUN_DATE"),
 ])
@@ -53,14 +56,14 @@ def test_the_guide(node, tmp_path, monkeypatch):
     node.push(renamed(block("# shop.yaml")))
     node.run(renamed(block("# sales.yaml")))
     assert node.tutti("logs", "sales", "latest", "load").stdout in GUIDE
-    assert sheet_values(download(node, "sales", "totals.xlsx")) == [("Zip", "total"), ("01067", 1234.5), ("80331", 20.25)]
+    assert sheet_values(download(node, "sales", "totals.xlsx")) == [("zip", "total"), ("01067", 1234.5), ("80331", 20.25)]
 
     monkeypatch.setenv("TUTTI_PYTHON", sys.executable)
     monkeypatch.setenv("PYTHONPATH", str(ROOT / "sdk/python/src"))
     (tmp_path / "project").mkdir()
     (tmp_path / "project/flow.py").write_text(renamed(block("import tutti")).replace("select *", "select *, '$a $$' as dollars"))
     node.tutti("run", tmp_path / "project/flow.py")
-    assert download(node, "large_sales", "large.csv") == b"ID,Zip,Total,Day,dollars\n1,01067,1234.5,2026-01-15,$a $$\n"
+    assert download(node, "large_sales", "large.csv") == b"id,zip,total,day,dollars\n1,01067,1234.5,2026-01-15,$a $$\n"
 
 
 def test_a_target_is_a_file_of_the_run_and_a_bad_cell_is_final(node, tmp_path):
@@ -75,6 +78,19 @@ def test_a_target_is_a_file_of_the_run_and_a_bad_cell_is_final(node, tmp_path):
     assert [column["name"] for column in preview["columns"]] == ["id", "kind", "amount"] and preview["rows"] == [["1", "a", "2"], ["x", "b", "3"]]
     assert (failed["step_attempt_id"], failed["runtime_state"]["status"]) == (1, "FATALLY_FAILED")
     assert any('row 2, column "id"' in event.get("message", "") for event in failed["timeline"])
+
+
+def test_partitions_cursors_and_directories_on_a_node(node, tmp_path):
+    (tmp_path / "in.csv").write_text("day,id\n2026-01-15,1\n2026-01-15,2\n")
+    node.push(f"connection: {{name: copy-days, url: 'sqlite:///{tmp_path}/days.db'}}")
+    table = "connection: copy-days, table: days"
+    node.run(workflow("copy-days", f"id: a, copy: {{from: {{path: {tmp_path}/in.csv}}, to: {{path: lake, partition_by: [day]}}}}",
+                      f"id: b, input_files: {{lake: a/lake}}, copy: {{from: {{path: lake}}, to: {{{table}}}, mode: replace, "
+                      "where: \"day = :day and '$a' = char(36, 97)\"}",
+                      f"id: c, copy: {{from: {{{table}}}, to: {{{table}_2}}, mode: append, cursor: {{column: id, start: 2}}}}")
+             + "  day: '2026-01-15'\n")
+    outputs = node.get("/workflows/copy-days/instances/1/runs/1/steps/c/attempts/latest")["params"]
+    assert [outputs[name]["evaluated_result"] for name in ("row_count", "cursor")] == [1, "2"]
 
 
 def test_the_airports_example(node):

@@ -49,6 +49,14 @@ def test_the_run_role_chooses_a_bound_value_and_a_number_in_a_name(secured, call
     secured.tutti("run", "report", "-p", "table=salaries", "-p", "part=2", token=caller)
 
 
+def test_the_run_role_chooses_a_partition_but_no_condition(secured, caller):
+    places = "from: {connection: shop, query: 'select :part as n'}, to: {connection: shop, table: orders}, mode: replace"
+    secured.push(workflow(f"copy: {{{places}, where: 'n = :part'}}"))
+    secured.tutti("run", "report", "-p", "part=2", token=caller)
+    secured.push(workflow(f"copy: {{{places}, where: 'n = 1', columns: {{n: '${{table}}'}}}}"))
+    secured.tutti("run", "report", "-p", "table=text", token=caller, code=4)
+
+
 @pytest.mark.parametrize("job", ["type: shared_query", "copy: {from: {connection: shop, table: orders}, preview: true}"])
 def test_a_template_or_a_preview_needs_the_role_on_the_connection(secured, caller, job):
     settings = {"connection": {"type": "STRING", "value": "shop"}, "query": {"type": "STRING", "value": "select 1"}}

@@ -79,7 +79,7 @@ void add_bound_names(const param_spec& spec, const value& setting,
   for (const auto& entry : spec.entries)
     if (const auto inner = literal_in_map(setting, entry.name))
       add_bound_names(entry, *inner, names);
-  if (spec.name != "query")
+  if (spec.name != "query" && spec.name != "where")
     return;
   if (const auto* text = setting.as<std::string>())
     add_bound_names(*text, names);

@@ -65,6 +65,12 @@ status check_mode(const param_map& settings, const param_map& target) {
     return bad_request("mode merge requires copy.key, the columns that identify a row");
   if ((mode == "replace" || mode == "append") && settings.contains("key"))
     return bad_request("copy.key applies only to mode merge");
+  if ((mode == "append" || mode == "merge") && settings.contains("where"))
+    return bad_request("copy.where applies only to mode replace");
+  if (settings.contains("where") && !target.contains("table") && !target.contains("partition_by"))
+    return bad_request("copy.where requires a table, or a directory with to.partition_by");
+  if (settings.contains("cursor") && (mode == "replace" || !target.contains("table")))
+    return bad_request("copy.cursor requires a table as the target, and mode append or merge");
   return unit{};
 }
 
@@ -93,10 +99,12 @@ result<process_command> make_command(const command_inputs& in) {
 std::vector<param_spec> location_entries() {
   return {
     {.name = "connection",
-     .help = "The [connection](../guide/connections.md) to a database, S3 or Google Sheets",
+     .help = "The [connection](../guide/connections.md) to a database, S3, SFTP or Google Sheets",
      .is_connection = true},
     {.name = "table", .help = "A table, as `NAME` or `SCHEMA.NAME`"},
-    {.name = "path", .help = "A file on the node, a file of the run, or a key in S3"},
+    {.name = "path",
+     .help = "A file on the node, of the run, in S3 or on an SFTP server. A source can also be a "
+             "directory or a glob"},
     {.name = "format",
      .help = "The file's format. Default: by its extension",
      .choices = {"csv", "jsonl", "parquet", "xlsx"}},
@@ -105,6 +113,9 @@ std::vector<param_spec> location_entries() {
     {.name = "delimiter", .help = "The field separator of a CSV file, such as `;` or `tab`"},
     {.name = "encoding", .help = "The encoding of a text file, such as `windows-1250`"},
     {.name = "decimal", .help = "The decimal separator", .choices = {".", ","}},
+    {.name = "exact",
+     .type = param_type::boolean,
+     .help = "Whether CSV cells are kept exactly, with their spaces, empty strings and NULLs"},
   };
 }
 
@@ -114,7 +125,12 @@ std::vector<param_spec> source_entries() {
                  {query_setting(false), bind_params_setting(), references_setting()});
   entries.insert(
     entries.end(),
-    {{.name = "date_format", .help = "The format of dates, such as `DD/MM/YYYY`, or `serial`"},
+    {{.name = "quote", .help = "The quote character of a CSV file, or `none`"},
+     {.name = "escape", .help = "The character that escapes a quote in a CSV file, such as `\\`"},
+     {.name = "pad_rows",
+      .type = param_type::boolean,
+      .help = "Whether the missing fields of a short CSV row are NULL"},
+     {.name = "date_format", .help = "The format of dates, such as `DD/MM/YYYY`, or `serial`"},
      {.name = "timezone", .help = "The time zone of timestamps that have no UTC offset"},
      {.name = "header_row",
       .type = param_type::integer,
@@ -138,7 +154,22 @@ std::vector<param_spec> target_entries() {
     {.name = "escape_formulas",
      .type = param_type::boolean,
      .help = "With `false`, CSV text that looks like a formula gets no `'` prefix"});
+  entries.push_back({.name = "partition_by",
+                     .type = param_type::string_array,
+                     .help = "Writes Parquet files into a subdirectory of `path` for each value of "
+                             "these columns"});
   return entries;
+}
+
+std::vector<param_spec> cursor_entries() {
+  return {
+    {.name = "column", .help = "A source column whose values only grow", .required = true},
+    {.name = "start", .help = "The lowest value that the first load copies"},
+    {.name = "name", .help = "Distinguishes the cursors of one target. Default: by the source"},
+    {.name = "reset",
+     .type = param_type::boolean,
+     .help = "Whether the load ignores the stored value and starts again"},
+  };
 }
 
 std::vector<param_spec> entries() {
@@ -159,6 +190,21 @@ std::vector<param_spec> entries() {
     {.name = "key",
      .type = param_type::string_array,
      .help = "For `merge`: the target columns that identify a row"},
+    {.name = "where",
+     .help = "For `replace`: a SQL condition for the rows to replace, such as `day = :day`",
+     .verbatim = true},
+    bind_params_setting(),
+    {.name = "cursor",
+     .type = param_type::map,
+     .help = "Copies only the rows that are new since the last load",
+     .in_form = false,
+     .entries = cursor_entries()},
+    {.name = "new_columns",
+     .help = "What happens to a source column that the target lacks. Default: `fail`",
+     .choices = {"fail", "add", "ignore"}},
+    {.name = "column_names",
+     .help = "How source columns are named in the target. Default: `keep`",
+     .choices = {"keep", "lower", "snake_case"}},
     {.name = "columns",
      .type = param_type::string_map,
      .help = "The type of a source column, or `skip`"},
@@ -185,7 +231,10 @@ std::string run_file_target(const step& definition, const param_map& params) {
   // Before evaluation, an expression can stand for any path.
   if (!known_value(target.find("path")))
     return "**";
-  return normalize_relative_path(text_entry(target, "path")).value_or("");
+  auto path = text_entry(target, "path");
+  if (target.contains("partition_by"))
+    path += path.ends_with('/') ? "**" : "/**";
+  return normalize_relative_path(path).value_or("");
 }
 
 descriptor describe() {

@@ -27,6 +27,10 @@ const CSV_OPTIONS: OptionSpec[] = [
   { name: 'delimiter', label: 'Delimiter', placeholder: '; or tab' },
   { name: 'encoding', label: 'Encoding', placeholder: 'windows-1252' },
 ];
+const QUOTING_OPTIONS: OptionSpec[] = [
+  { name: 'quote', label: 'Quote character', placeholder: "' or none" },
+  { name: 'escape', label: 'Escape character', placeholder: '\\' },
+];
 const DECIMAL = { name: 'decimal', label: 'Decimal separator', placeholder: '. or ,' };
 const READING_OPTIONS: OptionSpec[] = [
   { name: 'date_format', label: 'Date format', placeholder: 'DD/MM/YYYY' },
@@ -38,15 +42,16 @@ const READING_OPTIONS: OptionSpec[] = [
 
 export function optionsOf(kind: Endpoint['kind'], side: Side): OptionSpec[] {
   const reading = side === 'from' ? READING_OPTIONS : [];
-  if (kind === 'file') return [SHEET, ...CSV_OPTIONS, DECIMAL, ...reading];
+  const quoting = side === 'from' ? QUOTING_OPTIONS : [];
+  if (kind === 'file') return [SHEET, ...CSV_OPTIONS, ...quoting, DECIMAL, ...reading];
   if (kind === 'spreadsheet') return side === 'from' ? [SHEET, DECIMAL, ...reading] : [SHEET];
   return [];
 }
 
 export function suitsConnection(kind: Endpoint['kind'], connectionKind: string) {
-  if (kind === 'file') return connectionKind === 's3';
+  if (kind === 'file') return ['s3', 'sftp'].includes(connectionKind);
   if (kind === 'spreadsheet') return connectionKind === 'gsheets';
-  return !['s3', 'gsheets', 'spark', 'sc'].includes(connectionKind);
+  return !['s3', 'sftp', 'gsheets', 'spark', 'sc'].includes(connectionKind);
 }
 
 /** Only `${name}` refers to a parameter. Any other dollar sign is part of the value. */

@@ -23,16 +23,21 @@ class CopyResult(NamedTuple):
 class _CopyJob(Job[CopyResult]):
     def __call__(self, /, **inputs: Any) -> CopyResult:
         settings = self.params["copy"]
-        if not inputs or "query" not in settings["from"]:
+        if not inputs or ("query" not in settings["from"] and "where" not in settings):
             return super().__call__(**inputs)
         bound = shallow.copy(self)
-        bound.params = {"copy": settings | {"from": settings["from"] | {"params": {**settings["from"].get("params", {}), **inputs}}}}
+        if "query" in settings["from"]:
+            bound.params = {"copy": settings | {"from": settings["from"] | {"params": {**settings["from"].get("params", {}), **inputs}}}}
+        else:
+            bound.params = {"copy": settings | {"params": inputs}}
         return Job.__call__(bound)
 
 
 def copy(source: Mapping[str, Any], target: Mapping[str, Any], *, mode: Literal["replace", "append", "merge"] | None = None,
          key: str | Sequence[str] | None = None, columns: Mapping[str, str] | None = None, rename: Mapping[str, str] | None = None,
-         allow_empty: bool = False, **options: Unpack[StepOptions]) -> Job[CopyResult]:
+         allow_empty: bool = False, where: str | None = None, cursor: str | Mapping[str, Any] | None = None,
+         new_columns: Literal["fail", "add", "ignore"] | None = None, column_names: Literal["keep", "lower", "snake_case"] | None = None,
+         **options: Unpack[StepOptions]) -> Job[CopyResult]:
     """Describes a Copy step, which moves rows between files and databases. Call the result in a workflow, where it returns a `CopyResult`.
 
     Args:
@@ -43,12 +48,18 @@ def copy(source: Mapping[str, Any], target: Mapping[str, Any], *, mode: Literal[
         columns: The types of columns, by name. Default: those of the source, or inferred from its cells.
         rename: New names of columns, by their old names.
         allow_empty: Succeed if the source has no rows. Default: the step fails.
+        where: For "replace": a SQL condition for the rows to replace, such as "day = :day". It binds the arguments of the call.
+        cursor: The column of an incremental load, or the entries of `cursor` in YAML.
+        new_columns: "fail", "add" or "ignore", for a source column that the target lacks. Default: "fail".
+        column_names: "keep", "lower" or "snake_case". Default: "keep".
         options: The keys of `tutti.StepOptions`, such as `retries` and `timeout`.
     """
     source = dict(source)
     if isinstance(source.get("query"), str):  # The server does not search a query for references, so its dollars must not be escaped.
         source["query"] = Reference(source["query"])
     settings = {"from": source, "to": dict(target), "mode": mode, "key": [key] if isinstance(key, str) else key and list(key),
-                "columns": columns and dict(columns), "rename": rename and dict(rename), "allow_empty": allow_empty}
+                "columns": columns and dict(columns), "rename": rename and dict(rename), "allow_empty": allow_empty,
+                "where": where and Reference(where), "cursor": {"column": cursor} if isinstance(cursor, str) else cursor and dict(cursor),
+                "new_columns": new_columns, "column_names": column_names}
     params = {"copy": {name: value for name, value in settings.items() if value}}
     return _CopyJob(type="Copy", name="copy", params=params, outputs=CopyResult, options=options, ordered=True)

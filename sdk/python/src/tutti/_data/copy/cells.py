@@ -15,11 +15,14 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tutti._data.copy import date_text, number_text
+from tutti._data.copy.arrays import data_bytes, strings, to_text
 from tutti._data.copy.conventions import Conventions
-from tutti._data.copy.rows import TYPED, Array, Column, Rows, arrow_type_of, data_bytes, quoted, strings
+from tutti._data.copy.rows import TYPED, Array, Column, Rows, arrow_type_of, first_true, quoted
 
 # Text that a spreadsheet program would evaluate when it opens a CSV file. A signed number or a phone number is harmless.
 FORMULA = r"'*(?:[=@]|[+-][\d .,()/-]*[^\d .,()/-])"
+
+IDENTIFIER = r"[-(]?0\d.*|\+\d[\d ]{6,}|\d+[eE]\d+"  # 007, +4930123456, 12E3
 
 _TYPED_BYTES = TYPED.encode()
 _CHARACTERS = {"integer": b"0123456789-", "float": b"0123456789-+.eE", "decimal": b"0123456789-."}
@@ -31,6 +34,26 @@ class BadCell(Exception):
     def __init__(self, problem: str) -> None:
         super().__init__(problem)
         self.position = 0
+
+    @classmethod
+    def at(cls, array: Array, position: int, problem: str) -> BadCell:
+        value = to_text(array[position:position + 1])[0].as_py()
+        error = cls(problem if value is None else f"{quoted(value)} {problem}")
+        error.position = position
+        return error
+
+
+def reject(array: Array, mask: Array, problem: str) -> None:
+    if (position := first_true(mask)) is not None:
+        raise BadCell.at(array, position, problem)
+
+
+def identifiers(array: Array) -> Array:
+    """The cells that look like numbers, but would not be the same as numbers."""
+    data = data_bytes(array)
+    if not any(character in data for character in (b"+", b"(", b"e", b"E")):
+        array = array.filter(pc.starts_with(pc.ascii_ltrim(array, "-") if b"-" in data else array, "0"))
+    return array.filter(pc.match_substring_regex(array, f"^(?:{IDENTIFIER})$"))
 
 
 def has_only(data: bytes, characters: bytes) -> bool:
@@ -57,6 +80,7 @@ class CellReader:
         self.conventions = conventions
         self._options = rows.location
         self._is_canonical = rows.columns[index].type not in ("", "text")
+        self._is_declared_number = bool(rows.declared_types) and rows.declared_types[index].startswith(tuple(_CHARACTERS))
         self._zone = zoneinfo.ZoneInfo(self._options.timezone) if self._options.timezone else None
         self.date_format = self._options.date_format
         if self.date_format not in ("", "serial"):
@@ -80,15 +104,22 @@ class CellReader:
         return self._is_canonical or (self.rows.has_typed_cells and data_bytes(array).count(_TYPED_BYTES) == len(array) - array.null_count)
 
     def convert(self, array: Array, column: Column) -> Array:
-        array = self.without_nulls(array)
+        own_type = self.rows.columns[self.index].type
+        if column.type == own_type != "text" and not self._options.null_values:
+            return array
+        if own_type == "boolean" and column.type in _CHARACTERS:
+            array = array.cast(pa.bool_()).cast(pa.int8())
+        array = self.without_nulls(to_text(array))
         if column.type == "text":
             return self._text(array)
-        if column.type == self.rows.columns[self.index].type:
+        if column.type == own_type:
             return array
         regular = self.regular(array, column.type)
         if regular is None:
             array = self.trimmed(array)
             regular = self.regular(array, column.type)
+        if column.type in _CHARACTERS and not self._is_canonical and not self._is_declared_number:
+            self._check_identifiers(array, column.type)
         if regular is not None:
             return regular
         encoded = array.dictionary_encode()
@@ -101,15 +132,22 @@ class CellReader:
                 raise
         return strings(values).take(encoded.indices)
 
+    def _check_identifiers(self, array: Array, type_name: str) -> None:
+        for text in identifiers(array).unique().to_pylist():
+            if number_text.readings(text) and not (type_name == "float" and re.fullmatch(r"[1-9]\d*e\d+", text)):
+                raise BadCell.at(array, pc.index(array, text).as_py(), f"looks like an identifier, which a column of the type {type_name} would "
+                                 f"alter. Use a text column, or set the type {type_name} in copy.columns if it is a number")
+
     def _text(self, array: Array) -> Array:
         array = self.untagged(array)
-        if not self.rows.is_grid or not self._options.normalize:
+        if not self.rows.is_grid or self._options.exact:
             return array
-        array = self.trimmed(array)
+        if self._options.normalize:
+            array = self.trimmed(array)
         data = data_bytes(array)
         if b"'" in data and self._options.format == "csv":
             array = pc.replace_substring_regex(array, f"^'({FORMULA})", r"\1")
-        if not data.isascii() and not unicodedata.is_normalized("NFC", data.decode(errors="replace")):
+        if self._options.normalize and not data.isascii() and not unicodedata.is_normalized("NFC", data.decode(errors="replace")):
             array = strings([text and unicodedata.normalize("NFC", text) for text in array.to_pylist()])
         return array
 
@@ -123,8 +161,26 @@ class CellReader:
         if type_name == "boolean":
             return array.cast(pa.bool_()).cast(pa.string()) if can_cast(array, pa.bool_()) else None
         if type_name in ("date", "timestamp", "timestamptz") and (is_canonical or not self.date_format.startswith("%Y-%d")):
-            return array if can_cast(array, arrow_type_of(Column("", type_name))) else None
+            dates = array if is_canonical else self._year_first(array)
+            return dates if dates is not None and can_cast(dates, arrow_type_of(Column("", type_name))) else None
         return None
+
+    def _year_first(self, array: Array) -> Array | None:
+        match = re.match(r"\d\d?([-/.])\d\d?\1\d{4}", data_bytes(array[:100])[:10].decode(errors="replace"))
+        if not match:
+            return array
+        mark = match[1]
+        if self.date_format:
+            order = {f"%d{mark}%m{mark}%Y": date_text.DAY_FIRST, f"%m{mark}%d{mark}%Y": date_text.MONTH_FIRST}.get(self.date_format, "")
+        else:
+            order = date_text.DAY_FIRST if mark == "." else self.conventions.date_order(self.index)
+        dates = date_text.year_first(array, mark, order) if order else None
+        if dates is None or pc.any(pc.starts_with(dates, "0000")).as_py():
+            return None
+        self.conventions.date_formats.add(order.replace("/", mark))
+        # Canonical text has seconds, and a space before them.
+        is_canonical = set(pc.binary_length(dates).unique().to_pylist()) <= {None, 10, 19} and b"T" not in data_bytes(dates)
+        return dates if is_canonical or not can_cast(dates, pa.timestamp("us")) else to_text(dates.cast(pa.timestamp("us")))
 
     def _regular_numbers(self, array: Array, type_name: str, is_canonical: bool) -> Array | None:
         data = data_bytes(array)
@@ -132,10 +188,9 @@ class CellReader:
             return None
         if not is_canonical and (b"." in data or b"," in data):
             separator = self.conventions.decimal_separator(self.index)
-            if not separator or (b"," if separator == "." else b".") in data:
+            array = number_text.with_decimal_point(array, separator) if separator else None
+            if array is None:
                 return None
-            if separator == ",":
-                array = pc.replace_substring(array, ",", ".")
         if not can_cast(array, pa.int64() if type_name == "integer" else pa.float64()):
             return None
         has_exponent = b"e" in data or b"E" in data
@@ -223,6 +278,8 @@ class CellReader:
         if (len(dates) == 2 and dates[0] == dates[1]) or "." in cell[:3]:
             return dates[0]
         order = self.conventions.date_order(self.index)
+        if order:
+            self.conventions.date_formats.add(order.replace("/", "-" if "-" in cell[:3] else "/"))
         if not order and len(dates) == 2:
             raise BadCell(f"{quoted(cell)} is ambiguous: it can be {dates[0]} or {dates[1]}. "
                           f"Set from.date_format to {date_text.DAY_FIRST} or {date_text.MONTH_FIRST}")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 from collections.abc import Callable, Iterable, Mapping
 
+import pyarrow as pa
 import pyarrow.compute as pc
 
 from tutti._data.copy import date_text, number_text
@@ -22,8 +23,19 @@ class Conventions:
 
     def __init__(self, rows: Rows) -> None:
         self._rows = rows
-        self.decimal_separator = functools.cache(self._decimal_separator)
+        self._separators: dict[int, str] = {}
         self.date_order = functools.cache(self._date_order)
+        self.date_formats: set[str] = set()  # Those that cells have been read with.
+
+    def decimal_separator(self, index: int) -> str:
+        if index not in self._separators:
+            self._separators[index] = self._decimal_separator(index)
+        return self._separators[index]
+
+    def guesses(self, numbers: Iterable[int]) -> dict[str, object]:
+        """The options that would have the same effect. `numbers` are the indexes of the numeric columns."""
+        found = {"decimal": {self._separators.get(index, "") for index in numbers} - {""}, "date_format": self.date_formats}
+        return {name: min(values) for name, values in found.items() if len(values) == 1}
 
     def _decimal_separator(self, index: int) -> str:
         if self._rows.location.decimal:
@@ -49,6 +61,8 @@ class Conventions:
         first = next(self._rows.batches(), Batch([], []))
         decisions = set()
         for array in first.arrays:
+            if array.type != pa.string():
+                continue
             values = _text_cells(array[:1000], r"\S")
             if all(readings(text) for text in _distinct(values)):
                 decisions.add(_first_decision(values, readings))

@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 import dataclasses
-import decimal
+import re
 from collections.abc import Iterator, Sequence
 
-import pyarrow as pa
 import pyarrow.compute as pc
 
 from tutti._data import stop
+from tutti._data.copy import limits
+from tutti._data.copy.arrays import to_text
 from tutti._data.copy.cells import BadCell, CellReader
 from tutti._data.copy.conventions import Conventions
 from tutti._data.copy.inference import infer_types
-from tutti._data.copy.rows import Array, Batch, Column, Rows, find_name, first_true, quoted
+from tutti._data.copy.rows import Array, Batch, Column, Rows, find_name, text
 from tutti._data.copy.settings import Location, Settings
 from tutti._data.errors import DataError
 
@@ -36,7 +37,7 @@ def _by_index(rows: Rows, entries: dict[str, str], option: str, aliases: dict[in
 
 
 def select(rows: Rows, settings: Settings) -> Rows:
-    """Applies `columns` and `rename`."""
+    """Applies `columns`, `rename` and `column_names`."""
     if not rows.columns:
         return rows
     names = _by_index(rows, settings.rename, "rename", {})
@@ -44,18 +45,39 @@ def select(rows: Rows, settings: Settings) -> Rows:
     kept = [index for index in range(len(rows.columns)) if types.get(index) != "skip"]
     if not kept:
         raise DataError("copy.columns skips all columns")
-    columns = [dataclasses.replace(rows.columns[index], name=names.get(index, rows.columns[index].name)) for index in kept]
+    columns = [dataclasses.replace(rows.columns[index], name=names.get(index) or _styled(rows.columns[index].name, settings.column_names))
+               for index in kept]
     seen = set()
     for column in columns:
         if column.name in seen:
             raise DataError(f'{rows.name} has two columns named "{column.name}"; give them different names')
         seen.add(column.name)
+    return dataclasses.replace(rows.select(kept), columns=columns, declared_types=[types.get(index, "") for index in kept])
 
-    def batches() -> Iterator[Batch]:
-        return (Batch([batch.arrays[index] for index in kept], batch.row_numbers) for batch in rows.batches())
 
-    declared = [types.get(index, "") for index in kept]
-    return dataclasses.replace(rows, columns=columns, batches=batches, declared_types=declared)
+def _styled(name: str, style: str) -> str:
+    if style == "snake_case":
+        name = re.sub(r"[\W_]+", "_", re.sub(r"(?<=[a-z\d])(?=[A-Z])", "_", name)).strip("_") or name
+    return name if style == "keep" else name.lower()
+
+
+def fit_columns(rows: Rows, existing: list[Column], target_name: str, new_columns: str) -> tuple[Rows, list[Column]]:
+    """Applies `new_columns`. Returns the rows, and for each of their columns that of the target. One that is to be added has no type."""
+    names = [column.name for column in existing]
+    kept, added = [], []
+    for index, column in enumerate(rows.columns):
+        found = find_name(column.name, names)
+        if found is None and new_columns == "ignore":
+            print(f'the column "{column.name}" is ignored, because {target_name} does not have it')
+        elif found is not None and existing[found].is_generated:
+            print(f'the column "{column.name}" is not copied, because {target_name} computes it')
+        else:
+            kept.append(index)
+            added += [Column(column.name)] if found is None and new_columns == "add" else []
+    if not kept:
+        raise DataError(f"{rows.name} has none of the columns of {target_name}, which are {_listing(names)}")
+    rows = rows.select(kept)
+    return rows, match_columns(rows, existing + added, target_name)
 
 
 def match_columns(rows: Rows, existing: list[Column], target_name: str) -> list[Column]:
@@ -66,53 +88,70 @@ def match_columns(rows: Rows, existing: list[Column], target_name: str) -> list[
         index = find_name(column.name, names)
         if index is None:
             raise DataError(f'{rows.name} has the column "{column.name}", but the columns of {target_name} are {_listing(names)}. '
-                            f'Map it in copy.rename, or leave it out with columns: {{"{column.name}": skip}}')
+                            f'Map it in copy.rename, leave it out with columns: {{"{column.name}": skip}}, or set copy.new_columns')
         if index in matched:
             raise DataError(f'the columns "{matched[index]}" and "{column.name}" of {rows.name} both match "{names[index]}" in {target_name}')
         matched[index] = column.name
     return [existing[index] for index in matched]
 
 
-def key_indexes(rows: Rows, key: list[str]) -> list[int]:
+def key_indexes(rows: Rows, key: Sequence[str], option: str = "key") -> list[int]:
     names = [column.name for column in rows.columns]
     indexes = []
     for name in key:
         if (index := find_name(name, names)) is None:
-            raise DataError(f'copy.key names "{name}", but the copied columns are {_listing(names)}')
+            raise DataError(f'copy.{option} names "{name}", but the copied columns are {_listing(names)}')
         indexes.append(index)
     return list(dict.fromkeys(indexes))
 
 
-def convert(rows: Rows, targets: list[Column] | None = None, key: list[str] | None = None) -> Rows:
-    """Rows with canonical values. A column gets the type of its target, else the declared type, else its own, else an inferred one."""
-    targets = targets or [Column(column.name) for column in rows.columns]
-    declared = rows.declared_types or [""] * len(targets)
-    conventions = Conventions(rows)
-    readers = [CellReader(rows, index, conventions) for index in range(len(targets))]
-    # A declared type says how to read the cells, so it is applied first even if the target has another one.
-    read_types = [declared[index] or target.type or rows.columns[index].type for index, target in enumerate(targets)]
-    unknown = [reader for reader in readers if not read_types[reader.index]]
-    for reader, type_name in zip(unknown, infer_types(rows, unknown), strict=True):
-        read_types[reader.index] = type_name
-    keys = key_indexes(dataclasses.replace(rows, columns=targets), key or []) if targets else []
+def _declared(name: str, type_text: str) -> Column:
+    if match := re.fullmatch(r"decimal\((\d+),(\d+)\)", type_text):
+        return Column(name, "decimal", precision=int(match[1]), scale=int(match[2]))
+    return Column(name, type_text)
+
+
+def _read_columns(rows: Rows, targets: list[Column], readers: list[CellReader]) -> list[Column]:
+    """How to read the cells. A declared type applies even if the target has another one."""
     columns = []
-    for index, (source, target) in enumerate(zip(rows.columns, targets, strict=True)):
-        if not target.type:
-            target = dataclasses.replace(source if source.type == read_types[index] else target, name=target.name, type=read_types[index],
-                                         not_null=target.not_null)
-        columns.append(dataclasses.replace(target, not_null=target.not_null or index in keys))
-    options = Location("from", timezone=rows.location.timezone)
-    read = Rows(rows.name, options, [Column(column.name, name) for column, name in zip(rows.columns, read_types, strict=True)], lambda: iter(()))
+    for source, target, declared in zip(rows.columns, targets, rows.declared_types or [""] * len(targets), strict=True):
+        type_text = declared or target.type or source.type or ("text" if rows.location.exact else "")
+        columns.append(source if type_text == source.type else _declared(source.name, type_text))
+    unknown = [reader for reader in readers if not columns[reader.index].type]
+    for reader, type_name in zip(unknown, infer_types(rows, unknown), strict=True):
+        columns[reader.index] = Column(columns[reader.index].name, type_name)
+    return columns
+
+
+def convert(rows: Rows, targets: list[Column] | None = None, key: list[str] | None = None, conventions: Conventions | None = None) -> Rows:
+    """Rows with checked values. A column gets the type of its target, else the declared type, else its own, else an inferred one."""
+    targets = targets or [Column(column.name) for column in rows.columns]
+    conventions = conventions or Conventions(rows)
+    readers = [CellReader(rows, index, conventions) for index in range(len(targets))]
+    read_columns = _read_columns(rows, targets, readers)
+    keys = key_indexes(dataclasses.replace(rows, columns=targets), key or []) if targets else []
+    columns = [dataclasses.replace(target if target.type else read, name=target.name, not_null=target.not_null or index in keys,
+                                   native_type=target.native_type)
+               for index, (read, target) in enumerate(zip(read_columns, targets, strict=True))]
+    read = Rows(rows.name, Location("from", timezone=rows.location.timezone), read_columns, lambda: iter(()), row_word=rows.row_word,
+                file_names=rows.file_names, declared_types=rows.declared_types)
     second_readers = [CellReader(read, index, Conventions(read)) for index in range(len(targets))]
 
     def convert_column(batch: Batch, index: int) -> Array:
+        source, column, array = rows.columns[index], columns[index], batch.arrays[index]
+        if source.type == "json" != read_columns[index].type:
+            array = text(rows, batch, index)
         try:
-            array = readers[index].convert(batch.arrays[index], read.columns[index])
-            if read_types[index] != columns[index].type:
-                array = second_readers[index].convert(array, columns[index])
-            check_limits(array, columns[index])
+            array = readers[index].convert(array, read_columns[index])
+            if read_columns[index] is not source and targets[index].type:
+                limits.check(array, read_columns[index], may_round=True)
+            if read_columns[index].type != column.type:
+                array = second_readers[index].convert(array, column)
+            is_own_type = read_columns[index] is source and not targets[index].type
+            limits.check(array, Column("", not_null=column.not_null) if is_own_type else column,
+                         may_round=bool(rows.declared_types) and rows.declared_types[index] == "float")
         except BadCell as error:
-            raise rows.cell_error(batch.row_numbers[error.position], rows.columns[index].name, str(error)) from None
+            raise rows.cell_error(batch.row_numbers[error.position], source.name, str(error)) from None
         return array
 
     def batches() -> Iterator[Batch]:
@@ -120,43 +159,31 @@ def convert(rows: Rows, targets: list[Column] | None = None, key: list[str] | No
             stop.check()
             yield Batch([convert_column(batch, index) for index in range(len(columns))], batch.row_numbers)
 
-    return Rows(rows.name, options, columns, batches, row_word=rows.row_word)
+    # A later conversion may round the declared floats too.
+    floats = [name if name == column.type == "float" else "" for name, column in zip(rows.declared_types, columns, strict=False)]
+    return dataclasses.replace(read, columns=columns, batches=batches, declared_types=floats)
 
 
-def check_limits(array: Array, column: Column) -> None:
-    """Databases would round or cut some of these values silently, and would not name the row of others."""
-    if column.not_null and array.null_count:
-        _reject(array, pc.is_null(array), "the cell is empty, but the column is a key or does not allow NULL")
-    if column.max_length is not None:
-        _reject(array, pc.greater(pc.utf8_length(array), column.max_length), f"is longer than the column's {column.max_length} characters")
-    if column.integer_range:
-        low, high = column.integer_range
-        values = array.cast(pa.int64())
-        _reject(array, pc.or_(pc.less(values, low), pc.greater(values, high)), f"is outside the column's range, {low} to {high}")
-    if column.type == "decimal" and column.scale is not None and column.precision is not None and 0 <= column.scale <= column.precision <= 1000:
-        whole_digits = column.precision - column.scale
-        misfits = pc.match_substring_regex(array, rf"\.\d{{{column.scale}}}\d*[1-9]|^-?0*[1-9]\d{{{whole_digits}}}")
-        if (position := first_true(misfits)) is not None:
-            too_large = decimal.Decimal(array[position].as_py()).adjusted() >= whole_digits
-            _reject(array, misfits, f"has more than the column's {whole_digits} digits before the decimal point" if too_large
-                    else f"has more than the column's {column.scale} decimal places; round it in the source")
+def with_decimal_digits(rows: Rows, precision_max: int, scale_max: int) -> Rows:
+    """Gives each decimal column without usable digits a precision and a scale that hold its values, for targets that need them."""
 
+    def is_usable(column: Column) -> bool:
+        return column.precision is not None and column.precision <= precision_max and 0 <= (column.scale or 0) <= min(scale_max, column.precision)
 
-def _reject(array: Array, mask: Array, problem: str) -> None:
-    if (position := first_true(mask)) is not None:
-        value = array[position].as_py()
-        error = BadCell(problem if value is None else f"{quoted(value)} {problem}")
-        error.position = position
-        raise error
-
-
-def with_decimal_digits(rows: Rows) -> Rows:
-    """Gives each decimal column a precision and a scale that hold all of its values, for targets that need them."""
-    scales = {index: 0 for index, column in enumerate(rows.columns) if column.type == "decimal" and column.scale is None}
-    for batch in rows.batches() if scales else ():
-        for index, scale in scales.items():
-            fractions = pc.replace_substring_regex(batch.arrays[index], r"^[^.]*\.?", "")
-            scales[index] = max(scale, pc.max(pc.binary_length(fractions)).as_py() or 0)
-    columns = [dataclasses.replace(column, precision=38, scale=min(scales[index], 37)) if index in scales else column
-               for index, column in enumerate(rows.columns)]
-    return convert(rows, columns) if scales else rows
+    digits: dict[int, tuple[int, int] | None] = {
+        index: None for index, column in enumerate(rows.columns) if column.type == "decimal" and not is_usable(column)}
+    for batch in rows.batches() if digits else ():
+        for index, known in digits.items():
+            numbers = pc.ascii_ltrim(to_text(batch.arrays[index]).drop_null(), "-0")
+            if len(numbers):
+                fractions = pc.binary_length(pc.ascii_ltrim(numbers, "0123456789"))
+                whole, scale = pc.max(pc.subtract(pc.binary_length(numbers), fractions)).as_py(), pc.max(fractions).as_py() - 1
+                digits[index] = (max(whole, known[0] if known else 0), max(scale, known[1] if known else 0))
+    columns = list(rows.columns)
+    for index, known in digits.items():
+        # Without values, a scale of 0 would make readers round the files of later days, and a table reject their rows.
+        whole, scale = known or (0, 18)
+        precision = 38 if whole + scale <= 38 else precision_max
+        scale = max(0, min(scale, scale_max, precision - whole))
+        columns[index] = dataclasses.replace(columns[index], precision=precision, scale=scale, arrow_type=None)
+    return convert(rows, columns) if digits else rows

@@ -6,6 +6,10 @@ import contextlib
 import datetime
 import re
 
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tutti._data.copy.arrays import Array, data_bytes, joined, with_data_bytes
 from tutti._data.errors import DataError
 
 DAY_FIRST = "DD/MM/YYYY"
@@ -69,6 +73,33 @@ def readings(text: str) -> dict[str, datetime.date]:
         with contextlib.suppress(ValueError):
             found[order] = datetime.date(*fields)
     return found
+
+
+def year_first(array: Array, separator: str, order: str) -> Array | None:
+    """Rewrites `31.01.2026` at the start of each value as `2026-01-31`. None unless all have that shape. The digits are not checked."""
+    mark = re.escape(separator)
+    lengths = pc.min_max(pc.binary_length(array)).as_py()
+    if lengths["min"] == lengths["max"] and (reordered := _reordered(array, lengths["min"], separator, order)) is not None:
+        return reordered
+    if not pc.all(pc.match_substring_regex(array, rf"^\d\d?{mark}\d\d?{mark}\d{{4}}(?: \d\d?:\d\d(?::\d\d)?)?$")).as_py():
+        return None
+    padded = pc.replace_substring_regex(pc.replace_substring_regex(array, rf"([{mark} ])(\d[{mark}:])", r"\10\2"), rf"^(\d{mark})", r"0\1")
+    day, rest = (pc.binary_slice(padded.view(pa.binary()), *span).view(pa.string()) for span in ((0, 10), (10, 19)))
+    reordered = _reordered(day, 10, separator, order)
+    return None if reordered is None else joined(reordered, rest)
+
+
+def _reordered(array: Array, width: int, separator: str, order: str) -> Array | None:
+    """All values have the same width, so each character moves with one strided copy."""
+    data, count = data_bytes(array), len(array) - array.null_count
+    marks = separator.encode() * count
+    if width < 10 or len(data) != width * count or not data.isascii() or data[2::width] != marks or data[5::width] != marks:
+        return None
+    day, month = (0, 3) if order == DAY_FIRST else (3, 0)
+    result = bytearray(data)
+    for position, source in enumerate((6, 7, 8, 9, None, month, month + 1, None, day, day + 1)):
+        result[position::width] = b"-" * count if source is None else data[source::width]
+    return with_data_bytes(array, result)
 
 
 def has_date_shape(text: str) -> bool:

@@ -1,37 +1,30 @@
-"""A file as a source or a target. `append` and `merge` write the whole file again, so that it still changes in one step."""
+"""A file as a target. `append` and `merge` write the whole file again, so that it still changes in one step."""
 
 from __future__ import annotations
 
 import dataclasses
 import hashlib
+import itertools
 import json
 import os
 from collections.abc import Iterator
 
+import pyarrow as pa
+
 from tutti._data import external_id, stop
 from tutti._data.copy import conversion, storage
+from tutti._data.copy.arrays import strings
 from tutti._data.copy.formats import csv_file, jsonl_file, parquet_file, xlsx_file
 from tutti._data.copy.key_index import Cells, KeyIndex, keyed_records
-from tutti._data.copy.rows import Batch, Column, Rows, batches_of, find_name, padded, records_of, spool, with_typed_cells
+from tutti._data.copy.rows import Batch, Column, Rows, batches_of, cast, padded
 from tutti._data.copy.settings import Location, Settings
 from tutti._data.copy.tally import Tally
-from tutti._data.datasets import Dataset
+from tutti._data.copy.values import with_typed_cells
 from tutti._data.errors import DataError
 from tutti._data.report import Report
 
-_READERS = {"csv": csv_file.read, "jsonl": jsonl_file.read, "parquet": parquet_file.read, "xlsx": xlsx_file.read}
+READERS = {"csv": csv_file.read, "jsonl": jsonl_file.read, "parquet": parquet_file.read, "xlsx": xlsx_file.read}
 _WRITERS = {"csv": csv_file.write, "jsonl": jsonl_file.write, "parquet": parquet_file.write, "xlsx": xlsx_file.write}
-_PREVIEW_BYTES = 8 << 20
-
-
-def read(location: Location, limit: int | None) -> tuple[Rows, Dataset]:
-    file = storage.open_file(location)
-    path = file.fetch(_PREVIEW_BYTES if limit and location.format == "csv" else None)
-    if path is None:
-        is_relative = not location.connection and not os.path.isabs(location.path)
-        hint = ". A relative path must be a file of the step's input_files or bundle" if is_relative else ""
-        raise DataError(f"{file.name} does not exist{hint}", retryable=not is_relative)
-    return _READERS[location.format](path, file.name, location, limit), file.dataset
 
 
 def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> None:
@@ -39,7 +32,7 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> N
     path = storage.scratch_path()
     if settings.mode == "replace":
         if location.sheet and (existing := file.fetch()):
-            xlsx_file.check_replaceable(existing, file.name)
+            xlsx_file.check_replaceable(existing, file.name, location.sheet)
         _WRITERS[location.format](_rendered(tally.count(conversion.convert(rows)), location), path, location)
         file.publish(path)
         return tally.report(file.name, file.dataset).write()
@@ -48,14 +41,13 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> N
         if existing and not rows.columns:
             return tally.report(file.name, file.dataset).write()
         old = _read_target(existing, file.name, location) if existing and os.path.getsize(existing) else None
-        if old and old.columns:
-            location = _with_dialect_of(old, location)
-            rows = _combined(old, rows, location, settings, tally)
+        if existing and old and old.columns:
+            _write_combined(existing, old, rows, path, _with_dialect_of(old, location), settings, tally)
         else:
             rows = _rendered(tally.count(conversion.convert(rows, key=settings.key)), location)
             if settings.key and rows.columns:
                 KeyIndex(rows, conversion.key_indexes(rows, settings.key))
-        _WRITERS[location.format](rows, path, location)
+            _WRITERS[location.format](rows, path, location)
         if settings.mode == "append":
             _publish_once(file, path, existing, tally)
         else:
@@ -63,7 +55,7 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> N
     return tally.report(file.name, file.dataset).write()
 
 
-def _publish_once(file: storage.LocalFile | storage.S3File, path: str, existing: str | None, tally: Tally) -> None:
+def _publish_once(file: storage.File, path: str, existing: str | None, tally: Tally) -> None:
     """Records the digests of the old and the new file, by which a retry knows whether the rows were appended."""
     progress = {"sha256": _digest(path), "row_count": tally.row_count}
     try:
@@ -116,7 +108,7 @@ def _rendered(rows: Rows, location: Location) -> Rows:
 
 def _read_target(path: str, name: str, location: Location) -> Rows:
     """The rows of a CSV file or a sheet keep their text."""
-    old = _READERS[location.format](path, name, dataclasses.replace(location, footer_rows=0, normalize=False), None)
+    old = READERS[location.format](path, name, dataclasses.replace(location, footer_rows=0, normalize=False, exact=location.format == "csv"), None)
     if old.header_row > 1:
         raise DataError(f"{name} has rows above its header, which rewriting it would lose; write to another file")
     return old
@@ -128,54 +120,63 @@ def _with_dialect_of(old: Rows, location: Location) -> Location:
                                decimal=decimal)
 
 
-def _combined(old: Rows, new: Rows, location: Location, settings: Settings, tally: Tally) -> Rows:
-    columns = old.columns
-    if location.format == "jsonl":  # Its objects need not have the same keys.
-        names = [column.name for column in columns]
-        columns = columns + [Column(column.name) for column in new.columns if find_name(column.name, names) is None]
-    targets = conversion.match_columns(new, columns, old.name)
-    positions = [columns.index(target) for target in targets]
-    new = tally.count(conversion.convert(new, targets, settings.key))
+def _write_combined(existing: str, old: Rows, new: Rows, path: str, location: Location, settings: Settings, tally: Tally) -> None:
+    # The objects of JSON Lines need not have the same keys.
+    new, targets = conversion.fit_columns(new, old.columns, old.name, settings.new_columns or ("add" if location.format == "jsonl" else ""))
+    new = conversion.convert(new, targets, settings.key)
+    new = tally.count(parquet_file.with_digits(new) if location.format == "parquet" else new)
+    columns = old.columns + [column for column, target in zip(new.columns, targets, strict=True) if target not in old.columns]
+    positions = [columns.index(target if target in old.columns else column) for column, target in zip(new.columns, targets, strict=True)]
     key = conversion.key_indexes(new, settings.key)
-    old_key = [positions[index] for index in key]
-    old_keys = None
+    if any(positions[index] >= len(old.columns) for index in key):
+        raise DataError(f"{old.name} does not have all columns of copy.key")
+    old_keys = old.select([positions[index] for index in key])
     if location.format == "csv":
-        old_keys = _csv_keys(old, old_key, [new.columns[index] for index in key], location) if key else None
+        old_keys = _csv_keys(old_keys, [new.columns[index] for index in key], location) if key else old_keys
         new = csv_file.rendered(new, location)
-        old = dataclasses.replace(old, columns=[Column(column.name, "text") for column in columns])
+        if not key and columns == old.columns:
+            return csv_file.append(existing, old, new, [old.positions[position] for position in positions], path, location)
+        columns = [Column(column.name, "text") for column in columns]
     elif location.format != "parquet":
-        old, new = with_typed_cells(dataclasses.replace(old, columns=columns)), with_typed_cells(new)
-    old_batches = old.batches
+        old_keys, new = with_typed_cells(old_keys), with_typed_cells(new)
+        columns = with_typed_cells(dataclasses.replace(old, columns=columns)).columns
 
-    def spread(cells: Cells, base: Cells) -> Cells:
-        row = list(base)
-        for position, cell in zip(positions, cells, strict=True):
-            row[position] = cell
-        return row
+    def spread(batch: Batch) -> Batch:
+        arrays = padded(Batch([], batch.row_numbers), len(columns)).arrays
+        for position, array in zip(positions, batch.arrays, strict=True):
+            arrays[position] = array
+        return Batch(arrays, batch.row_numbers)
 
     def appended() -> Iterator[Batch]:
-        yield from old_batches()
-        for batch in new.batches():
-            arrays = padded(Batch([], batch.row_numbers), len(columns)).arrays
-            yield Batch(list(spread(batch.arrays, arrays)), batch.row_numbers)
+        yield from (padded(batch, len(columns)) for batch in old.batches())
+        yield from map(spread, new.batches())
 
-    def merged() -> Iterator[tuple[int, Cells]]:
-        index = KeyIndex(new, key)
-        keyed = keyed_records(old_keys, list(range(len(key)))) if old_keys else keyed_records(old, old_key)
-        for (number, cells), (_, text, _) in zip(records_of(old_batches()), keyed, strict=True):
-            if match := index.match(text):
-                cells = tuple(cells[position] if position in old_key else cell for position, cell in enumerate(spread(match[1], cells)))
-            yield number, cells
-        for _, number, cells in index.unmatched():
-            yield number, spread(cells, [None] * len(columns))
+    def merged() -> Iterator[Batch]:
+        index, keys = KeyIndex(new, key), keyed_records(old_keys, list(range(len(key))))
+        others = {position: own for own, position in enumerate(positions) if own not in key}
+        for batch in old.batches():
+            matches = [index.match(text) for _, (_, text, _) in zip(range(len(batch)), keys, strict=False)]
+            yield _updated(padded(batch, len(columns)), matches, new, others)
+        yield from map(spread, batches_of((number, cells) for _, number, cells in index.unmatched()))
 
-    return dataclasses.replace(old, batches=spool(batches_of(merged())) if settings.key else appended)
+    return _WRITERS[location.format](dataclasses.replace(new, columns=columns, batches=merged if key else appended), path, location)
 
 
-def _csv_keys(old: Rows, indexes: list[int], new_columns: list[Column], location: Location) -> Rows:
+def _updated(batch: Batch, matches: list[tuple[int, int, Cells] | None], new: Rows, sources: dict[int, int]) -> Batch:
+    """The other cells stay in their arrays. `sources` has the column of `new` for each column that changes."""
+    found = [match for match in matches if match]
+    if not found:
+        return batch
+    changes = Batch([strings(cells) for cells in zip(*(cells for _, _, cells in found), strict=True)], [number for _, number, _ in found])
+    later = itertools.count(len(batch))
+    order = pa.array([next(later) if match else position for position, match in enumerate(matches)])
+    return Batch([pa.concat_arrays([array, cast(new, changes, sources[index], array.type)]).take(order) if index in sources else array
+                  for index, array in enumerate(batch.arrays)], batch.row_numbers)
+
+
+def _csv_keys(old: Rows, new_columns: list[Column], location: Location) -> Rows:
     """The keys of a CSV file as the new rows would spell them, so that 15.01.2026 matches 2026-01-15. 007 does not match 7."""
-    keys = dataclasses.replace(
-        old, location=dataclasses.replace(old.location, normalize=True), columns=[old.columns[index] for index in indexes],
-        batches=lambda: (Batch([batch.arrays[index] for index in indexes], batch.row_numbers) for batch in old.batches()))
+    options = dataclasses.replace(old.location, normalize=not location.exact, exact=location.exact)
+    keys = dataclasses.replace(old, location=options)
     columns = [Column(column.name, "text" if column.type == "integer" else column.type) for column in new_columns]
     return csv_file.rendered(conversion.convert(keys, columns), location)

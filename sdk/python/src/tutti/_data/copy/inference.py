@@ -4,35 +4,84 @@ from __future__ import annotations
 
 import re
 
+import pyarrow as pa
 import pyarrow.compute as pc
 
 from tutti._data.copy import date_text, number_text
-from tutti._data.copy.cells import BadCell, CellReader
-from tutti._data.copy.rows import TYPED, Array, Rows, data_bytes, quoted
+from tutti._data.copy.arrays import data_bytes
+from tutti._data.copy.cells import IDENTIFIER, BadCell, CellReader, identifiers
+from tutti._data.copy.rows import FILE_ROWS, TYPED, Array, Rows, quoted
 
 # Among numbers or dates these are bad cells, which the user has to decide about. They do not turn the column into text.
 _PLACEHOLDER = re.compile(r"n/?a|n\.a\.|null|none|nil|-+|–|—|\?|\\n|#[a-z/0_]+[!?]|#n/a|#{3,}", re.IGNORECASE)
-_IDENTIFIER = re.compile(r"[-(]?0\d.*|\+\d[\d ]{6,}|\d+[eE]\d+")  # 007, +4930123456, 12E3
+_IDENTIFIER = re.compile(IDENTIFIER)
+_DISTINCT_NUMBERS_MAX = 500_000
 _NUMBERS = {"integer", "long_integer", "float", "decimal"}
 # Kinds that fit a column of numbers, but do not show that it is one.
 _WEAK_NUMBERS = {"formatted_integer", "fraction_as_text", "non_finite"}
 
 
+class _Spelling:
+    """Two numbers can differ only by trailing zeros if some have them, and not all have the same number of decimal places."""
+
+    def __init__(self) -> None:
+        self._places: set[int] = set()
+        self._has_zeros = False
+
+    def add(self, array: Array) -> None:
+        if self.varies:
+            return
+        rest = pc.ascii_rtrim(array, "0123456789")
+        has_fraction = pc.or_(pc.ends_with(rest, "."), pc.ends_with(rest, ","))
+        places = pc.subtract(pc.binary_length(array), pc.binary_length(rest))
+        self._places.update(places.filter(has_fraction).unique().to_pylist())
+        self._has_zeros |= bool(pc.any(pc.and_(pc.and_(has_fraction, pc.greater(places, 1)), pc.ends_with(array, "0"))).as_py())
+
+    @property
+    def varies(self) -> bool:
+        return self._has_zeros and len(self._places) > 1
+
+
 def infer_types(rows: Rows, readers: list[CellReader]) -> list[str]:
     kinds: list[set[str]] = [set() for _ in readers]
+    spellings = {reader: _Spelling() for reader in readers}
     for batch in rows.batches() if readers else ():
         for reader, seen in zip(readers, kinds, strict=True):
             if "text" in seen:
                 continue
             array = reader.without_nulls(batch.arrays[reader.index])
-            if text := _add_kinds(reader, array, seen):
+            if text := _add_kinds(reader, array, seen, spellings[reader]):
                 row_number = batch.row_numbers[pc.index(pc.utf8_trim_whitespace(array), text).as_py()]
                 others = {_kind_of(reader, cell) for cell in reader.trimmed(array[:10]).drop_null().to_pylist() if cell != text}
                 if (seen | others) - {"text", "placeholder", *_WEAK_NUMBERS}:
-                    print(f'column "{rows.columns[reader.index].name}" is text, because {rows.row_word} {row_number} has {quoted(text)}')
+                    print(f'column "{rows.columns[reader.index].name}" is text, because {rows.row_word} {row_number % FILE_ROWS} has {quoted(text)}')
         if all("text" in seen for seen in kinds):
             break
-    return [_type_of(seen) for seen in kinds]
+    types = [_type_of(seen) for seen in kinds]
+    numbers = [reader for reader, name in zip(readers, types, strict=True) if name in ("float", "decimal") and spellings[reader].varies]
+    spelled_twice = _numbers_spelled_twice(rows, numbers)
+    return ["text" if reader in spelled_twice else name for reader, name in zip(readers, types, strict=True)]
+
+
+def _numbers_spelled_twice(rows: Rows, readers: list[CellReader]) -> list[CellReader]:
+    """The columns with values such as 1.1 and 1.10, which would become equal. One with very many distinct values has measurements."""
+    distinct = {reader: pa.array([], pa.string()) for reader in readers}
+    for batch in rows.batches() if distinct else ():
+        for reader, seen in distinct.items():
+            if len(seen) < _DISTINCT_NUMBERS_MAX:
+                distinct[reader] = pa.concat_arrays([seen, reader.trimmed(batch.arrays[reader.index]).unique()]).unique()
+        if all(len(seen) >= _DISTINCT_NUMBERS_MAX for seen in distinct.values()):
+            break
+    found = []
+    for reader, seen in distinct.items():
+        separator = reader.conventions.decimal_separator(reader.index) or "."
+        fractions = seen.filter(pc.match_substring_regex(seen, rf"^-?\d+[{separator}]\d+$"))
+        counts = pc.value_counts(pc.ascii_rtrim(fractions, "0"))
+        if repeated := counts.field("values").filter(pc.greater(counts.field("counts"), 1))[:1].to_pylist():
+            first, second = fractions.filter(pc.equal(pc.ascii_rtrim(fractions, "0"), repeated[0]))[:2].to_pylist()
+            print(f'column "{rows.columns[reader.index].name}" is text, because {quoted(first)} and {quoted(second)} would be the same number')
+            found.append(reader)
+    return found
 
 
 def _type_of(kinds: set[str]) -> str:
@@ -46,9 +95,12 @@ def _type_of(kinds: set[str]) -> str:
     return kinds.pop() if kinds in ({"boolean"}, {"time"}, {"json"}, {"binary"}) else "text"
 
 
-def _add_kinds(reader: CellReader, array: Array, seen: set[str]) -> str | None:
+def _add_kinds(reader: CellReader, array: Array, seen: set[str], spelling: _Spelling) -> str | None:
     """Returns the first value that is text."""
-    if kind := _regular_kind(reader, array):
+    kind = _regular_kind(reader, array)
+    if kind in (None, "float") and not reader.is_canonical(array):
+        spelling.add(array if kind else reader.trimmed(array))
+    if kind:
         seen.add(kind)
         return None
     for value in reader.trimmed(array).drop_null().unique():
@@ -66,20 +118,25 @@ def _regular_kind(reader: CellReader, array: Array) -> str | None:
     if reader.rows.has_typed_cells and not is_canonical:
         return None
     lengths = {name: length - (len(TYPED.encode()) if is_canonical else 0) for name, length in pc.min_max(pc.binary_length(array)).as_py().items()}
-    if lengths["max"] <= 15 and not _has_identifier(array) and "%Y%m%d" not in reader.date_format:
-        for type_name in ("integer", "float"):
-            if reader.regular(array, type_name) is not None:
-                return type_name
+    if "%Y%m%d" not in reader.date_format and (kind := _regular_number_kind(reader, array, lengths["max"])):
+        return kind
     if lengths["max"] <= 5 and pc.all(pc.match_substring_regex(array, f"^{TYPED}?(?i:true|false)$")).as_py():
         return "boolean"
     return next((name for name in ("date", "timestamp", "timestamptz") if reader.regular(array, name) is not None), None)
 
 
-def _has_identifier(array: Array) -> bool:
-    data = data_bytes(array)
-    if not any(character in data for character in (b"+", b"-", b"e", b"E")):
-        array = array.filter(pc.starts_with(array, "0"))
-    return bool(pc.any(pc.match_substring_regex(array, f"^(?:{_IDENTIFIER.pattern})$")).as_py())
+def _regular_number_kind(reader: CellReader, array: Array, length: int) -> str | None:
+    if (numbers := reader.regular(array, "integer")) is not None:
+        is_long = length > 15 and max(map(abs, pc.min_max(numbers.cast(pa.int64())).as_py().values())) > 2**53
+        return None if len(identifiers(array)) else "long_integer" if is_long else "integer"
+    numbers = reader.regular(array, "float")
+    # Without a fraction, 1.234 is an integer or 192.168.100.200 an address.
+    if numbers is None or not any(mark in data_bytes(numbers) for mark in (b".", b"e", b"E")) or len(identifiers(array)):
+        return None
+    if length > 15 and (pc.max(pc.abs(numbers.cast(pa.float64()))).as_py() >= 2**53
+                        or not all(map(number_text.fits_float, number_text.doubtful_floats(numbers, pa.float64()).to_pylist()))):
+        return None
+    return "float"
 
 
 def _kind_of(reader: CellReader, cell: str) -> str:

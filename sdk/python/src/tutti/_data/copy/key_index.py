@@ -10,8 +10,9 @@ import tempfile
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from tutti._data.copy.rows import Rows, canonical_text, python_values, quoted, records_of
-from tutti._data.errors import DataError
+from tutti._data.copy.arrays import canonical_text
+from tutti._data.copy.rows import Rows, quoted, records_of
+from tutti._data.copy.values import python_values
 
 Cells = Sequence[str | None]
 
@@ -44,15 +45,15 @@ class KeyIndex:
             except sqlite3.IntegrityError:
                 (first,) = self._database.execute("SELECT number FROM source WHERE key = ?", (text,)).fetchone()
                 shown = ", ".join(f"{rows.columns[index].name} = {quoted(cells[index] or '')}" for index in key)
-                raise DataError(f"{rows.name}: the {rows.row_word}s {first} and {number} have the same key, {shown}") from None
+                raise rows.same_key_error(first, number, shown) from None
 
-    def match(self, key: str) -> tuple[int, Cells] | None:
-        """The position and cells of the row with the key, which then counts as matched."""
-        found = self._database.execute("SELECT position, cells FROM source WHERE key = ?", (key,)).fetchone()
+    def match(self, key: str) -> tuple[int, int, Cells] | None:
+        """The position, row number and cells of the row with the key, which then counts as matched."""
+        found = self._database.execute("SELECT position, number, cells FROM source WHERE key = ?", (key,)).fetchone()
         if found is None:
             return None
         self._database.execute("UPDATE source SET matched = 1 WHERE position = ?", (found[0],))
-        return found[0], json.loads(found[1])
+        return found[0], found[1], json.loads(found[2])
 
     def unmatched(self) -> Iterator[tuple[int, int, Any]]:
         """The position, row number and cells of each row that is new."""

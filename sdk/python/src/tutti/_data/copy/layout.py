@@ -12,10 +12,11 @@ import pyarrow.compute as pc
 
 from tutti._data.copy import date_text, number_text
 from tutti._data.copy.cells import FORMULA
-from tutti._data.copy.rows import COLUMNS_MAX, TYPED, Array, Batch, Column, Rows, first_true, limited, padded, quoted, records_of
+from tutti._data.copy.rows import COLUMNS_MAX, TYPED, Array, Batch, Column, Rows, first_true, fold, limited, padded, quoted, records_of
 from tutti._data.errors import DataError
 
 _SAMPLE_ROWS = 100
+_TITLE_ROWS_MAX = 10
 _TOTAL = re.compile(r"(?:grand |sub)?totals?|sum|summe|gesamt(?:summe|ergebnis)?|totale|totaal|somme|suma|итого|合計|合计", re.IGNORECASE)
 _UNIT = re.compile(r"[(\[].*[)\]]|[^\s\d]{1,6}[23]?|in \S+|units?")
 
@@ -62,14 +63,24 @@ def find_table(grid: Rows, *, allows_short_rows: bool = True) -> Rows:
     names = _column_names(grid, header, body)
 
     def batches() -> Iterator[Batch]:
-        below = (batch for batch in (_from_row(batch, first_row) for batch in _without_blank_rows(grid.batches())) if len(batch))
-        for batch in _without_footer(grid, below):
+        if options.exact:  # An empty line is a row only in a table with one column.
+            kept = (batch.filter(batch.arrays[0].is_valid()) if len(names) > len(batch.arrays) == 1 else batch for batch in grid.batches())
+        below = (_from_row(batch, first_row) for batch in (kept if options.exact else _without_blank_rows(grid.batches())) if len(batch))
+        for batch in _without_footer(grid, filter(len, below)):
             _check_width(grid, batch, names, allows_short_rows)
             arrays = padded(batch, max(names) + 1).arrays
             yield Batch([arrays[index] for index in names], batch.row_numbers)
 
+    skipped = sum(row.number < first_row and row is not header for row in sample) + (options.footer_rows or 0)
+    guesses = grid.guesses | ({"sheet": options.sheet} if options.sheet else {}) | {"header_row": header.number}
     return dataclasses.replace(grid, columns=[Column(name) for name in names.values()], batches=batches, is_grid=True,
-                               header_row=header.number, positions=list(names))
+                               header_row=header.number, positions=list(names), skipped_rows=skipped, guesses=guesses)
+
+
+def is_column_of_lists(text: str, records: list[list[str]]) -> bool:
+    """Whether a file is a name directly above values such as `a|b|c`, rather than a title above a table."""
+    rows = [_Row(0, record) for record in records[1:3]]
+    return bool(re.match(r"\w+(?:\r\n|\r|\n)[^\r\n]", text)) and (len(rows) < 2 or rows[0].has_values or not rows[1].has_values)
 
 
 def _header(grid: Rows, sample: list[_Row]) -> _Row:
@@ -88,15 +99,38 @@ def _header(grid: Rows, sample: list[_Row]) -> _Row:
         raise DataError(f"{grid.name}: row {header.number} looks like data, not like column names. "
                         "Set from.header_row to the row with the names, or to 0 if there is none")
     if position:
+        _check_preamble(grid, sample[:position], header, below)
         print(f"{grid.name}: the header is row {header.number}; the rows above it are skipped")
     return header
+
+
+def _check_preamble(grid: Rows, above: list[_Row], header: _Row, below: list[_Row]) -> None:
+    """Only rows that cannot be data are skipped: titles, comments, a few labels with their values, and the names of groups of columns."""
+    rows = [_Row(row.number, [cell for cell in row.cells if cell]) for row in above]
+    rows = [row for row in rows if not row.cells[0].startswith("#") and not row.cells[0].endswith(":")]
+    titles, wide = [row for row in rows if row.filled == 1], [row for row in rows if row.filled > 1]
+    names = set(map(fold, header.cells))
+    could_be_data = (
+        len(titles) > _TITLE_ROWS_MAX or sum(row.has_values for row in titles) > 1 or len(wide) > 2
+        or any(_value_kind(row.cells[0]) and row.has_values for row in wide)
+        or (len(wide) == 2 and (wide[0].filled == wide[1].filled > 2 or (wide[1].has_values and not wide[0].has_values)))
+        # An earlier export with fewer columns.
+        or any(set(map(fold, row.cells)) <= names for row in rows[:-1]))
+    if could_be_data:
+        raise DataError(f"{grid.name}: row {header.number} looks like the header, but the rows {above[0].number} to {above[-1].number} above it "
+                        f"could be data. Set from.header_row to {header.number} to skip them, or copy the two tables separately")
+    is_guessed = grid.location.format == "csv" and "delimiter" not in grid.location.options and grid.location.delimiter != ","
+    if (is_guessed and len(above) == len(above[0].cells) == 1 and header.number == above[0].number + 1 and re.fullmatch(r"\w+", above[0].cells[0])
+            and not any(row.has_values for row in below)):
+        raise DataError(f"{grid.name}: it is ambiguous whether row {above[0].number} is a title or the name of the only column. Set "
+                        f'from.header_row to {header.number} for a title, or to {above[0].number} for one column')
 
 
 def _header_position(grid: Rows, sample: list[_Row]) -> int:
     """Titles, export details and group names have fewer cells than the header below them."""
     widest = max(row.filled for row in sample)
     start = 0
-    # A narrower block that an empty row separates from the table is a preamble, whatever it contains.
+    # A narrower block that an empty row separates from the table may be a preamble.
     for position in range(1, min(len(sample), 30)):
         row = sample[position]
         if row.number > sample[position - 1].number + 1 and row.filled > max(above.filled for above in sample[:position]) and not row.has_values:
@@ -136,11 +170,12 @@ def _column_names(grid: Rows, header: _Row, body: list[_Row]) -> dict[int, str]:
     width = max((index + 1 for row in ([header] if header.number else body) for index, cell in enumerate(row.cells) if cell), default=0)
     if width > COLUMNS_MAX:
         raise DataError(f"{grid.name} has more than {COLUMNS_MAX:,} columns")
+    may_be_escaped = grid.location.format == "csv" and not (grid.location.exact and "exact" in grid.location.options)
     names = {}
     used: collections.Counter[str] = collections.Counter()
     for index in range(width):
         name = unicodedata.normalize("NFC", " ".join(header.cell(index).lstrip("\ufeff").split()))
-        name = name[1:] if grid.location.format == "csv" and re.match(f"'{FORMULA}", name) else name
+        name = name[1:] if may_be_escaped and re.match(f"'{FORMULA}", name) else name
         if name or not header.number or any(row.cell(index) for row in body):
             used[name] += 1
             names[index] = f"column_{index + 1}" if not name else name if used[name] == 1 else f"{name}_{used[name]}"
@@ -199,7 +234,7 @@ def _check_width(grid: Rows, batch: Batch, names: dict[int, str], allows_short_r
     width = max(names) + 1
     if len(batch.arrays) < width and not allows_short_rows:
         raise DataError(f"{grid.name}, row {batch.row_numbers[0]}: the row has {len(batch.arrays)} of {width} fields. Check its separators "
-                        "and quotes, or set from.footer_rows if it is a note below the table")
+                        "and quotes. Set from.pad_rows if its last cells are empty, or from.footer_rows if it is a note below the table")
     unnamed: Sequence[int] = [index for index in range(len(batch.arrays)) if index not in names]
     for index in unnamed:
         if (position := first_true(_is_filled(batch.arrays[index]))) is not None:

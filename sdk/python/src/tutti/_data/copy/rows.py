@@ -1,55 +1,57 @@
-"""The form in which data passes from a source to a target: batches of Arrow string arrays.
+"""The form in which data passes from a source to a target: batches of Arrow arrays, with a schema.
 
-A column with a type holds canonical text: `-1234.5`, `true`, ISO 8601, JSON, or `\\x` and hexadecimal digits. Text loses no digits, and
-most files and databases exchange it anyway. A column without a type holds the cells as the source wrote them."""
+A column with a type has arrays of its Arrow type. It has canonical text instead if it was read from text, or in a batch with a value that
+Arrow cannot hold, such as the date `infinity`. `arrays.py` converts between the two forms. A column without a type holds the cells as the
+source wrote them."""
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
-import datetime
-import decimal
 import itertools
 import json
-import math
 import pickle
 import re
 import tempfile
 import unicodedata
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Any, TypeAlias
+from typing import Any
 
 import pyarrow as pa
 import pyarrow.compute as pc
 
 from tutti._data import stop
+from tutti._data.copy.arrays import Array as Array
+from tutti._data.copy.arrays import canonical_text, strings, to_text, to_type
 from tutti._data.copy.settings import Location
 from tutti._data.errors import DataError
-
-Array: TypeAlias = Any  # An Arrow array.
 
 # Some sources have a type for each cell instead of each column. Their cells that are not text are canonical, and start with this noncharacter.
 TYPED = "\ufdd0"
 CELLS = "cells"  # The type of a column whose cells keep their own types, when a JSON or Excel file is rewritten.
 BATCH_BYTES = 1 << 20
 COLUMNS_MAX = 20_000
+FILE_ROWS = 1 << 40  # In a source with several files, a row's number is this times the index of its file, plus its number there.
 
 _ARROW_TYPES = {"integer": pa.int64(), "float": pa.float64(), "boolean": pa.bool_(), "date": pa.date32(), "timestamp": pa.timestamp("us"),
-                "timestamptz": pa.timestamp("us", "UTC")}
+                "timestamptz": pa.timestamp("us", "UTC"), "time": pa.time64("us"), "binary": pa.binary()}
 
 
 @dataclasses.dataclass(frozen=True)
 class Column:
     name: str
     type: str = ""
+    arrow_type: Any = None  # If it is not the usual one of `type`.
+    precision: int | None = None
+    scale: int | None = None
     # What a target demands of the values.
     not_null: bool = False
     has_default: bool = False
     max_length: int | None = None
     integer_range: tuple[int, int] | None = None
-    precision: int | None = None
-    scale: int | None = None
-    arrow_type: Any = None  # The exact type in a Parquet file.
+    fraction_digits: int | None = None  # Of seconds, or of any number in the value.
+    float_bits: int | None = None  # If numbers are stored as floats.
+    is_generated: bool = False
+    native_type: str = ""
 
 
 @dataclasses.dataclass
@@ -62,6 +64,9 @@ class Batch:
 
     def slice(self, start: int, end: int) -> Batch:
         return Batch([array[start:end] for array in self.arrays], self.row_numbers[start:end])
+
+    def select(self, indexes: Iterable[int]) -> Batch:
+        return Batch([self.arrays[index] for index in indexes], self.row_numbers)
 
     def filter(self, mask: Array) -> Batch:
         return Batch([array.filter(mask) for array in self.arrays], list(itertools.compress(self.row_numbers, mask.to_pylist())))
@@ -83,9 +88,32 @@ class Rows:
     header_row: int = 0  # In a grid.
     positions: Sequence[int] = ()  # Of the columns in a grid.
     declared_types: Sequence[str] = ()  # From `copy.columns`; empty for a column that it does not name.
+    file_names: Sequence[str] = ()  # If there are several files.
+    skipped_rows: int | None = None  # In a grid: the rows above and below the table that are not empty.
+    guesses: dict[str, object] = dataclasses.field(default_factory=dict)  # The entries of `from` that would fix what has been detected.
+
+    def place(self, row_number: int) -> str:
+        index, number = divmod(row_number, FILE_ROWS)
+        return f"{self.file_names[index] if self.file_names else self.name}, {self.row_word} {number}"
 
     def cell_error(self, row_number: int, column: str, problem: str) -> DataError:
-        return DataError(f'{self.name}, {self.row_word} {row_number}, column "{column}": {problem}')
+        return DataError(f'{self.place(row_number)}, column "{column}": {problem}')
+
+    def same_key_error(self, first: int, second: int, key: str) -> DataError:
+        if self.file_names:
+            return DataError(f"{self.place(first)} and {self.place(second)} have the same key, {key}")
+        return DataError(f"{self.name}: the {self.row_word}s {first} and {second} have the same key, {key}")
+
+    def select(self, indexes: Sequence[int]) -> Rows:
+        return dataclasses.replace(
+            self, columns=[self.columns[index] for index in indexes], batches=lambda: (batch.select(indexes) for batch in self.batches()),
+            declared_types=self.declared_types and [self.declared_types[index] for index in indexes])
+
+    def reject(self, batch: Batch, index: int, mask: Array, problem: str) -> None:
+        """Fails for the first cell of the column that `mask` marks."""
+        if (position := first_true(mask)) is not None:
+            value = to_text(batch.arrays[index][position:position + 1])[0].as_py()
+            raise self.cell_error(batch.row_numbers[position], self.columns[index].name, problem if value is None else f"{quoted(value)} {problem}")
 
 
 def quoted(text: str) -> str:
@@ -108,18 +136,6 @@ def find_name(name: str, names: Sequence[str]) -> int | None:
     return matches[0] if matches else None
 
 
-def strings(values: Iterable[str | None]) -> Array:
-    return pa.array(values, pa.string())
-
-
-def data_bytes(array: Array) -> bytes:
-    """All values of a string array, concatenated. Searching this is much faster than searching each value."""
-    if not len(array) or array.buffers()[2] is None:
-        return b""
-    offsets = memoryview(array.buffers()[1]).cast("B")[:4 * (array.offset + len(array) + 1)].cast("i")
-    return bytes(array.buffers()[2][offsets[array.offset]:offsets[-1]].to_pybytes())
-
-
 def first_true(mask: Array) -> int | None:
     return int(pc.index(mask, True).as_py()) if pc.any(mask).as_py() else None
 
@@ -129,18 +145,6 @@ def cell_of(value: object) -> str | None:
     if value is None or type(value) is str:
         return value
     return TYPED + canonical_text(value)
-
-
-def canonical_text(value: object) -> str:
-    if isinstance(value, bool):
-        return "true" if value else "false"
-    if isinstance(value, decimal.Decimal):
-        return format(value, "f")
-    if isinstance(value, bytes | bytearray | memoryview):
-        return "\\x" + value.hex()
-    if isinstance(value, dict | list | tuple):
-        return json.dumps(value, ensure_ascii=False, default=canonical_text)
-    return str(value)
 
 
 def batches_of(records: Iterable[tuple[int, Sequence[str | None]]]) -> Iterator[Batch]:
@@ -162,7 +166,7 @@ def batches_of(records: Iterable[tuple[int, Sequence[str | None]]]) -> Iterator[
 
 def records_of(batches: Iterable[Batch]) -> Iterator[tuple[int, tuple[str | None, ...]]]:
     for batch in batches:
-        yield from zip(batch.row_numbers, zip(*(array.to_pylist() for array in batch.arrays), strict=True), strict=False)
+        yield from zip(batch.row_numbers, zip(*(to_text(array).to_pylist() for array in batch.arrays), strict=True), strict=False)
 
 
 def padded(batch: Batch, width: int) -> Batch:
@@ -180,21 +184,52 @@ def limited(batches: Iterable[Batch], limit: int | None) -> Iterator[Batch]:
 
 def spool(batches: Iterable[Batch]) -> Batches:
     """Reads a source once, into a temporary file that can be read repeatedly."""
-    file = tempfile.TemporaryFile()  # noqa: SIM115 - It lives as long as the function that is returned.
-    offsets = []
-    for batch in batches:
-        offsets.append(file.tell())
-        pickle.dump(batch, file)
+    descriptor, path = tempfile.mkstemp()
+    with open(descriptor, "wb") as file:
+        for batch in batches:
+            pickle.dump(batch, file, pickle.HIGHEST_PROTOCOL)
 
     def replay() -> Iterator[Batch]:
-        for offset in offsets:
-            file.seek(offset)
-            yield pickle.load(file)
+        with open(path, "rb") as file:
+            while file.peek(1):
+                yield pickle.load(file)
 
     return replay
 
 
+def numbered(parts: Iterable[list[Array]]) -> Iterator[Batch]:
+    first = 1
+    for arrays in parts:
+        stop.check()
+        yield Batch(arrays, range(first, first + len(arrays[0])))
+        first += len(arrays[0])
+
+
+def sized(parts: Iterable[Any]) -> Iterator[list[Array]]:
+    """Joins and splits record batches, so that each has about `BATCH_BYTES`. The arrays share no memory with the input."""
+    pending: list[Any] = []
+    size = 0
+    for part in parts:
+        step = max(1, len(part) * BATCH_BYTES // max(part.nbytes, 1))
+        for start in range(0, len(part), step):
+            pending.append(part[start:start + step])
+            size += pending[-1].nbytes
+            if 2 * size >= BATCH_BYTES:
+                yield _concatenated(pending)
+                pending, size = [], 0
+    if pending:
+        yield _concatenated(pending)
+
+
+def _concatenated(parts: list[Any]) -> list[Array]:
+    return [pa.concat_arrays(arrays) for arrays in zip(*(part.columns for part in parts), strict=True)]
+
+
 def arrow_type_of(column: Column) -> Any:
+    if column.arrow_type is not None:
+        return column.arrow_type
+    if column.type == "decimal" and column.precision and 0 <= (column.scale or 0) <= column.precision <= 76:
+        return (pa.decimal128 if column.precision <= 38 else pa.decimal256)(column.precision, column.scale)
     return _ARROW_TYPES.get(column.type, pa.string())
 
 
@@ -202,71 +237,30 @@ def cast(rows: Rows, batch: Batch, index: int, arrow_type: Any) -> Array:
     """A column of a batch in an Arrow type. It fails for values that only some databases have, such as the date `infinity`."""
     array = batch.arrays[index]
     try:
-        return array.cast(arrow_type)
-    except pa.ArrowInvalid:
-        for position, number in enumerate(batch.row_numbers):
-            try:
-                array[position:position + 1].cast(arrow_type)
-            except pa.ArrowInvalid:
-                problem = f"the target cannot store {quoted(array[position].as_py())} as {arrow_type}; set the type text in copy.columns"
-                raise rows.cell_error(number, rows.columns[index].name, problem) from None
-        raise
+        return to_type(array, arrow_type)
+    except ValueError:
+        position = first_failure(array, lambda part: to_type(part, arrow_type))
+    problem = f"the target cannot store {quoted(to_text(array[position:position + 1])[0].as_py() or '')} as {arrow_type}"
+    raise rows.cell_error(batch.row_numbers[position], rows.columns[index].name, f"{problem}; set the type text in copy.columns")
 
 
-def python_values(rows: Rows, batch: Batch, index: int) -> list[Any]:
-    """A column of a batch as Python objects. JSON stays text."""
-    column = rows.columns[index]
-    parsers: dict[str, Callable[[str], Any]] = {
-        "decimal": decimal.Decimal, "binary": lambda text: bytes.fromhex(text[2:]), "time": _parse_time, CELLS: cell_value,
-        "timestamptz": lambda value: value.replace(tzinfo=datetime.timezone.utc)}  # type: ignore[call-arg]
-    array = cast(rows, batch, index, arrow_type_of(column))
-    values: list[Any] = (array.cast(pa.timestamp("us")) if column.type == "timestamptz" else array).to_pylist()
-    parse = parsers.get(column.type)
-    return [None if value is None else parse(value) for value in values] if parse else values
+def text(rows: Rows, batch: Batch, index: int) -> Array:
+    """A column of a batch as canonical text."""
+    try:
+        return to_text(batch.arrays[index])
+    except ValueError as error:
+        number = batch.row_numbers[first_failure(batch.arrays[index], to_text)]
+        raise rows.cell_error(number, rows.columns[index].name, f"the value has no form as text: {error}") from None
 
 
-class JsonText(str):
-    """A JSON array or object."""
-
-
-def with_typed_cells(rows: Rows) -> Rows:
-    """JSON and spreadsheets have a type for each cell, so old and new rows need no common type."""
-
-    def batches() -> Iterator[Batch]:
-        for batch in rows.batches():
-            arrays = zip(padded(batch, len(rows.columns)).arrays, rows.columns, strict=True)
-            yield Batch([array if column.type in ("", "text", "binary") else pc.binary_join_element_wise(TYPED, array, "")
-                         for array, column in arrays], batch.row_numbers)
-
-    return dataclasses.replace(rows, columns=[Column(column.name, CELLS) for column in rows.columns], batches=batches)
-
-
-def cell_value(cell: str) -> object:
-    """The Python value of a cell from a source with typed cells."""
-    text = cell.removeprefix(TYPED)
-    if text == cell:
-        return cell
-    if text in ("true", "false"):
-        return text == "true"
-    if re.fullmatch(r"-?\d{1,100}", text):
-        return int(text)
-    with contextlib.suppress(ValueError):
-        if match := re.fullmatch(r"(\d{4}-\d\d-\d\d)(?:[T ]([\d:.]+)(.*))?", text):
-            day = datetime.date.fromisoformat(match[1])
-            return text if match[3] else datetime.datetime.combine(day, _parse_time(match[2])) if match[2] else day
-        if re.fullmatch(r"\d\d:[\d:.]+", text):
-            return _parse_time(text)
-        number = float(text)
-        return number if not math.isfinite(number) or decimal.Decimal(repr(number)) == decimal.Decimal(text) else decimal.Decimal(text)
-    return JsonText(text) if text.startswith(("{", "[", '"', "null")) else text
-
-
-def _parse_time(text: str) -> datetime.time:
-    whole, _, fraction = text.partition(".")
-    return datetime.time.fromisoformat(f"{whole}.{fraction[:6]:0<6}" if fraction else whole)
-
-
-def python_records(rows: Rows) -> Iterator[tuple[int, tuple[Any, ...]]]:
-    for batch in rows.batches():
-        columns = [python_values(rows, batch, index) for index in range(len(rows.columns))]
-        yield from zip(batch.row_numbers, zip(*columns, strict=True), strict=True)
+def first_failure(array: Array, convert: Callable[[Array], object]) -> int:
+    """The position of the first value for which `convert` raises ValueError."""
+    start, end = 0, len(array)
+    while end - start > 1:
+        middle = (start + end) // 2
+        try:
+            convert(array[start:middle])
+            start = middle
+        except ValueError:
+            end = middle
+    return start

@@ -5,6 +5,7 @@ from __future__ import annotations
 import codecs
 import dataclasses
 import os
+import re
 import zoneinfo
 from typing import Any
 
@@ -14,16 +15,17 @@ TYPES = ("text", "integer", "float", "decimal", "boolean", "date", "timestamp", 
 
 _TYPE_ALIASES = {"string": "text", "varchar": "text", "int": "integer", "bigint": "integer", "double": "float", "numeric": "decimal",
                  "bool": "boolean", "datetime": "timestamp"}
+_CHOICES = {"new_columns": ("fail", "add", "ignore"), "column_names": ("keep", "lower", "snake_case")}
 _EXTENSIONS = {".csv": "csv", ".tsv": "csv", ".txt": "csv", ".jsonl": "jsonl", ".ndjson": "jsonl", ".parquet": "parquet", ".xlsx": "xlsx"}
 _READ_ONLY_EXTENSIONS = {".json": "jsonl", ".xlsm": "xlsx"}
 _CELL_OPTIONS = {"decimal", "date_format", "timezone", "null_values"}
 _GRID_OPTIONS = _CELL_OPTIONS | {"header_row", "data_row", "footer_rows", "normalize"}
 _OPTIONS = {
     "from": {"table": _CELL_OPTIONS, "query": _CELL_OPTIONS | {"params", "references"}, "parquet": _CELL_OPTIONS,
-             "csv": _GRID_OPTIONS | {"delimiter", "encoding"}, "jsonl": _CELL_OPTIONS | {"encoding"}, "xlsx": _GRID_OPTIONS | {"sheet"},
-             "spreadsheet": _GRID_OPTIONS | {"sheet"}},
-    "to": {"table": set(), "parquet": set(), "csv": {"delimiter", "encoding", "decimal", "escape_formulas"}, "jsonl": set(), "xlsx": {"sheet"},
-           "spreadsheet": {"sheet"}},
+             "csv": _GRID_OPTIONS | {"delimiter", "encoding", "quote", "escape", "pad_rows", "exact"},
+             "jsonl": _CELL_OPTIONS | {"encoding"}, "xlsx": _GRID_OPTIONS | {"sheet"}, "spreadsheet": _GRID_OPTIONS | {"sheet"}},
+    "to": {"table": set(), "parquet": {"partition_by"}, "csv": {"delimiter", "encoding", "decimal", "escape_formulas", "exact"},
+           "jsonl": set(), "xlsx": {"sheet"}, "spreadsheet": {"sheet"}},
 }
 
 
@@ -38,7 +40,7 @@ class Location:
     params: dict[str, Any] | None = None
     references: bool = False
     path: str = ""
-    format: str = ""
+    format: str = ""  # Empty for a source whose files decide it.
     spreadsheet: str = ""
     sheet: str = ""
     delimiter: str = ""
@@ -52,6 +54,12 @@ class Location:
     null_values: tuple[str, ...] = ()
     normalize: bool = True
     escape_formulas: bool = True
+    quote: str = '"'  # Empty if fields are not quoted.
+    escape: str = ""
+    pad_rows: bool = False
+    exact: bool = False
+    partition_by: tuple[str, ...] = ()
+    options: frozenset[str] = frozenset()  # The names of the options that the step sets.
 
     @property
     def connection_variable(self) -> str:
@@ -63,33 +71,70 @@ class Location:
 
 
 @dataclasses.dataclass(frozen=True)
+class Cursor:
+    column: str
+    start: str = ""
+    name: str = ""
+    reset: bool = False
+
+
+@dataclasses.dataclass(frozen=True)
 class Settings:
     source: Location
-    target: Location | None  # None in a preview
+    target: Location | None  # None in a preview, unless that shows a cursor
     mode: str
     key: list[str]
     columns: dict[str, str]
     rename: dict[str, str]
     allow_empty: bool
+    preview: bool
+    where: str
+    params: dict[str, Any]
+    cursor: Cursor | None
+    new_columns: str  # Empty for the default of the target.
+    column_names: str
 
 
 def parse(entries: dict[str, Any]) -> Settings:
-    source = _location("from", entries["from"])
-    columns = {name: _type(name, text) for name, text in _map(entries, "columns").items()}
-    settings = Settings(source, None, entries.get("mode", "replace"), list(entries.get("key", [])), columns, _map(entries, "rename"),
-                        entries.get("allow_empty", False))
-    if entries.get("preview"):
+    for name, choices in _CHOICES.items():
+        if entries.get(name, choices[0]) not in choices:
+            raise DataError(f"copy.{name} must be one of {', '.join(choices)}")
+    settings = Settings(
+        source=_location("from", entries["from"]), target=None, mode=entries.get("mode", "replace"), key=list(entries.get("key", [])),
+        columns={name: _type(name, text) for name, text in _map(entries, "columns").items()}, rename=_map(entries, "rename"),
+        allow_empty=entries.get("allow_empty", False), preview=entries.get("preview", False), where=entries.get("where", ""),
+        params=entries.get("params", {}), cursor=Cursor(**entries["cursor"]) if "cursor" in entries else None,
+        new_columns=entries.get("new_columns", ""), column_names=entries.get("column_names", "keep"))
+    if settings.preview and not settings.cursor:
         return settings
     if "to" not in entries:
         raise DataError("copy.to is required")
     target = _location("to", entries["to"])
     if "mode" not in entries and not target.path:
         raise DataError("copy.mode is required for a table or sheet: replace, append or merge")
-    if settings.mode == "merge" and not settings.key:
-        raise DataError("mode merge requires copy.key, the columns that identify a row")
-    if settings.mode != "merge" and settings.key:
-        raise DataError("copy.key applies only to mode merge")
+    if "where" in entries and not settings.where.strip():
+        raise DataError("copy.where must not be empty")
+    _check_mode(settings, target)
     return dataclasses.replace(settings, target=target)
+
+
+def _check_mode(settings: Settings, target: Location) -> None:
+    mode = settings.mode
+    replaces_file = mode == "replace" and not target.table and not settings.where
+    for is_wrong, message in (
+            (mode == "merge" and not settings.key, "mode merge requires copy.key, the columns that identify a row"),
+            (mode != "merge" and settings.key, "copy.key applies only to mode merge"),
+            (mode == "merge" and target.partition_by, "mode merge does not apply to to.partition_by; replace partitions with copy.where"),
+            (settings.where and mode != "replace", "copy.where applies only to mode replace"),
+            (settings.where and not target.table and not target.partition_by, "copy.where requires a table, or a directory with to.partition_by"),
+            (settings.params and not settings.where and not settings.source.query, "copy.params applies only to copy.where and copy.from.query"),
+            (settings.cursor and (mode == "replace" or not target.table), "copy.cursor requires a table as the target, and mode append or merge"),
+            (settings.new_columns in ("fail", "ignore") and replaces_file,
+             "copy.new_columns does not apply to replacing a file or sheet, which then has the columns of the source"),
+            (settings.new_columns == "add" and target.spreadsheet and not replaces_file,
+             "copy.new_columns cannot add columns to a Google sheet; add them to its header, or use ignore")):
+        if is_wrong:
+            raise DataError(message)
 
 
 def _map(entries: dict[str, Any], name: str) -> dict[str, str]:
@@ -101,6 +146,13 @@ def _map(entries: dict[str, Any], name: str) -> dict[str, str]:
 
 
 def _type(column: str, text: str) -> str:
+    if match := re.fullmatch(r"(?:decimal|numeric) *\( *(\d+) *(?:, *(\d+) *)?\)", text.lower()):
+        precision, scale = int(match[1]), int(match[2] or 0)
+        if not 1 <= precision <= 76 or scale > precision:
+            raise DataError(f'copy.columns has "{text}" for "{column}", but the precision must be 1 to 76, and at least the scale')
+        return f"decimal({precision},{scale})"
+    if re.fullmatch(r"\w+ *\( *\d+", text):
+        raise DataError(f'copy.columns has the incomplete type "{text}" for "{column}"; between braces in YAML, put "decimal(12,2)" in quotes')
     name = _TYPE_ALIASES.get(text.lower(), text.lower())
     if name not in (*TYPES, "skip"):
         raise DataError(f'copy.columns has the unknown type "{text}" for "{column}"; use {", ".join(TYPES)} or skip. New names go in copy.rename')
@@ -113,35 +165,61 @@ def _location(side: str, entries: dict[str, Any]) -> Location:
         raise DataError(f"copy.{side} needs exactly one of table, {'query, ' if side == 'from' else ''}path and spreadsheet")
     entries = {name: value for name, value in entries.items() if name != "references" or value}
     kind = places[0]
-    allowed = {"connection", kind}
-    if kind == "path":
-        kind = entries["format"] = entries.get("format") or _format_of(side, entries["path"])
-        allowed.add("format")
-    elif not entries.get("connection"):
+    if kind != "path" and not entries.get("connection"):
         raise DataError(f"copy.{side}.connection is required for a {kind}")
-    if unused := sorted(entries.keys() - allowed - _OPTIONS[side][kind]):
-        raise DataError(f"copy.{side}.{unused[0]} does not apply to {f'the format {kind}' if 'format' in allowed else f'a {kind}'}")
+    options = frozenset(entries.keys() - {"connection", kind} - ({"format"} if kind == "path" else set()))
     if "delimiter" in entries:
         entries["delimiter"] = {"tab": "\t", "\\t": "\t"}.get(entries["delimiter"], entries["delimiter"])
-    entries["null_values"] = tuple(entries.get("null_values", ()))
-    location = Location(side, **entries)
+    if entries.get("quote") == "none":
+        entries["quote"] = ""
+    if entries.get("exact"):
+        for name in ("normalize", "escape_formulas"):
+            if entries.get(name):
+                raise DataError(f"copy.{side}.{name} contradicts copy.{side}.exact")
+        entries = {"header_row": 1, "footer_rows": 0} | entries if side == "from" else entries
+        entries |= {"normalize": False, "escape_formulas": False}
+    for name in ("null_values", "partition_by"):
+        entries[name] = tuple(entries.get(name, ()))
+    location = Location(side, options=options, **entries)
+    if kind != "path":
+        _check_options(location, kind, f"a {kind}")
+    elif found := location.format or ("parquet" if location.partition_by else "") or format_of(side, location.path, required=side == "to"):
+        location = with_format(location, found)
     _check_values(location)
     return location
 
 
-def _format_of(side: str, path: str) -> str:
+def with_format(location: Location, name: str) -> Location:
+    _check_options(location, name, f"the format {name}")
+    return dataclasses.replace(location, format=name)
+
+
+def _check_options(location: Location, kind: str, description: str) -> None:
+    if unused := sorted(location.options - _OPTIONS[location.side][kind]):
+        raise DataError(f"copy.{location.side}.{unused[0]} does not apply to {description}")
+
+
+def format_of(side: str, path: str, *, required: bool = True) -> str:
     extension = os.path.splitext(path.lower().removesuffix(".gz"))[1]
     if found := (_EXTENSIONS | (_READ_ONLY_EXTENSIONS if side == "from" else {})).get(extension):
         return found
     if extension in (".xls", ".xlsb", ".ods", ".numbers"):
         raise DataError(f"{path}: the format {extension} is not supported; use .xlsx or .csv")
-    raise DataError(f"the extension of {path} names no format; set copy.{side}.format to csv, jsonl, parquet or xlsx")
+    if required:
+        raise DataError(f"the extension of {path} names no format; set copy.{side}.format to csv, jsonl, parquet or xlsx")
+    return ""
 
 
 def _check_values(location: Location) -> None:
     prefix = f"copy.{location.side}"
     if location.delimiter and (len(location.delimiter) != 1 or not location.delimiter.isascii() or location.delimiter in '"\r\n\0'):
         raise DataError(f'{prefix}.delimiter must be one ASCII character other than a quote, or "tab"')
+    for name in ("quote", "escape"):
+        character = getattr(location, name)
+        if character and (not re.fullmatch(r"[!-~]", character) or character.isalnum() or character == location.delimiter):
+            raise DataError(f"{prefix}.{name} must be one ASCII punctuation character other than the delimiter" + ', or "none"' * (name == "quote"))
+    if "partition_by" in location.options and not location.partition_by:
+        raise DataError(f"{prefix}.partition_by must name a column")
     if location.is_compressed and location.side == "to" and location.format not in ("csv", "jsonl"):
         raise DataError(f"{prefix}.path ends with .gz, but the format {location.format} is already compressed")
     try:

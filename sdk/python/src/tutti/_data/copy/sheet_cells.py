@@ -7,7 +7,8 @@ import decimal
 import math
 import re
 
-from tutti._data.copy.rows import TYPED, canonical_text
+from tutti._data.copy.arrays import canonical_text
+from tutti._data.copy.rows import TYPED
 
 NUMBER_FORMATS = {"date": "yyyy-mm-dd", "timestamp": "yyyy-mm-dd hh:mm:ss", "time": "hh:mm:ss"}
 

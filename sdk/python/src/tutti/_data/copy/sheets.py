@@ -16,11 +16,12 @@ from typing import Any
 from tutti._data import external_id
 from tutti._data.copy import conversion, date_text
 from tutti._data.copy.key_index import KeyIndex, keyed_records
-from tutti._data.copy.rows import Column, Rows, python_records, with_typed_cells
+from tutti._data.copy.rows import Column, Rows
 from tutti._data.copy.settings import Location, Settings
 from tutti._data.copy.sheet_cells import NUMBER_FORMATS, sheet_value
 from tutti._data.copy.spreadsheet import Spreadsheet, Tab
 from tutti._data.copy.tally import Tally
+from tutti._data.copy.values import python_records, with_typed_cells
 from tutti._data.datasets import Dataset
 from tutti._data.errors import DataError
 from tutti._data.report import Report
@@ -49,7 +50,8 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> N
     old = spreadsheet.read(found) if found and settings.mode != "replace" else None
     if old and not old.columns:
         old = None
-    rows = tally.count(conversion.convert(rows, conversion.match_columns(rows, old.columns, old.name) if old else None, settings.key))
+    rows, targets = conversion.fit_columns(rows, old.columns, old.name, settings.new_columns) if old and rows.columns else (rows, [])
+    rows = tally.count(conversion.convert(rows, targets, settings.key))
     for _ in _values(rows):  # Checks all cells and counts the rows before anything is uploaded.
         pass
     header = [] if old or not rows.columns else [[column.name for column in rows.columns]]

@@ -1,16 +1,18 @@
-"""Where a file is stored: on the node or in S3. Publishing replaces it in one step."""
+"""Where a file is stored: on the node, in S3 or on an SFTP server. Publishing replaces it in one step."""
 
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import fcntl
 import os
 import shutil
 import tempfile
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, Protocol
 
 from tutti._data import connection, database_file, s3, stop
+from tutti._data.connection import Connection
 from tutti._data.copy.settings import Location
 from tutti._data.datasets import Dataset
 from tutti._data.errors import DataError
@@ -23,19 +25,64 @@ def scratch_path() -> str:
     return os.path.join(tempfile.mkdtemp(), "file")
 
 
-class LocalFile:
+class File(Protocol):
+    name: str
+    dataset: Dataset
+
+    def fetch(self, prefix_bytes: int | None = None) -> str | None:
+        """A local path with the content, or None if there is no such file."""
+
+    def locked(self) -> contextlib.AbstractContextManager[None]: ...
+    def publish(self, path: str) -> None: ...
+    def remove(self) -> None: ...
+
+
+class Store(Protocol):
+    """Paths are written as in the step's settings."""
+
+    def file(self, path: str) -> File: ...
+    def is_file(self, path: str) -> bool: ...
+    def describe(self, path: str) -> tuple[str, Dataset]: ...
+
+    def walk(self, directory: str, depth: int, prefix: str = "") -> Iterator[str]:
+        """The relative paths of the files up to `depth` directories below. It may leave out those that do not start with `prefix`."""
+
+
+class LocalStore:
     def __init__(self, location: Location) -> None:
         if "://" in location.path:
-            raise DataError(f"copy.{location.side}.path is a URL. For s3://, set copy.{location.side}.connection; other URLs are not supported")
-        self.name = location.path
+            raise DataError(f"copy.{location.side}.path is a URL. For S3 and SFTP, set copy.{location.side}.connection; other URLs are not supported")
+        self._location = location
+
+    def file(self, path: str) -> File:
+        return LocalFile(dataclasses.replace(self._location, path=path))
+
+    def is_file(self, path: str) -> bool:
+        return os.path.exists(path) and not os.path.isdir(path)
+
+    def describe(self, path: str) -> tuple[str, Dataset]:
+        database_file.check_persistent(os.path.realpath(path), f"copy.{self._location.side}.path")
+        return path, Dataset("file", os.path.realpath(path) if os.path.isabs(path) else path)
+
+    def walk(self, directory: str, depth: int, prefix: str = "") -> Iterator[str]:
+        if not os.path.isdir(directory or "."):
+            return
+        with os.scandir(directory or ".") as entries:
+            for entry in (entry for entry in entries if entry.name.startswith(prefix)):
+                if not entry.is_dir():
+                    yield entry.name
+                elif depth:
+                    yield from (f"{entry.name}/{name}" for name in self.walk(entry.path, depth - 1))
+
+
+class LocalFile:
+    def __init__(self, location: Location) -> None:
         self._path = os.path.realpath(location.path)
-        self.dataset = Dataset("file", self._path if os.path.isabs(location.path) else location.path)
-        database_file.check_persistent(self._path, f"copy.{location.side}.path")
+        self.name, self.dataset = LocalStore(location).describe(location.path)
         if os.path.exists(self._path) and not os.path.isfile(self._path):
             raise DataError(f"{self.name} is not a regular file")
 
     def fetch(self, prefix_bytes: int | None = None) -> str | None:
-        """A local path with the content, or None if there is no such file."""
         return self._path if os.path.exists(self._path) else None
 
     @contextlib.contextmanager
@@ -65,6 +112,12 @@ class LocalFile:
                 os.remove(staged)
         _sync(directory)
 
+    def remove(self) -> None:
+        with contextlib.suppress(FileNotFoundError):
+            os.remove(self.name)
+        with contextlib.suppress(OSError):  # It has other files.
+            os.rmdir(os.path.dirname(self.name))
+
 
 def _sync(path: str) -> None:
     descriptor = os.open(path, os.O_RDONLY)
@@ -74,11 +127,44 @@ def _sync(path: str) -> None:
         os.close(descriptor)
 
 
+class S3Store:
+    def __init__(self, link: Connection) -> None:
+        self._connection = link
+        self._client = s3.client(link)
+
+    def file(self, path: str) -> File:
+        return S3File(self._connection, self._client, path)
+
+    def is_file(self, path: str) -> bool:
+        if path.endswith("/"):
+            return False
+        bucket, key = s3.locate(self._connection, path)
+        with s3.translated_errors(self._connection, f"read s3://{bucket}/{key}"):
+            try:
+                self._client.get_object(Bucket=bucket, Key=key)["Body"].close()  # An error of HEAD has no cause.
+            except self._client.exceptions.NoSuchKey:
+                return False
+        return True
+
+    def describe(self, path: str) -> tuple[str, Dataset]:
+        bucket, prefix = s3.locate_directory(self._connection, path)
+        return f"s3://{bucket}/{prefix}".rstrip("/"), Dataset(f"s3://{bucket}", prefix.rstrip("/") or "/")
+
+    def walk(self, directory: str, depth: int, prefix: str = "") -> Iterator[str]:
+        bucket, root = s3.locate_directory(self._connection, directory)
+        with s3.translated_errors(self._connection, f"list s3://{bucket}/{root}"):
+            request = {"Bucket": bucket, "Prefix": root + prefix} | ({} if depth else {"Delimiter": "/"})
+            for page in self._client.get_paginator("list_objects_v2").paginate(**request):
+                stop.check()
+                names = (entry["Key"].removeprefix(root) for entry in page.get("Contents", ()))
+                yield from (name for name in names if name and not name.endswith(("/", "_$folder$")) and name.count("/") <= depth)
+
+
 class S3File:
-    def __init__(self, location: Location) -> None:
-        self._connection = connection.load(location.connection_variable)
-        self._client = s3.client(self._connection)
-        bucket, key = s3.locate(self._connection, location.path)
+    def __init__(self, link: Connection, client: Any, path: str) -> None:
+        self._connection = link
+        self._client = client
+        bucket, key = s3.locate(link, path)
         self._address = {"Bucket": bucket, "Key": key}
         self._condition: dict[str, str] = {}
         self.name = f"s3://{bucket}/{key}"
@@ -125,6 +211,23 @@ class S3File:
                     self._client.abort_multipart_upload(**upload)
                 raise
 
+    def remove(self) -> None:
+        with s3.translated_errors(self._connection, f"delete {self.name}"):
+            self._client.delete_object(**self._address)
 
-def open_file(location: Location) -> LocalFile | S3File:
-    return S3File(location) if location.connection else LocalFile(location)
+
+def open_store(location: Location) -> Store:
+    if not location.connection:
+        return LocalStore(location)
+    link = connection.load(location.connection_variable)
+    if link.kind == "sftp":
+        from tutti._data.copy.sftp import SftpStore
+
+        return SftpStore(link)
+    if link.kind != "s3":
+        raise link.error(f"a file needs an s3 or sftp connection, but the kind of this one is {link.kind}")
+    return S3Store(link)
+
+
+def open_file(location: Location) -> File:
+    return open_store(location).file(location.path)

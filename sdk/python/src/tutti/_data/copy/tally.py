@@ -13,7 +13,8 @@ from tutti._data.report import Report
 
 
 class Tally:
-    def __init__(self, sources: list[Dataset]) -> None:
+    def __init__(self, sources: list[Dataset], rows: Rows) -> None:
+        self.outputs: dict[str, Any] = {} if rows.skipped_rows is None else {"skipped_rows": rows.skipped_rows}
         self.row_count = 0
         self._sources = sources
         self._columns: list[results.Column] = []
@@ -43,4 +44,4 @@ class Tally:
                 "preview": results.preview(columns, self._first_rows, truncated=self.row_count > len(self._first_rows))}
         if target:
             print(f"copied {self.row_count:,} {'row' if self.row_count == 1 else 'rows'} to {location}")
-        return Report({"row_count": self.row_count, "location": location}, data)
+        return Report({"row_count": self.row_count, "location": location, **self.outputs}, data)

@@ -17,7 +17,7 @@ from tutti._data.errors import DataError
 
 _MODULES = {"postgresql": "postgresql", "duckdb": "duckdb", "sqlite": "sqlite",
             **dict.fromkeys(("mysql", "mariadb", "mysql+pymysql", "mariadb+pymysql"), "mysql")}
-NOT_DATABASES = frozenset({"s3", "spark", "sc", "gsheets", "http", "https", "kafka", "sqs", "iceberg"})
+NOT_DATABASES = frozenset({"s3", "sftp", "spark", "sc", "gsheets", "http", "https", "kafka", "sqs", "iceberg"})
 
 
 def require(module: str, group: str) -> Any:

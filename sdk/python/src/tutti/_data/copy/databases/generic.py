@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import itertools
 from collections.abc import Iterator
 from typing import Any
 
@@ -10,10 +9,13 @@ from tutti._data import drivers
 from tutti._data.copy.conversion import with_decimal_digits
 from tutti._data.copy.databases.table import Table
 from tutti._data.copy.key_index import KeyIndex
-from tutti._data.copy.rows import Column, Rows, python_records
+from tutti._data.copy.rows import Column, Rows, quoted
+from tutti._data.copy.values import python_values
+from tutti._data.copy.where import Condition
 from tutti._data.drivers.base import Database
+from tutti._data.errors import DataError
 
-_INSERT_ROWS = 1000
+_KEYS_IN_QUERY = 500
 
 
 class GenericTable(Table):
@@ -35,18 +37,32 @@ class GenericTable(Table):
         for entry in described:
             native = entry["type"]
             type_name = next((name for kind, name in kinds if isinstance(native, kind)), "text")
-            limits = {"text": {"max_length": getattr(native, "length", None)},
-                      "decimal": {name: getattr(native, name, None) for name in ("precision", "scale")}}.get(type_name, {})
+            limits: dict[str, Any] = {"text": {"max_length": getattr(native, "length", None)},
+                                      "decimal": {name: getattr(native, name, None) for name in ("precision", "scale")}}.get(type_name, {})
             has_default = entry["default"] is not None or bool(entry.get("autoincrement") or entry.get("identity"))
             has_zone = type_name == "timestamp" and native.timezone
-            columns.append(Column(entry["name"], "timestamptz" if has_zone else type_name, not entry["nullable"], has_default, **limits))
+            if type_name in ("timestamp", "time"):
+                limits = {"fraction_digits": getattr(native, "fsp", getattr(native, "precision", None))}
+            columns.append(Column(entry["name"], "timestamptz" if has_zone else type_name, not_null=not entry["nullable"], has_default=has_default,
+                                  float_bits=64 if type_name == "float" else None, is_generated="computed" in entry, **limits))
         return columns
 
+    def dependent(self, *, including_itself: bool) -> str | None:
+        if self.database.native.dialect.name == "sqlite":  # It enforces no foreign keys by default.
+            return None
+        try:
+            tables = self._sql.inspect(self.database.native).get_multi_foreign_keys(self._schema)
+        except NotImplementedError:  # The database has none.
+            return None
+        for (_, name), keys in tables.items():
+            actions = {key.get("options", {}).get("ondelete", "").upper() for key in keys
+                       if key["referred_table"].lower() == self._table_name.lower()}
+            if actions & {"CASCADE", "SET NULL", "SET DEFAULT"} and (including_itself or name.lower() != self._table_name.lower()):
+                return str(name)
+        return None
+
     def prepare_new(self, rows: Rows) -> Rows:
-        # Some databases commit CREATE TABLE at once, so a bad cell has to be found before it.
-        for _ in rows.batches():
-            pass
-        return with_decimal_digits(rows)
+        return with_decimal_digits(rows, 38, 37)
 
     def _table(self, columns: list[Column], key: list[int]) -> Any:
         sql = self._sql
@@ -60,20 +76,64 @@ class GenericTable(Table):
     def create(self, columns: list[Column], key: list[int]) -> None:
         self._table(columns, key).create(self.database.native)
 
+    def definition(self, column: Column, *, is_key: bool = False) -> str:
+        return str(self._sql.schema.CreateColumn(self._table([column], []).c.c0).compile(self.database.native))
+
     @staticmethod
-    def _records(rows: Rows) -> Iterator[dict[str, Any]]:
-        return ({f"c{index}": value for index, value in enumerate(values)} for _, values in python_records(rows))
+    def _parts(rows: Rows) -> Iterator[list[dict[str, Any]]]:
+        names = [f"c{index}" for index in range(len(rows.columns))]
+        for batch in rows.batches():
+            columns = [python_values(rows, batch, index) for index in range(len(names))]
+            yield [dict(zip(names, values, strict=True)) for values in zip(*columns, strict=True)]
 
     def load(self, rows: Rows, quoted_name: str) -> None:
-        insert, records = self._table(rows.columns, []).insert(), self._records(rows)
-        while part := list(itertools.islice(records, _INSERT_ROWS)):
+        insert = self._table(rows.columns, []).insert()
+        for part in self._parts(rows):
             self.database.native.execute(insert, part)
 
-    def merge(self, rows: Rows, key: list[int]) -> None:
-        """Row by row, because the syntax for temporary tables and joined updates differs between databases."""
-        KeyIndex(rows, key)
-        table = self._table(rows.columns, [])
-        update = table.update().where(*(table.c[f"c{index}"] == self._sql.bindparam(f"k{index}") for index in key))
-        for record in self._records(rows):
-            if not self.database.native.execute(update, record | {f"k{index}": record[f"c{index}"] for index in key}).rowcount:
-                self.database.native.execute(table.insert(), record)
+    def write(self, rows: Rows, *, replaces: bool, key: list[int], where: Condition | None) -> None:
+        """Without a staging table, whose syntax differs between databases. Checks that need one follow the writes instead."""
+        if replaces:
+            self.check_dependents(where)
+        is_transactional = self.database.is_transactional(self.name)
+        if where and not is_transactional:
+            raise DataError(f"copy.where needs a transaction, and Tutti does not know that {self.database.capabilities.product} has them")
+        if key:
+            KeyIndex(rows, key)
+        count = sum(map(len, self._parts(rows))) if where or not is_transactional else 0  # This also checks all cells.
+        if not is_transactional:
+            self.warn_of_permanent_change()
+        if replaces:
+            self.delete(where)
+        if key:
+            self._merge(rows, key)
+        elif rows.columns:
+            self.load(rows, self.quoted_name)
+        if where and (outside := count - self.database.one_row(f"SELECT count(*) FROM {self.quoted_name} WHERE {where.text}", where.values)[0]):
+            raise DataError(f"{outside:,} of the rows of {rows.name} do not match copy.where ({where.source})")
+
+    def _merge(self, rows: Rows, key: list[int]) -> None:
+        sql, table = self._sql, self._table(rows.columns, [])
+        values = {column.key: sql.bindparam(f"v{column.key}", type_=column.type) for column in table.c}
+        same_key = [table.c[f"c{index}"] == values[f"c{index}"] for index in key]
+        insert = table.insert().from_select(list(table.c), sql.select(*values.values()).where(~sql.exists().where(*same_key)))
+        for part in self._parts(rows):
+            records = [{f"v{name}": value for name, value in record.items()} for record in part]
+            self.database.native.execute(table.update().where(*same_key).values(values), records)
+            self.database.native.execute(insert, records)
+        if not self.database.capabilities.exact_keys and any(rows.columns[index].type == "text" for index in key):
+            self._check_keys(rows.select(key))
+
+    def _check_keys(self, keys: Rows) -> None:
+        """Of two keys that are equal in the table, only the spelling of the second remains."""
+        sql, table = self._sql, self._table(keys.columns, [])
+        texts = [index for index, column in enumerate(keys.columns) if column.type == "text"]
+        for batch, part in zip(keys.batches(), self._parts(keys), strict=True):
+            for start in range(0, len(part), _KEYS_IN_QUERY):
+                records = part[start:start + _KEYS_IN_QUERY]
+                condition = sql.or_(*(sql.and_(*(table.c[name] == value for name, value in record.items())) for record in records))
+                stored = {tuple(row[index].rstrip(" ") for index in texts) for row in self.database.native.execute(table.select().where(condition))}
+                for number, record in zip(batch.row_numbers[start:], records, strict=False):
+                    if tuple(record[f"c{index}"].rstrip(" ") for index in texts) not in stored:
+                        raise keys.cell_error(number, keys.columns[texts[0]].name,
+                                              f"the table {self.name} takes {quoted(record[f'c{texts[0]}'])} for the key of another row")

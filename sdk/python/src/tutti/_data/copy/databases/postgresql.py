@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import dataclasses
 import json
 import re
 from typing import Any, ClassVar
 
 import pyarrow.compute as pc
 
+from tutti._data.copy.arrays import JsonNumber, data_bytes, joined, json_text, mapped
 from tutti._data.copy.databases.table import STAGING, Table, integer_range
-from tutti._data.copy.rows import Array, Batch, Column, Rows, data_bytes, strings
+from tutti._data.copy.rows import Array, Batch, Column, Rows, text
 from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
 
@@ -18,10 +20,41 @@ _TYPES = {"bool": "boolean", "int2": "integer", "int4": "integer", "int8": "inte
           "date": "date", "timestamp": "timestamp", "timestamptz": "timestamptz", "time": "time", "json": "json", "jsonb": "json", "bytea": "binary"}
 _ESCAPES = {"\\": r"\\", "\t": r"\t", "\n": r"\n", "\r": r"\r"}
 _COLUMNS_QUERY = """
-    SELECT a.attname::text, b.typname::text, b.typcategory = 'A', greatest(a.atttypmod, t.typtypmod) - 4, a.attnotnull,
-           a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL
+    SELECT a.attname::text, coalesce(e.typname || '[]', b.typname::text), greatest(a.atttypmod, t.typtypmod), a.attnotnull,
+           a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL, coalesce(to_jsonb(a) ->> 'attgenerated', '') <> ''
     FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid JOIN pg_type b ON b.oid = coalesce(nullif(t.typbasetype, 0), t.oid)
+         LEFT JOIN pg_type e ON e.oid = b.typelem AND b.typcategory = 'A'
     WHERE a.attrelid = $1::regclass AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum"""
+_DEPENDENTS_QUERY = """
+    WITH RECURSIVE parts (id) AS (SELECT $1::regclass::oid UNION SELECT inhrelid FROM pg_inherits JOIN parts ON inhparent = id)
+    SELECT conrelid::regclass::text FROM pg_constraint
+    WHERE confrelid IN (TABLE parts) AND ($2 OR conrelid NOT IN (TABLE parts)) AND confdeltype IN ('c', 'n', 'd')"""
+_SEQUENCES_QUERY = """
+    SELECT attname::text, seqrelid::regclass::text, seqstart,
+           has_sequence_privilege(seqrelid, 'UPDATE') AND has_sequence_privilege(seqrelid, 'SELECT, USAGE')
+    FROM pg_attribute JOIN pg_sequence ON seqrelid = pg_get_serial_sequence($1, attname)::regclass
+    WHERE attrelid = $2::regclass AND attnum > 0 AND NOT attisdropped AND seqincrement > 0"""
+
+
+def column_of(name: str, native: str, modifier: int) -> Column:
+    """`modifier` is -1 if the type has none."""
+    element = native.removesuffix("[]")
+    limits: dict[str, Any] = {}
+    if element in ("int2", "int4"):
+        limits = {"integer_range": integer_range(8 * int(element[3]))}
+    elif element in ("float4", "float8"):
+        limits = {"float_bits": 8 * int(element[5])}
+    elif element in ("varchar", "bpchar") and modifier >= 0:
+        limits = {"max_length": modifier - 4}
+    elif element == "numeric" and modifier >= 0:
+        limits = {"precision": (modifier - 4) >> 16, "scale": (((modifier - 4) & 0x7FF) ^ 1024) - 1024}
+    elif element in ("timestamp", "timestamptz", "time", "timetz", "interval"):
+        limits = {"fraction_digits": min(modifier & 0xFFFF, 6)}
+    elif element == "money":
+        limits = {"fraction_digits": 2}
+    if element != native:
+        limits = {"fraction_digits": max(0, limits["scale"]) if "scale" in limits else limits.get("fraction_digits")}
+    return Column(name, _TYPES.get(native, "text"), native_type=native, **limits)
 
 
 def find_table(database: Database, name: str) -> str | None:
@@ -36,10 +69,6 @@ class PostgresTable(Table):
                        "timestamp": "timestamp", "timestamptz": "timestamptz", "time": "time", "json": "jsonb", "binary": "bytea"}
     INSERT_OPTIONS = "OVERRIDING SYSTEM VALUE"
 
-    def __init__(self, database: Database, name: str) -> None:
-        super().__init__(database, name)
-        self._arrays: set[str] = set()
-
     def columns(self) -> list[Column] | None:
         found = find_table(self.database, self.name)
         if found is None:
@@ -49,36 +78,36 @@ class PostgresTable(Table):
             if (found := find_table(self.database, self.name)) is None:
                 return None
         self.quoted_name = found
-        columns = []
-        for name, native, is_array, modifier, not_null, has_default in list(self.database.execute(_COLUMNS_QUERY, [found]).rows):
-            limits: dict[str, Any] = {}
-            if native in ("int2", "int4"):
-                limits = {"integer_range": integer_range(8 * int(native[3]))}
-            elif native in ("varchar", "bpchar") and modifier >= 0:
-                limits = {"max_length": modifier}
-            elif native == "numeric" and modifier >= 0:
-                limits = {"precision": modifier >> 16, "scale": modifier & 0xFFFF}
-            if is_array:
-                self._arrays.add(name)
-            columns.append(Column(name, _TYPES.get(native, "text"), not_null, has_default, **limits))
-        return columns
+        return [dataclasses.replace(column_of(name, native, modifier), not_null=not_null, has_default=has_default, is_generated=is_generated)
+                for name, native, modifier, not_null, has_default, is_generated in list(self.database.execute(_COLUMNS_QUERY, [found]).rows)]
 
     def lock(self) -> None:
         self.database.execute(f"LOCK TABLE {self.quoted_name} IN SHARE ROW EXCLUSIVE MODE")
 
-    def create(self, columns: list[Column], key: list[int]) -> None:
-        for name in (*self.name.split("."), *(column.name for column in columns)):
-            if len(name.encode()) > _NAME_BYTES_MAX:
-                raise DataError(f'PostgreSQL would cut the name "{name}" to {_NAME_BYTES_MAX} bytes; shorten it, for example in copy.rename')
-        super().create(columns, key)
+    def dependent(self, *, including_itself: bool) -> str | None:
+        return min((name for (name,) in self.database.execute(_DEPENDENTS_QUERY, [self.quoted_name, including_itself]).rows), default=None)
 
-    def clear(self) -> None:
-        query = """SELECT conrelid::regclass::text FROM pg_constraint
-                   WHERE confrelid = $1::regclass AND conrelid <> confrelid AND confdeltype IN ('c', 'n', 'd')"""
-        for (dependent,) in list(self.database.execute(query, [self.quoted_name]).rows):
-            raise DataError(f"replacing the rows of {self.name} would also change {dependent}, whose foreign key has an ON DELETE action; "
-                            "use mode merge")
-        super().clear()
+    def definition(self, column: Column, *, is_key: bool = False) -> str:
+        _check_name(column.name)
+        return super().definition(column)
+
+    def create(self, columns: list[Column], key: list[int]) -> None:
+        for name in self.name.split("."):
+            _check_name(name)
+        super().create(columns, key)
+        if name := next((column.name for column in columns if column.name != column.name.lower()), ""):
+            print(f'PostgreSQL needs quotes around a name with capitals, such as "{name}". To avoid them, set copy.column_names to lower')
+
+    def finish(self, columns: list[Column]) -> None:
+        """Otherwise the next INSERT would generate an id that a copied row has."""
+        written = {column.name for column in columns if column.type == "integer"}
+        for name, sequence, start, is_allowed in list(self.database.execute(_SEQUENCES_QUERY, [self.quoted_name] * 2).rows) if written else ():
+            if name in written and not is_allowed:
+                print(f'warning: the user may not advance the sequence {sequence}, so it can repeat a value of the column "{name}"')
+            elif name in written:
+                largest = f"SELECT max({self.database.quote_identifier(name)}) AS id FROM {self.quoted_name}"
+                list(self.database.execute(f"SELECT setval($1::regclass, id) FROM ({largest}) AS t "
+                                           "WHERE id > coalesce(pg_sequence_last_value($2::regclass), $3)", [sequence, sequence, start - 1]).rows)
 
     def prepare_staging(self, keys: str) -> None:
         self.database.execute(f"ANALYZE {STAGING} ({keys})")
@@ -89,7 +118,7 @@ class PostgresTable(Table):
             with self.database.native.cursor().copy(f"COPY {quoted_name} ({self.column_list(rows.columns)}) FROM STDIN") as copy:
                 for batch in rows.batches():
                     fields = [self._field(rows, batch, index) for index in range(len(rows.columns))]
-                    fields[-1] = pc.binary_join_element_wise(fields[-1], "", "\n")
+                    fields[-1] = joined(fields[-1], "\n")
                     copy.write(data_bytes(pc.binary_join_element_wise(*fields, "\t")))
         except Exception as error:
             translated = self.database.translate(error)
@@ -98,9 +127,9 @@ class PostgresTable(Table):
             raise _with_position(translated, getattr(getattr(error, "diag", None), "context", None) or "", rows) from None
 
     def _field(self, rows: Rows, batch: Batch, index: int) -> Array:
-        array, column = batch.arrays[index], rows.columns[index]
-        if column.name in self._arrays:
-            array = strings([text and _array_literal(text) for text in array.to_pylist()])
+        array, column = text(rows, batch, index), rows.columns[index]
+        if column.native_type.endswith("[]"):
+            array = mapped(array, _array_literal)
         if column.type in ("text", "json", "binary"):
             data = data_bytes(array)
             if b"\0" in data:
@@ -112,19 +141,25 @@ class PostgresTable(Table):
         return array.fill_null(r"\N") if array.null_count else array
 
 
-def _array_literal(text: str) -> str:
+def _check_name(name: str) -> None:
+    if len(name.encode()) > _NAME_BYTES_MAX:
+        raise DataError(f'PostgreSQL would cut the name "{name}" to {_NAME_BYTES_MAX} bytes; shorten it, for example in copy.rename')
+
+
+def _array_literal(cell: str) -> str:
     """Converts a JSON array. PostgreSQL judges any other text."""
 
     def literal(value: Any) -> str:
         if isinstance(value, list):
             return "{" + ",".join(map(literal, value)) + "}"
-        element = value if isinstance(value, str) else json.dumps(value)
+        element = value if isinstance(value, str) else json_text(value)
         return "NULL" if value is None else '"' + element.replace("\\", "\\\\").replace('"', '\\"') + '"'
 
     try:
-        return literal(json.loads(text)) if text.startswith("[") else text
+        parsed = json.loads(cell, parse_float=JsonNumber) if cell.startswith(("[", '"')) else cell
     except ValueError:
-        return text
+        return cell
+    return parsed if isinstance(parsed, str) else literal(parsed)
 
 
 def _with_position(error: DataError, context: str, rows: Rows) -> DataError:
@@ -136,6 +171,6 @@ def _with_position(error: DataError, context: str, rows: Rows) -> DataError:
     for batch in rows.batches():
         if position < len(batch):
             number = batch.row_numbers[position]
-            return rows.cell_error(number, match[2], str(error)) if match[2] else DataError(f"{rows.name}, {rows.row_word} {number}: {error}")
+            return rows.cell_error(number, match[2], str(error)) if match[2] else DataError(f"{rows.place(number)}: {error}")
         position -= len(batch)
     return error

@@ -2,64 +2,72 @@
 
 from __future__ import annotations
 
-import datetime
-import itertools
-from collections.abc import Callable
+import dataclasses
+from collections.abc import Iterable, Iterator
 from typing import Any
 
-from tutti._data import connection, datasets, drivers, results
-from tutti._data.binding import Bindings
+import pyarrow as pa
+
+from tutti._data import connection, datasets, drivers
+from tutti._data.binding import Bindings, bind
+from tutti._data.copy.databases import cell_source, duckdb_source, mysql_source, postgresql_source
 from tutti._data.copy.databases.postgresql import find_table
-from tutti._data.copy.rows import Column, Rows, batches_of, canonical_text, cell_of, spool
+from tutti._data.copy.databases.query import Floor, Query
+from tutti._data.copy.rows import Batch, Rows, limited, numbered, spool
 from tutti._data.copy.settings import Location
 from tutti._data.datasets import Dataset
 from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
 from tutti._data.sql import read_statements
 
-_READ_ONLY = {"postgresql": "SET TRANSACTION READ ONLY", "sqlite": "PRAGMA query_only = on"}
+_READ_ONLY = {"postgresql": "SET TRANSACTION READ ONLY", "sqlite": "PRAGMA query_only = on", "mysql": "START TRANSACTION READ ONLY"}
+_READERS = {"postgresql": postgresql_source.read, "duckdb": duckdb_source.read, "mysql": mysql_source.read}
 
 
-def read(location: Location, params: dict[str, Any], limit: int | None) -> tuple[Rows, list[Dataset]]:
+def read(location: Location, params: dict[str, Any], limit: int | None, floor: Floor | None) -> tuple[Rows, list[Dataset]]:
+    name = f"the table {location.table}" if location.table else "the query"
     with drivers.connect(connection.load(location.connection_variable), read_only=True) as database:
         database.begin(read_only=True)
-        if statement := _READ_ONLY.get(database.dialect.name):
+        kind = database.dialect.name
+        if statement := _READ_ONLY.get(kind):
             database.execute(statement)
-        if location.table:
-            sources = [datasets.table(database, location.table)]
-            name = (find_table(database, location.table) if database.dialect.name == "postgresql" else None) or database.quote_name(location.table)
-            result = database.execute(f"SELECT * FROM {name}")
-        else:
-            result, sources = _run_query(database, location, params)
-        columns = list(map(_column, result.columns))
-        encoders: list[Callable[[Any], str | None]] = [_text if column.type else cell_of for column in columns]
-        records = ([None if value is None else encode(value) for encode, value in zip(encoders, row, strict=True)] for row in result.rows)
-        stored = spool(batches_of(enumerate(itertools.islice(records, limit), 1)))
-    rows = Rows(f"the table {location.table}" if location.table else "the query", location, columns, stored,
-                has_typed_cells=not all(column.type for column in columns))
-    return rows, sources
+        query, sources = _table_query(database, kind, location.table) if location.table else _own_query(database, location, params)
+        query = dataclasses.replace(query, floor=floor)
+        if kind not in _READERS or (kind != "mysql" and not query.can_be_nested):
+            return cell_source.read(database, query, Rows(name, location, [], lambda: iter(())), limit, is_sqlite=kind == "sqlite"), sources
+        columns, parts = _READERS[kind](database, query)
+        if not columns:
+            raise DataError(f"{name} has no columns")
+
+        def watched(batches: Iterable[Batch]) -> Iterator[Batch]:
+            for batch in batches:
+                for index, array in enumerate(batch.arrays):
+                    if columns[index].type == "integer" and array.type == pa.string():  # It has a value of more than 64 bits.
+                        columns[index] = dataclasses.replace(columns[index], type="decimal")
+                yield batch
+
+        return Rows(name, location, columns, spool(watched(limited(numbered(parts), limit)))), sources
 
 
-def _run_query(database: Database, location: Location, params: dict[str, Any]) -> tuple[results.Result, list[Dataset]]:
+def _table_query(database: Database, kind: str, table: str) -> tuple[Query, list[Dataset]]:
+    name = (find_table(database, table) if kind == "postgresql" else None) or database.quote_name(table)
+    return Query(f"SELECT * FROM {name}", table=name), [datasets.table(database, table)]
+
+
+def _own_query(database: Database, location: Location, params: dict[str, Any]) -> tuple[Query, list[Dataset]]:
     statements = read_statements(location.query, database.dialect)
     if len(statements) > 1 or not statements[0].is_read_only:
         raise DataError("copy.from.query must be one statement that only reads; run other statements in a sql step")
     bindings = Bindings(params, location.params)
     sources, _ = datasets.of_statements(database, statements, bindings)
-    result = database.run(statements[0], bindings)
-    if not result.columns:
-        raise DataError("copy.from.query returns no columns")
-    return result, sources
-
-
-def _column(column: results.Column) -> Column:
-    native = column.native_type.lower()
-    if native in ("json", "jsonb") or native.endswith("]") or native.startswith(("struct(", "map(")):
-        return Column(column.name, "json")
-    return Column(column.name, "text" if column.type == "string" else column.type)
-
-
-def _text(value: object) -> str:
-    if type(value) is str:
-        return value
-    return results.to_text(value) if isinstance(value, datetime.timedelta) else canonical_text(value)
+    statement = statements[0]
+    tokens = list(statement.tokens)
+    while tokens[-1].text == ";":  # An item of a list may end with one.
+        statement = dataclasses.replace(statement, text=statement.text[:tokens.pop().start], tokens=tuple(tokens))
+    is_postgresql = database.dialect.name == "postgresql"
+    text, values = (postgresql_source.with_literals if is_postgresql else bind)(statement, bindings, database)
+    depth, has_limit = 0, False
+    for token in tokens:
+        depth += (token.text == "(") - (token.text == ")")
+        has_limit |= depth == 0 and token.text.lower() in ("limit", "fetch", "offset", "for", "lock")
+    return Query(text, values, statement.keyword, has_limit=has_limit), sources

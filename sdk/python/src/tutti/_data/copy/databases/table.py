@@ -3,13 +3,20 @@
 from __future__ import annotations
 
 import abc
+import dataclasses
+from collections.abc import Iterator
 from typing import ClassVar
 
-from tutti._data.copy.key_index import KeyIndex
-from tutti._data.copy.rows import Column, Rows
+import pyarrow as pa
+
+from tutti._data import transaction
+from tutti._data.copy.rows import Batch, Column, Rows, quoted, records_of
+from tutti._data.copy.where import Condition
 from tutti._data.drivers.base import Database
+from tutti._data.errors import DataError
 
 STAGING = "tutti_copy_staging"
+ROW_NUMBER = "tutti_copy_row"
 
 
 def integer_range(bits: int, *, signed: bool = True) -> tuple[int, int]:
@@ -21,6 +28,7 @@ class Table(abc.ABC):
 
     TYPES: ClassVar[dict[str, str]] = {}
     INSERT_OPTIONS = ""
+    DROP_STAGING = f"DROP TABLE {STAGING}"
 
     def __init__(self, database: Database, name: str) -> None:
         self.database = database
@@ -38,43 +46,108 @@ class Table(abc.ABC):
     def lock(self) -> None:  # noqa: B027
         """Keeps other writers out until the commit."""
 
+    def dependent(self, *, including_itself: bool) -> str | None:
+        """A table whose rows a foreign key would change if rows of this one were deleted."""
+        return None
+
     def prepare_new(self, rows: Rows) -> Rows:
+        """Adapts the columns to what the database can declare."""
         return rows
+
+    def finish(self, columns: list[Column]) -> None:  # noqa: B027
+        """Called after the rows are written."""
 
     def column_list(self, columns: list[Column]) -> str:
         return ", ".join(self.database.quote_identifier(column.name) for column in columns)
 
-    def type_of(self, column: Column) -> str:
-        return self.TYPES[column.type]
+    def definition(self, column: Column, *, is_key: bool = False) -> str:
+        has_digits = column.type == "decimal" and column.precision is not None
+        type_name = f"DECIMAL({column.precision}, {column.scale})" if has_digits else self.TYPES[column.type]
+        return f"{self.database.quote_identifier(column.name)} {type_name}"
 
     def create(self, columns: list[Column], key: list[int]) -> None:
-        parts = [f"{self.database.quote_identifier(column.name)} {self.type_of(column)}" for column in columns]
+        parts = [self.definition(column, is_key=index in key) for index, column in enumerate(columns)]
         if key:
             parts.append(f"PRIMARY KEY ({self.column_list([columns[index] for index in key])})")
         self.database.execute(f"CREATE TABLE {self.quoted_name} ({', '.join(parts)})")
 
-    def clear(self) -> None:
+    def add(self, column: Column) -> None:
+        self.database.execute(f"ALTER TABLE {self.quoted_name} ADD {self.definition(column)}")
+
+    def write(self, rows: Rows, *, replaces: bool, key: list[int], where: Condition | None) -> None:
+        """A staging table lets the database itself check the rows before the target changes."""
+        if replaces:
+            self.check_dependents(where)
+        is_transactional = self.database.is_transactional(self.name)
+        is_staged = bool(rows.columns) and (bool(key) or where is not None or not is_transactional)
+        if is_staged:
+            self._stage(rows, key, where)
+        if not is_transactional:
+            self.warn_of_permanent_change()
+        if replaces:
+            self.delete(where)
+        if is_staged:
+            self._write_staged(rows.columns, key)
+            self.database.execute(self.DROP_STAGING)  # Behind a connection pooler, the session outlives the step.
+        elif rows.columns:
+            self.load(rows, self.quoted_name)
+        self.finish(rows.columns)
+
+    def check_dependents(self, where: Condition | None) -> None:
+        if dependent := self.dependent(including_itself=where is not None):
+            raise DataError(f"replacing the rows of {self.name} would also change {dependent}, whose foreign key has an ON DELETE action; "
+                            "use mode merge")
+
+    def warn_of_permanent_change(self) -> None:
+        reason = f"a rollback may not undo changes to {self.name}"
+        print(f"warning: {reason}, so an interruption from here on can leave only a part of its rows")
+        transaction.before_permanent_change(self.database, reason)
+
+    def delete(self, where: Condition | None) -> None:
         # Unlike TRUNCATE, this lets readers see the old rows until the commit.
-        self.database.execute(f"DELETE FROM {self.quoted_name}")
+        self.database.execute(f"DELETE FROM {self.quoted_name}" + (f" WHERE {where.text}" if where else ""), where.values if where else ())
+
+    def create_staging(self, columns: list[Column], key: list[int]) -> None:
+        """It has the types and collations of the target, and the column `ROW_NUMBER`."""
+        self.database.execute(f"CREATE TEMPORARY TABLE {STAGING} AS {self.staging_query(columns)}")
+
+    def staging_query(self, columns: list[Column]) -> str:
+        return f"SELECT {self.column_list(columns)}, {2**63 - 1} AS {ROW_NUMBER} FROM {self.quoted_name} WHERE 1 = 0"
 
     def prepare_staging(self, keys: str) -> None:  # noqa: B027
-        """Called when the staging table is full."""
+        """Called when the staging table of a merge is full."""
 
-    def merge(self, rows: Rows, key: list[int]) -> None:
-        """Needs no unique index on the key."""
-        execute = self.database.execute
-        names = [self.database.quote_identifier(column.name) for column in rows.columns]
-        listed, keys = ", ".join(names), ", ".join(names[index] for index in key)
-        execute(f"CREATE TEMPORARY TABLE {STAGING} AS SELECT {listed} FROM {self.quoted_name} WHERE 1 = 0")
-        self.load(rows, STAGING)
-        self.prepare_staging(keys)
-        if list(execute(f"SELECT 1 FROM {STAGING} GROUP BY {keys} HAVING count(*) > 1 LIMIT 1").rows):
-            KeyIndex(rows, key)  # Fails with the numbers of the rows.
-            raise self.database.connection.error(f"{rows.name} has several rows whose keys are equal in the table {self.name}")
-        same_key = " AND ".join(f"t.{names[index]} = s.{names[index]}" for index in key)
-        if assignments := ", ".join(f"{name} = s.{name}" for index, name in enumerate(names) if index not in key):
-            execute(f"UPDATE {self.quoted_name} AS t SET {assignments} FROM {STAGING} AS s WHERE {same_key}")
+    def update_statement(self, names: list[str], same_key: str) -> str:
+        return f"UPDATE {self.quoted_name} AS t SET {', '.join(f'{name} = s.{name}' for name in names)} FROM {STAGING} AS s WHERE {same_key}"
+
+    def _stage(self, rows: Rows, key: list[int], where: Condition | None) -> None:
+        def numbered() -> Iterator[Batch]:
+            return (Batch([*batch.arrays, pa.array(batch.row_numbers, pa.int64())], batch.row_numbers) for batch in rows.batches())
+
+        self.create_staging(rows.columns, key)
+        self.load(dataclasses.replace(rows, columns=[*rows.columns, Column(ROW_NUMBER, "integer")], batches=numbered), STAGING)
+        if where:
+            alias = self.quoted_name.rpartition(".")[2]
+            (outside,) = self.database.one_row(f"SELECT min({ROW_NUMBER}) FROM {STAGING} AS {alias} WHERE {where.text} IS NOT TRUE", where.values)
+            if outside is not None:
+                raise DataError(f"{rows.place(outside)}: the row does not match copy.where ({where.source}), so a repeated load would not replace it")
+        if key:
+            keys = self.column_list([rows.columns[index] for index in key])
+            self.prepare_staging(keys)
+            query = f"SELECT min({ROW_NUMBER}), max({ROW_NUMBER}) FROM {STAGING} GROUP BY {keys} HAVING count(*) > 1 ORDER BY 1 LIMIT 1"
+            for first, second in list(self.database.execute(query).rows):
+                cells = next(cells for number, cells in records_of(rows.select(key).batches()) if number == first)
+                shown = ", ".join(f"{rows.columns[index].name} = {quoted(cell or '')}" for index, cell in zip(key, cells, strict=True))
+                raise rows.same_key_error(first, second, f"{shown}, as the table {self.name} compares keys")
+
+    def _write_staged(self, columns: list[Column], key: list[int]) -> None:
+        """A merge needs no unique index on the key."""
+        names = [self.database.quote_identifier(column.name) for column in columns]
+        source = f"{STAGING} AS s"
+        if key:
+            same_key = " AND ".join(f"t.{names[index]} = s.{names[index]}" for index in key)
+            if others := [name for index, name in enumerate(names) if index not in key]:
+                self.database.execute(self.update_statement(others, same_key))
+            source += f" LEFT JOIN {self.quoted_name} AS t ON {same_key} WHERE t.{names[key[0]]} IS NULL"
         selected = ", ".join(f"s.{name}" for name in names)
-        execute(f"INSERT INTO {self.quoted_name} ({listed}) {self.INSERT_OPTIONS} SELECT {selected} FROM {STAGING} AS s "
-                f"LEFT JOIN {self.quoted_name} AS t ON {same_key} WHERE t.{names[key[0]]} IS NULL")
-        execute(f"DROP TABLE {STAGING}")
+        self.database.execute(f"INSERT INTO {self.quoted_name} ({', '.join(names)}) {self.INSERT_OPTIONS} SELECT {selected} FROM {source}")

@@ -3,26 +3,30 @@
 from __future__ import annotations
 
 from tutti._data import connection, datasets, drivers, transaction
-from tutti._data.copy import conversion
-from tutti._data.copy.databases.embedded import DuckTable, SqliteTable
-from tutti._data.copy.databases.generic import GenericTable
-from tutti._data.copy.databases.postgresql import PostgresTable
+from tutti._data.copy import conversion, where
+from tutti._data.copy.databases.cursor_store import CursorStore, Move
 from tutti._data.copy.databases.table import Table
+from tutti._data.copy.databases.tables import open_table
 from tutti._data.copy.rows import Column, Rows
 from tutti._data.copy.settings import Location, Settings
 from tutti._data.copy.tally import Tally
 from tutti._data.errors import DataError
 from tutti._data.report import Report
 
-_TABLES: dict[str, type[Table]] = {"postgresql": PostgresTable, "duckdb": DuckTable, "sqlite": SqliteTable}
 
-
-def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> None:
+def write(rows: Rows, location: Location, settings: Settings, tally: Tally, move: Move | None = None) -> None:
     with drivers.connect(connection.load(location.connection_variable)) as database:
-        table = _TABLES.get(database.dialect.name, GenericTable)(database, location.table)
 
         def work() -> Report:
+            table = open_table(database, location.table)
+            store = CursorStore(database, location.table) if move and move.after else None
+            if store:
+                store.create()  # Before any row is written, because it may commit.
+                if table.columns() is None:  # The cursors of a dropped table are void.
+                    store.clear()
             _load(table, rows, settings, tally)
+            if store and move:
+                store.apply(move)
             report = tally.report(location.table, datasets.table(database, location.table))
             report.data["connection"] = database.connection.name
             return report
@@ -40,26 +44,48 @@ def cancel(location: Location) -> None:
 
 
 def _load(table: Table, rows: Rows, settings: Settings, tally: Tally) -> None:
+    condition = where.bound(settings, table.database)
     existing = table.columns()
-    if existing is not None and settings.mode != "append":
+    if existing is None and not rows.columns:
+        return
+    if existing is not None and (settings.mode != "append" or settings.cursor):
         table.lock()
-    if rows.columns and existing is None:
-        rows = table.prepare_new(tally.count(conversion.convert(rows, key=settings.key)))
-        key = conversion.key_indexes(rows, settings.key)
-        table.create(rows.columns, key)
-        print(f"created the table {table.name}: {', '.join(f'{column.name} {column.type}' for column in rows.columns)}")
-        return table.merge(rows, key) if key else table.load(rows, table.quoted_name)
-    if existing is None:
-        return None
     if rows.columns:
-        targets = conversion.match_columns(rows, existing, f"the table {table.name}")
-        _check_missing_columns(rows, [column for column in existing if column not in targets], table, settings)
-        rows = tally.count(conversion.convert(rows, targets, settings.key))
-    if settings.mode == "replace":
-        table.clear()
-    if not rows.columns:
-        return None
-    return table.merge(rows, conversion.key_indexes(rows, settings.key)) if settings.key else table.load(rows, table.quoted_name)
+        rows = tally.count(_created(table, rows, settings) if existing is None else _fitted(table, rows, existing, settings))
+    key = conversion.key_indexes(rows, settings.key) if rows.columns else []
+    table.write(rows, replaces=settings.mode == "replace", key=key, where=condition)
+
+
+def _created(table: Table, rows: Rows, settings: Settings) -> Rows:
+    rows = _ready_for_definition(table, conversion.convert(rows, key=settings.key))
+    table.create(rows.columns, conversion.key_indexes(rows, settings.key))
+    print(f"created the table {table.name}: {', '.join(f'{column.name} {column.type}' for column in rows.columns)}")
+    return _checked(table, rows, settings)
+
+
+def _fitted(table: Table, rows: Rows, existing: list[Column], settings: Settings) -> Rows:
+    rows, targets = conversion.fit_columns(rows, existing, f"the table {table.name}", settings.new_columns)
+    _check_missing_columns(rows, [column for column in existing if column not in targets and not column.is_generated], table, settings)
+    rows = conversion.convert(rows, targets, settings.key)
+    added = [index for index, target in enumerate(targets) if target not in existing]
+    if not added:
+        return rows
+    for column in _ready_for_definition(table, rows.select(added)).columns:
+        table.add(column)
+        print(f"added a column to the table {table.name}: {column.name} {column.type}")
+    return _checked(table, rows, settings)
+
+
+def _ready_for_definition(table: Table, rows: Rows) -> Rows:
+    # If no rollback undoes a definition, a bad cell has to be found before it.
+    for _ in () if table.database.capabilities.transactional_ddl else rows.batches():
+        pass
+    return table.prepare_new(rows)
+
+
+def _checked(table: Table, rows: Rows, settings: Settings) -> Rows:
+    """New columns have limits too."""
+    return conversion.convert(rows, conversion.match_columns(rows, table.columns() or [], f"the table {table.name}"), settings.key)
 
 
 def _check_missing_columns(rows: Rows, missing: list[Column], table: Table, settings: Settings) -> None:

@@ -1,4 +1,4 @@
-"""CSV. Arrow parses the parts of a file that follow RFC 4180 strictly, and Python's `csv` module the rest."""
+"""Reads and writes CSV."""
 
 from __future__ import annotations
 
@@ -9,135 +9,59 @@ import dataclasses
 import io
 import itertools
 import re
-from collections.abc import Generator, Iterator
+from collections.abc import Iterable, Iterator
 from typing import IO
 
-import pyarrow as pa
 import pyarrow.compute as pc
-import pyarrow.csv
 
-from tutti._data import stop
 from tutti._data.copy import layout
+from tutti._data.copy.arrays import data_bytes, joined, strings, to_text, typed_if_possible
 from tutti._data.copy.cells import FORMULA
 from tutti._data.copy.formats import text_file
-from tutti._data.copy.rows import BATCH_BYTES, Array, Batch, Column, Rows, arrow_type_of, batches_of, cast, data_bytes, limited, quoted, strings
+from tutti._data.copy.formats.csv_parser import RECORD_CHARACTERS_MAX, Parser
+from tutti._data.copy.rows import BATCH_BYTES, Array, Batch, Column, Rows, arrow_type_of, limited, padded, quoted, text
 from tutti._data.copy.settings import Location
-from tutti._data.errors import DataError
 
-_RECORD_CHARACTERS_MAX = 16 << 20
 _SAMPLE_CHARACTERS = 1 << 16
 
 
 def read(path: str, name: str, location: Location, limit: int | None) -> Rows:
-    csv.field_size_limit(_RECORD_CHARACTERS_MAX)
+    csv.field_size_limit(RECORD_CHARACTERS_MAX)
     encoding = text_file.detect_encoding(path, name, location, whole_file=limit is None)
     with text_file.open_text(path, name, encoding) as file:
         sample = file.read(_SAMPLE_CHARACTERS)
     declared = re.match(r'"?sep=([^\r\n"])"?[,;\t]*[\r\n]', sample, re.IGNORECASE)
-    delimiter = location.delimiter or (declared[1] if declared else _detect_delimiter(sample))
+    delimiter = location.delimiter or (declared[1] if declared else _detect_delimiter(sample, location))
+    header_row = 2 if declared and location.header_row == 1 and "header_row" not in location.options else location.header_row
+    options = dataclasses.replace(location, delimiter=delimiter, encoding=encoding, header_row=header_row)
 
     def batches() -> Iterator[Batch]:
         with text_file.open_text(path, name, encoding) as file:
             if declared:
                 file.readline()
-            yield from limited(_Parser(file, name, delimiter, 2 if declared else 1).batches(), limit)
+            yield from limited(Parser(file, name, options, 2 if declared else 1).batches(), limit)
 
-    grid = Rows(name, dataclasses.replace(location, delimiter=delimiter, encoding=encoding), [], batches, prefers_decimal_point=delimiter == ",")
-    return layout.find_table(grid, allows_short_rows=False)
+    grid = Rows(name, options, [], batches, prefers_decimal_point=delimiter == ",", guesses={"encoding": encoding, "delimiter": delimiter})
+    return layout.find_table(grid, allows_short_rows=location.pad_rows)
 
 
-def _detect_delimiter(sample: str) -> str:
+def _detect_delimiter(sample: str, location: Location) -> str:
     """The candidate that splits the most rows into the same number of fields."""
     best, best_score = ",", (0, 0)
-    for delimiter in "\t;,|":
-        records = csv.reader(io.StringIO(sample.replace("\0", ""), newline=""), delimiter=delimiter, skipinitialspace=True)
-        widths = [len(record) for record in itertools.islice(records, 200) if "".join(record).strip()]
+    for delimiter in (candidate for candidate in "\t;,|" if candidate not in (location.quote, location.escape)):
+        records = csv.reader(io.StringIO(sample.replace("\0", ""), newline=""), delimiter=delimiter, skipinitialspace=True,
+                             quotechar=location.quote or None, quoting=csv.QUOTE_MINIMAL if location.quote else csv.QUOTE_NONE,
+                             escapechar=location.escape if location.escape not in ("", location.quote) else None)
+        filled = [record for record in itertools.islice(records, 200) if "".join(record).strip()]
+        widths = list(map(len, filled))
         counts = collections.Counter(width for width in widths if width > 1)
         score = max(((count, width) for width, count in counts.items()), default=(0, 0))
-        if score > best_score and (widths[0] > 1 or (score[0] > 1 and score[0] * 4 > len(widths))):
+        if score <= best_score:
+            continue
+        may_have_title = location.header_row != 1 and not (delimiter == "|" and layout.is_column_of_lists(sample, filled))
+        if widths[0] > 1 or (may_have_title and score[0] > 1 and score[0] * 4 > len(widths)):
             best, best_score = delimiter, score
     return best
-
-
-class _Parser:
-    """All rows of a batch have the same number of fields. A row's number counts records, as a spreadsheet program does."""
-
-    def __init__(self, file: IO[str], name: str, delimiter: str, first_row: int) -> None:
-        self._file = file
-        self._name = name
-        self._delimiter = delimiter
-        self._next_row = first_row
-        escaped = f"\\x{ord(delimiter):02x}"
-        field = rf'(?:"(?:[^"]|"")*"|[^"\r\n{escaped}]*)'
-        self._strict_pattern = rf"\A(?:{field}[\r\n{escaped}])*{field}\z"
-
-    def batches(self) -> Iterator[Batch]:
-        while text := self._file.read(BATCH_BYTES) + self._line():
-            stop.check()
-            if batch := self._parse_regular(text):
-                self._next_row += len(batch)
-                yield batch
-                continue
-            for _, records in itertools.groupby(self._parse_irregular(text), lambda record: len(record[1])):
-                yield from batches_of(records)
-
-    def _line(self) -> str:
-        line = self._file.readline(_RECORD_CHARACTERS_MAX)
-        if len(line) == _RECORD_CHARACTERS_MAX:
-            raise DataError(f"{self._name} has a line of more than {_RECORD_CHARACTERS_MAX:,} characters, at or after row {self._next_row}")
-        return line
-
-    def _parse_regular(self, text: str) -> Batch | None:
-        data = text.encode()
-        # Arrow accepts an unclosed quote, and would join the rows that follow it into one cell.
-        if b'"' in data and not pc.match_substring_regex(pa.array([data], pa.binary()), self._strict_pattern)[0].as_py():
-            return None
-        width = len(next(csv.reader(io.StringIO(text[:_SAMPLE_CHARACTERS], newline=""), delimiter=self._delimiter), []))
-        names = [str(index) for index in range(width)]
-        if not names or text.startswith("\ufeff") or b"\0" in data:
-            return None
-        try:
-            table = pyarrow.csv.read_csv(
-                pa.BufferReader(data), pyarrow.csv.ReadOptions(use_threads=False, block_size=len(data) + 1, column_names=names),
-                pyarrow.csv.ParseOptions(delimiter=self._delimiter, newlines_in_values=True, ignore_empty_lines=False),
-                pyarrow.csv.ConvertOptions(check_utf8=False, column_types=dict.fromkeys(names, pa.string()), null_values=[""],
-                                           strings_can_be_null=True))
-        except pa.ArrowInvalid:
-            return None
-        arrays = [column.chunk(0) if column.num_chunks == 1 else column.combine_chunks() for column in table.columns]
-        return Batch(arrays, range(self._next_row, self._next_row + table.num_rows))
-
-    def _parse_irregular(self, text: str) -> Generator[tuple[int, list[str | None]], None, None]:
-        """Reads past the end of `text` if its last record continues there."""
-        lines = io.StringIO(text, newline="")
-        record_lines: list[str] = []
-
-        def source() -> Iterator[str]:
-            for line in itertools.chain(lines, iter(self._line, "")):
-                record_lines.append(line)
-                yield line.replace("\0", "\udc00")  # Before Python 3.11, the module rejects NUL.
-
-        remaining = source()
-        while lines.tell() < len(text):
-            record_lines.clear()
-            first = next(remaining)
-            # A space before a quote is only padding if it follows a separator in the first line of the record.
-            padding = self._delimiter != " " and f'{self._delimiter} "' in first
-            try:
-                record = next(csv.reader(itertools.chain([first], remaining), delimiter=self._delimiter, skipinitialspace=padding, strict=True))
-            except csv.Error:
-                record = self._with_padding_after_quotes(record_lines)
-            if record:
-                yield self._next_row, [cell.replace("\udc00", "\0") or None for cell in record]
-            self._next_row += 1
-
-    def _with_padding_after_quotes(self, lines: list[str]) -> list[str]:
-        delimiter = re.escape(self._delimiter)
-        field = rf' *"(?:[^"\r\n]|"")*" *|[^"\r\n{delimiter}]*'
-        if len(lines) == 1 and self._delimiter != " " and re.fullmatch(rf"(?:(?:{field}){delimiter})*(?:{field})[\r\n]*", lines[0]):
-            return next(csv.reader([lines[0].replace("\0", "\udc00")], delimiter=self._delimiter, skipinitialspace=True))
-        raise DataError(f"{self._name}, row {self._next_row}: a quote is not closed, or a quote inside a quoted cell is not doubled: "
-                        f"{quoted(lines[0].rstrip())}")
 
 
 def decimal_separator(rows: Rows) -> str:
@@ -151,11 +75,13 @@ def rendered(rows: Rows, location: Location) -> Rows:
     """The text of each cell in the file."""
 
     def render(batch: Batch, index: int) -> Array:
-        array, column = batch.arrays[index], rows.columns[index]
+        column = rows.columns[index]
+        if column.type in ("timestamp", "timestamptz"):
+            array = to_text(typed_if_possible(batch.arrays[index], arrow_type_of(column)))
+            return pc.replace_substring(array, "+00:00", "Z") if column.type == "timestamptz" else array
+        array = text(rows, batch, index)
         if column.type in ("float", "decimal") and location.decimal == ",":
             return pc.replace_substring(array, ".", ",")
-        if column.type in ("timestamp", "timestamptz"):
-            return pc.replace_substring_regex(cast(rows, batch, index, arrow_type_of(column)).cast(pa.string()), r"\.000000", "")
         return _escaped(array, location) if column.type == "text" else array
 
     def batches() -> Iterator[Batch]:
@@ -170,26 +96,51 @@ def _escaped(array: Array, location: Location) -> Array:
 
 def write(rows: Rows, path: str, location: Location) -> None:
     """`rows` come from `rendered`."""
-    delimiter = location.delimiter or ("\t" if ".tsv" in location.path.lower() else ";" if location.decimal == "," else ",")
-    encoder = codecs.getincrementalencoder(location.encoding or "utf-8")()
     header = [Batch([_escaped(strings([column.name]), location) for column in rows.columns], [0])] if rows.columns else []
     with text_file.create(path, location) as file:
-        for batch in itertools.chain(header, rows.batches()):
-            fields = [_quoted_fields(array, delimiter, is_alone=len(batch.arrays) == 1) for array in batch.arrays]
-            lines = pc.binary_join_element_wise(pc.binary_join_element_wise(*fields, delimiter), "", "\n")
-            try:
-                file.write(encoder.encode(data_bytes(lines).decode()))
-            except UnicodeEncodeError as error:
-                character = error.object[error.start]
-                number, name = next((number, column.name) for column, array in zip(rows.columns, batch.arrays, strict=True)
-                                    for number, cell in zip(batch.row_numbers, array.to_pylist(), strict=True) if character in (cell or ""))
-                raise rows.cell_error(number, name, f"{location.encoding} has no character {quoted(character)}; change to.encoding") from None
+        encoder = codecs.getincrementalencoder(location.encoding or "utf-8")()
+        _write_lines(file, encoder, rows, itertools.chain(header, rows.batches()), location, "\n")
 
 
-def _quoted_fields(array: Array, delimiter: str, *, is_alone: bool) -> Array:
-    # Quoting all common separators keeps a reader from guessing a wrong one. An empty line would not count as a row.
-    needs_quotes = pc.match_substring_regex(array.fill_null("") if is_alone else array, rf'["\r\n\t;|\x{ord(delimiter):02x}]|^ | $|^$')
+def append(existing: str, old: Rows, rows: Rows, positions: list[int], path: str, location: Location) -> None:
+    """Keeps the text of the existing file. `positions` has the field of each column of `rows`."""
+    for _ in old.batches():  # An unclosed quote would swallow the new rows.
+        pass
+    with text_file.open_text(existing, old.name, location.encoding) as source, text_file.create(path, location) as file:
+        encoder = codecs.getincrementalencoder(location.encoding)()
+        first = last = source.readline(RECORD_CHARACTERS_MAX)
+        for last in itertools.chain([first], iter(lambda: source.read(BATCH_BYTES), "")):
+            file.write(encoder.encode(last))
+        newline = first[len(first.rstrip("\r\n")):] or "\n"
+        file.write(encoder.encode("" if last.endswith(("\r", "\n")) else newline))
+        sources = [positions.index(field) if field in positions else len(positions) for field in range(max(old.positions) + 1)]
+        columns = [[*rows.columns, Column("")][index] for index in sources]
+        batches = (padded(batch, len(positions) + 1).select(sources) for batch in rows.batches())
+        _write_lines(file, encoder, dataclasses.replace(rows, columns=columns), batches, location, newline)
+
+
+def _write_lines(file: IO[bytes], encoder: codecs.IncrementalEncoder, rows: Rows, batches: Iterable[Batch], location: Location, newline: str) -> None:
+    delimiter = location.delimiter or ("\t" if ".tsv" in location.path.lower() else ";" if location.decimal == "," else ",")
+    for batch in batches:
+        # Most readers would not count an empty line as a row.
+        arrays = [batch.arrays[0].fill_null("")] if len(batch.arrays) == 1 and not location.exact else batch.arrays
+        lines = joined(pc.binary_join_element_wise(*(_quoted_fields(array, delimiter) for array in arrays), delimiter), newline)
+        try:
+            file.write(encoder.encode(data_bytes(lines).decode()))
+        except UnicodeEncodeError as error:
+            character = error.object[error.start]
+            number, name = next((number, column.name) for column, array in zip(rows.columns, batch.arrays, strict=True)
+                                for number, cell in zip(batch.row_numbers, array.to_pylist(), strict=True) if character in (cell or ""))
+            raise rows.cell_error(number, name, f"{location.encoding} has no character {quoted(character)}; change to.encoding") from None
+
+
+def _quoted_fields(array: Array, delimiter: str) -> Array:
+    # Quoting all common separators keeps a reader from guessing a wrong one.
+    data = data_bytes(array)
+    if any(character.encode() in data for character in f'"\r\n\t;|{delimiter}'):
+        needs_quotes = pc.match_substring_regex(array, rf'["\r\n\t;|\x{ord(delimiter):02x}]|^ | $|^$')
+    else:
+        needs_quotes = pc.or_(pc.equal(pc.binary_length(array), 0), pc.or_(pc.starts_with(array, " "), pc.ends_with(array, " ")))
     if pc.any(needs_quotes).as_py():
-        with_quotes = pc.binary_join_element_wise('"', pc.replace_substring(array.fill_null(""), '"', '""'), '"', "")
-        array = pc.if_else(needs_quotes, with_quotes, array)
+        array = pc.if_else(needs_quotes, joined('"', pc.replace_substring(array, '"', '""'), '"'), array)
     return array.fill_null("")

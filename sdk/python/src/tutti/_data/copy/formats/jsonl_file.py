@@ -11,31 +11,20 @@ import re
 from collections.abc import Iterator
 from typing import IO, Any
 
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tutti._data.copy.arrays import JsonNumber, canonical_text, data_bytes, joined, json_text, mapped, to_text, typed_if_possible
 from tutti._data.copy.formats import text_file
-from tutti._data.copy.rows import (
-    BATCH_BYTES,
-    COLUMNS_MAX,
-    TYPED,
-    Column,
-    JsonText,
-    Rows,
-    batches_of,
-    canonical_text,
-    padded,
-    python_records,
-    quoted,
-    spool,
-)
+from tutti._data.copy.rows import BATCH_BYTES, CELLS, COLUMNS_MAX, TYPED, Array, Batch, Column, Rows, arrow_type_of, batches_of, padded, quoted, spool
+from tutti._data.copy.rows import text as column_text
 from tutti._data.copy.settings import Location
+from tutti._data.copy.values import JsonText, cell_value
 from tutti._data.errors import DataError
 
 _RECORD_CHARACTERS_MAX = 16 << 20
 _BETWEEN_RECORDS = re.compile(r"[\s,\ufeff]*")
 _SURROGATE = re.compile("[\ud800-\udfff]")
-
-
-class _Number(str):
-    """Keeps the digits as they are written."""
 
 
 def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
@@ -46,17 +35,9 @@ def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     return fields
 
 
-def _json_text(value: Any) -> str:
-    if isinstance(value, dict):
-        return "{" + ", ".join(f"{_json_text(name)}: {_json_text(item)}" for name, item in value.items()) + "}"
-    if isinstance(value, list):
-        return "[" + ", ".join(map(_json_text, value)) + "]"
-    return str(value) if isinstance(value, _Number) else json.dumps(value, ensure_ascii=False)
-
-
 def _objects(file: IO[str], name: str) -> Iterator[tuple[int, dict[str, Any]]]:
     """Each object with the line in which it starts."""
-    decoder = json.JSONDecoder(object_pairs_hook=_object, parse_float=_Number, parse_int=_Number, parse_constant=_Number)
+    decoder = json.JSONDecoder(object_pairs_hook=_object, parse_float=JsonNumber, parse_int=JsonNumber, parse_constant=JsonNumber)
     text, position, line, in_array = "", 0, 1, False
 
     def advance(end: int) -> None:
@@ -107,7 +88,7 @@ def read(path: str, name: str, location: Location, limit: int | None) -> Rows:
                 names.update(dict.fromkeys(record))
                 if len(names) > COLUMNS_MAX:
                     raise DataError(f"{name}, line {line}: the objects have more than {COLUMNS_MAX:,} different keys")
-            cells = [value if value is None or type(value) is str else TYPED + _json_text(value) for value in map(record.get, names)]
+            cells = [value if value is None or type(value) is str else TYPED + json_text(value) for value in map(record.get, names)]
             if _SURROGATE.search("".join(filter(None, cells))):
                 raise DataError(f"{name}, line {line}: a string has half of a surrogate pair, such as \\ud83d, which is not a character")
             yield line, cells
@@ -115,24 +96,49 @@ def read(path: str, name: str, location: Location, limit: int | None) -> Rows:
     with text_file.open_text(path, name, encoding) as file:
         stored = spool(batches_of(records(file)))
     return Rows(name, location, [Column(key) for key in names], lambda: (padded(batch, len(names)) for batch in stored() if names),
-                has_typed_cells=True, row_word="line")
+                has_typed_cells=True, row_word="line", guesses={"encoding": encoding})
 
 
-def _value_text(value: Any, column: Column) -> str:
-    if value is None:
-        return "null"
-    if column.type == "json" or isinstance(value, JsonText):
-        return str(value).replace("\n", " ").replace("\r", " ")
+def _cell_json(cell: str) -> str:
+    value = cell_value(cell)
+    if isinstance(value, JsonText):
+        return value.replace("\n", " ").replace("\r", " ")
     if isinstance(value, float) and not math.isfinite(value):  # JSON has no NaN or infinity.
         return f'"{json.dumps(value)}"'
-    if isinstance(value, int | float) or (isinstance(value, decimal.Decimal) and value.is_finite()):
+    if isinstance(value, int | float | decimal.Decimal):
         return canonical_text(value)
     return json.dumps(value.isoformat() if isinstance(value, datetime.datetime) else canonical_text(value), ensure_ascii=False)
 
 
+def _json_values(rows: Rows, batch: Batch, index: int) -> Array:
+    column = rows.columns[index]
+    array = column_text(rows, batch, index)
+    if column.type in ("integer", "float", "boolean", "timestamp", "timestamptz") and batch.arrays[index].type == pa.string():
+        array = to_text(typed_if_possible(array, arrow_type_of(column)))  # Text can have spellings that JSON lacks, such as .5.
+    if column.type == CELLS:
+        return mapped(array, _cell_json)
+    if column.type == "json":
+        return pc.replace_substring_regex(array, r"[\r\n]", " ")
+    if column.type in ("integer", "boolean"):
+        return array
+    if column.type in ("float", "decimal"):
+        is_plain = pc.all(pc.match_substring_regex(array, r"^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$")).as_py()
+        return array if is_plain else mapped(array, _number_json)
+    if column.type in ("timestamp", "timestamptz"):
+        array = pc.replace_substring(array, " ", "T", max_replacements=1)
+    if re.search(rb'["\\\x00-\x1f]', data_bytes(array)):
+        return mapped(array, lambda value: json.dumps(value, ensure_ascii=False))
+    return joined('"', array, '"')
+
+
+def _number_json(number: str) -> str:
+    exact = decimal.Decimal(number)
+    return f'"{exact}"' if not exact.is_finite() else number if "e" in number else format(exact, "f")
+
+
 def write(rows: Rows, path: str, location: Location) -> None:
-    keys = [json.dumps(column.name, ensure_ascii=False) for column in rows.columns]
+    keys = [f"{', ' if index else '{'}{json.dumps(column.name, ensure_ascii=False)}: " for index, column in enumerate(rows.columns)]
     with text_file.create(path, location) as file:
-        for _, values in python_records(rows):
-            fields = (f"{key}: {_value_text(value, column)}" for key, value, column in zip(keys, values, rows.columns, strict=True))
-            file.write(f"{{{', '.join(fields)}}}\n".encode())
+        for batch in rows.batches():
+            fields = (part for index, key in enumerate(keys) for part in (key, _json_values(rows, batch, index).fill_null("null")))
+            file.write(data_bytes(joined(*fields, "}\n")))

@@ -1,9 +1,8 @@
-"""Parquet. Lists, structs and maps pass as JSON."""
+"""Parquet. Lists, structs and maps have the type `json`, and become its text only for a target that needs it."""
 
 from __future__ import annotations
 
 import contextlib
-import json
 from collections.abc import Iterator
 from typing import Any
 
@@ -11,11 +10,14 @@ import pyarrow as pa
 import pyarrow.compute as pc
 import pyarrow.parquet
 
+from tutti._data.copy.arrays import is_binary
 from tutti._data.copy.conversion import with_decimal_digits
-from tutti._data.copy.rows import BATCH_BYTES, Array, Batch, Column, Rows, arrow_type_of, canonical_text, cast, limited, python_values, strings
+from tutti._data.copy.limits import second_digits
+from tutti._data.copy.rows import BATCH_BYTES, Batch, Column, Rows, arrow_type_of, cast, limited, numbered, sized
 from tutti._data.copy.settings import Location
 from tutti._data.errors import DataError
 
+_BATCH_ROWS_MAX = 4096
 _ROW_GROUP_BYTES = 32 << 20
 
 
@@ -27,87 +29,83 @@ def _column(name: str, arrow_type: Any) -> Column:
         return Column(name, "decimal", precision=arrow_type.precision, scale=arrow_type.scale, arrow_type=arrow_type)
     if types.is_uint64(arrow_type):
         return Column(name, "decimal", precision=20, scale=0, arrow_type=arrow_type)
-    if types.is_timestamp(arrow_type):
-        return Column(name, "timestamptz" if arrow_type.tz else "timestamp", arrow_type=arrow_type)
-    for test, type_name in ((types.is_integer, "integer"), (types.is_floating, "float"), (types.is_boolean, "boolean"), (types.is_nested, "json")):
+    if types.is_timestamp(arrow_type) or types.is_time(arrow_type):
+        type_name = "time" if types.is_time(arrow_type) else "timestamptz" if arrow_type.tz else "timestamp"
+        return Column(name, type_name, arrow_type, fraction_digits=second_digits(arrow_type))
+    if types.is_floating(arrow_type):
+        return Column(name, "float", arrow_type, float_bits=max(32, arrow_type.bit_width))
+    for test, type_name in ((types.is_integer, "integer"), (types.is_boolean, "boolean"), (types.is_nested, "json"), (types.is_null, "text")):
         if test(arrow_type):
-            return Column(name, type_name, arrow_type=arrow_type)
-    if types.is_binary(arrow_type) or types.is_large_binary(arrow_type) or types.is_fixed_size_binary(arrow_type):
-        return Column(name, "binary")
-    return Column(name, "date" if types.is_date(arrow_type) else "time" if types.is_time(arrow_type) else "text")
-
-
-def _text(array: Array, column: Column) -> Array:
-    if pa.types.is_dictionary(array.type):
-        array = array.dictionary_decode()
-    if column.type in ("json", "binary", "decimal") or isinstance(array.type, pa.BaseExtensionType) or pa.types.is_duration(array.type):
-        return strings([None if value is None else canonical_text(value) for value in array.to_pylist()])
-    if column.type == "timestamptz":
-        array = array.cast(pa.timestamp(array.type.unit, "UTC"))
-    text = array.cast(pa.string())
-    return pc.replace_substring_regex(text, r"(\.\d{6})000", r"\1") if column.type.startswith("time") else text
+            return Column(name, type_name, arrow_type)
+    return Column(name, "binary" if is_binary(arrow_type) else "date" if types.is_date(arrow_type) else "text")
 
 
 @contextlib.contextmanager
-def _open(path: str, name: str) -> Iterator[Any]:
+def _open(path: str, name: str, legacy_unit: str = "ns") -> Iterator[Any]:
     try:
-        with pyarrow.parquet.ParquetFile(path, buffer_size=BATCH_BYTES, pre_buffer=False) as file:
+        with pyarrow.parquet.ParquetFile(path, buffer_size=BATCH_BYTES, pre_buffer=False, coerce_int96_timestamp_unit=legacy_unit) as file:
             yield file
     except (pa.ArrowException, OSError) as error:
         raise DataError(f"{name} is not a readable Parquet file: {error}") from None
 
 
+def _legacy_unit(path: str, name: str) -> str:
+    """For INT96 timestamps, which Spark writes. As nanoseconds, a year such as 9999 would silently overflow."""
+    with _open(path, name) as fine, _open(path, name, "us") as coarse:
+        leaves = [fine.schema.column(index) for index in range(fine.metadata.num_columns)]
+        legacy = [leaf.path for leaf in leaves if leaf.physical_type == "INT96"]
+        if not legacy or b"org.apache.spark.version" in (fine.metadata.metadata or {}) or not set(legacy) <= set(fine.schema_arrow.names):
+            return "us"
+        has_nanoseconds = overflows = False
+        for exact, rounded in zip(*(file.iter_batches(columns=legacy, use_threads=False) for file in (fine, coarse)), strict=True):
+            for nanoseconds, microseconds in zip(exact.columns, rounded.columns, strict=True):
+                ticks = microseconds.cast(pa.int64())
+                overflows |= bool(pc.any(pc.greater(pc.abs(ticks), 2**63 // 1000 - 1)).as_py())
+                has_nanoseconds |= bool(pc.any(pc.not_equal(nanoseconds.cast(pa.int64()), pc.multiply(ticks, 1000))).as_py())
+    if overflows and has_nanoseconds:
+        raise DataError(f"{name} has timestamps with nanoseconds and others outside the years 1678 to 2261, which no type holds together")
+    return "us" if overflows else "ns"
+
+
+def _record_batches(file: Any) -> Iterator[Any]:
+    """The size of a row is known only after it is read, because the file may store a long value once for many rows."""
+    rows = 1
+    for batch in file.iter_batches(rows, use_threads=False):
+        rows = max(1, min(2 * rows, _BATCH_ROWS_MAX, len(batch) * BATCH_BYTES // max(batch.nbytes, 1)))
+        file.reader.set_batch_size(rows)
+        arrays = [array.dictionary_decode() if pa.types.is_dictionary(array.type) else array for array in batch.columns]
+        yield pa.record_batch(arrays, batch.schema.names)
+
+
 def read(path: str, name: str, location: Location, limit: int | None) -> Rows:
-    with _open(path, name) as file:
+    unit = _legacy_unit(path, name)
+    with _open(path, name, unit) as file:
         columns = [_column(field.name, field.type) for field in file.schema_arrow]
-        size = sum(file.metadata.row_group(index).total_byte_size for index in range(file.num_row_groups))
-        batch_rows = max(1, min(8192, BATCH_BYTES * file.metadata.num_rows // max(size, 1)))
+    if location.side == "to":  # A column that has had no values yet accepts any.
+        columns = [Column(column.name, "text") if column.arrow_type == pa.null() else column for column in columns]
 
     def all_batches() -> Iterator[Batch]:
-        first = 1
-        with _open(path, name) as file:
-            for batch in file.iter_batches(batch_rows, use_threads=False):
-                yield Batch([_text(array, column) for array, column in zip(batch.columns, columns, strict=True)], range(first, first + len(batch)))
-                first += len(batch)
+        with _open(path, name, unit) as file:
+            yield from numbered(sized(_record_batches(file)))
 
     return Rows(name, location, columns, lambda: limited(all_batches(), limit))
 
 
-def arrow_schema(rows: Rows) -> Any:
-    def type_of(column: Column) -> Any:
-        if column.arrow_type is not None:
-            return column.arrow_type
-        if column.type == "decimal":
-            return (pa.decimal128 if (column.precision or 38) <= 38 else pa.decimal256)(column.precision, column.scale)
-        return {"binary": pa.binary(), "time": pa.time64("us")}.get(column.type, arrow_type_of(column))
-
-    return pa.schema([(column.name, type_of(column)) for column in rows.columns])
-
-
-def _array(rows: Rows, batch: Batch, index: int, arrow_type: Any) -> Array:
-    if rows.columns[index].type in ("binary", "time"):
-        return pa.array(python_values(rows, batch, index), arrow_type)
-    if not pa.types.is_nested(arrow_type):
-        return cast(rows, batch, index, arrow_type)
-    try:
-        values = [None if text is None else json.loads(text) for text in batch.arrays[index].to_pylist()]
-        if pa.types.is_map(arrow_type):
-            return pa.array([value and [tuple(pair) for pair in value] for value in values], arrow_type)
-        return pa.array(values).cast(arrow_type)
-    except (pa.ArrowException, TypeError) as error:
-        raise DataError(f'{rows.name}: the column "{rows.columns[index].name}" cannot be stored as {arrow_type}: {error}. '
-                        "Set its type to text in copy.columns") from None
+def with_digits(rows: Rows) -> Rows:
+    return with_decimal_digits(rows, 76, 76)
 
 
 def write(rows: Rows, path: str, location: Location) -> None:
-    rows = with_decimal_digits(rows)
-    schema = arrow_schema(rows)
+    rows = with_digits(rows)
+    schema = pa.schema([(column.name, pa.string() if column.arrow_type == pa.null() else arrow_type_of(column)) for column in rows.columns])
     group: list[Any] = []
+    size = 0
     with pyarrow.parquet.ParquetWriter(path, schema) as writer:
         for batch in rows.batches():
-            group.append(pa.record_batch([_array(rows, batch, index, field.type) for index, field in enumerate(schema)], schema=schema))
-            if sum(part.nbytes for part in group) >= _ROW_GROUP_BYTES:
+            group.append(pa.record_batch([cast(rows, batch, index, field.type) for index, field in enumerate(schema)], schema=schema))
+            size += group[-1].nbytes
+            if size >= _ROW_GROUP_BYTES:
                 writer.write_table(pa.Table.from_batches(group))
-                group.clear()
+                group, size = [], 0
         if group:
             writer.write_table(pa.Table.from_batches(group))

@@ -15,9 +15,10 @@ from typing import Any
 
 from tutti._data import drivers
 from tutti._data.copy import layout
-from tutti._data.copy.rows import Rows, batches_of, cell_of, find_name, python_records, spool
+from tutti._data.copy.rows import Rows, batches_of, cell_of, find_name, spool
 from tutti._data.copy.settings import Location
 from tutti._data.copy.sheet_cells import NUMBER_FORMATS, moment_cell, moment_type, number_cell, sheet_value
+from tutti._data.copy.values import python_records
 from tutti._data.errors import DataError
 
 ROWS_MAX = 1_048_576
@@ -120,12 +121,15 @@ def read(path: str, name: str, location: Location, limit: int | None) -> Rows:
     return layout.find_table(Rows(name, location, [], stored, has_typed_cells=True, prefers_decimal_point=False))
 
 
-def check_replaceable(path: str, name: str) -> None:
+def check_replaceable(path: str, name: str, title: str) -> None:
     """Someone who names a sheet of an existing workbook expects its other sheets to remain."""
     if zipfile.is_zipfile(path):
         with _open(path, name, values=True) as workbook:
             if len(workbook.sheetnames) > 1:
                 raise DataError(f"{name} has several sheets, which rewriting it would lose; write to another file, or remove to.sheet")
+            sheet = workbook[workbook.sheetnames[0]]
+            if find_name(title, [sheet.title]) is None and any(cell.value is not None for row in _cells(sheet) for cell in row):
+                raise DataError(f'{name} has the sheet "{sheet.title}", which rewriting it would lose; write to another file, or remove to.sheet')
 
 
 def write(rows: Rows, path: str, location: Location) -> None:

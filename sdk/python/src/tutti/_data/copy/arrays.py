@@ -1,0 +1,241 @@
+"""Converts between typed Arrow arrays and canonical text: `-1234.5`, `true`, ISO 8601, JSON, or `\\x` and hexadecimal digits.
+
+Neither direction alters a value. One that the other form cannot hold raises ValueError."""
+
+from __future__ import annotations
+
+import datetime
+import decimal
+import itertools
+import json
+import math
+from collections.abc import Callable, Iterable
+from typing import Any, TypeAlias
+
+import pyarrow as pa
+import pyarrow.compute as pc
+
+Array: TypeAlias = Any  # An Arrow array.
+
+_UNITS_PER_SECOND = {"s": 1, "ms": 10**3, "us": 10**6, "ns": 10**9}
+_EPOCH = datetime.date(1970, 1, 1).toordinal()
+_DAYS_IN_400_YEARS = 146_097
+_types = pa.types
+
+
+def strings(values: Iterable[str | None]) -> Array:
+    return pa.array(values, pa.string())
+
+
+def _offsets(array: Array) -> memoryview:
+    return memoryview(array.buffers()[1]).cast("B")[4 * array.offset:4 * (array.offset + len(array) + 1)].cast("i")
+
+
+def data_bytes(array: Array) -> bytes:
+    """All values of a string array, concatenated. Searching this is much faster than searching each value."""
+    if not len(array) or array.buffers()[2] is None:
+        return b""
+    offsets = _offsets(array)
+    return bytes(array.buffers()[2][offsets[0]:offsets[-1]].to_pybytes())
+
+
+def with_data_bytes(array: Array, data: bytes | bytearray) -> Array:
+    """The string array with other characters of the same lengths."""
+    validity, offsets, _ = array.buffers()
+    return pa.Array.from_buffers(pa.string(), len(array), [validity, offsets, pa.py_buffer(bytes(_offsets(array)[0]) + data)], offset=array.offset)
+
+
+def joined(*parts: Array | str) -> Array:
+    return pc.binary_join_element_wise(*parts, "")
+
+
+def mapped(array: Array, function: Callable[[Any], str]) -> Array:
+    return strings([None if value is None else function(value) for value in array.to_pylist()])
+
+
+def canonical_text(value: object) -> str:
+    if isinstance(value, bool):
+        return "true" if value else "false"
+    if isinstance(value, decimal.Decimal):
+        return format(value, "f")
+    if isinstance(value, bytes | bytearray | memoryview):
+        return "\\x" + value.hex()
+    if isinstance(value, dict | list | tuple):
+        return json.dumps(value, ensure_ascii=False, default=canonical_text)
+    return str(value)
+
+
+class JsonNumber(str):
+    """Keeps the digits as they are written."""
+
+
+def json_text(value: Any) -> str:
+    if isinstance(value, dict):
+        return "{" + ", ".join(f"{json_text(name)}: {json_text(item)}" for name, item in value.items()) + "}"
+    if isinstance(value, list):
+        return "[" + ", ".join(map(json_text, value)) + "]"
+    return str(value) if isinstance(value, JsonNumber) else json.dumps(value, ensure_ascii=False)
+
+
+def is_ordinary(array: Array) -> bool:
+    """Whether all dates are in the years 1 to 9999, and all times before 24:00."""
+    if not (_types.is_date32(array.type) or _types.is_timestamp(array.type) or _types.is_time(array.type)) or array.null_count == len(array):
+        return True
+    low, high = (value.as_py() for value in pc.min_max(_ticks(array)).values())
+    per_day = _ticks_per_day(array.type)
+    if _types.is_time(array.type):
+        return bool(low >= 0 and high < per_day)
+    return bool(low // per_day + _EPOCH >= 1 and high // per_day + _EPOCH <= datetime.date.max.toordinal() and max(high, -low) < 2**63 - 1)
+
+
+def _ticks(array: Array) -> Array:
+    return array.view(pa.int32() if array.type.bit_width == 32 else pa.int64())
+
+
+def _ticks_per_day(arrow_type: Any) -> int:
+    return 1 if _types.is_date32(arrow_type) else 86_400 * _UNITS_PER_SECOND[arrow_type.unit]
+
+
+def _clock_text(ticks: int, unit: str) -> str:
+    seconds, fraction = divmod(abs(ticks), _UNITS_PER_SECOND[unit])
+    digits = f".{fraction * 10**9 // _UNITS_PER_SECOND[unit]:09}".removesuffix("000") if fraction else ""
+    return f"{'-' * (ticks < 0)}{seconds // 3600:02}:{seconds // 60 % 60:02}:{seconds % 60:02}{digits}"
+
+
+def _unusual_moment(ticks: int, arrow_type: Any) -> str:
+    """As PostgreSQL writes it. DuckDB represents infinity by the largest number."""
+    if abs(ticks) == 2**(arrow_type.bit_width - 1) - 1:
+        return "infinity" if ticks > 0 else "-infinity"
+    days, rest = divmod(ticks, _ticks_per_day(arrow_type))
+    cycles, ordinal = divmod(days + _EPOCH - 1, _DAYS_IN_400_YEARS)
+    day = datetime.date.fromordinal(ordinal + 1)
+    year = day.year + 400 * cycles
+    time = "" if _types.is_date32(arrow_type) else f" {_clock_text(rest, arrow_type.unit)}{'+00:00' if arrow_type.tz else ''}"
+    return f"{year if year > 0 else 1 - year:04}-{day:%m-%d}{time}{'' if year > 0 else ' BC'}"
+
+
+def _temporal_text(array: Array) -> Array:
+    kind = array.type
+    if _types.is_duration(kind) or (_types.is_time(kind) and not is_ordinary(array)):
+        return mapped(_ticks(array), lambda ticks: _clock_text(ticks, kind.unit))
+    if not is_ordinary(array):
+        return mapped(_ticks(array), lambda ticks: _unusual_moment(ticks, kind))
+    if _types.is_date(kind):
+        return array.cast(pa.string())
+    text = (array.view(pa.timestamp(kind.unit)) if _types.is_timestamp(kind) else array).cast(pa.string())
+    if kind.unit == "ns":
+        text = pc.replace_substring_regex(text, r"(\.\d{6})000$", r"\1")
+    if kind.unit != "s":
+        zeros = ".000" if kind.unit == "ms" else ".000000"
+        text = pc.if_else(pc.ends_with(text, zeros), pc.binary_slice(text.view(pa.binary()), 0, -len(zeros)).view(pa.string()), text)
+    return joined(text, "+00:00") if getattr(kind, "tz", None) else text
+
+
+def is_binary(kind: Any) -> bool:
+    return bool(_types.is_binary(kind) or _types.is_large_binary(kind) or _types.is_fixed_size_binary(kind) or _types.is_binary_view(kind))
+
+
+def to_text(array: Array) -> Array:
+    kind = array.type
+    if _types.is_string(kind):
+        return array
+    if _types.is_dictionary(kind):
+        return to_text(array.dictionary_decode())
+    if _types.is_temporal(kind):
+        return _temporal_text(array)
+    if _types.is_nested(kind):
+        return strings(_json_texts(array))
+    if is_binary(kind) or isinstance(kind, pa.BaseExtensionType):
+        return mapped(array, canonical_text)
+    text = array.cast(pa.string())
+    if _types.is_decimal(kind) and b"E" in data_bytes(text):
+        return mapped(array, canonical_text)
+    if _types.is_floating(kind):  # Without a fraction, the number would be read back as an integer.
+        return pc.if_else(pc.ascii_is_decimal(pc.ascii_ltrim(text, "-")), joined(text, ".0"), text)
+    return text
+
+
+def _json_texts(array: Array) -> list[str | None]:
+    """A map is a list of pairs. Values that JSON lacks are strings."""
+    kind = array.type
+
+    def items(child: Array) -> list[str]:
+        return [text or "null" for text in _json_texts(child)]
+
+    if _types.is_struct(kind):
+        fields = [[f"{json.dumps(field.name, ensure_ascii=False)}: {text}" for text in items(child)]
+                  for field, child in zip(kind, array.flatten(), strict=True)]
+        texts = ["{" + ", ".join(field[position] for field in fields) + "}" for position in range(len(array))]
+    elif _types.is_map(kind):
+        offsets = array.offsets.to_pylist()
+        keys, values = (items(child[offsets[0]:offsets[-1]]) for child in (array.keys, array.items))
+        pairs = (f"[{key}, {value}]" for key, value in zip(keys, values, strict=True))
+        texts = ["[" + ", ".join(itertools.islice(pairs, end - start)) + "]" for start, end in itertools.pairwise(offsets)]
+    elif _types.is_nested(kind):
+        elements = iter(items(array.flatten()))
+        texts = ["[" + ", ".join(itertools.islice(elements, length or 0)) + "]" for length in pc.list_value_length(array).to_pylist()]
+    else:
+        is_number = _types.is_integer(kind) or _types.is_floating(kind)
+        return [text if text is None or _types.is_boolean(kind) or (is_number and math.isfinite(float(text)))
+                else json.dumps(text, ensure_ascii=False) for text in to_text(array).to_pylist()]
+    return [text if is_valid else None for text, is_valid in zip(texts, array.is_valid().to_pylist(), strict=True)]
+
+
+def to_type(array: Array, kind: Any) -> Array:
+    if array.type == kind:
+        return array
+    if array.null_count == len(array):
+        return pa.nulls(len(array), kind)
+    try:
+        if any(test(array.type) and test(kind) for test in (_types.is_integer, _types.is_timestamp)):
+            return array.cast(kind)
+        return _from_text(to_text(array), kind)
+    except (pa.ArrowException, TypeError, OverflowError) as error:
+        raise ValueError(str(error)) from None
+
+
+def typed_if_possible(array: Array, kind: Any) -> Array:
+    """Canonical text stays as it is if Arrow cannot hold one of its values."""
+    try:
+        return to_type(array, kind)
+    except ValueError:
+        return array
+
+
+def _from_text(text: Array, kind: Any) -> Array:
+    if is_binary(kind):
+        return pa.array([value and bytes.fromhex(value[2:]) for value in text.to_pylist()], kind)
+    if _types.is_time(kind):
+        return _from_text(joined("1970-01-01 ", text), pa.timestamp(kind.unit)).cast(kind)
+    if _types.is_nested(kind):
+        return _from_json([value and json.loads(value, parse_float=JsonNumber) for value in text.to_pylist()], kind)
+    if _types.is_timestamp(kind) and kind.unit != "ns" and b"." in data_bytes(text):
+        try:
+            return text.cast(kind)
+        except pa.ArrowInvalid:  # Arrow rejects more digits than the unit has, even if they are zeros.
+            text = pc.replace_substring_regex(text, r"(\.\d*[1-9])0+\b|\.0+\b", r"\1")
+    return text.cast(kind)
+
+
+def _from_json(values: list[Any], kind: Any) -> Array:
+    if not _types.is_nested(kind):
+        return to_type(strings([value if value is None or isinstance(value, str) else json_text(value) for value in values]), kind)
+    nulls = pa.array([value is None for value in values], pa.bool_())
+    if _types.is_struct(kind):
+        names = {field.name for field in kind}
+        if not all(value is None or (isinstance(value, dict) and value.keys() <= names) for value in values):
+            raise ValueError(f"not an object with the fields of {kind}")
+        children = [_from_json([(value or {}).get(field.name) for value in values], field.type) for field in kind]
+        return pa.StructArray.from_arrays(children, fields=list(kind), mask=nulls)
+    lists = [list(value.items()) if isinstance(value, dict) and _types.is_map(kind) else [] if value is None else value for value in values]
+    if not all(isinstance(value, list) for value in lists):
+        raise ValueError("not a list")
+    starts = itertools.accumulate(map(len, lists), initial=0)
+    offsets = pa.array([None if value is None else start for value, start in zip([*values, ()], starts, strict=True)], pa.int32())
+    elements = list(itertools.chain.from_iterable(lists))
+    if _types.is_map(kind):
+        if any(key is None for key, _ in elements):
+            raise ValueError("a key is null")
+        keys, items = _from_json([key for key, _ in elements], kind.key_type), _from_json([item for _, item in elements], kind.item_type)
+        return pa.MapArray.from_arrays(offsets, keys, items).cast(kind)
+    return pa.ListArray.from_arrays(offsets, _from_json(elements, kind.value_type)).cast(kind)

@@ -1,0 +1,100 @@
+"""Reads from a database whose values have their own types: SQLite, and any database through SQLAlchemy."""
+
+from __future__ import annotations
+
+import dataclasses
+import datetime
+import decimal
+import re
+import sqlite3
+from collections.abc import Iterator
+from typing import Any
+
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tutti._data import results
+from tutti._data.copy import limits
+from tutti._data.copy.arrays import joined, mapped, strings, to_text, to_type
+from tutti._data.copy.cells import BadCell
+from tutti._data.copy.databases.query import Query, transposed
+from tutti._data.copy.databases.sqlite import column_of
+from tutti._data.copy.rows import TYPED, Array, Batch, Column, Rows, arrow_type_of, cell_of, limited, numbered, spool
+from tutti._data.drivers.base import Database
+from tutti._data.errors import DataError
+
+# The Python types of the values that a column of each declared type can have.
+_VALUE_TYPES: dict[str, set[type]] = {"integer": {int}, "boolean": {int}, "float": {float, str}, "decimal": {int, float, decimal.Decimal},
+                                      "binary": {bytes}, "text": {str}, "date": {str}, "timestamp": {str}, "timestamptz": {str}}
+
+
+def read(database: Database, query: Query, rows: Rows, limit: int | None, *, is_sqlite: bool) -> Rows:
+    """A column gets its declared type if all of its values fit it. SQLite does not enforce that."""
+    declared = _sqlite_columns(database, query) if is_sqlite else []
+    text = query.text
+    if declared and query.floor and query.floor.type == "integer":  # SQLite would compare dates as strings.
+        condition = query.filter(database, declared, [database.quote_identifier(column.name) for column in declared])
+        text = f"SELECT * FROM {query.nested}{condition}" if condition else text
+    result = database.execute(text, query.values)
+    if not result.columns:
+        raise DataError(f"{rows.name} has no columns")
+    seen: list[set[type]] = [set() for _ in result.columns]
+    stored = spool(limited(numbered(list(map(_cells, part, seen)) for part in transposed(result.rows)), limit))
+    columns = [Column(column.name, "decimal" if types == {decimal.Decimal} else "") for column, types in zip(result.columns, seen, strict=True)]
+    for index, column in enumerate(declared):
+        if column.type and seen[index] <= _VALUE_TYPES[column.type]:
+            columns[index] = Column(columns[index].name, column.type, precision=column.precision, scale=column.scale)
+    for batch in stored() if any(column.type not in ("", "text") for column in columns) else ():
+        columns = list(map(_fitting, batch.arrays, columns))
+
+    def batches() -> Iterator[Batch]:
+        return (Batch(list(map(_typed, batch.arrays, columns)), batch.row_numbers) for batch in stored())
+
+    return dataclasses.replace(rows, columns=columns, batches=batches, has_typed_cells=not all(column.type for column in columns))
+
+
+def _sqlite_columns(database: Database, query: Query) -> list[Column]:
+    """The module hides the declared types of a result, but a view shows them."""
+    text = re.sub(r" \?\d+ ", " NULL ", query.text) if query.values else query.text
+    native = database.native
+    native.execute("PRAGMA query_only = off")
+    try:
+        native.execute(f"CREATE TEMPORARY VIEW tutti_copy_source AS {text}")
+        described = native.execute("SELECT name, upper(type) FROM pragma_table_info('tutti_copy_source', 'temp')").fetchall()
+    except sqlite3.OperationalError:  # Running the query reports its errors.
+        return []
+    finally:
+        native.execute("PRAGMA query_only = on")
+    return [Column(name, "binary") if declared == "BLOB" else column_of(name, declared) for name, declared in described]
+
+
+def _cells(values: tuple[Any, ...], seen: set[type]) -> Array:
+    types = set(map(type, values)) - {type(None)}
+    seen |= types
+    if types <= {str}:
+        return strings(values)
+    if types == {float} or (types == {int} and max(map(abs, filter(None, values)), default=0) < 2**63):
+        return joined(TYPED, to_text(pa.array(values)))
+    return strings([results.to_text(value) if isinstance(value, datetime.timedelta) else cell_of(value) for value in values])
+
+
+def _typed(cells: Array, column: Column) -> Array:
+    if column.type in ("", "text"):
+        return cells
+    is_tagged = pc.starts_with(cells, TYPED)
+    if column.type == "float" and not pc.all(pc.or_(is_tagged, pc.equal(cells, "NaN")), min_count=0).as_py():
+        raise ValueError("a string among numbers")
+    text = pc.utf8_ltrim(cells, TYPED)
+    if column.type == "decimal":
+        if pc.any(pc.match_substring(text, "e")).as_py():
+            text = mapped(text, lambda number: format(decimal.Decimal(number), "f"))
+        limits.check(text, column, may_round=True)
+    return to_type(text, arrow_type_of(column))
+
+
+def _fitting(cells: Array, column: Column) -> Column:
+    try:
+        _typed(cells, column)
+    except (ValueError, BadCell):
+        return Column(column.name, "decimal" if column.type == "decimal" else "")
+    return column

@@ -1,0 +1,65 @@
+"""Keeps the cursors of incremental loads in a table beside their target, so that they move in the same transaction as the rows."""
+
+from __future__ import annotations
+
+import os
+from typing import NamedTuple
+
+from tutti._data.copy.databases.tables import open_table
+from tutti._data.copy.rows import Column
+from tutti._data.drivers.base import Database
+from tutti._data.errors import DataError
+
+TABLE = "tutti_cursors"
+
+
+class Position(NamedTuple):
+    cursor_name: str
+    column_name: str
+    value_type: str
+    cursor_value: str
+    copied_rows: str  # JSON: the names of columns, and digests of these columns in the copied rows that have `cursor_value`.
+    load_id: str = ""
+
+
+class Move(NamedTuple):
+    before: Position | None
+    after: Position | None  # None if the cursor stays.
+
+
+class CursorStore:
+    def __init__(self, database: Database, target: str) -> None:
+        schema, _, self._target = target.rpartition(".")
+        self._database = database
+        self._table = open_table(database, f"{schema}.{TABLE}" if schema else TABLE)
+
+    def positions(self) -> list[Position]:
+        """All of the target."""
+        if self._table.columns() is None:
+            return []
+        query = f"SELECT {', '.join(Position._fields)} FROM {self._table.quoted_name} WHERE target_table = {self._database.placeholder(1)}"
+        return [Position(*row) for row in self._database.execute(query, [self._target]).rows]
+
+    def create(self) -> None:
+        if not self._database.is_transactional(self._table.name.removesuffix(TABLE) + self._target):
+            raise DataError(f"copy.cursor needs a transaction, but a rollback may not undo changes to {self._target}")
+        if self._table.columns() is None:
+            self._table.create([Column(name, "text") for name in ("target_table", *Position._fields)], [0, 1])
+
+    def clear(self) -> None:
+        self._database.execute(f"DELETE FROM {self._table.quoted_name} WHERE target_table = {self._database.placeholder(1)}", [self._target])
+
+    def apply(self, move: Move) -> None:
+        """Fails if another load has moved the cursor, because both have then read the same rows."""
+        assert move.after
+        database, name = self._database, self._table.quoted_name
+        marks = [database.placeholder(number) for number in range(1, len(Position._fields) + 2)]
+        own = f"FROM {name} WHERE target_table = {marks[0]} AND cursor_name = {marks[1]}"
+        key = [self._target, move.after.cursor_name]
+        if move.before:
+            database.execute(f"DELETE {own} AND load_id = {marks[2]}", [*key, move.before.load_id])
+        # The key of the table rejects the second of two loads that both pass this check.
+        if database.one_row(f"SELECT count(*) {own}", key)[0]:
+            raise DataError(f"another load has moved the cursor of {self._target} while this one was reading", retryable=True)
+        database.execute(f"INSERT INTO {name} (target_table, {', '.join(Position._fields)}) VALUES ({', '.join(marks)})",
+                         [self._target, *move.after._replace(load_id=os.urandom(8).hex())])

@@ -1,0 +1,120 @@
+"""Loads a DuckDB table from Arrow batches."""
+
+from __future__ import annotations
+
+import dataclasses
+import re
+from typing import Any, ClassVar
+
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tutti._data.copy.arrays import is_ordinary, typed_if_possible
+from tutti._data.copy.conversion import with_decimal_digits
+from tutti._data.copy.databases.table import ROW_NUMBER, Table, integer_range
+from tutti._data.copy.rows import Array, Batch, Column, Rows, arrow_type_of, quoted, text
+
+_BITS = {"TINYINT": 8, "SMALLINT": 16, "INTEGER": 32, "BIGINT": 64}
+_TYPES = {"BOOLEAN": "boolean", "DATE": "date", "JSON": "json", "BLOB": "binary"}
+_FRACTIONS = {"TIME": ("time", 6), "TIME_NS": ("time", 9), "TIMESTAMP_S": ("timestamp", 0), "TIMESTAMP_MS": ("timestamp", 3),
+              "TIMESTAMP": ("timestamp", 6), "TIMESTAMP_NS": ("timestamp", 9), "TIMESTAMP WITH TIME ZONE": ("timestamptz", 6),
+              "TIME WITH TIME ZONE": ("text", 6), "INTERVAL": ("text", 6), "BIGNUM": ("text", 0)}
+_LARGE_INTEGERS = {"UBIGINT": 20, "HUGEINT": 39, "UHUGEINT": 39}
+_INSERT_BYTES = 16 << 20
+_BATCH = "tutti_copy_batch"
+_EXISTS_QUERY = """SELECT count(*) FROM information_schema.tables WHERE lower($1) IN (
+    lower(concat_ws('.', table_catalog, table_schema, table_name)),
+    CASE WHEN table_schema = 'main' THEN lower(concat_ws('.', table_catalog, table_name)) END,
+    CASE WHEN table_catalog = current_database() THEN lower(concat_ws('.', table_schema, table_name)) END,
+    CASE WHEN table_catalog = current_database() AND table_schema = current_schema() THEN lower(table_name) END)"""
+
+
+def is_nested(native: str) -> bool:
+    return native.endswith("]") or native.startswith(("STRUCT(", "MAP(", "UNION("))
+
+
+def column_of(name: str, native: str) -> Column:
+    limits: dict[str, Any] = {"type": _TYPES.get(native, "text")}
+    if native in _LARGE_INTEGERS:
+        limits = {"type": "decimal", "precision": _LARGE_INTEGERS[native], "scale": 0}
+    elif bits := _BITS.get(native.removeprefix("U")):
+        limits = {"type": "integer", "integer_range": integer_range(bits, signed=not native.startswith("U"))}
+    elif native in ("FLOAT", "DOUBLE"):
+        limits = {"type": "float", "float_bits": 32 if native == "FLOAT" else 64}
+    elif native in _FRACTIONS:
+        limits = dict(zip(("type", "fraction_digits"), _FRACTIONS[native], strict=True))
+    elif match := re.fullmatch(r"DECIMAL\((\d+),(\d+)\)", native):
+        limits = {"type": "decimal", "precision": int(match[1]), "scale": int(match[2])}
+    elif native.endswith("]") and (element := column_of(name, native[:native.rindex("[")])):
+        limits["fraction_digits"] = 0 if element.type == "integer" else element.fraction_digits if element.scale is None else element.scale
+    return Column(name, native_type=native, **limits)
+
+
+class DuckTable(Table):
+    TYPES: ClassVar = {"text": "VARCHAR", "integer": "BIGINT", "float": "DOUBLE", "boolean": "BOOLEAN", "date": "DATE", "timestamp": "TIMESTAMP",
+                       "timestamptz": "TIMESTAMPTZ", "time": "TIME", "json": "JSON", "binary": "BLOB"}
+
+    def columns(self) -> list[Column] | None:
+        # A failed DESCRIBE would abort the transaction.
+        if not self.database.one_row(_EXISTS_QUERY, [self.name])[0]:
+            return None
+        described = list(self.database.execute(f"DESCRIBE {self.quoted_name}").rows)
+        query = "SELECT sql FROM duckdb_tables() WHERE lower(table_name) = lower($1) AND lower($2) IN ('', lower(schema_name), lower(database_name))"
+        *schemas, table = self.name.split(".")
+        definitions = [sql for (sql,) in self.database.execute(query, [table, "".join(schemas[-1:])]).rows]
+        return [dataclasses.replace(column_of(name, native), not_null=nullable == "NO", has_default=default is not None,
+                                    is_generated=self._is_generated(name, native, definitions))
+                for name, native, nullable, _, default, _ in described]
+
+    def _is_generated(self, name: str, native: str, definitions: list[str]) -> bool:
+        """Before DuckDB 2, only the definition of the table shows it."""
+        marks = [f"{start}{spelled} {native} GENERATED ALWAYS" for start in ("(", ", ") for spelled in (name, self.database.quote_identifier(name))]
+        return bool(definitions) and all(any(mark in sql for mark in marks) for sql in definitions)
+
+    def prepare_new(self, rows: Rows) -> Rows:
+        return with_decimal_digits(rows, 38, 37)
+
+    def definition(self, column: Column, *, is_key: bool = False) -> str:
+        return super().definition(column) + ("_NS" if column.type == "timestamp" and column.arrow_type == pa.timestamp("ns") else "")
+
+    def load(self, rows: Rows, quoted_name: str) -> None:
+        names = [*(f"c{index}" for index in range(len(rows.columns))), ROW_NUMBER]
+        pending: list[Any] = []
+        for batch in rows.batches():
+            arrays = [_array(rows, batch, index) for index in range(len(rows.columns))]
+            part = pa.record_batch([*arrays, pa.array(batch.row_numbers, pa.int64())], names)
+            if pending and (part.schema != pending[0].schema or sum(earlier.nbytes for earlier in pending) >= _INSERT_BYTES):
+                self._insert(rows, quoted_name, pa.Table.from_batches(pending))
+                pending = []
+            pending.append(part)
+        if pending:
+            self._insert(rows, quoted_name, pa.Table.from_batches(pending))
+
+    def _insert(self, rows: Rows, quoted_name: str, table: Any) -> None:
+        self.database.native.register(_BATCH, table)
+        selected = []
+        for column, field in zip(rows.columns, table.schema, strict=False):
+            native, value = column.native_type, field.name
+            if native not in ("", "VARCHAR") and field.type == pa.string():
+                value = f"TRY_CAST({field.name} AS {native})"
+                if is_nested(native):
+                    from_json, from_text = (f"TRY(CAST({cell} AS {native}))" for cell in (f"CAST({field.name} AS JSON)", field.name))
+                    value = f"CASE WHEN json_valid({field.name}) THEN {from_json} ELSE {from_text} END"
+                # A failing INSERT would not name the row.
+                query = f"SELECT {ROW_NUMBER}, {field.name} FROM {_BATCH} WHERE {field.name} IS NOT NULL AND ({value}) IS NULL ORDER BY 1 LIMIT 1"
+                for number, cell in list(self.database.execute(query).rows):
+                    raise rows.cell_error(number, column.name, f"{quoted(cell)} is not a valid {native}")
+            selected.append(value)
+        self.database.execute(f"INSERT INTO {quoted_name} ({self.column_list(rows.columns)}) SELECT {', '.join(selected)} FROM {_BATCH}")
+        self.database.native.unregister(_BATCH)
+
+
+def _array(rows: Rows, batch: Batch, index: int) -> Array:
+    """Typed where that is exact, and otherwise text, which DuckDB parses."""
+    array, column = batch.arrays[index], rows.columns[index]
+    if column.type in ("integer", "float", "boolean", "date", "timestamp", "timestamptz", "binary") and is_ordinary(array):
+        array = typed_if_possible(array, arrow_type_of(Column("", column.type)))
+        if array.type == arrow_type_of(Column("", column.type)):
+            return array
+    array = text(rows, batch, index)
+    return pc.replace_substring_regex(array, r"^(\S+)(.*) BC$", r"\1 (BC)\2") if column.type in ("date", "timestamp", "timestamptz") else array

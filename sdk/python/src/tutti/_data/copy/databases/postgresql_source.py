@@ -1,0 +1,133 @@
+"""Reads from PostgreSQL with COPY, whose CSV Arrow parses."""
+
+from __future__ import annotations
+
+import io
+import select
+from collections.abc import Iterator
+from typing import Any
+
+import pyarrow as pa
+import pyarrow.compute as pc
+import pyarrow.csv
+
+from tutti._data import drivers
+from tutti._data.binding import Bindings, bind
+from tutti._data.copy.arrays import to_type
+from tutti._data.copy.databases.postgresql import column_of
+from tutti._data.copy.databases.query import Parts, Query
+from tutti._data.copy.rows import BATCH_BYTES, Array, Column, arrow_type_of
+from tutti._data.drivers.base import Database
+from tutti._data.scanner import Statement
+
+_OUTPUT_SETTINGS = ("DateStyle = ISO", "extra_float_digits = 3", "bytea_output = hex")
+# The elements of other arrays are strings in JSON.
+_JSON_ARRAYS = ("int2[]", "int4[]", "int8[]", "float4[]", "float8[]", "bool[]")
+
+
+class _LiteralSyntax:
+    def __init__(self, database: Database, values: list[Any]) -> None:
+        self._database = database
+        self._values = values
+
+    def placeholder(self, number: int) -> str:
+        value = self._values[number - 1]
+        return f"({self._database.literal(value)}){'::float8' if isinstance(value, float) else ''}"
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._database, name)
+
+
+def with_literals(statement: Statement, bindings: Bindings, database: Database) -> tuple[str, list[Any]]:
+    """COPY takes no bound values, so the driver quotes them."""
+    return bind(statement, bindings, _LiteralSyntax(database, bind(statement, bindings, database)[1]))[0], []
+
+
+def read(database: Database, query: Query) -> tuple[list[Column], Parts]:
+    for setting in _OUTPUT_SETTINGS:
+        database.execute(f"SET LOCAL {setting}")
+    columns = _describe(database, query)
+    names = [f"c{index}" for index in range(len(columns))]
+    selected = ", ".join(map(_expression, names, columns))
+    source = f"SELECT {selected} FROM {query.nested} AS q ({', '.join(names)}){query.filter(database, columns, names)}"
+    return columns, (_parse(block, columns) for block in _copy_out(database, f"COPY ({source}) TO STDOUT (FORMAT csv)"))
+
+
+def _describe(database: Database, query: Query) -> list[Column]:
+    cursor = database.native.execute(f"SELECT * FROM {query.nested} AS q LIMIT 0")
+    result, columns = cursor.pgresult, []
+    for index in range(result.nfields):
+        known = database.native.adapters.types.get(result.ftype(index))
+        native = "" if known is None else known.name + ("" if known.oid == result.ftype(index) else "[]")
+        column = column_of(result.fname(index).decode(), native, result.fmod(index))
+        columns.append(Column(column.name, "json" if native.endswith("[]") else column.type, precision=column.precision, scale=column.scale,
+                              native_type=native))
+    return columns
+
+
+def _expression(name: str, column: Column) -> str:
+    if column.native_type.endswith("[]"):
+        elements = name if column.native_type in _JSON_ARRAYS else f"{name}::text[]"
+        # JSON cannot say that an array starts at another index than 1.
+        return f"CASE WHEN left({name}::text, 1) = '[' THEN to_json({name}::text) ELSE to_json({elements}) END"
+    return {"timestamptz": f"{name} AT TIME ZONE 'UTC'", "boolean": f"{name}::text"}.get(column.type, name)
+
+
+def _copy_out(database: Database, statement: str) -> Iterator[bytes]:
+    """Blocks of whole rows. The driver's own iterator takes several times as long."""
+    psycopg = drivers.require("psycopg", "postgresql")
+    link = database.native.pgconn
+    poller = select.poll()
+    poller.register(link.socket, select.POLLIN | select.POLLOUT)
+    link.send_query(statement.encode())
+    while link.flush():
+        poller.poll()
+    poller.modify(link.socket, select.POLLIN)
+
+    def next_result() -> Any:
+        while link.is_busy():
+            poller.poll()
+            link.consume_input()
+        result = link.get_result()
+        if result is not None and result.status == psycopg.pq.ExecStatus.FATAL_ERROR:
+            raise psycopg.errors.error_from_result(result)
+        return result
+
+    next_result()
+    block, size = io.BytesIO(), 0
+    next_row, write = link.get_copy_data, block.write
+    while True:
+        length, row = next_row(1)
+        if length > 0:
+            size += write(row)
+            if size >= BATCH_BYTES:
+                yield block.getvalue()
+                size = block.seek(block.truncate(0))
+        elif length == 0:
+            poller.poll()
+            link.consume_input()
+        else:
+            break
+    while next_result() is not None:
+        pass
+    if size:
+        yield block.getvalue()
+
+
+def _parse(block: bytes, columns: list[Column]) -> list[Array]:
+    names = [str(index) for index in range(len(columns))]
+    # Arrow would take U+FEFF at the start for a byte order mark, so a line precedes the rows.
+    table = pyarrow.csv.read_csv(
+        pa.BufferReader(b"-\n" + block), pyarrow.csv.ReadOptions(use_threads=False, block_size=len(block) + 3, column_names=names, skip_rows=1),
+        pyarrow.csv.ParseOptions(newlines_in_values=True, ignore_empty_lines=False),
+        pyarrow.csv.ConvertOptions(check_utf8=False, column_types=dict.fromkeys(names, pa.string()), null_values=[""], strings_can_be_null=True,
+                                   quoted_strings_can_be_null=False))
+    return [_typed(array.combine_chunks(), column) for array, column in zip(table.columns, columns, strict=True)]
+
+
+def _typed(text: Array, column: Column) -> Array:
+    has_zone = column.type == "timestamptz"
+    try:
+        return to_type(text, pa.timestamp("us")).view(arrow_type_of(column)) if has_zone else to_type(text, arrow_type_of(column))
+    except ValueError:
+        return pc.replace_substring_regex(text, r"(\d)( BC)?$", r"\1+00:00\2") if has_zone else text

@@ -1,0 +1,123 @@
+"""Loads a SQLite table."""
+
+from __future__ import annotations
+
+import dataclasses
+import decimal
+import math
+import re
+import sqlite3
+from typing import Any, ClassVar
+
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tutti._data.copy import number_text
+from tutti._data.copy.arrays import to_text, typed_if_possible
+from tutti._data.copy.databases.table import ROW_NUMBER, STAGING, Table
+from tutti._data.copy.rows import Batch, Column, Rows, arrow_type_of, cast, text
+from tutti._data.errors import DataError
+
+# By the first part of its declared type that matches. SQLite's own rules come first.
+_TYPES = {"INT": "integer", "CHAR": "text", "CLOB": "text", "TEXT": "text", "REAL": "float", "FLOA": "float", "DOUB": "float", "BOOL": "boolean",
+          "TIMESTAMPTZ": "timestamptz", "TIMESTAMP": "timestamp", "DATETIME": "timestamp", "DATE": "date", "DECIMAL": "decimal", "NUMERIC": "decimal"}
+_NUMBER = r"^\s*[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?\s*$"
+_REFERENCES_QUERY = """
+    SELECT DISTINCT t.name FROM {schema}.sqlite_master AS t, pragma_foreign_key_list(t.name, ?2) AS k
+    WHERE t.type = 'table' AND k.`table` = ?1 COLLATE NOCASE AND k.on_delete IN ('CASCADE', 'SET NULL', 'SET DEFAULT')"""
+
+
+def column_of(name: str, declared: str) -> Column:
+    type_name = next((found for part, found in _TYPES.items() if part in declared), "")
+    column = Column(name, type_name, float_bits=64 if type_name in ("float", "decimal") else None, native_type=declared)
+    if type_name == "decimal" and (match := re.search(r"\( *(\d\d?) *, *(\d\d?) *\)", declared)) and int(match[1]) >= int(match[2]):
+        return dataclasses.replace(column, precision=int(match[1]), scale=int(match[2]))
+    return column
+
+
+class SqliteTable(Table):
+    # A numeric column would round a decimal to a float.
+    TYPES: ClassVar = {"text": "TEXT", "integer": "INTEGER", "float": "REAL", "decimal": "TEXT", "boolean": "BOOLEAN", "date": "DATE",
+                       "timestamp": "TIMESTAMP", "timestamptz": "TIMESTAMPTZ", "time": "TEXT", "json": "TEXT", "binary": "BLOB"}
+
+    @property
+    def _address(self) -> list[str]:
+        schema, _, name = self.name.rpartition(".")
+        return [name, schema or "main"]
+
+    def columns(self) -> list[Column] | None:
+        query = "SELECT name, upper(type), `notnull`, dflt_value, pk, hidden FROM pragma_table_xinfo(?1, ?2) WHERE hidden <> 1"
+        # SQLite neither enforces nor rounds to the digits of a decimal.
+        return [dataclasses.replace(column_of(name, declared), precision=None, scale=None, is_generated=bool(hidden),
+                                    not_null=bool(not_null) and not (is_key and declared == "INTEGER"),
+                                    has_default=default is not None or bool(hidden))
+                for name, declared, not_null, default, is_key, hidden in self.database.execute(query, self._address).rows] or None
+
+    def dependent(self, *, including_itself: bool) -> str | None:
+        if not self.database.one_row("PRAGMA foreign_keys")[0]:
+            return None
+        name, schema = self._address
+        quote = self.database.quote_identifier
+        for (other,) in list(self.database.execute(_REFERENCES_QUERY.format(schema=quote(schema)), self._address).rows):
+            has_rows = self.database.one_row(f"SELECT EXISTS (SELECT 1 FROM {quote(schema)}.{quote(other)})")[0]
+            if has_rows and (including_itself or other.lower() != name.lower()):
+                return str(other)
+        return None
+
+    def definition(self, column: Column, *, is_key: bool = False) -> str:
+        return f"{self.database.quote_identifier(column.name)} {self.TYPES[column.type]}"
+
+    def create_staging(self, columns: list[Column], key: list[int]) -> None:
+        """CREATE TABLE AS would lose the collations. No pragma shows them, but a compound query has those of its first part."""
+        parts = []
+        for column in columns:
+            name = self.database.quote_identifier(column.name)
+            spellings = f"SELECT {name} FROM {self.quoted_name} WHERE 0 UNION SELECT 'a' UNION SELECT 'A' UNION SELECT 'a '"
+            distinct = {value for (value,) in self.database.execute(spellings).rows}
+            collation = "BINARY" if len(distinct) == 3 else "NOCASE" if len({value.lower() for value in distinct}) == 2 else "RTRIM"
+            affinity = re.sub(r"[^\w ]", " ", column.native_type)
+            parts.append(f"{name} {self.database.literal(affinity) if affinity not in ('', 'ANY') else ''} COLLATE {collation}")
+        self.database.execute(f"CREATE TEMPORARY TABLE {STAGING} ({', '.join(parts)}, {ROW_NUMBER} INTEGER)")
+
+    def prepare_staging(self, keys: str) -> None:
+        self.database.execute(f"CREATE INDEX temp.{STAGING}_key ON {STAGING} ({keys})")
+
+    def load(self, rows: Rows, quoted_name: str) -> None:
+        statement = f"INSERT INTO {quoted_name} ({self.column_list(rows.columns)}) VALUES ({', '.join('?' * len(rows.columns))})"
+        for batch in rows.batches():
+            numbers = iter(batch.row_numbers)
+            columns = [_values(rows, batch, index) for index in range(len(rows.columns))]
+            try:
+                self.database.native.executemany(statement, (row for row, _ in zip(zip(*columns, strict=True), numbers, strict=True)))
+            except sqlite3.IntegrityError as error:
+                raise DataError(f"{rows.place(batch.row_numbers[-1 - sum(1 for _ in numbers)])}: {error}") from None
+
+
+def _values(rows: Rows, batch: Batch, index: int) -> list[Any]:
+    column = rows.columns[index]
+    if column.type == "float":  # SQLite would store NaN as NULL.
+        return ["NaN" if value and math.isnan(value) else value for value in cast(rows, batch, index, pa.float64()).to_pylist()]
+    if arrow_type := {"integer": pa.int64(), "boolean": pa.bool_(), "binary": pa.binary()}.get(column.type):
+        return list(cast(rows, batch, index, arrow_type).to_pylist())
+    cells = text(rows, batch, index)
+    if column.type in ("timestamp", "timestamptz"):  # One spelling for each value, so that strings compare as times do.
+        cells = to_text(typed_if_possible(cells, arrow_type_of(Column("", column.type))))
+    converts_numbers = column.native_type not in ("", "ANY") and not any(part in column.native_type for part in ("CHAR", "CLOB", "TEXT", "BLOB"))
+    if column.type == "decimal" and converts_numbers:
+        if not column.float_bits:  # Otherwise the conversion has checked them.
+            rounded = pa.array([cell is not None and not _is_storable(cell) for cell in cells.to_pylist()])
+            rows.reject(batch, index, rounded, "would be rounded, because SQLite stores it as a float; use a TEXT column")
+        return [cell and _number(cell) for cell in cells.to_pylist()]
+    if converts_numbers:
+        altered = pc.and_not(pc.match_substring_regex(cells, _NUMBER), pc.match_substring_regex(cells, r"^(?:0|-?[1-9]\d{0,17})$"))
+        rows.reject(batch, index, altered, f"would become a number, because SQLite takes {column.native_type} for a numeric type; use a TEXT column")
+    return list(cells.to_pylist())
+
+
+def _is_storable(cell: str) -> bool:
+    return number_text.is_int64(cell) or number_text.survives_as_float(cell, 64)
+
+
+def _number(cell: str) -> int | float | str:
+    """SQLite's own parser can miss the nearest float."""
+    return int(decimal.Decimal(cell)) if number_text.is_int64(cell) else cell if cell == "NaN" else float(cell)

@@ -1,0 +1,160 @@
+"""A file, a directory or a glob as a source. Several files are read as one table, in the order of their names."""
+
+from __future__ import annotations
+
+import dataclasses
+import decimal
+import itertools
+import os
+import posixpath
+from collections.abc import Iterator
+
+import pyarrow as pa
+
+from tutti._data.copy import files, partitions, settings, storage
+from tutti._data.copy.arrays import mapped, to_text
+from tutti._data.copy.rows import FILE_ROWS, Array, Batch, Column, Rows, find_name, limited
+from tutti._data.copy.settings import Location
+from tutti._data.datasets import Dataset
+from tutti._data.errors import DataError
+from tutti._data.sources.pattern import Pattern
+
+_PREVIEW_BYTES = 8 << 20
+_PREVIEW_FILES = 20
+_FILES_MAX = 100_000
+_DEPTH_MAX = 32
+
+
+def read(location: Location, limit: int | None) -> tuple[Rows, Dataset]:
+    store = storage.open_store(location)
+    if store.is_file(location.path):
+        file = store.file(location.path)
+        location = settings.with_format(location, location.format or settings.format_of("from", location.path))
+        return _read_file(file, location, limit), file.dataset
+    directory, names = _list(store, location)
+    name, dataset = store.describe(location.path)
+    location = settings.with_format(location, _format_of(name, names, location))
+    parts = []
+    for relative in names[:_PREVIEW_FILES if limit else None]:
+        rows = _read_file(store.file(posixpath.join(directory, relative)), location, limit)
+        if rows.columns:
+            parts.append(_with_partition(rows, partitions.values_in(relative)))
+    print(f"{name} has {len(names):,} {'file' if len(names) == 1 else 'files'}")
+    rows = _union(name, location, parts)
+    return dataclasses.replace(rows, batches=lambda: limited(rows.batches(), limit)), dataset
+
+
+def _read_file(file: storage.File, location: Location, limit: int | None) -> Rows:
+    path = file.fetch(_PREVIEW_BYTES if limit and location.format == "csv" else None)
+    if path is None:
+        raise DataError(f"{file.name} does not exist", retryable=True)
+    return files.READERS[location.format](path, file.name, location, limit)
+
+
+def _list(store: storage.Store, location: Location) -> tuple[str, list[str]]:
+    """A directory, and the paths of the files relative to it."""
+    is_glob = "*" in location.path
+    directory = location.path[:location.path.rfind("/", 0, location.path.index("*")) + 1] if is_glob else location.path
+    text = location.path[len(directory):] if is_glob else "**"
+    pattern = Pattern(text.replace("{", "\0"))  # Braces mean nothing here.
+    names = []
+    name = store.describe(location.path)[0]
+    depth = _DEPTH_MAX if pattern.depth is None else pattern.depth
+    for relative in store.walk(directory, depth, text.partition("*")[0].partition("/")[0]):
+        components = relative.split("/")
+        if "_delta_log" in components:
+            raise DataError(f"{name} is a Delta table, whose files include deleted rows; read it with a Spark step or a query")
+        if "_temporary" in components:
+            raise DataError(f"{name} has a directory _temporary, so a job is still writing to it or has failed", retryable=True)
+        is_hidden = any(partitions.is_hidden(part) and part[0] not in (own[:1] for own in text.split("/")) for part in components)
+        if not is_hidden and pattern.match(relative.replace("{", "\0")) is not None:
+            names.append(relative)
+            if len(names) > _FILES_MAX:
+                raise DataError(f"{name} has more than {_FILES_MAX:,} files; narrow the path")
+    if not names:
+        is_relative = not location.connection and not os.path.isabs(location.path)
+        hint = ". A relative path must be a file of the step's input_files or bundle" if is_relative else ""
+        problem = "matches no file" if is_glob else "has no files" if not location.connection and os.path.isdir(directory) else "does not exist"
+        raise DataError(f"{name} {problem}{hint}", retryable=not is_relative)
+    return directory, sorted(names)
+
+
+def _format_of(name: str, names: list[str], location: Location) -> str:
+    formats = {settings.format_of("from", relative, required=not location.format) or location.format: relative for relative in names}
+    if len(formats) > 1:
+        first, second = itertools.islice(formats.values(), 2)
+        raise DataError(f"{name} has files of several formats, such as {first} and {second}; select some with a glob, such as *.csv")
+    return location.format or next(iter(formats))
+
+
+def _with_partition(rows: Rows, values: dict[str, str | None]) -> Rows:
+    """Directories such as `day=2026-01-15` give columns, unless the file has them itself."""
+    names = [column.name for column in rows.columns]
+    added = {name: value for name, value in values.items() if find_name(name, names) is None}
+
+    def batches() -> Iterator[Batch]:
+        for batch in rows.batches():
+            yield Batch(batch.arrays + [pa.repeat(pa.scalar(value, pa.string()), len(batch)) for value in added.values()], batch.row_numbers)
+
+    return dataclasses.replace(rows, columns=rows.columns + [Column(name) for name in added], batches=batches)
+
+
+def _common(column: Column, other: Column, rows: Rows) -> Column:
+    """A column that holds the values of both."""
+    types = {column.type, other.type}
+    if other == column or other.arrow_type == pa.null():
+        return column
+    if column.arrow_type == pa.null():
+        return other
+    if len(types) == 1 or types == {"integer", "decimal"}:
+        finest = next((each.arrow_type for each in (column, other) if getattr(each.arrow_type, "unit", "") == "ns"), None)
+        return Column(column.name, min(types), finest)
+    if types == {"integer", "float"}:
+        return Column(column.name, "decimal")
+    raise DataError(f'{rows.name}: the column "{other.name}" has the type {other.type or "text"}, but {column.type or "text"} in an earlier file; '
+                    "copy the files separately")
+
+
+def _union(name: str, location: Location, parts: list[Rows]) -> Rows:
+    """Columns are matched by name. A file without a column has NULL in it."""
+    columns: list[Column] = []
+    positions = []
+    for rows in parts:
+        names = [column.name for column in columns]
+        own = [find_name(column.name, names) for column in rows.columns]
+        if rows.is_grid and columns and None in own and len(set(own) - {None}) < len(columns):
+            raise DataError(f"{rows.name} has other columns than {parts[0].name}: {', '.join(column.name for column in rows.columns[:30])}. "
+                            "If the files have no header, set from.header_row to 0")
+        for index, column in enumerate(rows.columns):
+            if (position := own[index]) is None or (own.count(position) > 1 and column.name != names[position]):
+                own[index] = len(columns)
+                columns.append(column)
+            else:
+                columns[position] = _common(columns[position], column, rows)
+        positions.append(own)
+    if not parts:
+        return Rows(name, location, [], lambda: iter(()))
+
+    def batches() -> Iterator[Batch]:
+        for index, (rows, own) in enumerate(zip(parts, positions, strict=True)):
+            for batch in rows.batches():
+                arrays = [pa.nulls(len(batch), pa.string())] * len(columns)
+                for position, array, column in zip(own, batch.arrays, rows.columns, strict=True):
+                    assert position is not None
+                    arrays[position] = _as(array, column, columns[position])
+                numbers, first = batch.row_numbers, index * FILE_ROWS
+                yield Batch(arrays, range(first + numbers.start, first + numbers.stop) if isinstance(numbers, range)
+                            else [first + number for number in numbers])
+
+    guesses = {option: value for option, value in parts[0].guesses.items() if all(rows.guesses.get(option) == value for rows in parts)}
+    return dataclasses.replace(
+        parts[0], name=name, columns=columns, batches=batches, file_names=[rows.name for rows in parts], guesses=guesses,
+        prefers_decimal_point=all(rows.prefers_decimal_point for rows in parts),
+        skipped_rows=sum(rows.skipped_rows or 0 for rows in parts) if parts[0].is_grid else None)
+
+
+def _as(array: Array, own: Column, common: Column) -> Array:
+    if (own.type, own.arrow_type) == (common.type, common.arrow_type):
+        return array
+    text = to_text(array)
+    return mapped(text, lambda number: format(decimal.Decimal(number), "f")) if own.type == "float" != common.type else text

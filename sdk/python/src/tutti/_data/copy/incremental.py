@@ -1,0 +1,186 @@
+"""Selects the rows that are new since the last load, by `copy.cursor`.
+
+A row can arrive late with the very value at which the cursor stands. So such rows are read again, and digests tell which were copied."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import hashlib
+import json
+import os
+import re
+from collections.abc import Iterator
+from typing import Any
+
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tutti._data import connection, database_file, drivers
+from tutti._data.binding import Bindings
+from tutti._data.copy import conversion
+from tutti._data.copy.arrays import strings, to_text, to_type
+from tutti._data.copy.databases.cursor_store import CursorStore, Move, Position
+from tutti._data.copy.databases.query import Floor
+from tutti._data.copy.databases.tables import open_table
+from tutti._data.copy.rows import Array, Batch, Column, Rows, cast, find_name, quoted, records_of, spool
+from tutti._data.copy.settings import Cursor, Location, Settings
+from tutti._data.errors import DataError
+from tutti._data.sql import read_statements
+
+_DIGESTS_MAX = 100_000
+_ORDERED_TYPES = {"integer": pa.int64(), "decimal": pa.decimal256(76, 30), "float": pa.float64(), "date": pa.date32(),
+                  "timestamp": pa.timestamp("us"), "timestamptz": pa.timestamp("us", "UTC")}
+
+
+class Increment:
+    def __init__(self, settings: Settings, cursor: Cursor, target: Location) -> None:
+        self._settings = settings
+        self._cursor = cursor
+        self._name = cursor.name or _default_name(settings)
+        positions, table_exists = _look_up(target)
+        self._stored = next((position for position in positions if position.cursor_name == self._name), None)
+        self._before = self._stored if table_exists and not cursor.reset else None
+        if self._stored and not table_exists:
+            print(f"the table {target.table} does not exist, so its cursor starts again")
+        if self._before and find_name(cursor.column, [self._before.column_name]) is None:
+            raise DataError(f'the cursor {self._name} is on the column "{self._before.column_name}"; set copy.cursor.reset for one run to change it')
+        if positions and table_exists and not (self._stored or cursor.name or cursor.reset or settings.source.table):
+            raise DataError(f'the table {target.table} has the cursor "{positions[0].cursor_name}", but the source of this step is another one. Set '
+                            "copy.cursor.name to that name to continue from it, or to a new name to start again")
+        self.value = self._before.cursor_value if self._before else cursor.start
+
+    def floor(self) -> Floor | None:
+        """None if the database may order the column differently."""
+        settings, before = self._settings, self._before
+        if before is None or settings.source.null_values or re.search(r"\.\d{7}", before.cursor_value):
+            return None
+
+        def index_in(columns: list[Column]) -> int:
+            return self._index(Rows("the source", settings.source, columns, lambda: iter(())))
+
+        return Floor(index_in, before.value_type, before.cursor_value)
+
+    def _index(self, source: Rows) -> int:
+        """By the name in the source, or else the new one."""
+        old_names = [old for old, new in self._settings.rename.items() if find_name(self._cursor.column, [new]) is not None]
+        is_own = find_name(self._cursor.column, [column.name for column in source.columns]) is not None
+        return conversion.key_indexes(source, [self._cursor.column] if is_own or not old_names else old_names, "cursor.column")[0]
+
+    def select(self, source: Rows) -> tuple[Rows, Move]:
+        """Takes the rows before `columns` and `rename` apply."""
+        if not any(map(len, source.batches())):
+            return source, Move(self._stored, None)
+        column = self._column(source)
+        type_name = column.columns[0].type
+        kind = _ORDERED_TYPES[type_name]
+        if getattr(column.columns[0].arrow_type, "unit", "") == "ns":
+            kind = pa.timestamp("ns", kind.tz)
+        lowest = self._lowest(source, type_name, kind)
+
+        def with_values() -> Iterator[tuple[Batch, Array]]:
+            for batch, own in zip(source.batches(), column.batches(), strict=True):
+                values = cast(column, own, 0, kind)
+                column.reject(own, 0, pc.is_null(values, nan_is_null=True),
+                              "the cursor column has no value, so no load could tell whether the row is new")
+                yield batch, values
+
+        names = [column.name for column in source.columns]
+        earlier = json.loads(self._before.copied_rows) if self._before else {"columns": names, "digests": []}
+        copied = collections.Counter(earlier["digests"])
+        highest = None
+        seen: list[str] = []
+
+        def new_rows() -> Iterator[Batch]:
+            nonlocal highest
+            for batch, values in with_values():
+                top = pc.max(values)
+                if highest is None or pc.greater(top, highest).as_py():
+                    highest = top
+                    seen.clear()
+                if len(seen) <= _DIGESTS_MAX and (ties := pc.equal(values, highest)).true_count:
+                    seen.extend(_digests(batch.filter(ties), names, names))
+                if lowest is not None:
+                    batch = batch.filter(_is_new(batch, values, lowest, copied, names, earlier["columns"]))
+                if len(batch):
+                    yield batch
+
+        rows = dataclasses.replace(source, batches=spool(new_rows()))
+        if not any(map(len, rows.batches())):
+            return rows, Move(self._stored, None)
+        if self._settings.mode == "append" and highest == lowest and earlier["columns"] == names:
+            seen += copied.elements()  # Rows that the source no longer has.
+        self.value = _text_of(highest)
+        if len(seen) > _DIGESTS_MAX and self._settings.mode == "append":
+            raise DataError(f"more than {_DIGESTS_MAX:,} rows have the cursor value {quoted(self.value)}, so the next load could not tell which "
+                            "are new. Use a finer column, or mode merge")
+        remembered = json.dumps({"columns": names, "digests": seen[:_DIGESTS_MAX]})
+        return rows, Move(self._stored, Position(self._name, self._cursor.column, type_name, self.value, remembered))
+
+    def _column(self, source: Rows) -> Rows:
+        index = self._index(source)
+        aliases = [source.columns[index].name, self._cursor.column]
+        aliases += [new for old, new in self._settings.rename.items() if find_name(old, aliases[:1]) is not None]
+        declared = next((kind for name, kind in self._settings.columns.items() if kind != "skip"
+                         and any(find_name(name, [alias]) is not None for alias in aliases)), "")
+        column = conversion.convert(dataclasses.replace(source.select([index]), declared_types=[declared]))
+        if column.columns[0].type not in _ORDERED_TYPES:
+            raise DataError(f'the cursor column "{aliases[0]}" has the type {column.columns[0].type}, but must have numbers, dates or timestamps; '
+                            "set its type in copy.columns")
+        return column
+
+    def _lowest(self, source: Rows, type_name: str, kind: Any) -> Any:
+        if not self.value:
+            return None
+        cells = Rows("copy.cursor", Location("from", timezone=source.location.timezone), [Column("stored value" if self._before else "start")],
+                     lambda: iter([Batch([strings([self.value])], [1])]), declared_types=[type_name])
+        try:
+            return to_type(strings([self.value]), kind)[0]
+        except ValueError:
+            return to_type(next(conversion.convert(cells).batches()).arrays[0], kind)[0]
+
+
+def _text_of(scalar: Any) -> str:
+    text = str(to_text(pa.repeat(scalar, 1))[0].as_py())
+    return text.rstrip("0").removesuffix(".") if pa.types.is_decimal(scalar.type) else text
+
+
+def _digests(batch: Batch, names: list[str], compared: list[str]) -> Iterator[str]:
+    """A column that the source has gained since does not count."""
+    for _, cells in records_of([batch]):
+        record = dict(zip(names, cells, strict=True))
+        yield hashlib.blake2b(json.dumps([record.get(name) for name in compared]).encode(), digest_size=8).hexdigest()
+
+
+def _is_new(batch: Batch, values: Array, lowest: Any, copied: collections.Counter[str], names: list[str], compared: list[str]) -> Array:
+    """Removes the digests that it finds from `copied`."""
+    ties = pc.equal(values, lowest)
+    is_new = []
+    for digest in _digests(batch.filter(ties), names, compared) if ties.true_count else ():
+        is_new.append(copied[digest] <= 0)
+        copied[digest] -= 1
+    return pc.replace_with_mask(pc.greater(values, lowest), ties, pa.array(is_new, pa.bool_()))
+
+
+def _default_name(settings: Settings) -> str:
+    """The same for as long as the step reads the same rows."""
+    source = settings.source
+    place = source.table or source.path or f"{source.spreadsheet}/{source.sheet}"
+    if source.query:
+        bindings = Bindings(settings.params, source.params)
+        statements = read_statements(source.query, drivers.dialect_of(connection.load(source.connection_variable)))
+        query = [bindings[token.text[1:]] if token.kind == "param" else token.text for statement in statements for token in statement.tokens]
+        place = f"query-{hashlib.sha256(json.dumps(query).encode()).hexdigest()[:12]}"
+    name = f"{source.connection}:{place}".removeprefix(":")
+    return name if len(name) <= 200 else f"{name[:187]}-{hashlib.sha256(name.encode()).hexdigest()[:12]}"
+
+
+def _look_up(target: Location) -> tuple[list[Position], bool]:
+    """The cursors of the target, and whether it exists."""
+    link = connection.load(target.connection_variable)
+    if link.kind in ("duckdb", "sqlite") and not os.path.exists(database_file.path_of(link)):
+        return [], False
+    with drivers.connect(link, read_only=True) as database:
+        database.begin(read_only=True)
+        table = open_table(database, target.table)
+        return CursorStore(database, target.table).positions(), table.columns() is not None

@@ -1,0 +1,82 @@
+"""Checks values against a column's limits. Databases would round or cut some of them silently, and would not name the row of others."""
+
+from __future__ import annotations
+
+import decimal
+
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tutti._data.copy import number_text
+from tutti._data.copy.arrays import data_bytes, to_text, typed_if_possible
+from tutti._data.copy.cells import BadCell, reject
+from tutti._data.copy.rows import Array, Column, arrow_type_of, first_true
+
+_SECOND_DIGITS = {"s": 0, "ms": 3, "us": 6, "ns": 9}
+
+
+def second_digits(arrow_type: object) -> int | None:
+    return _SECOND_DIGITS.get(getattr(arrow_type, "unit", ""))
+
+
+def check(array: Array, column: Column, *, may_round: bool) -> None:
+    """`may_round` says that the step declares the numbers as floats."""
+    if column.not_null and array.null_count:
+        reject(array, pc.is_null(array), "the cell is empty, but the column is a key or does not allow NULL")
+    if array.null_count == len(array):
+        return
+    if column.max_length is not None and column.type == "text":
+        reject(array, pc.greater(pc.utf8_length(array), column.max_length), f"is longer than the column's {column.max_length} characters")
+    if column.integer_range:
+        _check_range(array, *column.integer_range)
+    if column.type == "decimal" and column.precision is not None and array.type != _decimal_type(column):
+        _check_digits(to_text(array), column.precision, column.scale or 0)
+    if column.fraction_digits is not None:
+        _check_fractions(array, column.fraction_digits)
+    if column.float_bits and not may_round:
+        _check_floats(array, column.float_bits, holds_integers=column.type == "decimal")
+
+
+def _decimal_type(column: Column) -> object:
+    arrow_type = arrow_type_of(column)
+    return arrow_type if pa.types.is_decimal(arrow_type) else None
+
+
+def _check_range(array: Array, low: int, high: int) -> None:
+    values = typed_if_possible(array, pa.int64())
+    if values.type == pa.int64():
+        outside = pc.or_(pc.less(values, low), pc.greater(values, high))
+    else:
+        outside = pa.array([value is not None and not low <= int(value) <= high for value in array.to_pylist()])
+    reject(array, outside, f"is outside the column's range, {low} to {high}")
+
+
+def _check_digits(text: Array, precision: int, scale: int) -> None:
+    whole = precision - scale
+    if max(whole, abs(scale)) > 999:  # The most that a pattern can count.
+        return
+    too_large = rf"^-?0*[1-9]\d{{{whole}}}" if whole >= 0 else rf"^-?0*(?:[1-9]|\.\d{{0,{-whole - 1}}}[1-9])"
+    too_fine = rf"\.\d{{{scale}}}\d*[1-9]" if scale >= 0 else rf"\.\d*[1-9]|[1-9]\d{{0,{-scale - 1}}}(?:\.|$)"
+    misfits = pc.match_substring_regex(text, f"{too_large}|{too_fine}")
+    if (position := first_true(misfits)) is not None:
+        reject(text, misfits, f"has more than the column's {whole} digits before the decimal point"
+               if decimal.Decimal(text[position].as_py()).adjusted() >= whole
+               else f"has more than the column's {scale} decimal places; round it in the source")
+
+
+def _check_fractions(array: Array, digits: int) -> None:
+    known = second_digits(array.type)
+    if (known is None or known > digits) and b"." in data_bytes(text := to_text(array)):
+        reject(text, pc.match_substring_regex(text, rf"\d\.\d{{{digits}}}\d*[1-9]"),
+               f"has more than the column's {digits} decimal places; round it in the source, or use a column that keeps them")
+
+
+def _check_floats(array: Array, bits: int, *, holds_integers: bool) -> None:
+    kind = pa.float32() if bits == 32 else pa.float64()
+    if pa.types.is_floating(array.type) and array.type.bit_width <= bits:
+        return
+    text = to_text(array)
+    for value in number_text.doubtful_floats(text, kind).to_pylist():
+        if not number_text.survives_as_float(value, bits) and not (holds_integers and number_text.is_int64(value)):
+            problem = f"would be rounded, because the column stores {bits}-bit floats; to accept that, set the type float in copy.columns"
+            raise BadCell.at(text, pc.index(text, value).as_py(), problem)

@@ -1,0 +1,211 @@
+"""A directory of Parquet files as a target, with a subdirectory such as `day=2026-01-15` for each partition.
+
+All files are written before the first is published. A replaced partition has one file of a fixed name, so it changes in one step. The files
+of an append have a name that the step's external ID records, so a retry removes them before it writes them again."""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+import json
+import os
+import pickle
+import posixpath
+import re
+import tempfile
+import urllib.parse
+from collections.abc import Callable, Iterator
+
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tutti._data import drivers, external_id, stop
+from tutti._data.connection import Connection
+from tutti._data.copy import conversion, storage, where
+from tutti._data.copy.arrays import to_text
+from tutti._data.copy.formats import parquet_file
+from tutti._data.copy.rows import Batch, Column, Rows, arrow_type_of, cast, find_name
+from tutti._data.copy.settings import Location, Settings
+from tutti._data.copy.tally import Tally
+from tutti._data.errors import DataError
+
+Values = tuple[str | None, ...]
+
+_NULL = "__HIVE_DEFAULT_PARTITION__"
+_REPLACED_FILE = "data.parquet"
+_PARTITIONS_MAX = 10_000
+_TYPES = {"text": "TEXT", "integer": "INTEGER", "date": "TEXT", "boolean": "BOOLEAN"}
+
+
+def is_hidden(name: str) -> bool:
+    """As Spark and Hive see it."""
+    return name.startswith(".") or (name.startswith("_") and "=" not in name)
+
+
+def values_in(path: str) -> dict[str, str | None]:
+    pairs = (part.split("=", 1) for part in path.split("/")[:-1] if "=" in part[1:])
+    return {urllib.parse.unquote(name): None if value == _NULL else urllib.parse.unquote(value) for name, value in pairs}
+
+
+def _directory_of(names: list[str], values: Values) -> str:
+    def escaped(text: str) -> str:
+        return re.sub(r"""[\x00-\x1f\x7f"#%'*/:=?\\{}\[\]^]""", lambda match: f"%{ord(match[0]):02X}", text)
+
+    return "/".join(f"{escaped(name)}={_NULL if value is None else escaped(value)}" for name, value in zip(names, values, strict=True))
+
+
+def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> None:
+    store = storage.open_store(location)
+    name, dataset = store.describe(location.path)
+    if store.is_file(location.path):
+        raise DataError(f"{name} is a file, but with to.partition_by it must be a directory")
+    existing = _existing(store, location)
+    names = list(values_in(next(iter(existing)))) if existing else list(location.partition_by)
+    rows, key = _converted(rows, store, location, settings, existing)
+    if rows.columns and not existing:
+        names = [rows.columns[index].name for index in key]
+    rows = tally.count(rows)
+    first_rows, read_partition = _split(rows, key)
+    types = [rows.columns[index].type for index in key] or [""] * len(names)
+    selected = _selected(settings, names, types, {*first_rows, *existing.values()})
+    for values, number in first_rows.items():
+        if values not in selected:
+            raise DataError(f"{rows.place(number)}: the row does not match copy.where ({settings.where}), so a repeated load would not replace it")
+    file_name = _REPLACED_FILE if settings.mode == "replace" else f"part-{os.urandom(8).hex()}.parquet"
+    stored = dataclasses.replace(rows, columns=[column for index, column in enumerate(rows.columns) if index not in key])
+    written = {}
+    for values in first_rows:
+        path = written[f"{_directory_of(names, values)}/{file_name}"] = storage.scratch_path()
+        parquet_file.write(dataclasses.replace(stored, batches=read_partition(values)), path, location)
+    obsolete = [path for path, values in existing.items() if settings.mode == "replace" and values in selected and path not in written]
+    if settings.mode == "append":
+        external_id.report(json.dumps({"file": file_name}))
+    _publish(store, location, written, obsolete)
+    tally.report(name, dataset).write()
+
+
+def _publish(store: storage.Store, location: Location, written: dict[str, str], obsolete: list[str]) -> None:
+    with stop.cancelling(lambda: None):  # A stop waits until all partitions have changed.
+        for relative, path in written.items():
+            store.file(posixpath.join(location.path, relative)).publish(path)
+        for relative in obsolete:
+            store.file(posixpath.join(location.path, relative)).remove()
+
+
+def finish_earlier_attempt(location: Location) -> bool:
+    store, file_name = storage.open_store(location), json.loads(external_id.current()).get("file")
+    for relative in list(store.walk(location.path, len(location.partition_by))):
+        if posixpath.basename(relative) == file_name:
+            store.file(posixpath.join(location.path, relative)).remove()
+    return False
+
+
+def cancel(location: Location) -> None:
+    if external_id.current():
+        finish_earlier_attempt(location)
+
+
+def _existing(store: storage.Store, location: Location) -> dict[str, Values]:
+    """The partition of each file. Only files that belong to the data set may be replaced."""
+    found = {}
+    for relative in store.walk(location.path, len(location.partition_by) + 1):
+        if any(map(is_hidden, relative.split("/"))) and "_delta_log" not in relative:
+            continue
+        values = values_in(relative)
+        matches = [find_name(name, [own]) is not None for name, own in zip(location.partition_by, values, strict=False)]
+        if not relative.endswith(".parquet") or not relative.count("/") == len(values) == sum(matches) == len(location.partition_by):
+            raise DataError(f"{store.describe(location.path)[0]} has the file {relative}, which is not in a partition by "
+                            f"{', '.join(location.partition_by)}; write to another directory")
+        found[relative] = tuple(values.values())
+    return dict(sorted(found.items()))
+
+
+def _converted(rows: Rows, store: storage.Store, location: Location, settings: Settings, existing: dict[str, Values]) -> tuple[Rows, list[int]]:
+    """Also returns the indexes of the partition columns. Files that remain decide the types, because readers apply one schema to all."""
+    if not rows.columns:
+        return rows, []
+    targets = None
+    if existing and (settings.where or settings.mode == "append"):
+        file = store.file(posixpath.join(location.path, max(existing)))
+        columns = parquet_file.read(file.fetch() or "", file.name, location, None).columns
+        columns += [Column(name) for name in values_in(max(existing)) if find_name(name, [column.name for column in columns]) is None]
+        rows, targets = conversion.fit_columns(rows, columns, file.name, settings.new_columns)
+        rows, targets = _completed(rows, targets, columns)
+    rows = parquet_file.with_digits(conversion.convert(rows, targets))
+    key = conversion.key_indexes(rows, location.partition_by, "to.partition_by")
+    for column in (rows.columns[index] for index in key):
+        if column.type not in _TYPES:
+            raise DataError(f'the partition column "{column.name}" has the type {column.type}, but must be text, an integer, a date or a boolean')
+    if len(key) == len(rows.columns):
+        raise DataError("copy.to.partition_by names all columns, so the files would have none")
+    return rows, key
+
+
+def _completed(rows: Rows, targets: list[Column], columns: list[Column]) -> tuple[Rows, list[Column]]:
+    """With the columns of the existing files in their order, and then the new ones."""
+    missing = [column for column in columns if column.type and column not in targets]
+    own_batches, targets = rows.batches, targets + missing
+
+    def batches() -> Iterator[Batch]:
+        return (Batch(batch.arrays + [pa.nulls(len(batch), pa.string())] * len(missing), batch.row_numbers) for batch in own_batches())
+
+    rows = dataclasses.replace(rows, columns=rows.columns + missing, batches=batches, declared_types=[*rows.declared_types, *[""] * len(missing)])
+    order = sorted(range(len(targets)), key=lambda index: columns.index(targets[index]) if targets[index] in columns else len(columns))
+    return rows.select(order), [targets[index] for index in order]
+
+
+def _split(rows: Rows, key: list[int]) -> tuple[dict[Values, int], Callable[[Values], Callable[[], Iterator[Batch]]]]:
+    """The first row of each partition, and a reader of its other columns. They wait in one temporary file."""
+    first_rows: dict[Values, int] = {}
+    offsets: dict[Values, list[int]] = {}
+    descriptor, path = tempfile.mkstemp()
+    with open(descriptor, "wb") as file:
+        for batch in rows.batches() if key else ():
+            texts = [to_text(cast(rows, batch, index, arrow_type_of(rows.columns[index]))) for index in key]
+            for index, array in zip(key, texts, strict=True):
+                rows.reject(batch, index, pc.is_in(array, pa.array(["", _NULL])), "cannot name a partition, because readers take it for NULL")
+                rows.reject(batch, index, pc.greater(pc.binary_length(array), 200), "is too long for the name of a partition")
+            names = list(map(str, key))
+            groups = pa.table([*texts, pa.array(range(len(batch)))], [*names, "row"]).group_by(names, use_threads=False).aggregate([("row", "list")])
+            numbers = pa.array(batch.row_numbers, pa.int64())
+            for values, positions in zip(zip(*(groups[name].to_pylist() for name in names), strict=True), groups["row_list"], strict=True):
+                part = Batch([array.take(positions.values) for index, array in enumerate(batch.arrays) if index not in key],
+                             numbers.take(positions.values).to_pylist())
+                first_rows.setdefault(values, part.row_numbers[0])
+                offsets.setdefault(values, []).append(file.tell())
+                pickle.dump(part, file, pickle.HIGHEST_PROTOCOL)
+            if len(offsets) > _PARTITIONS_MAX:
+                raise DataError(f"{rows.name} has more than {_PARTITIONS_MAX:,} partitions; choose coarser columns in to.partition_by")
+
+    def replay(values: Values) -> Iterator[Batch]:
+        with open(path, "rb") as file:
+            for offset in offsets[values]:
+                file.seek(offset)
+                yield pickle.load(file)
+
+    return first_rows, lambda values: functools.partial(replay, values)
+
+
+def _selected(settings: Settings, names: list[str], types: list[str], partitions: set[Values]) -> set[Values]:
+    """Those that match `where`, which SQLite evaluates."""
+    if not settings.where:
+        return partitions
+    listed = list(partitions)
+    with drivers.connect(Connection("copy.where", "sqlite", "sqlite://")) as database:
+        condition = where.bound(settings, database)
+        assert condition
+        # Without rows in the source, the names of the directories show the types.
+        kinds = [_TYPES.get(kind) or ("INTEGER" if all(re.fullmatch(r"0|-?[1-9]\d*", values[index] or "0") for values in listed) else
+                                      "BOOLEAN" if {values[index] for values in listed} <= {"true", "false", None} else "TEXT")
+                 for index, kind in enumerate(types)]
+        columns = [f"{database.quote_identifier(name)} {kind}" for name, kind in zip(names, kinds, strict=True)]
+        database.execute(f"CREATE TABLE partitions ({', '.join(columns)})")
+        records = [[value == "true" if kind == "BOOLEAN" and value else value for value, kind in zip(values, kinds, strict=True)]
+                   for values in listed]
+        database.native.executemany(f"INSERT INTO partitions VALUES ({', '.join('?' * len(names))})", records)
+        try:
+            with database.translated_errors():
+                found = database.execute(f"SELECT rowid FROM partitions WHERE {condition.text}", condition.values)
+                return {listed[number - 1] for (number,) in found.rows}
+        except DataError as error:
+            raise DataError(f"copy.where can use only the partition columns, {', '.join(names)}, and the syntax of SQLite: {error}") from None

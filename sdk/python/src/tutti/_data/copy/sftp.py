@@ -1,0 +1,182 @@
+"""Files on an SFTP server, through fsspec and Paramiko. The server must have one of the connection's host keys."""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import hashlib
+import io
+import logging
+import os
+import posixpath
+import re
+import tempfile
+import urllib.parse
+from collections.abc import Iterator
+from typing import Any
+
+from tutti._data import stop
+from tutti._data.connection import Connection
+from tutti._data.datasets import Dataset
+from tutti._data.drivers import require
+
+_TIMEOUT_SECONDS = 30
+_IDLE_SECONDS = 300
+_READ_REQUESTS = 64  # Bounds the memory of a download.
+_KEY = re.compile(r"((?:ssh|ecdsa)-[\w@.-]+)[ \t]+(AAAA[A-Za-z0-9+/=]+)")
+_FINGERPRINT = re.compile(r"SHA256:[A-Za-z0-9+/]{43}")
+
+
+def _fingerprint(key: bytes) -> str:
+    return "SHA256:" + base64.b64encode(hashlib.sha256(key).digest()).decode().rstrip("=")
+
+
+def _host_key_options(link: Connection, paramiko: Any) -> dict[str, Any]:
+    text = str(link.options.get("host_key", ""))
+    keys, fingerprints = _KEY.findall(text), _FINGERPRINT.findall(text)
+    if not keys and not fingerprints:
+        raise link.error("set host_key to the server's public key, as in 'ssh-ed25519 AAAA...', or to its fingerprint, as in 'SHA256:...'")
+
+    def verify(_policy: object, _client: object, _host: str, key: Any) -> None:
+        if key.get_base64() not in (encoded for _, encoded in keys) and _fingerprint(key.asbytes()) not in fingerprints:
+            raise link.error(f"the server's host key, {key.get_name()} {_fingerprint(key.asbytes())}, is not in host_key. If the server's "
+                             "administrator confirms that key, update the connection")
+
+    # A server has keys of several types, and would otherwise present one that the connection does not list.
+    types = {name for name, _ in keys} | ({"rsa-sha2-256", "rsa-sha2-512"} if any(name == "ssh-rsa" for name, _ in keys) else set())
+    unlisted = [] if fingerprints else [name for name in paramiko.Transport._preferred_keys if name not in types]
+    policy = type("HostKeyPolicy", (paramiko.MissingHostKeyPolicy,), {"missing_host_key": verify})
+    return {"host_key_policy": policy(), "disabled_algorithms": {"keys": unlisted}}
+
+
+def _private_key(link: Connection, paramiko: Any) -> Any:
+    for kind in (paramiko.Ed25519Key, paramiko.ECDSAKey, paramiko.RSAKey):
+        with contextlib.suppress(paramiko.SSHException, ValueError, IndexError):
+            return kind.from_private_key(io.StringIO(str(link.options["private_key"]).strip() + "\n"), link.options.get("passphrase"))
+    raise link.error("private_key is not an Ed25519, ECDSA or RSA key, or its passphrase is missing or wrong")
+
+
+class SftpStore:
+    def __init__(self, link: Connection) -> None:
+        link.check_options("host_key", "password", "private_key", "passphrase")
+        self._connection = link
+        self._paramiko = require("paramiko", "sftp")
+        logging.getLogger("paramiko").setLevel(logging.CRITICAL)  # It would print a traceback for each error that it raises.
+        url = urllib.parse.urlsplit(link.url)
+        if not url.hostname or not url.username or url.query or not (link.options.get("password") or link.options.get("private_key")):
+            raise link.error("it needs a URL such as sftp://USER@HOST/DIRECTORY, and a password or a private_key")
+        self._namespace = f"sftp://{url.netloc.rpartition('@')[2]}"
+        login = {"username": urllib.parse.unquote(url.username), "password": link.options.get("password") and str(link.options["password"]),
+                 "pkey": _private_key(link, self._paramiko) if link.options.get("private_key") else None, **_host_key_options(link, self._paramiko)}
+        with self.translated_errors(f"log in to {self._namespace}"):
+            self.system = require("fsspec.implementations.sftp", "sftp").SFTPFileSystem(
+                url.hostname, port=url.port or 22, allow_agent=False, look_for_keys=False, timeout=_TIMEOUT_SECONDS,
+                skip_instance_cache=True, **login)
+            self.system.ftp.get_channel().settimeout(_IDLE_SECONDS)
+            self.system.client.get_transport().set_keepalive(_TIMEOUT_SECONDS)
+            self.root: str = posixpath.normpath(urllib.parse.unquote(url.path) or self.system.ftp.normalize("."))
+
+    @contextlib.contextmanager
+    def translated_errors(self, action: str) -> Iterator[None]:
+        try:
+            yield
+        except (self._paramiko.AuthenticationException, self._paramiko.ssh_exception.IncompatiblePeer, PermissionError) as error:
+            raise self._connection.error(f"cannot {action}: {error}") from None
+        except (self._paramiko.SSHException, EOFError, OSError) as error:
+            transport = self.system.client.get_transport() if hasattr(self, "system") else None
+            is_lost = isinstance(error, TimeoutError) or not (transport and transport.is_active())
+            cause = str(error) or "the server closed the connection"
+            raise self._connection.error(f"cannot {action}: {cause}", retryable=True, platform=is_lost) from None
+
+    def absolute(self, path: str) -> str:
+        if "://" in path or ".." in path.split("/"):
+            raise self._connection.error(f"{path} must be a path below the connection's URL, {self._connection.url}")
+        return posixpath.normpath(posixpath.join(self.root, path.lstrip("/")))
+
+    def info(self, absolute: str) -> dict[str, Any] | None:
+        try:
+            return dict(self.system.info(absolute))
+        except FileNotFoundError:
+            return None
+
+    def file(self, path: str) -> SftpFile:
+        return SftpFile(self, path)
+
+    def is_file(self, path: str) -> bool:
+        with self.translated_errors(f"read {self.describe(path)[0]}"):
+            return (self.info(self.absolute(path)) or {}).get("type") == "file"
+
+    def describe(self, path: str) -> tuple[str, Dataset]:
+        return self._namespace + self.absolute(path), Dataset(self._namespace, self.absolute(path))
+
+    def walk(self, directory: str, depth: int, prefix: str = "") -> Iterator[str]:
+        stop.check()
+        with self.translated_errors(f"list {self.describe(directory)[0]}"):
+            entries = self.system.ls(self.absolute(directory), detail=True) if self.info(self.absolute(directory)) else []
+            entries = [self.info(entry["name"]) or entry if entry["type"] == "link" else entry for entry in entries]
+        for entry in entries:
+            name = posixpath.basename(entry["name"])
+            if entry["type"] != "directory":
+                yield name
+            elif depth and name.startswith(prefix):
+                yield from (f"{name}/{below}" for below in self.walk(posixpath.join(directory, name), depth - 1))
+
+
+class SftpFile:
+    def __init__(self, store: SftpStore, path: str) -> None:
+        self._store = store
+        self._path = store.absolute(path)
+        self._fetched: object = None
+        self.name, self.dataset = store.describe(path)
+
+    def _version(self) -> tuple[object, ...]:
+        info = self._store.info(self._path)
+        return (info["size"], info["mtime"]) if info else ()
+
+    def _check_unchanged(self) -> None:
+        if self._fetched is not None and self._version() != self._fetched:
+            raise OSError("another program has changed the file meanwhile")
+
+    def fetch(self, prefix_bytes: int | None = None) -> str | None:
+        """A later `publish` fails if the file has changed since."""
+        path = os.path.join(tempfile.mkdtemp(), "file")
+        with self._store.translated_errors(f"read {self.name}"):
+            self._fetched = self._version()
+            if not self._fetched:
+                return None
+            self._store.system.ftp.get(self._path, path, max_concurrent_prefetch_requests=_READ_REQUESTS)
+            self._check_unchanged()
+        return path
+
+    def locked(self) -> contextlib.AbstractContextManager[None]:
+        return contextlib.nullcontext()
+
+    def publish(self, path: str) -> None:
+        system = self._store.system
+        staged = posixpath.join(posixpath.dirname(self._path), f".tutti-{os.urandom(8).hex()}.tmp")
+        with self._store.translated_errors(f"write {self.name}"):
+            try:
+                system.put_file(path, staged)
+                self._check_unchanged()
+                if self._version():
+                    with contextlib.suppress(OSError):  # Some servers have no modes.
+                        system.ftp.chmod(staged, system.ftp.stat(self._path).st_mode & 0o777)
+                    system.mv(staged, self._path)
+                else:  # Unlike `mv`, this needs no extension of the protocol.
+                    system.ftp.rename(staged, self._path)
+            except BaseException:
+                with contextlib.suppress(Exception):  # The first error is the one to report.
+                    system.ftp.remove(staged)
+                raise
+
+    def remove(self) -> None:
+        with self._store.translated_errors(f"delete {self.name}"), contextlib.suppress(FileNotFoundError):
+            self._store.system.ftp.remove(self._path)
+
+
+def check(link: Connection) -> str:
+    """For `tutti connection test`."""
+    store = SftpStore(link)
+    with store.translated_errors(f"list {link.url}"):
+        store.system.ls(store.root)
+    return f"listed {link.url}"

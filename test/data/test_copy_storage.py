@@ -1,0 +1,155 @@
+"""Directories, globs and partitioned Parquet on the node, in S3 and on an SFTP server."""
+
+import datetime
+import decimal
+import gzip
+
+import duckdb
+import pyarrow as pa
+import pyarrow.parquet
+import pytest
+from harness import free_address
+from minio_harness import ACCESS_KEY, SECRET_KEY
+from sftp_harness import Sftp, key_pair
+
+from tutti._data.connection import Connection
+from tutti._data.copy import sftp as sftp_store
+from tutti._data.copy import storage
+from tutti._data.errors import DataError
+
+DAYS = "day,id,total\n2026-01-01,1,1.5\n2026-01-02,2,2.5\n2026-01-02,3,3.5\n"
+
+
+@pytest.fixture(scope="module")
+def sftp():
+    started = Sftp()
+    yield started
+    started.stop()
+
+
+@pytest.fixture(params=["local", "s3", "sftp"])
+def at(request, tmp_path):
+    """Makes a location from a path."""
+    if request.param == "local":
+        return lambda path, **options: {"path": f"{tmp_path}/store/{path}", **options}
+    if request.param == "sftp":
+        link = request.getfixturevalue("sftp").connection()
+    else:
+        minio, bucket = request.getfixturevalue("minio"), tmp_path.name.replace("_", "-").lower()
+        minio.make_bucket(bucket)
+        link = {"name": "lake", "kind": "s3", "url": f"s3://{bucket}",
+                "options": {"endpoint": minio.url, "access_key": ACCESS_KEY, "secret_key": SECRET_KEY}}
+    return lambda path, **options: {"connection": link, "path": f"{tmp_path.name}/{path}", **options}
+
+
+def write(directory, files):
+    for name, content in files.items():
+        (directory / name).parent.mkdir(parents=True, exist_ok=True)
+        if isinstance(content, pa.Table):
+            pyarrow.parquet.write_table(content, directory / name, use_deprecated_int96_timestamps=True, store_schema=False)
+        else:
+            (directory / name).write_bytes(content.encode() if isinstance(content, str) else content)
+
+
+def ids(copy, source):
+    return sorted(record["id"] for record in copy.records(source))
+
+
+def test_globs_and_directories(copy, at):
+    for name, number in {"in/a.csv": 1, "in/b [1].csv": 2, "in/old/c.csv": 3, "in/_hidden.csv": 4, "inbox/d.csv": 5}.items():
+        copy(copy.file(f"id\n{number}\n"), at(name))
+    assert [ids(copy, at(path)) for path in ("in/*.csv", "in", "in/", "in/**/c.csv", "in*/*.csv", "in/b [*")] == [
+        [1, 2], [1, 2, 3], [1, 2, 3], [3], [1, 2, 5], [2]]
+    assert "matches no file" in copy.error(at("in/*.jsonl"), preview=True)
+    assert 'b [1].csv, row 2, column "id"' in copy.error(at("in/b*"), preview=True, columns={"id": "date"})
+    copy(copy.file("id\n6\n"), at("in/e.jsonl"))
+    assert "several formats" in copy.error(at("in"), preview=True)
+
+
+def test_partitions_are_replaced_and_appended(copy, at):
+    target, day = at("sales", partition_by=["day"]), {"where": "day = :day", "params": {"day": "2026-01-02"}}
+    copy(copy.file(DAYS), target)
+    copy(copy.file("day,id\n2026-01-02,4\n2026-01-03,5\n"), target, mode="append")
+    copy({"path": "in.csv"}, target, mode="append", earlier=copy.external_ids[-1])
+    assert ids(copy, at("sales")) == [1, 2, 3, 4, 5]
+    assert "row 2: the row does not match" in copy.error(copy.file(DAYS), target, **day)
+    assert 'column "total"' in copy.error(copy.file("day,id,total\n2026-01-02,6,x\n"), target, **day)
+    copy(copy.file("day,id,total\n2026-01-02,6,7\n"), target, **day)
+    assert copy.records(at("sales")) == [{"id": 1, "total": 1.5, "day": "2026-01-01"}, {"id": 6, "total": 7.0, "day": "2026-01-02"},
+                                         {"id": 5, "total": None, "day": "2026-01-03"}]
+    copy(copy.file(""), target, allow_empty=True, **day)
+    assert ids(copy, at("sales")) == [1, 5]
+    copy(copy.file(DAYS), target)
+    assert ids(copy, at("sales")) == [1, 2, 3]
+
+
+def test_duckdb_reads_the_partitions(copy):
+    values = ["a/b", "50%", "x=y z", "é", "01067", None]
+    pyarrow.parquet.write_table(pa.table({"key": values, "year": [2026] * 6, "id": range(6)}), "in.parquet")
+    copy({"path": "in.parquet"}, {"path": "lake", "partition_by": ["year", "key"]})
+    assert duckdb.sql("select key, year from read_parquet('lake/**/*.parquet', hive_partitioning = true) order by id").fetchall() == [
+        (value, 2026) for value in values]
+    assert {record["key"] for record in copy.records({"path": "lake"})} == set(values)
+
+
+def test_a_partitioned_target_deletes_no_other_files(copy):
+    write(copy.directory, {"lake/notes.txt": "mine"})
+    assert "notes.txt" in copy.error(copy.file(DAYS), {"path": "lake", "partition_by": ["day"]})
+    assert "only the partition columns" in copy.error(copy.file(DAYS), {"path": "new", "partition_by": ["day"]}, where="id = 1")
+    assert not (copy.directory / "new").exists()
+
+
+def test_a_retry_completes_an_interrupted_append(copy, monkeypatch):
+    target, publish = {"path": "lake", "partition_by": ["day"]}, storage.LocalFile.publish
+    with monkeypatch.context() as patch, pytest.raises(ZeroDivisionError):
+        patch.setattr(storage.LocalFile, "publish", lambda file, path: (publish(file, path), 1 / 0))
+        copy(copy.file(DAYS), target, mode="append")
+    copy({"path": "in.csv"}, target, mode="append", earlier=copy.external_ids[-1])
+    assert ids(copy, {"path": "lake"}) == [1, 2, 3]
+
+
+def test_directories_as_spark_writes_them(copy):
+    far = pa.array([datetime.datetime(9999, 12, 31)], pa.timestamp("us"))
+    write(copy.directory, {
+        "out/_SUCCESS": "", "out/._SUCCESS.crc": "x", "out/zip=01067/.part-0.snappy.parquet.crc": "x",
+        "out/zip=01067/part-0.snappy.parquet": pa.table({"id": pa.array([1], pa.int32()), "until": far}),
+        "out/zip=__HIVE_DEFAULT_PARTITION__/part-1.snappy.parquet": pa.table({"id": [2**40], "total": [decimal.Decimal("19.99")]}),
+        "text/part-0.csv.gz": gzip.compress(b'1,"a \\"b\\""\n'), "text/part-1.csv": "", "text/part-2.csv": "2,c:\\\\d\n", "text/_SUCCESS": ""})
+    assert copy.records({"path": "out"}) == [{"id": 1, "until": "9999-12-31T00:00:00", "zip": "01067", "total": None},
+                                             {"id": 2**40, "until": None, "zip": None, "total": 19.99}]
+    assert [record["column_2"] for record in copy.records({"path": "text", "header_row": 0, "escape": "\\"})] == ['a "b"', "c:\\\\d"]
+    write(copy.directory, {"out/_temporary/0/part-2.parquet": "", "text/_delta_log/0.json": "{}"})
+    assert "still writing" in copy.error({"path": "out"}, preview=True)
+    assert "Delta" in copy.error({"path": "text"}, preview=True)
+
+
+def test_files_without_a_header_lose_no_first_row(copy):
+    write(copy.directory, {"in/1.csv": "ana,rome\nbo,oslo\n", "in/2.csv": "cy,bern\ndi,riga\n"})
+    assert "from.header_row" in copy.error({"path": "in"}, preview=True)
+
+
+def test_sftp_replaces_and_appends(copy, sftp):
+    target = {"connection": sftp.connection(), "path": "out/a b.csv"}
+    assert copy(copy.file("id\n1\n"), target)["location"].endswith(f":{sftp.port}{sftp.root}/out/a b.csv")
+    copy(copy.file("id\n2\n"), target, mode="append")
+    copy({"path": "gone.csv"}, target, mode="append", earlier=copy.external_ids[-1])
+    copy.error(copy.file("id\n3\nn/a\n"), target)
+    assert {path.name: path.read_text() for path in (sftp.root / "out").iterdir()} == {"a b.csv": "id\n1\n2\n"}
+    assert "below the connection" in copy.error(target | {"path": "../config.csv"}, preview=True)
+    assert "does not exist" in copy.error(target | {"path": "missing.csv"}, preview=True)
+
+
+def test_sftp_verifies_the_host_key_and_classifies_errors(sftp):
+    def failure(link):
+        with pytest.raises(DataError) as raised:
+            sftp_store.check(Connection(**link))
+        return str(raised.value), raised.value.tutti_retryable
+
+    for host_key in (sftp.fingerprint, f"# from known_hosts\n[127.0.0.1]:{sftp.port} {sftp.host_keys['ecdsa']}"):
+        assert sftp_store.check(Connection(**sftp.connection(host_key=host_key))) == f"listed {sftp.url}"
+    private_key, public_key = key_pair()
+    for options, expected in (({"host_key": public_key}, sftp.fingerprint), ({"host_key": ""}, "set host_key"),
+                              ({"private_key": private_key}, "Authentication failed"), ({"private_key": "x"}, "private_key is not")):
+        message, is_retried = failure(sftp.connection(**options))
+        assert expected in message and not is_retried
+    assert failure(sftp.connection() | {"url": f"sftp://etl@{free_address()}/"})[1]

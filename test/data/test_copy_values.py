@@ -1,0 +1,219 @@
+"""Loads in which a guess or a conversion could drop a row or alter a value."""
+
+import csv
+import datetime
+import decimal
+import io
+import random
+import re
+
+import duckdb
+import openpyxl
+import pyarrow as pa
+import pyarrow.parquet
+import pytest
+from database_clients import client_of
+
+from tutti._data.copy import date_text
+from tutti._data.copy.formats import csv_parser, parquet_file
+from tutti._data.copy.settings import Location
+
+
+@pytest.fixture
+def pg(postgres):
+    return lambda text: {"connection": postgres.connection(), "query" if " " in text else "table": text}
+
+
+def column_types(postgres, table):
+    return postgres.psql(f"select format_type(atttypid, atttypmod) from pg_attribute where attrelid = '{table}'::regclass and attnum > 0").split("\n")
+
+
+def test_a_day_without_values_keeps_the_declared_decimals(copy, postgres, pg, request, tmp_path):
+    postgres.psql("create table pay (id int, amount numeric(12, 2)); insert into pay values (1, null), (2, 19.99)")
+    duck = client_of("duckdb", request, tmp_path)
+    for day in (1, 2):
+        source = pg(f"select amount, amount + 0 as computed from pay where id = {day}")
+        copy(source, {"path": f"lake/{day}.parquet"})
+        copy(source, duck.place("pay"), mode="append")
+    assert pyarrow.parquet.read_schema("lake/1.parquet").types[0] == pa.decimal128(12, 2)
+    expected = [(None, None), (decimal.Decimal("19.99"),) * 2]
+    assert duckdb.sql("from 'lake/*.parquet'").fetchall() == duck.fetch("from pay") == expected
+
+
+@pytest.mark.parametrize("kind", ["sqlite", "mariadb"])
+def test_declared_types_reach_a_new_table(copy, postgres, pg, request, tmp_path, kind):
+    database = client_of(kind, request, tmp_path)
+    database.run("create table typed (price decimal(12, 2), day date, later integer); insert into typed values (19.90, '2026-01-02', null)")
+    copy({"connection": database.connection, "query": ["select * from typed where price > :low;"]}, pg(f"typed_{kind}"), mode="replace",
+         params={"low": 1})
+    assert column_types(postgres, f"typed_{kind}") == ["numeric(12,2)", "date", "bigint"]
+
+
+def test_nanoseconds_are_not_merged(copy, pg):
+    pyarrow.parquet.write_table(pa.table({"at": pa.array([1767225600123456789, 1767225600123456999], pa.timestamp("ns"))}), "ns.parquet")
+    assert 'row 1, column "at"' in copy.error({"path": "ns.parquet"}, pg("ns"), mode="replace")
+    assert [record["at"][-3:] for record in copy.records({"path": "ns.parquet"})] == ["789", "999"]
+
+
+def test_values_that_python_lacks_reach_a_file(copy, request, tmp_path, mariadb):
+    duck = {"name": "duck", "kind": "duckdb", "url": "duckdb://", "options": {}}
+    for link, query, expected in ((duck, "select interval 1 year as a, 'infinity'::timestamp as b", "a,b\n1 year,infinity\n"),
+                                  (mariadb.connection(), "select cast('-01:00:00' as time) as t", "t\n-01:00:00\n")):
+        copy({"connection": link, "query": query}, {"path": "out.csv"})
+        assert (tmp_path / "out.csv").read_text() == expected
+
+
+def test_a_preview_abandons_a_long_query_and_a_late_error_fails_the_step(copy, pg, mariadb):
+    duck = {"name": "duck", "kind": "duckdb", "url": "duckdb://", "options": {}}
+    for link, rows in ((pg("t")["connection"], "generate_series(1, 30000) t(seq)"), (duck, "generate_series(1, 30000) t(seq)"),
+                       (mariadb.connection(), "seq_1_to_30000")):
+        assert copy({"connection": link, "query": f"select seq, repeat('x', 200) as x from {rows}"}, preview=True)["row_count"] == 20
+        overflow = f"select repeat('x', 200) as x, case when seq < 29000 then 1 else seq * 9223372036854775807 end as n from {rows}"
+        assert re.search("range|Overflow", copy.error({"connection": link, "query": overflow}, {"path": "out.csv"}))
+        assert not (copy.directory / "out.csv").exists()
+
+
+def test_wide_rows_come_in_small_batches(copy):
+    pyarrow.parquet.write_table(pa.table({"t": ["x" * 500_000] * 40}), "in.parquet")
+    sizes = [len(batch) for batch in parquet_file.read("in.parquet", "in", Location("from"), None).batches()]
+    assert sum(sizes) == 40 and max(sizes) <= 3
+
+
+def test_a_declared_float_may_be_rounded(copy, postgres, pg):
+    postgres.psql("create table rough (r real)")
+    copy(copy.file("r\n16777217.25\n"), pg("rough"), mode="append", columns={"r": "float"})
+    assert postgres.psql("select r::float8 from rough") == "16777218"
+
+
+def test_another_sheet_is_not_replaced(copy):
+    copy(copy.file("id\n1\n"), {"path": "report.xlsx", "sheet": "One"})
+    assert '"One"' in copy.error({"path": "in.csv"}, {"path": "report.xlsx", "sheet": "Two"})
+    assert openpyxl.load_workbook("report.xlsx").sheetnames == ["One"]
+
+
+@pytest.mark.parametrize("above", ["id,name\n" + "".join(f"{n},n{n}\n" for n in range(25)), "name\nAna\n", "a,b\nx,y\nz,w\n", "sku,qty\nA,5\n",
+                                   "".join(f"line {n}\n" for n in range(12))])
+def test_rows_that_could_be_data_are_skipped_only_on_request(copy, above):
+    content, count = above + "\nid,name,city\n26,x,Rome\n27,y,Oslo\n", above.count("\n")
+    assert f"from.header_row to {count + 2}" in copy.error(copy.file(content), preview=True)
+    result = copy(copy.file(content, header_row=count + 2), {"path": "out.csv"})
+    assert (result["row_count"], result["skipped_rows"]) == (2, count)
+
+
+def test_one_column_of_lists(copy):
+    assert copy.records(copy.file("path\na|b|c\nd|e|f\ng|h|i\n")) == [{"path": value} for value in ("a|b|c", "d|e|f", "g|h|i")]
+    assert "from.header_row" in copy.error(copy.file("path\na;b;c\nd;e;f\ng;h;i\n"), preview=True)
+    assert len(copy.records({"path": "in.csv", "header_row": 1})) == 3
+
+
+def test_an_identifier_never_becomes_a_number(copy, postgres, pg):
+    copy(copy.file("id,zip\n1,80331\n"), pg("zips"), mode="append")
+    for value in ("01067", "12E3", " 007", "+4930123456"):
+        for columns in ({}, {"zip": "text"}):
+            assert 'row 2, column "zip"' in copy.error(copy.file(f"id,zip\n2,{value}\n"), pg("zips"), mode="append", columns=columns)
+    copy(copy.file("id,zip\n2,01067\n"), pg("zips"), mode="append", columns={"zip": "integer"})
+    assert postgres.psql("select zip from zips order by id") == "80331\n1067"
+
+
+def test_different_values_do_not_become_equal(copy):
+    assert copy.records(copy.file("section,price\n1.1,2.5\n1.10,3.10\n")) == [{"section": "1.1", "price": 2.5}, {"section": "1.10", "price": 3.1}]
+
+
+def test_csv_keeps_empty_strings_padding_and_null_rows(copy, postgres, pg):
+    postgres.psql("create table notes (id int, t text); insert into notes values (1, ''), (2, '  pad'), (3, '@name'), (null, null)")
+    copy(pg("notes"), {"path": "notes.csv", "exact": True})
+    copy({"path": "notes.csv", "exact": True}, pg("notes_2"), mode="replace")
+    assert postgres.psql("select json_agg(t) from notes_2") == '["", "  pad", "@name", null]'
+    copy(pg("notes"), {"path": "notes.csv"})
+    assert [record["t"] for record in copy.records({"path": "notes.csv", "normalize": False})] == [None, "  pad", "@name"]
+    before = (copy.directory / "notes.csv").read_text()
+    for settings in ({"mode": "append"}, {"mode": "merge", "key": ["id"]}):
+        copy(copy.file("id,t\n9,z\n"), {"path": "notes.csv"}, **settings)
+        assert (copy.directory / "notes.csv").read_text() == before + "9,z\n"
+
+
+def test_appending_keeps_the_bytes_of_a_file(copy):
+    old = '\ufeff"a",,"b"\r\n"1",, x \r\n\r\n2,,""'
+    copy(copy.file("b,a\ny,3\n"), copy.file(old, "out.csv"), mode="append")
+    assert (copy.directory / "out.csv").read_bytes().decode() == old + "\r\n3,,y\r\n"
+
+
+@pytest.mark.parametrize("name", ["out.csv", "out.parquet", "out.xlsx", "out.jsonl"])
+def test_new_columns_of_a_file(copy, name):
+    copy(copy.file("id\n1\n"), {"path": name})
+    assert "copy.new_columns" in copy.error(copy.file("id,zip\n2,01067\n"), {"path": name}, mode="append", new_columns="fail")
+    copy({"path": "in.csv"}, {"path": name}, mode="append", new_columns="ignore")
+    copy({"path": "in.csv"}, {"path": name}, mode="merge", key=["id"], new_columns="add")
+    assert copy.records({"path": name}) == [{"id": 1, "zip": None}, {"id": 2, "zip": "01067"}]
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_exact_csv_round_trips(copy, monkeypatch, seed):
+    generator = random.Random(seed)
+    monkeypatch.setattr(csv_parser, "BATCH_BYTES", generator.choice([16, 1 << 20]))
+    pieces = ["", " ", "007", "1.10", '"', "'", "=", "\n", "\r", ",", ";", "|", "\t", "\\", "e\u0301", "\ufeff", "total", "\0"]
+    rows = [{f"c{index}": generator.choice([None, "".join(generator.choices(pieces, k=generator.randrange(3)))]) for index in range(1 + seed % 3)}
+            for _ in range(30)]
+    pyarrow.parquet.write_table(pa.Table.from_pylist(rows), "in.parquet")
+    copy({"path": "in.parquet"}, {"path": "out.csv", "exact": True})
+    assert copy.records({"path": "out.csv", "exact": True}) == rows
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_quotes_and_escapes_as_the_csv_module_writes_them(copy, monkeypatch, seed):
+    generator = random.Random(seed)
+    monkeypatch.setattr(csv_parser, "BATCH_BYTES", generator.choice([16, 1 << 20]))
+    dialect, options = [({"quotechar": "'"}, {"quote": "'"}),
+                        ({"escapechar": "\\", "doublequote": False, "quoting": csv.QUOTE_ALL}, {"escape": "\\"}),
+                        ({"escapechar": "\\", "quotechar": None, "quoting": csv.QUOTE_NONE}, {"escape": "\\", "quote": "none"})][seed % 3]
+    rows = [{name: "".join(generator.choices(["a", "\\", '"', "'", ",", "\n", " "], k=generator.randint(1, 5))) for name in "ab"} for _ in range(30)]
+    text = io.StringIO()
+    csv.writer(text, lineterminator="\n", **dialect).writerows([["a", "b"], *(row.values() for row in rows)])
+    assert copy.records(copy.file(text.getvalue(), exact=True, **options)) == rows
+
+
+@pytest.mark.parametrize(("content", "option", "value", "expected"), [
+    ("id,a,t\n1,2,3\n2,5\n", "pad_rows", True, None), ('id,t\n1,"say \\"hi\\""\n', "escape", "\\", 'say "hi"'),
+    ('id\tt\n1\t"Big" Al\n', "quote", "none", '"Big" Al')])
+def test_the_error_names_the_option_that_loads_the_file(copy, content, option, value, expected):
+    assert f"from.{option}" in copy.error(copy.file(content), preview=True)
+    assert copy.records(copy.file(content, **{option: value}))[-1]["t"] == expected
+
+
+def test_maps_in_lists_survive_all_modes(copy):
+    table = pa.table({"id": [1], "m": pa.array([[[("a", 1)], None]], pa.list_(pa.map_(pa.string(), pa.int32())))})
+    pyarrow.parquet.write_table(table, "in.parquet")
+    for settings in ({}, {"mode": "merge", "key": ["id"]}):
+        copy({"path": "in.parquet"}, {"path": "out.parquet"}, **settings)
+        assert pyarrow.parquet.read_table("out.parquet") == pyarrow.parquet.read_table("in.parquet")
+
+
+def test_postgresql_on_the_first_day(copy, postgres, pg):
+    copy(copy.file("ID;Zip;Total\n1;01067;1.234,50\n"), pg("sales"), mode="merge", key=["id"], column_names="lower")
+    assert copy.records(pg("select zip, sum(total) as total from sales group by zip")) == [{"zip": "01067", "total": 1234.5}]
+    postgres.psql("create table users (id int generated by default as identity primary key, n serial, name text)")
+    copy(copy.file("id,n,name\n1,7,a\n"), pg("users"), mode="append")
+    assert postgres.psql("insert into users (name) values ('b') returning id, n") == "2|8"
+    copy(pg("select 'infinity'::timestamp as valid_to"), pg("history"), mode="replace")
+    assert postgres.psql("table history") == "infinity"
+
+
+def test_a_preview_prints_the_settings_that_fix_its_guesses(copy, capsys):
+    fixed = copy(copy.file("Sales\n\nzip;total;day\n01067;1,5;31/01/2026\n".encode("utf-16")), preview=True)["settings"]
+    assert fixed == {"from": {"encoding": "utf-16", "delimiter": ";", "header_row": 3, "decimal": ",", "date_format": "DD/MM/YYYY"},
+                     "columns": {"zip": "text", "total": "float", "day": "date"}}
+    assert '"date_format": "DD/MM/YYYY"' in capsys.readouterr().out
+    ambiguous = copy.file("Sales\n\nzip;total;day\n80331;1.234;03/04/2026\n".encode("utf-16"), **fixed["from"])
+    assert copy.records(ambiguous, columns=fixed["columns"]) == [{"zip": "80331", "total": 1234, "day": "2026-04-03"}]
+
+
+@pytest.mark.parametrize("pattern", ["%d.%m.%Y %H:%M:%S", "%-d.%-m.%Y %-H:%M", "%m/%d/%Y", "%-m/%-d/%Y %H:%M:%S"])
+def test_common_dates_are_converted_as_whole_arrays(copy, monkeypatch, pattern):
+    generator = random.Random(pattern)
+    moments = [datetime.datetime(2026, 1, 31) + datetime.timedelta(seconds=generator.randrange(10**8)) for _ in range(2000)]
+    calls, split = [], date_text.split
+    monkeypatch.setattr(date_text, "split", lambda text: calls.append(text) or split(text))
+    copy(copy.file("n;at\n0;\n" + "".join(f"1;{moment:{pattern}}\n" for moment in moments)), {"path": "out.parquet"}, columns={"at": "timestamp"})
+    expected = [datetime.datetime.strptime(format(moment, pattern), pattern.replace("%-", "%")) for moment in moments]
+    assert pyarrow.parquet.read_table("out.parquet")["at"].to_pylist() == [None, *expected]
+    assert len(calls) < 200
