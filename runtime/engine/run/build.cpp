@@ -5,6 +5,7 @@
 #include "runtime/engine/machine/unique_ids.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/run/changed_params.hpp"
+#include "runtime/engine/run/fingerprint.hpp"
 #include "runtime/engine/run/param_lists.hpp"
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/engine/run/restart_path.hpp"
@@ -380,6 +381,12 @@ result<run_spec> build_restart(const run_context& previous, const std::vector<ca
   if (auto ok = set_timeout(spec, definition, around.now); !ok)
     return ok.error();
   spec.warnings = restart_warnings(previous, spec, definition);
+  if (spec.partial && request.version)
+    if (const auto replaced = replaced_results(view, old, definition); !replaced.empty())
+      spec.warnings.push_back("In version " + std::to_string(spec.version_id) + ", the steps ["
+                              + name_list(replaced)
+                              + "] call another function or have other arguments, so they run "
+                                "again.");
   return spec;
 }
 

@@ -1,5 +1,6 @@
 #include "runtime/engine/run/changed_params.hpp"
 
+#include "runtime/engine/run/fingerprint.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/limits.hpp"
 #include "runtime/params/pass_down.hpp"
@@ -61,6 +62,9 @@ params::reference_set changed_values(const model::param_map& before, const model
   for (const auto& entry : before)
     if (!now.contains(entry.first) && !is_stored_on_demand(entry.first))
       out.insert(entry.first);
+  // Other code for the same call is no other input.
+  if (!are_other_calls(before.find(fingerprint_param), now.find(fingerprint_param)))
+    out.erase(std::string{fingerprint_param});
   return out;
 }
 
@@ -71,6 +75,8 @@ params::reference_set withdrawn_inputs(const model::param_map& before,
     if (const auto* value = now.find(name);
         value != nullptr ? !same_input(old, *value) : !is_stored_on_demand(name))
       out.insert(name);
+  if (!are_other_calls(before.find(fingerprint_param), now.find(fingerprint_param)))
+    out.erase(std::string{fingerprint_param});
   return out;
 }
 

@@ -3,6 +3,7 @@
 #include "runtime/engine/run/carried_leaves.hpp"
 #include "runtime/engine/run/changed_params.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
+#include "runtime/engine/run/fingerprint.hpp"
 #include "runtime/engine/run/param_receivers.hpp"
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/run/state.hpp"
@@ -16,7 +17,7 @@ namespace {
 /// Without its transitions, which a kept step does not have to repeat.
 model::step work_of(model::step step) {
   step.transition = {};
-  return step;
+  return without_code(std::move(step));
 }
 
 /// The loops and subworkflows downstream of a restarted step that keep their finished work.
@@ -93,6 +94,7 @@ outdated_steps find_outdated_steps(const run_context& previous, const run_contex
                                    const params::reference_set& changed) {
   outdated_steps out;
   const auto in_dag = dag_of_run(next);
+  const auto replaced = replaced_calls(previous.workflow->workflow, next.workflow->workflow);
   const auto& steps = next.workflow->workflow.steps;
   for (std::size_t at = 0; at < steps.size(); ++at) {
     const auto& step = steps[at];
@@ -103,7 +105,7 @@ outdated_steps find_outdated_steps(const run_context& previous, const run_contex
     if (!model::is_complete(earlier->status)) {
       if (continues_under_other_params(step, changed))
         out.by_params.insert(step.id);
-      if (old.steps && has_new_body_step(*old.steps, step))
+      if (old.steps && has_new_body_step(*old.steps, step) && !replaced.contains(step.id))
         out.by_new_steps.insert(step.id);
     }
     if (in_dag[at])

@@ -3,6 +3,7 @@
 #include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/run/changed_params.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
+#include "runtime/engine/run/fingerprint.hpp"
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/engine/run/state.hpp"
 #include "runtime/params/run_functions.hpp"
@@ -81,6 +82,7 @@ std::vector<carried_step> steps_for_version(const std::vector<carried_step>& vie
                                             const model::workflow& from, const model::workflow& to,
                                             const model::restart_config* restart) {
   std::vector<carried_step> out;
+  const auto replaced = replaced_results(view, from, to);
   for (const auto& step : to.steps) {
     if (step.runs_on)
       continue;
@@ -88,6 +90,7 @@ std::vector<carried_step> steps_for_version(const std::vector<carried_step>& vie
     const auto known = std::find_if(view.begin(), view.end(),
                                     [&](const auto& x) { return x.step_id == step.id; });
     out.push_back(old && old->kind == step.kind && known != view.end()
+                      && !replaced.contains(step.id)
                     ? *known
                     : carried_step{.step_id = step.id});
   }

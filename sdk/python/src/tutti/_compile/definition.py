@@ -10,6 +10,7 @@ from typing import Any
 from tutti._api.options import HOOK_OPTIONS, StepOptions, check_options
 from tutti._api.workflow import Workflow
 from tutti._compile.code import CodeReferences
+from tutti._compile.fingerprint import FINGERPRINT_PARAM, Fingerprints
 from tutti._compile.hooks import hook_nodes
 from tutti._compile.lower import lower
 from tutti._compile.names import assign_names
@@ -65,6 +66,12 @@ def _write_steps(nodes: list[Node], arguments: list[str], defaults: StepOptions,
     written = {node: writer.write(node) for node in nodes}
     gates = {node: writer.write_gate(node) for node in nodes if node.condition is not None}
     writer.finish_plans()
+    fingerprints = Fingerprints(nodes)
+    for node, (_, step) in written.items():
+        if "runs_on" not in step:  # A restart keeps no result of a hook.
+            step.setdefault("params", {})[FINGERPRINT_PARAM] = {"type": "STRING", "value": fingerprints.of_step(node)}
+    for node, gate in gates.items():
+        gate["params"][FINGERPRINT_PARAM] = {"type": "STRING", "value": fingerprints.of_gate(node)}
     _connect({node: step for node, (_, step) in written.items()}, gates, reads.direct_upstream(nodes))
 
     def body(parent: Node | None) -> list[Json]:

@@ -11,6 +11,7 @@ from typing import Any
 
 from tutti._api.options import Trigger, WorkflowOptions, check_options
 from tutti._compile.durations import duration_text, seconds
+from tutti._compile.fingerprint import FINGERPRINT_PARAM
 from tutti._compile.reads import SIGNALED_PARAM
 from tutti._compile.sel import quote, zero
 from tutti._compile.start_on import key_arguments, start_on_triggers
@@ -21,7 +22,8 @@ from tutti._values.schema import Schema
 from tutti.errors import EncodingError
 
 _RESERVED_ARGUMENTS = frozenset({"params", "scheduler", "util", "maestro", "owner", "workflow_id", "workflow_instance_id", "workflow_run_id",
-                                 "step_id", "step_attempt_id", "step_instance_uuid", "loop_params", "loop_index", CONTEXT_PARAM, RUN_PARAM})
+                                 "step_id", "step_attempt_id", "step_instance_uuid", "loop_params", "loop_index", CONTEXT_PARAM, RUN_PARAM,
+                                 FINGERPRINT_PARAM})
 _DEFAULT_CONCURRENCY = 20
 _TWO_MINUTES = 120
 _INITIATOR = "params.getFromInstance('INITIATOR_TYPE')"

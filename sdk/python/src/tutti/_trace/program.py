@@ -20,7 +20,7 @@ class Program:
         self.imported: dict[Hashable, tuple[str, Place]] = {}  # Those of them that the workflow function does not lead to.
         self.without_source: list[FunctionType] = []
         self.called: set[FunctionType] = set()  # The functions from before the trace that it has called.
-        self.reach: dict[Hashable, tuple[list[FunctionType], set[Hashable]]] = {}  # The functions and places that each step can use.
+        self.reach: dict[Any, tuple[list[FunctionType], set[Hashable]]] = {}  # The functions and places that each step can use.
         self._intercept = intercept
         self._code: dict[FunctionType, CodeType] = {}
         self._known: dict[int, Any] = {}

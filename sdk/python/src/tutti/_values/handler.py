@@ -21,7 +21,7 @@ def decode_arguments(function: Callable[..., Any], params: Mapping[str, Any], co
     arguments = {}
     for name, raw in params.items():
         schema = schemas.get(name, ANY)
-        if name in schemas or takes_all or strict:
+        if name in schemas or (takes_all and name != "tutti_fingerprint") or strict:
             try:
                 # Without an annotation, a string is not JSON text.
                 arguments[name] = raw if schema == ANY and not str(raw).startswith("tutti-blob:") else from_param(raw, schema, codec)

@@ -1,0 +1,134 @@
+"""The fingerprints of steps, by which a restart in a new version tells whether an ID still stands for the same call.
+
+A fingerprint is `CALL` or `CALL:CODE`. `CALL` covers the name of the function, its frozen arguments, and the calls that its other
+arguments come from, but no step IDs. `CODE` covers the source that the step runs."""
+
+from __future__ import annotations
+
+import ast
+import dataclasses
+import hashlib
+import importlib.util
+import os
+import sys
+from collections import Counter
+from collections.abc import Iterator
+from types import FunctionType
+from typing import Any
+
+from tutti._api.job import ProjectFile
+from tutti._project.layout import list_files
+from tutti._trace.digest import text_digest
+from tutti._trace.expr import Compound, Expr, Gather, Item, Literal, Output
+from tutti._trace.frozen import FrozenFunction
+from tutti._trace.graph import Node
+from tutti._trace.heap import global_variables, walk
+from tutti._trace.ownership import is_own_function, is_own_module
+from tutti._trace.recompile import listing, original
+from tutti._trace.source import source_of
+from tutti._values.names import name_of
+
+FINGERPRINT_PARAM = "tutti_fingerprint"
+
+
+def _assignments(namespace: dict[str, Any], name: str, depth: int = 0) -> Iterator[str]:
+    """The source that defines a global. Its value may be a secret, or differ in each process."""
+    for statement in source_of(namespace.get("__file__") or "").statements:
+        if isinstance(statement, (ast.Assign, ast.AnnAssign, ast.AugAssign)):
+            if any(isinstance(part, ast.Name) and part.id == name and isinstance(part.ctx, ast.Store) for part in ast.walk(statement)):
+                yield ast.unparse(statement)
+        elif isinstance(statement, ast.ImportFrom) and depth < 8:
+            for alias in (alias for alias in statement.names if (alias.asname or alias.name) == name):
+                module = sys.modules.get(importlib.util.resolve_name("." * statement.level + (statement.module or ""), namespace.get("__package__")))
+                yield from _assignments(vars(module), alias.name, depth + 1) if module and is_own_module(module) else ()
+
+
+def code_digest(function: Any) -> str:
+    """Covers a function, and the user's functions, classes and globals that it names. Comments and positions do not count."""
+    parts = set()
+    for _, found in walk([function], into_steps=True):
+        if isinstance(found, FunctionType) and is_own_function(found):
+            code = original(found.__code__)
+            statement = None if "<" in found.__qualname__ else source_of(code.co_filename).statement_at(code.co_firstlineno)
+            parts.add(ast.unparse(statement) if statement else repr(listing(code)))
+            variables = global_variables(code, found.__globals__)
+            parts.update(text for variable in variables for text in _assignments(variable.target, variable.name))
+    return text_digest(sorted(parts))
+
+
+def _files_digest(node: Node) -> str:
+    digest = hashlib.sha256()
+    paths = [part.value for expr in node.args.values() for part in expr.walk() if isinstance(part, Literal) and isinstance(part.value, ProjectFile)]
+    for name in (name for path in paths for name in (list_files(path).included if os.path.isdir(path) else [path])):
+        with open(name, "rb") as file:
+            digest.update(file.read())
+    return digest.hexdigest()[:32] if paths else ""
+
+
+class Fingerprints:
+    def __init__(self, nodes: list[Node]) -> None:
+        self._nodes = nodes
+        self._calls: dict[Node, str] = {}
+        self._counts: Counter[tuple[Node | None, str]] = Counter()
+        self._code: dict[Any, str] = {}
+        for node in nodes:
+            self._call(node)
+
+    def of_step(self, node: Node) -> str:
+        call = text_digest([self._call(node), self._stored_form(node)])
+        if node.kind not in ("python", "workflow"):
+            return f"{call}:{files}" if (files := _files_digest(node)) else call
+        if node.target.function not in self._code:
+            self._code[node.target.function] = code_digest(node.target.function)
+        return f"{call}:{self._code[node.target.function]}"
+
+    def of_gate(self, node: Node) -> str:
+        return text_digest(["if", self._describe(node.condition)])
+
+    def _stored_form(self, node: Node) -> Any:
+        """What the readers of a kept result rely on: the names inside a loop, and that the engine gets no blob."""
+        if node.kind in ("foreach", "while"):
+            return node.item_names, [(step.id, self._stored_form(step)) for step in self._nodes if step.parent is node]
+        can_be_blob = node.kind in ("python", "evaluate") and node.schema.param_type not in ("LONG", "DOUBLE", "BOOLEAN")
+        return (node.inline, node.as_text) if can_be_blob else ()
+
+    def _call(self, node: Node) -> str:
+        """That of a loop covers its body. The server compares its values, to keep the iterations that are the same."""
+        if node in self._calls:
+            return self._calls[node]
+        if node.kind in ("foreach", "while"):
+            body = [(self._call(step), self.of_gate(step)) for step in self._nodes if step.parent is node]
+            call = text_digest([node.kind, node.items, body])
+        else:
+            call = text_digest([node.kind, self._target(node), node.schema, self._arguments(node)])
+            # Equal calls, such as two of `next_id()`, may have different results.
+            self._counts[node.parent, call] += 1
+            call = text_digest([call, self._counts[node.parent, call]])
+        self._calls[node] = call
+        return call
+
+    @staticmethod
+    def _target(node: Node) -> Any:
+        if isinstance(node.function, FrozenFunction):
+            return node.function.__qualname__, node.function.variables
+        if node.kind == "python":
+            return name_of(node.function)
+        if node.kind == "job":
+            return node.target.type, node.target.fields
+        return node.target.id if node.kind == "workflow" else node.target.step_type if node.kind == "worker" else node.target
+
+    def _arguments(self, node: Node) -> list[Any]:
+        return [(name, self._describe(expr)) for name, expr in node.args.items()]
+
+    def _describe(self, expr: Expr | None) -> Any:
+        if isinstance(expr, Literal):
+            return os.path.basename(expr.value) if isinstance(expr.value, ProjectFile) else (expr.text, expr.type)
+        if isinstance(expr, Item):
+            return "item", len(expr.loop.loops), expr.index
+        if isinstance(expr, Output):
+            return self._call(expr.node), expr.name, self._arguments(expr.node) if expr.node.kind == "while" else ()
+        if not isinstance(expr, Compound):
+            return repr(expr)
+        fields = [getattr(expr, field.name) for field in dataclasses.fields(expr) if field.compare and field.name not in ("parts", "loop")]
+        loop = (self._arguments(expr.loop), [expr.loop.options.get(name) for name in ("rows", "fill_failed")]) if isinstance(expr, Gather) else ()
+        return text_digest([type(expr).__name__, fields, loop, [self._describe(part) for part in expr.parts]])

@@ -1,0 +1,119 @@
+#include "test/scenario/support/world.hpp"
+
+// With fingerprints, a restart in a new version keeps a result only for the same call.
+
+using namespace tutti;
+using namespace tutti::scenario;
+
+namespace {
+
+std::string in_order(const std::string& jobs) {
+  return "\n    dag: sequential\n    jobs: [" + jobs + "]";
+}
+
+std::string job(const std::string& id, const std::string& fingerprint,
+                const std::string& keys = {}) {
+  return "job: {id: " + id + ", type: shell, command: work, "
+         + (fingerprint.empty() ? "" : "tutti_fingerprint: '" + fingerprint + "', ") + keys + "}, ";
+}
+
+std::string loop_job(const std::string& values, const std::string& fingerprint,
+                     const std::string& body) {
+  return "foreach: {id: f, concurrency: 1, tutti_fingerprint: " + fingerprint
+         + ", loop_params: {'!x<array<string>>': \"'" + values + "'.split(',')\"}, jobs: [" + body
+         + "]}, ";
+}
+
+std::vector<std::string> restart_in(world& w, const std::string& jobs) {
+  w.push(in_order(jobs));
+  engine::restart_instance request;
+  request.version = engine::restart_version{.name = "latest"};
+  const auto response = w.restart_with(request);
+  REQUIRE(response);
+  return response->warnings;
+}
+
+/// Completes `load` and fails `publish`.
+void fail_after_load(world& w, const std::string& load) {
+  w.push(in_order(load + job("publish", "p")));
+  w.start();
+  w.done("load");
+  w.kill_step("publish");
+  REQUIRE(w.run() == "FAILED");
+}
+
+/// Completes the loop over `a,b` and fails `publish`.
+void fail_after_loop(world& w) {
+  w.push(in_order(loop_job("a,b", "body", job("s", "s:old")) + job("publish", "p")));
+  w.start();
+  w.done("s", w.iteration("f", 1));
+  w.done("s", w.iteration("f", 2));
+  w.kill_step("publish");
+  REQUIRE(w.run() == "FAILED");
+}
+
+} // namespace
+
+TEST_CASE("a completed step runs again if its ID now stands for another call") {
+  world w;
+  fail_after_load(w, job("load", "orders:code"));
+  const auto warnings = restart_in(w, job("load", "users:code") + job("publish", "p"));
+  REQUIRE(warnings.size() == 1);
+  CHECK(warnings.front().starts_with("In version 2, the steps [load] call another function"));
+  CHECK(!w.has_job("publish"));
+  w.done("load");
+  w.done("publish");
+  CHECK(w.run() == "SUCCEEDED");
+}
+
+TEST_CASE("the same call keeps its result, with a warning only if its own code has changed") {
+  world w;
+  fail_after_load(w, job("load", "orders:code", "python: one"));
+  CHECK(restart_in(w, job("load", "orders:code", "python: two") + job("publish", "p")).empty());
+  w.kill_step("publish");
+  const auto warnings = restart_in(w, job("load", "orders:fixed") + job("publish", "p"));
+  REQUIRE(warnings.size() == 1);
+  CHECK(warnings.front().starts_with("Version 3 changes the completed steps [load]"));
+  CHECK(!w.has_job("load"));
+  CHECK(w.has_job("publish"));
+}
+
+TEST_CASE("a step without a fingerprint in one of the versions keeps its result") {
+  world w;
+  fail_after_load(w, job("load", ""));
+  restart_in(w, job("load", "users:code") + job("publish", "p"));
+  CHECK(!w.has_job("load"));
+  CHECK(w.has_job("publish"));
+}
+
+TEST_CASE("a completed loop with other values runs again") {
+  world w;
+  fail_after_loop(w);
+  restart_in(w, loop_job("a,c", "body", job("s", "s:old")) + job("publish", "p"));
+  CHECK(!w.has_job("publish"));
+  w.done("s", w.iteration("f", 1));
+  w.done("s", w.iteration("f", 2));
+  CHECK(w.has_job("publish"));
+}
+
+TEST_CASE("an incomplete loop with fixed code keeps the iterations that have the same values") {
+  world w;
+  w.push(in_order(loop_job("a,b", "body", job("s", "s:old")) + job("publish", "p")));
+  w.start();
+  w.done("s", w.iteration("f", 1));
+  w.kill_step("s", w.iteration("f", 2));
+  restart_in(w, loop_job("a,c", "body", job("s", "s:fixed")) + job("publish", "p"));
+  CHECK(!w.has_job("s", w.iteration("f", 1)));
+  w.done("s", w.iteration("f", 2));
+  CHECK(w.has_job("publish"));
+}
+
+TEST_CASE("a completed loop whose body makes other calls runs from the beginning") {
+  world w;
+  fail_after_loop(w);
+  restart_in(w, loop_job("a,b", "other", job("s", "t:old")) + job("publish", "p"));
+  w.done("s", w.iteration("f", 1));
+  CHECK(!w.has_job("publish"));
+  w.done("s", w.iteration("f", 2));
+  CHECK(w.has_job("publish"));
+}
