@@ -45,7 +45,8 @@ def test_the_run_role_chooses_a_table_only_through_a_listed_param(secured, calle
 
 
 def test_the_run_role_chooses_a_bound_value_and_a_number_in_a_name(secured, caller):
-    secured.push(workflow("sql: {connection: shop, query: 'select * from IDENTIFIER(:name) where n = :table', params: {name: 'orders_${part}'}}"))
+    secured.push(workflow("sql: {connection: shop, query: 'select count(*) from IDENTIFIER(:name) where n = :table', "
+                          "params: {name: 'orders_${part}'}, expect: {max: '${part}'}}"))
     secured.tutti("run", "report", "-p", "table=salaries", "-p", "part=2", token=caller)
 
 
@@ -55,6 +56,13 @@ def test_the_run_role_chooses_a_partition_but_no_condition(secured, caller):
     secured.tutti("run", "report", "-p", "part=2", token=caller)
     secured.push(workflow(f"copy: {{{places}, where: 'n = 1', columns: {{n: '${{table}}'}}}}"))
     secured.tutti("run", "report", "-p", "table=text", token=caller, code=4)
+
+
+@pytest.mark.parametrize("setting", ["flags: ['--selector=${table}']", "target: '${table}'", "command: run-operation, macro: '${table}'",
+                                     "command: run-operation, macro: grant, args: {name: '${table}'}"])
+def test_the_run_role_chooses_nothing_that_dbt_runs(secured, caller, setting):
+    secured.push(workflow(f"dbt: {{project: /srv/shop, {setting}}}", name="report-dbt"))
+    assert "table" in secured.tutti("run", "report-dbt", "-p", "table=salaries", token=caller, code=4).stderr
 
 
 @pytest.mark.parametrize("job", ["type: shared_query", "copy: {from: {connection: shop, table: orders}, preview: true}"])

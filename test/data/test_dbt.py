@@ -106,7 +106,9 @@ def test_invalid_settings_fail_without_a_retry(project, settings, message):
 
 
 @pytest.mark.parametrize(("settings", "message"), [
-    ("connection: db, target: prod", "either dbt.connection or dbt.target"),
+    ("connection: db, profiles_dir: .", "either dbt.connection or dbt.profiles_dir"),
+    ("command: run-operation", "requires dbt.macro"),
+    ("macro: grant", "requires the command run-operation"),
     ("git_branch: main", "dbt.git_branch requires dbt.git_repo"),
     ("command: compile", "dbt.command must be one of"),
 ])

@@ -78,6 +78,9 @@ def test_duckdb_steps_start_warm_and_paste_only_with_references(node, tmp_path):
     ("sql: {connection: a, query: {file: missing.sql}}", "missing.sql"),
     ("sql: {connection: a, query: select 1, result: all}", "sql.result"),
     ("sql: {query: select 1}", "sql.connection"),
+    ("sql: {connection: a, query: select 1, expect: false}", "sql.expect must be"),
+    ("sql: {connection: a, query: select 1, expect: {minimum: 1}}", "sql.expect.minimum is unknown"),
+    ("sql: {connection: a, query: select 1, severity: warn}", "requires sql.expect"),
     ("sql: {connection: a, query: select 1}, kubernetes: {image: python}", "pod"),
 ])
 def test_a_push_rejects_wrong_settings(node, job, named):
@@ -99,6 +102,26 @@ def test_a_mistake_is_not_retried(node, postgres, dwh, name, job, named):
     assert attempt(node, name)["step_attempt_id"] == 1
     assert named in node.tutti("why", name, 1, code=None).stdout
     assert postgres.psql("select to_regclass('clash')") == ""
+
+
+def test_checks_warn_and_fail_in_mariadb(node, mariadb):
+    mariadb.register(node, "sql-shop")
+    mariadb.client("create table stock (item text, n int); insert into stock values ('bolt', 5), ('nut', -2)")
+    node.run("""workflow:
+  id: sql-checks
+  owner: ana
+  least: 0
+  dag: sequential
+  jobs:
+    - job: {id: empty, sql: {connection: sql-shop, query: select max(n) as n from stock where n > 9}}
+    - job: {id: filled, sql: {connection: sql-shop, query: select count(*) > 0 from stock, expect: true}}
+    - job: {id: few, sql: {connection: sql-shop, query: select count(*) from stock, expect: {min: 1, max: 2.5}}}
+    - job: {id: warned, sql: {connection: sql-shop, query: select item from stock, expect: no_rows, severity: warn}}
+    - job: {id: work, sql: {connection: sql-shop, query: "select item, n from stock", expect: {min: "${least}", max: "${failed_rows@warned}0"}}}
+""", code=1)
+    assert "at least 0 and at most 20, but 1 of 2 rows did not pass: item=nut, n=-2" in node.tutti("why", "sql-checks", 1, code=None).stdout
+    failed = attempt(node, "sql-checks")
+    assert (failed["step_attempt_id"], failed["artifacts"]["tutti_data"]["preview"]["rows"]) == (1, [["nut", "-2"]])
 
 
 def test_the_connection_test_logs_in(node, postgres, dwh):

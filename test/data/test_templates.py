@@ -77,7 +77,7 @@ def test_dbt_daily_selects_the_tag_and_merges_the_variables(node, tmp_path):
     ("id: trim, type: delete_old_rows, table: a, sql: {connection: events, query: 'select ${table}'}", "write :table"),
     (f"{TRIM}, table: events, keep_days: many", "keep_days"),
     (f"{TRIM}, table: events, keep_days: 0", "violates the validator"),
-    ("id: trim, type: dbt_daily, dbt: {project: /a, connection: events, target: prod}", "either dbt.connection or dbt.target"),
+    ("id: trim, type: dbt_daily, dbt: {project: /a, connection: events, profiles_dir: a}", "either dbt.connection or dbt.profiles_dir"),
 ])
 def test_a_push_checks_the_params_of_a_template(node, job, message, in_loop):
     result = node.tutti("push", node.file(loop("invalid", "i: [1]", job) if in_loop else workflow("invalid", job)), code=None)

@@ -5,6 +5,7 @@
 #include "runtime/engine/job/notebook.hpp"
 #include "runtime/engine/job/variables.hpp"
 #include "runtime/engine/run/param_rules.hpp"
+#include "runtime/engine/run/restart_path.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/step_types/data_host.hpp"
@@ -257,6 +258,11 @@ struct builder {
     if (mem.params)
       for (const auto& own : *mem.params)
         names.emplace_back(own.first);
+    // What a step has finished in the run before is still valid unless upstream steps ran again.
+    const auto* restarted = restarted_step(mem.run->spec);
+    const auto continues = mem.run->policy() == model::run_policy::restart_from_incomplete
+                           || (restarted != nullptr && *restarted == mem.id.step_id);
+    all["tutti_restart"] = boost::json::object{{"run_id", mem.id.run_id}, {"continues", continues}};
   }
 
   /// The value of a built-in param of the run. Null if only its expression can compute it.

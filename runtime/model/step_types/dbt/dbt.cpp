@@ -8,14 +8,19 @@ namespace {
 
 /// With `partial`, a job template may supply the repository.
 status check_combination(const value_map& settings, bool partial) {
-  for (const std::string name : {"profiles_dir", "target"})
-    if (settings.contains("connection") && settings.contains(name))
-      return bad_request("set either dbt.connection or dbt." + name);
+  if (settings.contains("connection") && settings.contains("profiles_dir"))
+    return bad_request("set either dbt.connection or dbt.profiles_dir");
   for (const auto& [name, needed] :
        {std::pair{"git_branch", "git_repo"}, std::pair{"git_commit", "git_repo"},
-        std::pair{"schema", "connection"}})
+        std::pair{"schema", "connection"}, std::pair{"args", "macro"}})
     if (!partial && settings.contains(name) && !settings.contains(needed))
       return bad_request(std::string{"dbt."} + name + " requires dbt." + needed);
+  const auto* command = settings.find("command");
+  const auto is_operation = command != nullptr && *command == value{std::string{"run-operation"}};
+  const auto is_known = command == nullptr || *command != value{};
+  if (!partial && is_known && is_operation != settings.contains("macro"))
+    return bad_request(is_operation ? "the command run-operation requires dbt.macro"
+                                    : "dbt.macro requires the command run-operation");
   return unit{};
 }
 
@@ -38,11 +43,28 @@ std::vector<param_spec> entries() {
      .help = "The directory with `dbt_project.yml`: on the node, in the bundle, or in `git_repo`",
      .required = true},
     {.name = "command",
-     .help = "`build`, `run`, `test`, `seed` or `snapshot`",
+     .help = "The dbt command",
      .default_value = value{std::string{"build"}},
-     .choices = {"build", "run", "test", "seed", "snapshot"}},
+     .choices = {"build", "run", "test", "seed", "snapshot", "source freshness", "run-operation"}},
     {.name = "select", .help = "The nodes to run, in dbt's selection syntax"},
     {.name = "exclude", .help = "The nodes to leave out"},
+    {.name = "allow_empty",
+     .type = param_type::boolean,
+     .help = "Whether a selector may match nothing",
+     .in_form = false},
+    {.name = "macro", .help = "The macro that `run-operation` calls", .in_form = false},
+    {.name = "args",
+     .type = param_type::map,
+     .help = "The arguments of the macro",
+     .in_form = false},
+    {.name = "flags",
+     .type = param_type::string_array,
+     .help = "More command-line arguments, such as `[--selector, nightly]`",
+     .in_form = false},
+    {.name = "resume",
+     .type = param_type::boolean,
+     .help = "Whether a retry or restart continues with `dbt retry`. Default: true",
+     .in_form = false},
     {.name = "vars", .type = param_type::map, .help = "Project variables"},
     {.name = "full_refresh",
      .type = param_type::boolean,
@@ -58,7 +80,9 @@ std::vector<param_spec> entries() {
     {.name = "profiles_dir",
      .help = "In place of `connection`: the directory with `profiles.yml`, relative to the project",
      .in_form = false},
-    {.name = "target", .help = "The target in `profiles.yml`", .in_form = false},
+    {.name = "target",
+     .help = "The target in `profiles.yml`. With `connection`, the name of the generated target, "
+             "such as `prod`. Default: `default`"},
     {.name = "git_repo", .help = "A repository to clone first"},
     {.name = "git_branch", .help = "The branch to clone", .in_form = false},
     {.name = "git_commit", .help = "The commit to check out", .in_form = false},

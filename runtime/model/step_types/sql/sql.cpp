@@ -1,5 +1,6 @@
 #include "runtime/model/step_types/data_host.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/model/step_types/literal_settings.hpp"
 
 namespace tutti::model::step_types::sql {
 
@@ -7,9 +8,43 @@ namespace {
 
 constexpr std::int64_t default_max_rows = 10'000;
 
+/// The host repeats this, since a job template or an expression may supply entries.
+status check_expectation(const value_map& settings, bool partial) {
+  const auto* expected = settings.find("expect");
+  if (expected == nullptr)
+    return settings.contains("severity") && !partial
+             ? status{bad_request("sql.severity requires sql.expect")}
+             : status{unit{}};
+  const auto* bounds = expected->as<param_map>();
+  const auto* text_bounds = expected->as<string_map>();
+  if (*expected == value{} || *expected == value{true} || *expected == value{std::string{"true"}}
+      || *expected == value{std::string{"no_rows"}} || (bounds != nullptr && !bounds->empty())
+      || (text_bounds != nullptr && !text_bounds->empty()))
+    return unit{};
+  return bad_request("sql.expect must be no_rows, true, or bounds such as {min: 1, max: 100}");
+}
+
 status validate(const step& definition) {
-  const auto checked = check_data_step(definition);
-  return checked ? check_query("sql", definition) : checked;
+  if (auto checked = check_data_step(definition); !checked)
+    return checked;
+  if (auto checked = check_query("sql", definition); !checked)
+    return checked;
+  const auto settings = literal_settings(definition, "sql");
+  return settings ? check_expectation(*settings, definition.sub_type.has_value()) : status{unit{}};
+}
+
+param_spec expect_setting() {
+  // Without a type, so that a large integer does not become a double.
+  const auto bound = [](std::string_view name, std::string_view help) {
+    return param_spec{.name = name, .type = std::nullopt, .help = help, .is_data = true};
+  };
+  return {.name = "expect",
+          .type = std::nullopt,
+          .help = "A [check](../guide/sql.md#check-data) of the last statement's rows: `no_rows`, "
+                  "`true`, or a map of bounds",
+          .in_form = false,
+          .entries = {bound("min", "The smallest number that passes"),
+                      bound("max", "The largest number that passes")}};
 }
 
 result<process_command> make_command(const command_inputs& inputs) {
@@ -36,6 +71,11 @@ std::vector<param_spec> entries() {
            .type = param_type::boolean,
            .help = "Whether all statements run in one transaction",
            .default_value = value{true}},
+          expect_setting(),
+          {.name = "severity",
+           .help = "Whether a failed check fails the step (`error`, the default) or only warns",
+           .choices = {"error", "warn"},
+           .in_form = false},
           references_setting()};
 }
 

@@ -43,22 +43,22 @@ def exit_text(code: int) -> str:
 
 
 def run_program(argv: Sequence[str], *, env: Mapping[str, str] | None = None, cwd: str | None = None,
-                stop_signal: signal.Signals = signal.SIGTERM, on_line: Callable[[str], None] | None = None) -> int:
-    """Returns the exit code. The output goes to the step's log and to `on_line`.
+                stop_signal: signal.Signals = signal.SIGTERM, on_line: Callable[[str], None] | None = None, echo: bool = True) -> int:
+    """Returns the exit code. The output goes to `on_line`, and with `echo` to the step's log.
 
     When the step is stopped, the program gets `stop_signal`, and `Stopped` is raised after it has ended."""
     with subprocess.Popen(argv, env={**os.environ, **(env or {})}, cwd=cwd, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT) as child:
         try:
-            _copy_output(child, on_line)
+            _copy_output(child, on_line, echo=echo)
             return child.wait()
         except stop.Stopped:
             child.send_signal(stop_signal)
-            _copy_output(child, on_line)
+            _copy_output(child, on_line, echo=echo)
             raise
 
 
-def _copy_output(child: subprocess.Popen[bytes], on_line: Callable[[str], None] | None) -> None:
+def _copy_output(child: subprocess.Popen[bytes], on_line: Callable[[str], None] | None, *, echo: bool) -> None:
     """Ends with the child, even if a process that it started keeps the pipe open."""
     assert child.stdout is not None
     pending = b""
@@ -70,8 +70,9 @@ def _copy_output(child: subprocess.Popen[bytes], on_line: Callable[[str], None] 
             continue
         if not (data := os.read(child.stdout.fileno(), _LINE_BYTES_MAX)):
             break
-        sys.stdout.buffer.write(data)
-        sys.stdout.buffer.flush()
+        if echo:
+            sys.stdout.buffer.write(data)
+            sys.stdout.buffer.flush()
         *lines, pending = (pending[-_LINE_BYTES_MAX:] + data).split(b"\n")
         for line in lines:
             if on_line:

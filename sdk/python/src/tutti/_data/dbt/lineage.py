@@ -2,19 +2,15 @@
 
 from __future__ import annotations
 
-import json
 from typing import Any
 
 from tutti._data import datasets
 from tutti._data.datasets import Dataset
 
 
-def read_lineage(manifest_path: str, succeeded: list[str], namespace: str | None) -> dict[str, Any]:
+def lineage_of(manifest: dict[str, Any], succeeded: list[str], namespace: str | None) -> dict[str, Any]:
     """`reads` and `writes` of the nodes with these IDs. Without a `namespace`, that of the adapter has no host."""
-    try:
-        with open(manifest_path, encoding="utf-8") as file:
-            manifest = json.load(file)
-    except (FileNotFoundError, ValueError):
+    if not manifest:
         return {}
     nodes = manifest.get("nodes", {}) | manifest.get("sources", {})
     adapter = manifest.get("metadata", {}).get("adapter_type", "dbt")

@@ -12,12 +12,13 @@ from tutti._data import database_file
 from tutti._data.connection import Connection
 
 PROFILE_NAME = "tutti"
+DEFAULT_TARGET = "default"
 _POSTGRESQL_OPTIONS = ("host", "port", "user", "dbname", "password", "sslmode", "sslcert", "sslkey", "sslrootcert", "connect_timeout",
                        "application_name", "keepalives_idle")
 _INTEGER_OPTIONS = ("port", "connect_timeout", "keepalives_idle")
 
 
-def write_profile(connection: Connection, schema: str | None, directory: str) -> dict[str, str]:
+def write_profile(connection: Connection, schema: str | None, target: str, directory: str) -> dict[str, str]:
     """Returns the environment variables that the profile reads."""
     if connection.kind == "postgresql":
         output = _postgresql(connection) | {"schema": schema or "public"}
@@ -26,7 +27,7 @@ def write_profile(connection: Connection, schema: str | None, directory: str) ->
     else:
         raise connection.error("a Dbt step generates profiles only for PostgreSQL and DuckDB; use dbt.profiles_dir for other databases")
     variables: dict[str, str] = {}
-    profile = {PROFILE_NAME: {"target": "default", "outputs": {"default": _with_variables("", output, variables)}}}
+    profile = {PROFILE_NAME: {"outputs": {target: _with_variables("", output, variables)}, "target": target}}
     with open(os.path.join(directory, "profiles.yml"), "w", encoding="utf-8") as file:
         json.dump(profile, file)
     return variables

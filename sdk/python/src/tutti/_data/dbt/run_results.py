@@ -1,4 +1,4 @@
-"""Turns dbt's `run_results.json` into outputs, a report and a failure message."""
+"""Turns dbt's `run_results.json` or `sources.json` into outputs, a report and a failure message."""
 
 from __future__ import annotations
 
@@ -29,20 +29,34 @@ class NodeResult:
     def has_failed(self) -> bool:
         return self.status in _FAILED_STATUSES
 
+    @property
+    def is_retryable(self) -> bool:
+        """The same data would fail the same test again. An error may be a deadlock or a lost connection."""
+        return self.has_failed and self.status != "fail" and (self.type, self.status) != ("source", "error")
 
-def read_results(path: str) -> list[NodeResult] | None:
-    """Failures come first. None if dbt ended before it wrote the file."""
+
+def read_json(path: str) -> dict[str, Any]:
+    """Empty if dbt ended before it wrote the file."""
     try:
         with open(path, encoding="utf-8") as file:
-            results = json.load(file)["results"]
+            return dict(json.load(file))
     except (FileNotFoundError, ValueError):
-        return None
+        return {}
+
+
+def nodes_of(results: list[dict[str, Any]]) -> list[NodeResult]:
+    """Failures come first."""
     return sorted(map(_node_result, results), key=lambda node: not node.has_failed)
 
 
-def succeeded_ids(path: str) -> list[str]:
-    with open(path, encoding="utf-8") as file:
-        return [result["unique_id"] for result in json.load(file)["results"] if result["status"] in ("success", "pass", "warn")]
+def has_succeeded(result: dict[str, Any]) -> bool:
+    return result["status"] in ("success", "pass", "warn", "no-op")
+
+
+def _message_of(result: dict[str, Any]) -> str:
+    if "max_loaded_at" in result:
+        return f"its newest row is from {result['max_loaded_at']}, {result['max_loaded_at_time_ago_in_s'] / 3600:,.1f} hours ago"
+    return str(result.get("message") or result.get("error") or "")
 
 
 def _node_result(result: dict[str, Any]) -> NodeResult:
@@ -51,7 +65,7 @@ def _node_result(result: dict[str, Any]) -> NodeResult:
     rows = (result.get("adapter_response") or {}).get("rows_affected")
     return NodeResult(name=re.sub(r"\.[0-9a-f]{10}$", "", name) if node_type == "test" else name, type=node_type, status=result["status"],
                       seconds=round(result.get("execution_time") or 0, 2),
-                      message=" ".join((result.get("message") or "").split())[:_MESSAGE_CHARACTERS_MAX],
+                      message=" ".join(_message_of(result).split())[:_MESSAGE_CHARACTERS_MAX],
                       relation=result.get("relation_name"), rows_affected=rows if isinstance(rows, int) and rows >= 0 else None)
 
 

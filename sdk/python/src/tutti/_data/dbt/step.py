@@ -2,117 +2,121 @@
 
 from __future__ import annotations
 
-import collections
-import json
 import os
 import re
-import signal
 import tempfile
 from collections.abc import Mapping
-from dataclasses import dataclass, field
 from typing import Any
 
-from tutti._data import connection, stop
-from tutti._data.dbt import run_results
-from tutti._data.dbt.lineage import read_lineage
-from tutti._data.dbt.profile import PROFILE_NAME, namespace_of, write_profile
-from tutti._data.dbt.project import is_inside, needs_packages, prepare_project
+from tutti._data import connection, external_id, stop
+from tutti._data.dbt import arguments, progress, run_results
+from tutti._data.dbt.lineage import lineage_of
+from tutti._data.dbt.profile import namespace_of
+from tutti._data.dbt.program import Dbt
+from tutti._data.dbt.progress import Json
+from tutti._data.dbt.project import is_inside, needs_packages
 from tutti._data.errors import DataError
-from tutti._data.programs import attach, exit_text, find_program, run_program
+from tutti._data.programs import attach
 
-
-@dataclass
-class _Dbt:
-    program: str
-    project: str
-    options: list[str]  # For all commands.
-    env: dict[str, str]
-    last_lines: collections.deque[str] = field(default_factory=lambda: collections.deque(maxlen=30))
-
-    def run(self, *arguments: str) -> int:
-        self.last_lines.clear()
-        # dbt cancels its queries on SIGINT, but has no handler for SIGTERM.
-        return run_program([self.program, *arguments, *self.options], env=self.env, cwd=self.project, stop_signal=signal.SIGINT,
-                           on_line=self.last_lines.append)
-
-    def failure(self, code: int) -> DataError:
-        """Quotes dbt's last log entry, which starts with a time."""
-        entries = re.split(r"^\d\d:\d\d:\d\d +", "\n".join(self.last_lines), flags=re.MULTILINE)
-        return DataError(f"dbt {exit_text(code)}: {' '.join(entries[-1].split())[:1500]}", retryable=True)
+# These compare with an earlier state, so that no match is an ordinary result.
+_STATE_SELECTOR = re.compile(r"(^|[,+@])(state|result|source_status):")
+_FIRST_RUN = {"run_id": 1, "continues": False}
 
 
 def main(params: dict[str, Any]) -> None:
     stop.install()
-    settings = params["dbt"]
-    arguments = _command_arguments(settings)
+    if external_id.is_cancel_run():
+        # Nothing runs elsewhere. The results stay on record for a restart.
+        return external_id.report(external_id.current(), wait=False)
+    settings, restart = params["dbt"], params.get("tutti_restart", _FIRST_RUN)
+    words = arguments.command_arguments(settings)
+    resumes = settings.get("resume", True) and settings["command"] in progress.COMMANDS
     with tempfile.TemporaryDirectory(prefix="tutti-dbt-", ignore_cleanup_errors=True) as scratch:
-        dbt = _configure(settings, scratch)
+        dbt = Dbt(settings, scratch)
+        earlier = progress.load(restart) if resumes else {}
         if is_inside(dbt.project, scratch) and needs_packages(dbt.project) and (code := dbt.run("deps")):
             raise dbt.failure(code)
+        state = os.path.join(scratch, "earlier")
+        finished = _prepare_retry(dbt, settings, earlier, state) if earlier else []
+        if finished:
+            words = ["retry", f"--state={state}", *arguments.retry_arguments(settings)]
+        elif not earlier and _required_selectors(settings) and len(settings["select"].split()) > 1:
+            _check_selectors(settings, dbt.select().unmatched)
+        code = 1
         try:
-            code = dbt.run(*arguments)
+            code = dbt.run(*words, with_vars=not finished or _survives_repr(settings.get("vars")))
         finally:
-            nodes = _publish_results(settings, os.path.join(scratch, "target", "run_results.json"))
-    if code == 0:
-        if not nodes and ("select" in settings or "exclude" in settings):
-            raise DataError("dbt.select and dbt.exclude match no node of the project")
-        return
-    if nodes and (message := run_results.failure_message(nodes)):
-        # The same data would fail the same test again. An error may be a deadlock or a lost connection.
-        raise DataError(message, retryable=any(node.has_failed and node.status != "fail" for node in nodes))
-    raise dbt.failure(code)
+            nodes = _publish(dbt, settings, finished, restart if resumes and code != 0 else None)
+    return _conclude(dbt, settings, nodes, code)
 
 
-def _command_arguments(settings: Mapping[str, Any]) -> list[str]:
-    arguments = [settings["command"]]
-    for name in ("select", "exclude"):
-        if name in settings:
-            selectors = settings[name].split()
-            if not selectors or any(selector.startswith("-") for selector in selectors):
-                raise DataError(f"dbt.{name} must be one or more selectors, such as tag:daily or +orders")
-            arguments += [f"--{name}", *selectors]
-    if "threads" in settings:
-        if settings["threads"] < 1:
-            raise DataError("dbt.threads must be at least 1")
-        arguments.append(f"--threads={settings['threads']}")
-    if settings.get("full_refresh"):
-        if settings["command"] in ("test", "snapshot"):
-            raise DataError(f"dbt.full_refresh does not apply to the command {settings['command']}")
-        arguments.append("--full-refresh")
-    return arguments
+def _required_selectors(settings: Mapping[str, Any]) -> list[str]:
+    selectors = [] if settings.get("allow_empty") else settings.get("select", "").split()
+    return [selector for selector in selectors if not _STATE_SELECTOR.search(selector)]
 
 
-def _configure(settings: Mapping[str, Any], scratch: str) -> _Dbt:
-    program = find_program(settings["program"], "install dbt and its adapter, or set dbt.program")
-    project = prepare_project(settings, scratch)
-    # Attempts that share a project must not share its target directory.
-    env = {"DBT_TARGET_PATH": os.path.join(scratch, "target"), "DBT_LOG_PATH": os.path.join(scratch, "logs"), "DBT_USE_COLORS": "false",
-           "DBT_WRITE_JSON": "true", "PYTHONUNBUFFERED": "1",
-           "DBT_SEND_ANONYMOUS_USAGE_STATS": os.environ.get("DBT_SEND_ANONYMOUS_USAGE_STATS", "false")}
-    options = [f"--project-dir={project}"]
-    if "connection" in settings:
-        env |= write_profile(connection.load(), settings.get("schema"), scratch)
-        options += [f"--profiles-dir={scratch}", f"--profile={PROFILE_NAME}", "--target=default"]
-    if "profiles_dir" in settings:
-        options.append(f"--profiles-dir={os.path.join(project, settings['profiles_dir'])}")
-    if "target" in settings:
-        options.append(f"--target={settings['target']}")
-    if settings.get("vars"):
-        options.append(f"--vars={json.dumps(settings['vars'], ensure_ascii=False)}")
-    return _Dbt(program, project, options, env)
+def _check_selectors(settings: Mapping[str, Any], unmatched: list[str]) -> None:
+    if missing := [selector for selector in _required_selectors(settings) if selector in unmatched]:
+        raise DataError(f"dbt.select: {missing[0]} matches no node of the project. Correct it, or set dbt.allow_empty")
 
 
-def _publish_results(settings: Mapping[str, Any], path: str) -> list[run_results.NodeResult]:
-    nodes = run_results.read_results(path) or []
+def _survives_repr(value: Any) -> bool:
+    """`dbt retry` passes the variables of its command line on as Python literals, and reads those as YAML."""
+    if isinstance(value, (dict, list)):
+        return all(map(_survives_repr, [*value, *value.values()] if isinstance(value, dict) else value))
+    return value is not None and "\\" not in repr(value) and not (isinstance(value, float) and "e" in repr(value))
+
+
+def _prepare_retry(dbt: Dbt, settings: Mapping[str, Any], earlier: Json, directory: str) -> list[Json]:
+    """Returns the earlier results that still count. Without any, the whole selection has to run."""
+    selection = dbt.select()
+    _check_selectors(settings, selection.unmatched)
+    manifest = run_results.read_json(os.path.join(dbt.target_path, "manifest.json"))
+    selected = progress.nodes_to_run(settings["command"], selection.node_ids, manifest)
+    valid = progress.still_valid(earlier, selected, manifest)
+    done = sum(map(run_results.has_succeeded, valid.values()))
+    if not valid or done == len(selected):
+        # If only a hook has failed, `dbt retry` would succeed without running it.
+        print("No node is left for dbt retry to continue with, so the step runs all selected nodes.", flush=True)
+        return []
+    progress.write_state(directory, earlier, valid, selected, dbt.vars_text)
+    print(f"Earlier attempts have finished {done} of {len(selected)} nodes. Continuing with dbt retry.", flush=True)
+    # A microbatch model keeps its finished batches until dbt reports it again.
+    return [result if run_results.has_succeeded(result) or result.get("batch_results") else result | {"status": "skipped"}
+            for result in valid.values()]
+
+
+def _publish(dbt: Dbt, settings: Mapping[str, Any], earlier: list[Json], restart: Mapping[str, Any] | None) -> list[run_results.NodeResult]:
+    """Reports the results of this and of earlier attempts. With `restart`, also stores them for the next one."""
+    name = "sources.json" if settings["command"] == arguments.FRESHNESS else "run_results.json"
+    document = run_results.read_json(path := os.path.join(dbt.target_path, name))
+    results = list({result["unique_id"]: result for result in [*earlier, *document.get("results", ())]}.values())
+    succeeded = [result["unique_id"] for result in results if run_results.has_succeeded(result)]
+    nodes = run_results.nodes_of(results)
     report = run_results.step_report(nodes)
     if "connection" in settings:
         report.data["connection"] = settings["connection"]
+    manifest = run_results.read_json(os.path.join(dbt.target_path, "manifest.json")) if nodes else {}
     if nodes:
-        namespace = namespace_of(connection.load()) if "connection" in settings else None
-        report.data |= read_lineage(os.path.join(os.path.dirname(path), "manifest.json"), run_results.succeeded_ids(path), namespace)
+        report.data |= lineage_of(manifest, succeeded, namespace_of(connection.load()) if "connection" in settings else None)
     report.write()
-    if nodes:
+    if nodes and document:
         attach("dbt results.md", run_results.markdown_table(nodes))
         with open(path, encoding="utf-8") as file:
-            attach("run_results.json", file.read())
+            attach(name, file.read())
+        if restart is not None and manifest and (succeeded or any(result.get("batch_results") for result in results)):
+            progress.save(document, results, manifest, restart)
     return nodes
+
+
+def _conclude(dbt: Dbt, settings: Mapping[str, Any], nodes: list[run_results.NodeResult], code: int) -> None:
+    if code != 0:
+        # The result of an operation has no message.
+        if (message := run_results.failure_message(nodes)) and settings["command"] != arguments.OPERATION:
+            raise DataError(message, retryable=any(node.is_retryable for node in nodes))
+        raise dbt.failure(code)
+    may_be_empty = settings.get("allow_empty") or ("select" in settings and not _required_selectors(settings))
+    if not nodes and arguments.has_selection(settings) and not may_be_empty:
+        raise DataError("the selectors match no node of the project. Correct them, or set dbt.allow_empty")
+    if not nodes and settings["command"] == arguments.FRESHNESS and not may_be_empty:
+        raise DataError("no source of the project has a freshness check")

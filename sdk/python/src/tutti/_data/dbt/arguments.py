@@ -1,0 +1,84 @@
+"""Turns the settings of a step into dbt's command line."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from typing import Any
+
+from tutti._data.errors import DataError
+
+FRESHNESS = "source freshness"
+OPERATION = "run-operation"
+
+# What the step sets itself, and the setting to use instead.
+_RESERVED_FLAGS = {"--select": "select", "-s": "select", "--models": "select", "--model": "select", "-m": "select", "--exclude": "exclude",
+                   "--vars": "vars", "--target": "target", "-t": "target", "--project-dir": "project", "--profiles-dir": "profiles_dir",
+                   "--args": "args", "--threads": "threads", "--full-refresh": "full_refresh", "-f": "full_refresh",
+                   "--target-path": "", "--log-path": "", "--no-write-json": "", "--output": "", "-o": ""}
+_SELECTION_FLAGS = frozenset({"--selector", "--state", "--defer-state", "--resource-type", "--resource-types", "--exclude-resource-type",
+                              "--exclude-resource-types", "--indirect-selection", "--profile"})
+# `dbt retry` reads the other flags from the earlier results.
+_RETRY_FLAGS = frozenset({"--warn-error", "--profile"})
+
+
+def command_arguments(settings: Mapping[str, Any]) -> list[str]:
+    command = settings["command"]
+    for name, commands in (("full_refresh", ("test", "snapshot", FRESHNESS, OPERATION)), ("select", (OPERATION,)), ("exclude", (OPERATION,))):
+        if settings.get(name) and command in commands:
+            raise DataError(f"dbt.{name} does not apply to the command {command}")
+    arguments: list[str] = command.split()
+    if command == OPERATION:
+        if not settings.get("macro") or settings["macro"].startswith("-"):
+            raise DataError("dbt.macro must be the name of a macro")
+        arguments += [settings["macro"], f"--args={json.dumps(settings.get('args', {}), ensure_ascii=False)}"]
+    arguments += _selectors(settings)
+    if "threads" in settings:
+        if settings["threads"] < 1:
+            raise DataError("dbt.threads must be at least 1")
+        arguments.append(f"--threads={settings['threads']}")
+    if settings.get("full_refresh"):
+        arguments.append("--full-refresh")
+    return arguments + [word for _, words in _flags(settings) for word in words]
+
+
+def selection_arguments(settings: Mapping[str, Any]) -> list[str]:
+    """Those that `dbt list` needs to select the same nodes."""
+    return _selectors(settings) + [word for name, words in _flags(settings) if name in _SELECTION_FLAGS for word in words]
+
+
+def retry_arguments(settings: Mapping[str, Any]) -> list[str]:
+    return [word for name, words in _flags(settings) if name in _RETRY_FLAGS for word in words]
+
+
+def has_selection(settings: Mapping[str, Any]) -> bool:
+    return "select" in settings or "exclude" in settings or any(name == "--selector" for name, _ in _flags(settings))
+
+
+def _selectors(settings: Mapping[str, Any]) -> list[str]:
+    arguments = []
+    for name in ("select", "exclude"):
+        if name in settings:
+            selectors = settings[name].split()
+            if not selectors or any(selector.startswith("-") for selector in selectors):
+                raise DataError(f"dbt.{name} must be one or more selectors, such as tag:daily or +orders")
+            arguments += [f"--{name}", *selectors]
+    return arguments
+
+
+def _flags(settings: Mapping[str, Any]) -> list[tuple[str, list[str]]]:
+    """The name of each flag, and its arguments including itself."""
+    flags: list[tuple[str, list[str]]] = []
+    for word in settings.get("flags", ()):
+        name = word.partition("=")[0] if word.startswith("--") else word[:2]
+        if word.startswith("-"):
+            if name in _RESERVED_FLAGS or (name == "--profile" and "connection" in settings):
+                advice = f"use dbt.{_RESERVED_FLAGS[name]}" if _RESERVED_FLAGS.get(name) else "the step sets it"
+                raise DataError(f"dbt.flags must not contain {name}; {advice}")
+            if " " in name:
+                raise DataError(f"dbt.flags has {word!r}; write a flag and its value as two items, or join them with =")
+            flags.append((name, []))
+        elif not flags:
+            raise DataError(f"dbt.flags must start with a flag such as --fail-fast, but starts with {word!r}")
+        flags[-1][1].append(word)
+    return flags

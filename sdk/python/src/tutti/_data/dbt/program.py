@@ -1,0 +1,99 @@
+"""Runs the dbt program on a project."""
+
+from __future__ import annotations
+
+import collections
+import json
+import os
+import re
+import signal
+import sys
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+from tutti._data import connection
+from tutti._data.dbt import arguments
+from tutti._data.dbt.profile import DEFAULT_TARGET, PROFILE_NAME, write_profile
+from tutti._data.dbt.project import prepare_project
+from tutti._data.errors import DataError
+from tutti._data.programs import exit_text, find_program, run_program
+
+_MESSAGE_CHARACTERS_MAX = 1500
+
+
+class Selection(NamedTuple):
+    node_ids: list[str]
+    unmatched: list[str]  # the selectors that match no node
+
+
+class Dbt:
+    def __init__(self, settings: Mapping[str, Any], scratch: str) -> None:
+        self._settings = settings
+        self._program = find_program(settings["program"], "install dbt and its adapter, or set dbt.program")
+        self.project = prepare_project(settings, scratch)
+        # Attempts that share a project must not share its target directory.
+        self.target_path = os.path.join(scratch, "target")
+        self._env = {"DBT_TARGET_PATH": self.target_path, "DBT_LOG_PATH": os.path.join(scratch, "logs"), "DBT_USE_COLORS": "false",
+                     "DBT_WRITE_JSON": "true", "PYTHONUNBUFFERED": "1",
+                     "DBT_SEND_ANONYMOUS_USAGE_STATS": os.environ.get("DBT_SEND_ANONYMOUS_USAGE_STATS", "false")}
+        self._options = [f"--project-dir={self.project}"]
+        self._last_lines: collections.deque[str] = collections.deque(maxlen=30)
+        target = settings.get("target")
+        if "connection" in settings:
+            if target is None:
+                target = DEFAULT_TARGET
+                print(f"warning: dbt's target is named {target}. A project that tests target.name may build as in development; set "
+                      "dbt.target, for example to prod", file=sys.stderr, flush=True)
+            if not re.fullmatch(r"[\w.-]+", target):
+                raise DataError("dbt.target must be a name such as prod")
+            self._env |= write_profile(connection.load(), settings.get("schema"), target, scratch)
+            self._options += [f"--profiles-dir={scratch}", f"--profile={PROFILE_NAME}"]
+        if "profiles_dir" in settings:
+            self._options.append(f"--profiles-dir={os.path.join(self.project, settings['profiles_dir'])}")
+        if target is not None:
+            self._options.append(f"--target={target}")
+        self.vars_text = json.dumps(settings["vars"], ensure_ascii=False) if settings.get("vars") else ""
+
+    def run(self, *words: str, echo: bool = True, lines: list[str] | None = None, with_vars: bool = True) -> int:
+        self._last_lines.clear()
+        variables = [f"--vars={self.vars_text}"] if self.vars_text and with_vars else []
+        # dbt cancels its queries on SIGINT, but has no handler for SIGTERM.
+        return run_program([self._program, *words, *self._options, *variables], env=self._env, cwd=self.project, stop_signal=signal.SIGINT,
+                           on_line=(self._last_lines if lines is None else lines).append, echo=echo)
+
+    def failure(self, code: int) -> DataError:
+        """Quotes dbt's last log entry, which starts with a time."""
+        return _failure(code, re.split(r"^\d\d:\d\d:\d\d +", "\n".join(self._last_lines), flags=re.MULTILINE)[-1])
+
+    def select(self) -> Selection:
+        """Runs no node, and leaves `manifest.json` in the target directory."""
+        lines: list[str] = []
+        code = self.run("list", *arguments.selection_arguments(self._settings), "--output=json", "--output-keys=unique_id", "--log-format=json",
+                        "--log-level=info", "--no-quiet", echo=False, lines=lines)
+        selection = Selection([], [])
+        message = ""
+        for line in lines:
+            event = _json_object(line)
+            info, data = event.get("info", {}), event.get("data", {})
+            if node_id := (event | _json_object(data.get("msg", ""))).get("unique_id"):
+                selection.node_ids.append(node_id)
+            elif info.get("name") == "NoNodesForSelectionCriteria":
+                selection.unmatched.append(data["spec_raw"])
+            elif code:
+                message = info.get("msg", line)
+                print(message, flush=True)
+        if code:
+            raise _failure(code, message)
+        return selection
+
+
+def _failure(code: int, message: str) -> DataError:
+    return DataError(f"dbt {exit_text(code)}: {' '.join(message.split())[:_MESSAGE_CHARACTERS_MAX]}", retryable=True)
+
+
+def _json_object(text: str) -> dict[str, Any]:
+    try:
+        parsed = json.loads(text)
+    except ValueError:
+        return {}
+    return parsed if isinstance(parsed, dict) else {}

@@ -1,0 +1,105 @@
+"""Keeps the results of a failed attempt in the blob store, so that the next attempt can continue on any node.
+
+The step's external ID names the blob and the run that stored it. The blob is `run_results.json` without messages and SQL, which may contain
+secrets, and with a fingerprint of the code of each node.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+from collections.abc import Mapping
+from typing import Any
+
+from tutti._data import external_id
+from tutti._data.dbt.run_results import has_succeeded, read_json
+from tutti._data.errors import DataError
+from tutti._runtime.server import StepServer
+from tutti.errors import TuttiError
+
+Json = dict[str, Any]
+
+# The types of the nodes that each command runs.
+COMMANDS = {"run": ("model",), "seed": ("seed",), "snapshot": ("snapshot",), "test": ("test", "unit_test"),
+            "build": ("model", "seed", "snapshot", "test", "unit_test", "function")}
+_KEPT_FIELDS = ("unique_id", "status", "execution_time", "relation_name", "batch_results")
+_EMPTY_RESULT = {"timing": [], "thread_id": "main", "execution_time": 0, "adapter_response": {}, "message": None, "failures": None,
+                 "compiled": None, "compiled_code": None, "relation_name": None}
+
+
+def load(restart: Mapping[str, Any]) -> Json:
+    """Empty if the step starts over. `restart` is the param `tutti_restart`."""
+    if not external_id.current():
+        return {}
+    try:
+        record = json.loads(external_id.current())
+    except ValueError:  # The server has masked a part that looks like a secret.
+        record = {"run_id": -1}
+    if not 0 <= restart["run_id"] - record["run_id"] <= restart["continues"]:
+        print("Upstream steps may have run again, so the step runs all selected nodes.", flush=True)
+        external_id.close()
+        return {}
+    external_id.report(json.dumps(record | {"run_id": restart["run_id"]}), wait=False)
+    try:
+        return read_json(StepServer().get(record["blob"]))
+    except (TuttiError, OSError) as error:
+        raise DataError(f"cannot read the results of the earlier attempt: {error}. To run all selected nodes, restart from the beginning",
+                        platform=True) from None
+
+
+def save(document: Json, results: list[Json], manifest: Json, restart: Mapping[str, Any]) -> None:
+    """`document` is dbt's latest `run_results.json`. `results` also has what earlier attempts have finished."""
+    kept = [{name: result.get(name) for name in _KEPT_FIELDS} | {"fingerprint": _fingerprint(result["unique_id"], manifest)} for result in results]
+    server = StepServer()
+    try:
+        with open(path := server.new_path("progress"), "w", encoding="utf-8") as file:
+            json.dump({"metadata": document["metadata"] | {"env": {}}, "args": document["args"] | {"vars": {}}, "results": kept}, file)
+        external_id.report(json.dumps({"run_id": restart["run_id"], "blob": server.put(path)}), wait=False)
+    except (TuttiError, OSError) as error:
+        print(f"warning: cannot store dbt's results, so a retry repeats the nodes that this attempt has finished: {error}", flush=True)
+
+
+def still_valid(earlier: Json, selected: list[str], manifest: Json) -> dict[str, Json]:
+    """The earlier results of the selected nodes, by ID. Left out are nodes whose code has changed since, and all that depend on them."""
+    pending = [result["unique_id"] for result in earlier["results"] if result["fingerprint"] != _fingerprint(result["unique_id"], manifest)]
+    outdated = set(pending)
+    while pending:
+        children = set(manifest.get("child_map", {}).get(pending.pop(), ())) - outdated
+        outdated |= children
+        pending += children
+    valid = set(selected) - outdated
+    return {result["unique_id"]: result for result in earlier["results"] if result["unique_id"] in valid}
+
+
+def nodes_to_run(command: str, selected: list[str], manifest: Json) -> list[str]:
+    def is_ephemeral(node_id: str) -> bool:
+        return bool(manifest["nodes"].get(node_id, {}).get("config", {}).get("materialized") == "ephemeral")
+
+    return [node_id for node_id in selected if node_id.partition(".")[0] in COMMANDS[command] and not is_ephemeral(node_id)]
+
+
+def write_state(directory: str, earlier: Json, valid: dict[str, Json], selected: list[str], vars_text: str) -> None:
+    """What `dbt retry` reads. dbt reports no result for nodes that a stop kept from running, so they are added as skipped."""
+    results = []
+    for node_id in selected:
+        result = valid.get(node_id, {"unique_id": node_id, "status": "skipped"})
+        if not has_succeeded(result):
+            results.append(_EMPTY_RESULT | {name: result[name] for name in _KEPT_FIELDS if result.get(name) is not None})
+    os.makedirs(directory)
+    with open(os.path.join(directory, "run_results.json"), "w", encoding="utf-8") as file:
+        json.dump({"metadata": earlier["metadata"], "args": earlier["args"] | {"vars": vars_text or {}}, "results": results, "elapsed_time": 0}, file)
+
+
+def _fingerprint(node_id: str, manifest: Json) -> str:
+    """Of the node's file, its configuration, and the macros and ephemeral models that become part of its SQL."""
+    parts: dict[str, Any] = {}
+    pending = [node_id]
+    while pending:
+        if (key := pending.pop()) in parts:
+            continue
+        node: Json = next((manifest[group][key] for group in ("nodes", "macros", "unit_tests") if key in manifest.get(group, {})), {})
+        if key == node_id or key.startswith("macro.") or node.get("config", {}).get("materialized") == "ephemeral":
+            parts[key] = [node.get(name) for name in ("checksum", "unrendered_config", "macro_sql", "relation_name")]
+            pending += [*node.get("depends_on", {}).get("macros", ()), *node.get("depends_on", {}).get("nodes", ())]
+    return hashlib.sha256(json.dumps(parts, sort_keys=True).encode()).hexdigest()[:16]
