@@ -44,6 +44,8 @@ constexpr auto container_patience = 10s;
 constexpr auto memory_kill_patience = 5s;
 /// For a warm parent to kill and reap what a job has left. After that it is killed with them.
 constexpr auto warm_cleanup_timeout = 500ms;
+/// At a shutdown, SIGTERM may reach the job a moment before it reaches this process.
+constexpr auto shutdown_signal_timeout = 500ms;
 constexpr std::int64_t result_writes_min = 60;
 constexpr std::size_t read_bytes = 64 << 10;
 constexpr auto start_report_delay = 20ms;
@@ -221,11 +223,33 @@ int supervisor::wait_ms() const {
 void supervisor::take_signals() {
   signalfd_siginfo info{};
   while (::read(signals_, &info, sizeof info) == sizeof info)
-    if (info.ssi_signo != SIGCHLD) {
-      spent_ = true;
-      terminate(-1, "the supervisor was told to stop");
-    }
+    if (info.ssi_signo != SIGCHLD)
+      interrupt();
   reap();
+}
+
+/// A job that handles the signal may exit with 0 although its work is incomplete. It may have done
+/// so already, because the order in which the processes get their signals is unknown.
+void supervisor::interrupt() {
+  spent_ = true;
+  interrupted_ = interrupted_ || !result_.terminated;
+  terminate(-1, "");
+}
+
+void supervisor::take_late_signals() {
+  constexpr int shell_signal_offset = 128;
+  const auto got_sigterm = result_.signal == SIGTERM
+                           || result_.exit_code == shell_signal_offset + SIGTERM;
+  const auto deadline = clock::now() + (got_sigterm ? shutdown_signal_timeout : 0ms);
+  while (!interrupted_ && !result_.terminated) {
+    signalfd_siginfo info{};
+    while (::read(signals_, &info, sizeof info) == sizeof info)
+      if (info.ssi_signo != SIGCHLD)
+        spent_ = interrupted_ = true;
+    if (clock::now() >= deadline)
+      return;
+    std::this_thread::sleep_for(kill_interval);
+  }
 }
 
 void supervisor::reap() {
@@ -259,6 +283,8 @@ void supervisor::take_wait_status(int how) {
 void supervisor::take_warm_report() {
   warm_.receive();
   const auto& report = warm_.report();
+  if (report.signalled && !result_.terminated)
+    interrupt();
   if (!report.failure.empty())
     kill_at_ = clock::now();
   if (report.wait_status && !first_ended_) {
@@ -294,10 +320,13 @@ void supervisor::obey(const daemon_words& said) {
 }
 
 void supervisor::watch_external_id() {
-  if (const auto due = external_id_.poll(clock::now()); !due)
+  if (const auto due = external_id_.poll(clock::now()); !due) {
+    const auto was_running = !first_ended_ && !result_.terminated;
+    broke_contract_ = broke_contract_ || was_running;
     terminate(-1, due.error().message);
-  else if (*due)
+  } else if (*due) {
     report_start();
+  }
 }
 
 void supervisor::stay_reachable() {
@@ -415,6 +444,9 @@ void supervisor::complete_result() {
     complete_warm_result();
   else if (order_.sandbox)
     take_init_report();
+  take_late_signals();
+  if (broke_contract_ && result_.exit_code == 0 && result_.signal == 0)
+    result_.exit_code = 1;
   const bool failed = result_.exit_code != 0 || result_.signal != 0;
   if (failed && !result_.terminated && result_.message.empty())
     result_.message = err_end_.text();
@@ -432,8 +464,11 @@ void supervisor::complete_result() {
   if (!first_ended_)
     result_.end_time = now_ms();
   // It is not the job's fault, and in a cluster others may take it for lost already.
-  if (out_of_touch_)
+  if (out_of_touch_ || interrupted_)
     result_.how = job_result::outcome::lost;
+  if (interrupted_)
+    result_.message = "The process was told to stop by a signal from outside Tutti, for example at "
+                      "a shutdown of its machine";
 }
 
 void supervisor::take_init_report() {

@@ -50,6 +50,7 @@ private:
   void wait_for_something();
   int wait_ms() const;
   void take_signals();
+  void interrupt();
   void reap();
   void on_first_process_ended();
   void take_wait_status(int how);
@@ -70,6 +71,7 @@ private:
 
   // -- at the end -----------------------------------------------------------------------
   void complete_result();
+  void take_late_signals();
   void take_init_report();
   void complete_warm_result();
   std::string report() const;
@@ -100,6 +102,10 @@ private:
   std::optional<time_point> killing_since_{};
   std::optional<time_point> alone_since_{};
   bool out_of_touch_ = false;
+  /// A signal that the daemon did not order has stopped the job, whose result is then worthless.
+  bool interrupted_ = false;
+  /// The job was terminated for a fault of its own, so it fails even if it exits with 0.
+  bool broke_contract_ = false;
   /// Until then the kernel may yet kill a process after an alarm for memory.
   time_point memory_kill_by_{};
   /// This process was told to stop, or has children that it could not kill.

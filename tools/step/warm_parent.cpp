@@ -186,6 +186,8 @@ void warm_parent::take_packet(const std::string& packet) {
     if (!passed)
       report_.failure = passed.error().message;
   }
+  if (kind == "sigterm")
+    report_.signalled = true;
   if (kind == "ended" || kind == "idle")
     words >> report_.wait_status.emplace();
   if (std::int32_t rss_kb = 0; kind == "idle" && words >> report_.cpu_us >> rss_kb) {

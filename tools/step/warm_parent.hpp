@@ -16,6 +16,8 @@ struct warm_report {
   std::string failure{};
   /// Of the job's main process, as `wait` gives it.
   std::optional<int> wait_status{};
+  /// The parent has received SIGTERM.
+  bool signalled = false;
   /// No process of the job is left, and the two values below are set.
   bool idle = false;
   std::int64_t cpu_us = 0;

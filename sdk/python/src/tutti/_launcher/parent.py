@@ -4,6 +4,7 @@ Standard input is a packet socket to the supervisor (tools/step/warm_parent.hpp)
 
     to the supervisor   ready                       the imports are done
     to the parent       job, or graceful-job        with descriptors: the job's description, and usually its stdout and stderr
+    to the supervisor   sigterm                     the parent has received SIGTERM while a job runs
     to the supervisor   ended STATUS                the job's main process has ended, but others are left
     to the supervisor   idle STATUS CPU_US RSS_KB   all processes of the job have ended
 
@@ -114,6 +115,8 @@ class _Parent:
         if self._pid == 0:
             os._exit(128 + number)
         self._is_stopping = True
+        with contextlib.suppress(OSError):
+            self._channel.send(b"sigterm")
         if self._forwards_stop:
             with contextlib.suppress(OSError):
                 os.kill(self._pid, number)
