@@ -179,3 +179,15 @@ def test_a_process_that_outlives_its_node_keeps_its_slot(start_node, tmp_path):
     assert not (tmp_path / "crowded").exists()
     for name in names:
         eventually(lambda name=name: node.get(f"/workflows/{name}/instances/1/runs/1/status")["status"] == "SUCCEEDED")
+
+
+def test_a_step_that_prints_its_environment_keeps_its_outputs(node):
+    dumps = f"env; export -p; set; bash -c 'declare -p'; {sys.executable} -c 'import os; print(os.environ)'"
+    outputs = """echo $$MAESTRO_OUTPUT_START '{"n": 5}' $$MAESTRO_OUTPUT_END"""
+    node.run(workflow("env", bare=dumps, a=f"{dumps}; {outputs}; {dumps}", b="test ${n@a} = 5"))
+
+
+def test_a_step_that_is_terminated_for_an_invalid_external_id_cannot_succeed(node):
+    script = "trap 'exit 0' TERM; printf 'a\\tb\\n' > $$TUTTI_EXTERNAL_ID_FILE; sleep 600 & wait"
+    node.run(workflow("invalid_id", a=script), code=1)
+    assert "TUTTI_EXTERNAL_ID_FILE must contain" in json.dumps(node.get(attempt("invalid_id"))["timeline"])

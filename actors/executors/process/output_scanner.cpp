@@ -1,6 +1,7 @@
 #include "actors/executors/process/output_scanner.hpp"
 
 #include <algorithm>
+#include <cctype>
 
 namespace tutti::worker {
 
@@ -13,6 +14,27 @@ constexpr std::size_t bytes_per_char = 4;
 /// Whether `text`, which is all there is so far, may still become a token.
 bool may_become_token(std::string_view text) {
   return output_start_token.starts_with(text) || output_end_token.starts_with(text);
+}
+
+/// A step that prints its environment prints each token after the name of its variable, as in
+/// `NAME=TOKEN` or `'NAME': 'TOKEN'`. Returns the length of such a pair at the start of `text`, 0
+/// if there is none, and nothing if that depends on what follows.
+std::optional<std::size_t> printed_variable_size(std::string_view text) {
+  constexpr std::size_t separator_bytes_max = 64;
+  for (const auto token : {output_start_token, output_end_token}) {
+    const auto name = token.substr(0, token.rfind('_'));
+    if (!text.starts_with(name))
+      continue;
+    auto at = name.size();
+    while (at < text.size() && at < name.size() + separator_bytes_max && text[at] != '\n'
+           && text[at] != '_' && std::isalnum(static_cast<unsigned char>(text[at])) == 0)
+      ++at;
+    if (text.substr(at).starts_with(token))
+      return at + token.size();
+    if (token.starts_with(text.substr(at)))
+      return std::nullopt;
+  }
+  return 0;
 }
 
 /// Length of the longest end of `text` that may begin a token.
@@ -49,11 +71,14 @@ void output_scanner::feed(std::string_view bytes) {
     } else if (bytes.starts_with(output_end_token)) {
       end();
       bytes.remove_prefix(output_end_token.size());
-    } else if (may_become_token(bytes)) {
-      break;
+    } else if (const auto variable = printed_variable_size(bytes);
+               variable && !may_become_token(bytes)) {
+      const auto plain = bytes.substr(0, std::max(*variable, prefix.size()));
+      take(plain);
+      bytes.remove_prefix(plain.size());
     } else {
-      take(prefix);
-      bytes.remove_prefix(prefix.size());
+      carry_ = bytes;
+      return;
     }
   }
   const auto open = open_end(bytes);

@@ -73,3 +73,24 @@ TEST_CASE("a new start token forgives an output that was too large") {
   const auto scanner = scan(start + std::string(10'000, 'x') + stop + start + "small" + stop, 64);
   CHECK(scanner.text() == "small");
 }
+
+TEST_CASE("a token that follows the name of its variable is ordinary text") {
+  for (const std::string separator : {"=", "='", "=\"", "': '", " ", "\t => "}) {
+    const auto variables = "MAESTRO_OUTPUT_START" + separator + start + "\nMAESTRO_OUTPUT_END"
+                           + separator + stop + "\n";
+    const auto text = variables + start + "good" + stop + variables;
+    for (std::size_t piece = 1; piece <= text.size(); ++piece) {
+      CAPTURE(separator);
+      CAPTURE(piece);
+      CHECK_FALSE(scan(variables, piece).text());
+      CHECK(scan(text, piece).text() == "good");
+      CHECK(scan(start + variables + stop, piece, 200).text() == variables);
+    }
+  }
+}
+
+TEST_CASE("the name of a variable on another line does not hide a token") {
+  const auto text = "MAESTRO_OUTPUT_START\n" + start + "MAESTRO_OUTPUT_START " + stop;
+  for (std::size_t piece = 1; piece <= text.size(); ++piece)
+    CHECK(scan(text, piece).text() == "MAESTRO_OUTPUT_START ");
+}
