@@ -154,6 +154,15 @@ def test_attachments_are_kept_after_a_failure_masked_and_never_served_as_pages(n
     assert node.call("GET", files["a/plot.PNG"]["image_url"], base="").headers["Content-Type"] == "image/png"
 
 
+def test_the_names_of_attachments_are_masked(node):
+    set_secret(node, "name-key", "hunter2-hunter2")
+    script = """cd "$TUTTI_ATTACHMENTS"; echo "a $KEY" > "$KEY.md"; echo b > '***.md'; echo c > "$KEY.png"; mkdir "dir-$KEY" """
+    run = Run(node, job(script, secrets={"KEY": {"secret": "name-key"}})).succeeded()
+    assert sorted(run.files()) == ["a/***.md", "a/***.png", "a/2-***.md"]
+    assert run.download("a/2-***.md").body == b"a ***\n"
+    assert "hunter2" not in run.timeline()
+
+
 def test_a_stopped_step_keeps_its_attachments(node):
     run = Run(node, job('echo early > "$TUTTI_ATTACHMENTS/note.md"; echo ready; sleep 600'))
     eventually(lambda: "ready" in run.log())

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
+#include <optional>
 
 namespace tutti::worker {
 
@@ -41,6 +42,23 @@ bool replace_with_masked(int directory, const std::string& name, masker secrets)
   return false;
 }
 
+/// Returns the new name, or nothing if the name has a secret and cannot be changed.
+std::optional<std::string> mask_attachment_name(int directory, const std::string& name,
+                                                const masker& secrets) {
+  const auto masked = secrets.mask(name);
+  if (masked == name)
+    return name;
+  for (auto number = 1;; ++number) {
+    auto candidate = number == 1 ? masked : std::to_string(number) + "-" + masked;
+    if (struct stat info = {};
+        ::fstatat(directory, candidate.c_str(), &info, AT_SYMLINK_NOFOLLOW) == 0)
+      continue;
+    if (::renameat(directory, name.c_str(), directory, candidate.c_str()) != 0)
+      return std::nullopt;
+    return candidate;
+  }
+}
+
 } // namespace
 
 result<std::vector<std::string>> attachment_names(int directory) {
@@ -69,12 +87,16 @@ void mask_attachments(int run_folder, const masker& secrets) {
   const auto names = attachment_names(directory.get());
   if (!names)
     return;
-  for (const auto& name : *names)
+  for (const auto& original : *names) {
+    const auto masked = mask_attachment_name(directory.get(), original, secrets);
+    const auto& name = masked ? *masked : original;
     if (struct stat info = {};
-        ::fstatat(directory.get(), name.c_str(), &info, AT_SYMLINK_NOFOLLOW) == 0
-        && S_ISREG(info.st_mode) && !is_raster_image(name)
-        && !replace_with_masked(directory.get(), name, secrets))
+        !masked
+        || (::fstatat(directory.get(), name.c_str(), &info, AT_SYMLINK_NOFOLLOW) == 0
+            && S_ISREG(info.st_mode) && !is_raster_image(original)
+            && !replace_with_masked(directory.get(), name, secrets)))
       ::unlinkat(directory.get(), name.c_str(), 0);
+  }
 }
 
 } // namespace tutti::worker
