@@ -108,8 +108,9 @@ void unblock_signals() {
   ::sigprocmask(SIG_SETMASK, &none, nullptr);
 }
 
-[[noreturn]] void become_job(const worker::step_order& order, char* const* argv, char** env,
-                             pid_t parent, const start_hook& prepare) {
+[[noreturn]] void become_job(const worker::step_order& order, char* const* argv,
+                             char* const* fallback_argv, char** env, pid_t parent,
+                             const start_hook& prepare) {
   ::setsid();
   if (::prctl(PR_SET_PDEATHSIG, SIGKILL) != 0)
     fail("cannot bind the job to its supervisor");
@@ -133,6 +134,10 @@ void unblock_signals() {
   // The program is looked up with the job's PATH.
   ::environ = env;
   ::execvp(argv[0], argv);
+  if (const auto failure = errno; fallback_argv[0] && ::access(argv[0], F_OK) != 0)
+    ::execvp(fallback_argv[0], fallback_argv);
+  else
+    errno = failure;
   fail("cannot run the program", is_path_error(errno));
 }
 
@@ -188,13 +193,14 @@ result<pid_t> start_program(const worker::step_order& order, const start_hook& p
   if (!failure)
     return failure.error();
   const auto argv = pointers(order.argv);
+  const auto fallback_argv = pointers(order.fallback_argv);
   auto env = pointers(order.env);
   const auto self = ::getpid();
   auto* const own_env = ::environ;
   const auto pid = spawn([&] {
     if (::dup3(failure->write.get(), failure_fd, O_CLOEXEC) < 0)
       ::_exit(127);
-    become_job(order, argv.data(), env.data(), self, prepare);
+    become_job(order, argv.data(), fallback_argv.data(), env.data(), self, prepare);
   });
   ::environ = own_env;
   if (pid < 0)

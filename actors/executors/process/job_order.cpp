@@ -1,6 +1,7 @@
 #include "actors/executors/process/job_order.hpp"
 
 #include "actors/executors/process/output_scanner.hpp"
+#include "runtime/base/command_words.hpp"
 #include "runtime/base/failure_reasons.hpp"
 
 #include <algorithm>
@@ -151,13 +152,23 @@ std::vector<std::string> interpreter_of(const job_spec& spec) {
   return words;
 }
 
-std::vector<std::string> command_line(const job_spec& spec, const std::string& folder) {
-  if (spec.script.empty())
-    return spec.argv;
-  auto argv = interpreter_of(spec);
+std::vector<std::string> with_script(std::vector<std::string> argv, const job_spec& spec,
+                                     const std::string& folder) {
   argv.push_back(folder + "/" + file_name::script);
   argv.insert(argv.end(), spec.argv.begin(), spec.argv.end());
   return argv;
+}
+
+std::vector<std::string> command_line(const job_spec& spec, const std::string& folder) {
+  return spec.script.empty() ? spec.argv : with_script(interpreter_of(spec), spec, folder);
+}
+
+/// An interpreter with spaces is a path if that file exists, and else a program with options.
+std::vector<std::string> fallback_command_line(const job_spec& spec, const std::string& folder) {
+  auto words = command_words(spec.interpreter);
+  if (spec.script.empty() || words.empty() || words.front() == spec.interpreter)
+    return {};
+  return with_script(std::move(words), spec, folder);
 }
 
 } // namespace
@@ -215,20 +226,22 @@ status write_job(const job_spec& spec, const runner_options& options, const run_
     if (auto written = put(file_name::script, script_text(spec)); !written)
       return written;
   const auto path = spec.sandbox ? sandbox_folder : options.runs_dir + "/" + spec.step_uuid;
-  return put(file_name::spec, encode(step_order{.step_uuid = spec.step_uuid,
-                                                .argv = command_line(spec, path),
-                                                .env = environment(spec, options, path),
-                                                .working_dir = working_dir_of(spec, path),
-                                                .grace_ms = spec.grace_ms,
-                                                .limits = spec.limits,
-                                                .time = now_ms(),
-                                                .boot_id = options.boot_id,
-                                                .reused_folder = use == folder_use::reused,
-                                                .sandbox = plan_with_defaults(spec, options, path),
-                                                .has_secrets = !spec.secrets.empty(),
-                                                .reserved_memory_mb = spec.reserved_memory_mb,
-                                                .warm = spec.warm,
-                                                .file_plan = spec.file_plan}));
+  return put(file_name::spec,
+             encode(step_order{.step_uuid = spec.step_uuid,
+                               .argv = command_line(spec, path),
+                               .env = environment(spec, options, path),
+                               .working_dir = working_dir_of(spec, path),
+                               .grace_ms = spec.grace_ms,
+                               .limits = spec.limits,
+                               .time = now_ms(),
+                               .boot_id = options.boot_id,
+                               .reused_folder = use == folder_use::reused,
+                               .sandbox = plan_with_defaults(spec, options, path),
+                               .has_secrets = !spec.secrets.empty(),
+                               .reserved_memory_mb = spec.reserved_memory_mb,
+                               .warm = spec.warm,
+                               .file_plan = spec.file_plan,
+                               .fallback_argv = fallback_command_line(spec, path)}));
 }
 
 result<bool> is_unstarted(const run_folder& folder, const std::string& step_uuid,

@@ -229,6 +229,8 @@ std::string encode(const step_order& order) {
     object["sandbox"] = encode_plan(*order.sandbox);
   if (!order.file_plan.empty())
     object["file_plan"] = order.file_plan;
+  if (!order.fallback_argv.empty())
+    object["fallback_argv"] = array_of(order.fallback_argv);
   if (order.has_secrets)
     object["has_secrets"] = true;
   if (order.reserved_memory_mb != 0)
@@ -246,6 +248,7 @@ result<step_order> decode_order(std::string_view text) {
   step_order order;
   order.step_uuid = text_of(*object, "step_uuid");
   order.argv = texts_of(*object, "argv");
+  order.fallback_argv = texts_of(*object, "fallback_argv");
   order.env = texts_of(*object, "env");
   order.working_dir = text_of(*object, "working_dir");
   order.grace_ms = int_of(*object, "grace_ms", 0);

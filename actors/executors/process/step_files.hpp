@@ -34,6 +34,9 @@ struct step_order {
   std::optional<warm_start> warm{};
   /// For a later daemon; see `job_spec`.
   std::string file_plan{};
+  /// Replaces `argv` if its program does not exist. Only the job's own process can tell, because a
+  /// sandbox or a container has other files than the host.
+  std::vector<std::string> fallback_argv{};
 };
 
 /// Where the job finds its secret files. It is in memory.

@@ -1,5 +1,6 @@
 #include "runtime/model/defaults/step_defaults.hpp"
 
+#include "runtime/base/command_words.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
 #include "runtime/model/json.hpp"
@@ -82,10 +83,7 @@ const std::string* literal_string(const param* x) {
 
 void apply_default_shell(const std::string& shell, param_map& params) {
   if (const auto* line = literal_string(params.find("command"))) {
-    std::vector<std::string> arguments;
-    for (auto rest = trimmed(shell); !rest.empty();
-         rest = trimmed(rest.substr(arguments.back().size())))
-      arguments.emplace_back(rest.substr(0, rest.find_first_of(" \t")));
+    auto arguments = command_words(shell);
     arguments.insert(arguments.end(), {"-c", *line});
     auto& command = *params.find("command");
     command.type = param_type::string_array;

@@ -36,7 +36,7 @@ descriptor describe() {
         .help = "A string for `/bin/sh -c`, or a list of the program and its arguments",
         .in_form = false},
        {.name = "interpreter",
-        .help = "The program that runs the script. Default: the program in the script's `#!` "
+        .help = "The program that runs the script, with any options. Default: the script's `#!` "
                 "line, or `/bin/sh`",
         .in_form = false}},
     .validate = validate,
