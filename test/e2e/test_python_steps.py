@@ -118,6 +118,24 @@ def test_jobs_of_a_workflow_share_a_parent_and_look_like_cold_jobs(server, call)
     assert Run(server, call("echo", args, preload)).shown()["parent"] != first["parent"]
 
 
+REMEMBERS = "import os\nDIRECTORY = os.getcwd()\nREAL_DIRECTORY = os.readlink('/proc/self/cwd')\nopen('litter', 'w').close()\n"
+
+
+@MODES
+def test_a_parent_does_not_import_in_the_directory_of_an_attempt(server, call, code):
+    (code / "remembers.py").write_text(REMEMBERS)
+    step = call("use_imported_directory", python={"preload": ["remembers"]})
+    run = Run(server, step, step).wait()
+    assert run.shown(0) == run.shown(1)
+    assert (run.shown(0)["files"], run.shown(0)["imported_in_attempt"]) == (["file"], False)
+
+
+def test_a_parent_imports_in_the_directory_that_the_step_has_chosen(node, call, code, tmp_path):
+    (code / "remembers.py").write_text(REMEMBERS)
+    run = Run(node, call("use_imported_directory", python={"preload": ["remembers"]}, working_dir=str(tmp_path)))
+    assert (run.shown()["files"], run.shown()["imported_in_attempt"]) == (["file", "litter"], True)
+
+
 def test_a_step_with_other_variables_gets_another_parent(node, call):
     changed = call("echo")
     changed["env"] |= {"OMP_NUM_THREADS": "1"}

@@ -129,3 +129,10 @@ def wait(until="/nowhere", stray=""):
 
 def allocate(megabytes):
     show(size=len(b"x" * (megabytes << 20)))
+
+
+def use_imported_directory():
+    import remembers
+
+    pathlib.Path(remembers.DIRECTORY, "file").touch()
+    show(files=sorted(os.listdir(".")), imported_in_attempt=os.path.realpath(".") == remembers.REAL_DIRECTORY)

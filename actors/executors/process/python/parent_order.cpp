@@ -33,6 +33,9 @@ step_order parent_order(const step_order& job, const job_secrets& secrets) {
                                  *job.warm, secrets))
       parent.env.push_back(variable);
   }
+  // The path that imports get as the working directory; see _launcher/preload.py.
+  if (std::ranges::count(job.env, "TUTTI_WORK_DIR=" + job.working_dir) != 0)
+    parent.env.push_back("TUTTI_PRELOAD_CWD=" + (job.sandbox ? job.working_dir : "/proc/self/cwd"));
   return parent;
 }
 

@@ -84,7 +84,7 @@ class Template:
             _libc.syscall(int(keyctl), _KEYCTL_JOIN_SESSION_KEYRING, 0)
         self._set_variables(variables)
         os.chdir(directory)
-        # Python has resolved a relative PYTHONPATH against the directory of the first job.
+        # Python has resolved a relative PYTHONPATH against the directory of the imports.
         for index, entry in self._relative_paths.items():
             sys.path_importer_cache.pop(sys.path[index], None)
             sys.path[index] = os.path.abspath(entry)

@@ -23,15 +23,20 @@ import socket
 from types import FrameType
 
 from . import child
+from .preload import empty_directory, reported_directory
 
 
 def serve(entry: str, preload: list[str]) -> None:
     channel = socket.socket(fileno=os.dup(0))
     null = os.open(os.devnull, os.O_RDWR)
     os.dup2(null, 0)
+    # Not set if the step has chosen a working directory, which all attempts of this parent then share.
+    attempt_directory = os.environ.pop("TUTTI_PRELOAD_CWD", None)
     template = child.Template(entry)
-    _import_modules(entry, preload)
-    template.capture()
+    with empty_directory() if attempt_directory else contextlib.nullcontext():
+        with reported_directory(attempt_directory) if attempt_directory else contextlib.nullcontext():
+            _import_modules(entry, preload)
+        template.capture()
     os.chdir("/")
     parent = _Parent(channel, template)
     # A collection in a child would otherwise write to, and so copy, the pages of all these objects.

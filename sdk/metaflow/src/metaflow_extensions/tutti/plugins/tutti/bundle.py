@@ -27,7 +27,7 @@ from .steps import BOOTSTRAP_MODULE, Json, retry_counts
 _FORWARDED_SETTINGS = ("DATASTORE_SYSROOT_S3", "DATASTORE_SYSROOT_AZURE", "DATASTORE_SYSROOT_GS", "DATATOOLS_S3ROOT", "DATATOOLS_AZUREROOT",
                        "DATATOOLS_GSROOT", "CARD_S3ROOT", "CARD_AZUREROOT", "CARD_GSROOT", "S3_ENDPOINT_URL", "SERVICE_URL",
                        "AZURE_STORAGE_BLOB_SERVICE_ENDPOINT", "DEFAULT_SECRETS_BACKEND_TYPE", "DEFAULT_SECRETS_ROLE",
-                       "AWS_SECRETS_MANAGER_DEFAULT_REGION", "GCP_SECRET_MANAGER_PREFIX", "AZURE_KEY_VAULT_PREFIX")
+                       "AWS_SECRETS_MANAGER_DEFAULT_REGION", "GCP_SECRET_MANAGER_PREFIX", "AZURE_KEY_VAULT_PREFIX", "S3_SERVER_SIDE_ENCRYPTION")
 
 
 def project_lock() -> bytes | None:
@@ -58,6 +58,8 @@ def _variables(state: Any, package: Any, production_token: str) -> dict[str, str
     settings = {"DEFAULT_SECRETS_BACKEND_TYPE": "tutti", "USER": "tutti", "OWNER": get_username(), "RUNTIME_NAME": "tutti",
                 "PRODUCTION_TOKEN": production_token, "DEFAULT_DATASTORE": state.flow_datastore.TYPE, "DEFAULT_METADATA": state.metadata.TYPE,
                 "CODE_URL": code_url, "CODE_SHA": code_sha, "CODE_DS": state.flow_datastore.TYPE, "CODE_METADATA": package.package_metadata}
+    # The default is the directory in which Metaflow was imported, but a warm parent imports it once for many tasks.
+    settings["ARTIFACT_LOCALROOT"] = "."
     if "local" in (state.flow_datastore.TYPE, state.metadata.TYPE):
         root = os.path.abspath(LocalStorage.datastore_root or LocalStorage.get_datastore_root_from_config(state.echo))
         settings["DATASTORE_SYSROOT_LOCAL"] = os.path.dirname(root)

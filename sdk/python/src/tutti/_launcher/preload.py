@@ -1,0 +1,51 @@
+"""Keeps the directory of a warm parent's first attempt out of the modules that the parent imports."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import sys
+from collections.abc import Iterator
+
+
+@contextlib.contextmanager
+def empty_directory() -> Iterator[None]:
+    """Changes to an empty directory that is deleted afterwards. It is writable, because HOME may point to it."""
+    relative = {os.path.abspath(entry): entry for entry in os.environ.get("PYTHONPATH", "").split(":") if not os.path.isabs(entry)}
+    directory = os.path.abspath(f".tutti-preload-{os.getpid()}")
+    os.mkdir(directory, 0o700)
+    os.chdir(directory)
+    if os.environ.get("PYTHONPATH"):
+        sys.path[:] = [os.path.abspath(relative[path]) if path in relative else path for path in sys.path]
+    try:
+        yield
+    finally:
+        os.chdir("/")
+        _remove_tree(directory)
+
+
+@contextlib.contextmanager
+def reported_directory(path: str) -> Iterator[None]:
+    """A library that remembers `os.getcwd()` gets `path`, which names the directory of whichever attempt uses it."""
+    real_getcwd = os.getcwd
+    directory: str | None = real_getcwd()
+
+    def getcwd() -> str:
+        current = real_getcwd()
+        return path if current == directory else current
+
+    os.getcwd = getcwd
+    try:
+        yield
+    finally:
+        os.getcwd = real_getcwd
+        directory = None  # A module may have kept the function.
+
+
+def _remove_tree(directory: str) -> None:
+    """`shutil` would add its imports to every job."""
+    for parent, _, files in os.walk(directory, topdown=False):
+        with contextlib.suppress(OSError):
+            for name in files:
+                os.unlink(os.path.join(parent, name))
+            os.rmdir(parent)
