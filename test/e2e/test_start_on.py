@@ -160,3 +160,23 @@ def test_held_events_survive_a_crash_and_expire_with_the_signal(start_node):
     state = trigger_state(node, "kept")
     assert state["dropped"] == 1
     assert "day=2 (event 2)" in state["why_dropped"]
+
+
+@pytest.mark.parametrize("key", [DAY, {}])
+def test_a_join_takes_32_signals(node, key):
+    name = f"mart{len(key)}"
+    signals = [f"{name}/t{number}" for number in range(33)]
+    push(node, name, start_on=dict.fromkeys(signals[:32], key))
+    for signal_name in signals[:32]:
+        send(node, signal_name, day=1)
+    assert wait_for_runs(node, name, 1) == ["SUCCEEDED"]
+    assert len(node.get(f"/workflows/{name}/instances/1")["initiator"]["signal_id_map"]) == 32
+    with pytest.raises(AssertionError, match="33 signals, at most 32"):
+        push(node, name, start_on=dict.fromkeys(signals, key))
+
+
+def test_signal_triggers_keep_the_limit_of_maestro(node):
+    workflow = {"id": "nine", "steps": [{"step": {"id": "a", "type": "NoOp"}}],
+                "signal_triggers": [{"definitions": {f"t{number}": {} for number in range(9)}}]}
+    response = node.call("POST", "/workflows", {"properties": {"owner": "ana"}, "workflow": workflow})
+    assert (response.status, b"more than the limit [8]" in response.body) == (400, True)
