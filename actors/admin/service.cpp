@@ -196,6 +196,7 @@ private:
     if (const auto health = backups_->health()) {
       from.backup_age_ms = health->age_ms;
       from.backup_failures = health->failures;
+      from.backup_lost_blobs = health->lost_blobs;
     }
     return metrics::scrape(from);
   }

@@ -139,8 +139,11 @@ private:
 
   result<backup_contents> replay_blobs(const blob_sink& take_blob) {
     std::set<std::string> missing;
-    for (const auto& content : chain_)
+    std::set<std::string> expired;
+    for (const auto& content : chain_) {
       missing.insert(content.missing_blobs.begin(), content.missing_blobs.end());
+      expired.insert(content.expired_blobs.begin(), content.expired_blobs.end());
+    }
     backup_contents contents{.name = name_, .content = chain_.back()};
     for (const auto& [row, blob] : blobs_) {
       if (auto ok = blobs::check_blob_name(blob.scope(), blob.sha256); !ok)
@@ -149,6 +152,8 @@ private:
       const auto size = required_size(source_, key);
       if (!size && size.error().code == ec::corrupt && missing.contains(blob.sha256)) {
         ++contents.missing_blob_count;
+        if (!expired.contains(blob_name(blob)) && ++contents.lost_blob_count == 1)
+          contents.first_lost_blob = blob_name(blob);
         continue;
       }
       if (!size)
@@ -220,9 +225,7 @@ result<backup_contents> restore_backup(archive& source, const backup_name& name,
                                        storage::node_store& store, archive& blob_store) {
   auto contents = replay_backup(source, name, std::bind_front(write_rows, std::ref(store)),
                                 [&](const model::blob_ref& blob, const piece_reader& pieces) {
-                                  return blob_store.put(blobs::object_directory(blob.scope()) + '/'
-                                                          + blob.sha256,
-                                                        blob.size, pieces);
+                                  return blob_store.put(blob_name(blob), blob.size, pieces);
                                 });
   if (!contents)
     return contents;

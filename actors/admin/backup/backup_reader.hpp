@@ -12,6 +12,9 @@ struct backup_contents {
   std::int64_t blob_count = 0;
   /// Blobs that could not be copied when the backup was taken.
   std::int64_t missing_blob_count = 0;
+  /// Those of them that had not expired, and the `blob_name` of the first.
+  std::int64_t lost_blob_count = 0;
+  std::string first_lost_blob{};
 };
 
 /// Fills an empty store with the paused shards of a single node, and copies the blobs to

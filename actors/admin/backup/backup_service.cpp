@@ -50,7 +50,8 @@ boost::json::object describe_backup(const manifest& content) {
           {"time", time_of(content)},
           {"incremental", !content.parent.empty()},
           {"written_bytes", content.written_bytes},
-          {"missing_blobs", content.missing_blobs.size()}};
+          {"missing_blobs", content.missing_blobs.size()},
+          {"lost_blobs", content.lost_blobs}};
 }
 
 backup_service::backup_service(actors::node& owner, const config::node_options& options,
@@ -148,6 +149,8 @@ result<boost::json::object> backup_service::start_backup(const std::string& loca
         return chain.error();
       boost::json::object fields;
       fields["backup"] = describe_backup(chain->first);
+      if (chain->first.lost_blobs > 0)
+        fields["error"] = lost_blobs_message(chain->first.lost_blobs);
       return fields;
     });
 }

@@ -21,6 +21,9 @@ constexpr std::size_t segment_bytes = std::size_t{4} << 20U;
 constexpr time_ms follow_interval_ms = 500;
 constexpr std::size_t chain_length_max = 2000;
 constexpr std::size_t chain_change_bytes_min = std::size_t{256} << 20U;
+constexpr time_ms blob_retry_backoff_min_ms = 1000;
+constexpr time_ms blob_retry_backoff_max_ms = 600'000;
+constexpr time_ms blob_retry_duration_max_ms = 2000;
 constexpr int mark_attempts_max = 8;
 constexpr int pages_per_fetch_max = 64;
 
@@ -54,11 +57,15 @@ result<manifest> backup_writer::write_backup() {
   if (!latest_.name.empty())
     if (const auto size = required_size(*target_, manifest_key(latest_.name)); !size)
       return size.error();
+  // Before the marks, so that this backup has the deletion of a row that turns out to be gone.
+  if (auto ok = retry_lost_blobs(); !ok)
+    return ok.error();
   const auto time = reach_marks();
   if (!time)
     return time.error();
   auto& content = open_.content;
-  if (content.bases.empty() && content.segments.empty() && open_.entries.empty())
+  if (content.bases.empty() && content.segments.empty() && open_.entries.empty()
+      && latest_.lost_blobs == std::ssize(lost_blobs_))
     return latest_;
   settings_.latest_time = std::max(*time, settings_.latest_time + 1);
   content.name = to_string({settings_.latest_time, settings_.set});
@@ -266,6 +273,7 @@ status backup_writer::publish(draft& backup) {
   auto ok = write_segments(backup, true);
   if (ok)
     ok = copy_blobs(backup);
+  backup.content.lost_blobs = std::ssize(lost_blobs_);
   if (ok)
     ok = write_manifest(*target_, backup.content);
   if (!ok)
@@ -315,43 +323,82 @@ result<std::string> backup_writer::write_rows_file(manifest& content, std::strin
 status backup_writer::copy_blobs(draft& backup) {
   // Not those that arrive meanwhile, or this might never end.
   for (auto left = backup.blobs.size(); left > 0; --left) {
-    auto ok = copy_blob(backup.content, backup.blobs.front());
-    if (ok) {
-      backup.blobs.pop_front();
-      ok = report_progress();
-    }
-    if (!ok)
+    const auto blob = backup.blobs.front();
+    const auto state = copy_blob(backup.content, blob);
+    if (!state)
+      return state.error();
+    if (*state != blob_state::copied)
+      backup.content.missing_blobs.push_back(blob.sha256);
+    if (*state == blob_state::expired)
+      backup.content.expired_blobs.push_back(blob_name(blob));
+    if (*state == blob_state::lost)
+      lost_blobs_.emplace(blob_name(blob), blob);
+    else
+      lost_blobs_.erase(blob_name(blob));
+    backup.blobs.pop_front();
+    if (auto ok = report_progress(); !ok)
       return ok;
   }
   return unit{};
 }
 
-status backup_writer::copy_blob(manifest& content, const model::blob_ref& blob) {
+/// Somebody may have restored the blobs, or they may have expired. The time is limited, so that
+/// many lost blobs do not delay the backup of the rows; the next call continues with the next blob.
+status backup_writer::retry_lost_blobs() {
+  const auto start = source_.now();
+  if (lost_blobs_.empty() || start < next_blob_retry_)
+    return unit{};
+  for (auto next = lost_blobs_.upper_bound(last_retried_blob_); next != lost_blobs_.end();) {
+    if (source_.now() - start > blob_retry_duration_max_ms)
+      return unit{};
+    const auto state = copy_blob(open_.content, next->second);
+    if (!state)
+      return state.error();
+    last_retried_blob_ = next->first;
+    next = *state == blob_state::lost ? std::next(next) : lost_blobs_.erase(next);
+  }
+  last_retried_blob_.clear();
+  blob_retry_backoff_ms_ = lost_blobs_.empty()
+                             ? 0
+                             : std::clamp(2 * blob_retry_backoff_ms_, blob_retry_backoff_min_ms,
+                                          blob_retry_backoff_max_ms);
+  next_blob_retry_ = source_.now() + blob_retry_backoff_ms_;
+  return unit{};
+}
+
+result<backup_writer::blob_state> backup_writer::copy_blob(manifest& content,
+                                                           const model::blob_ref& blob) {
   const auto key = blob_key(settings_.set, blob.sha256);
   const auto existing = target_->size_of(key);
   if (existing && *existing == blob.size)
-    return unit{};
+    return blob_state::copied;
   if (!existing && existing.error().code != ec::not_found)
     return existing.error();
   const auto checked = with_digest_check(std::bind_front(&backup_source::read_blob, &source_, blob),
                                          blob.size, blob.sha256,
                                          {ec::corrupt, "the blob does not match its digest"});
-  auto is_gone = false;
-  auto ok = target_->put(
+  auto state = blob_state::copied;
+  const auto ok = target_->put(
     key, blob.size, [&](std::int64_t offset, std::int64_t length) -> result<std::string> {
       if (auto proceeds = report_progress(); !proceeds)
         return proceeds.error();
       auto piece = checked(offset, length);
-      is_gone = !piece
-                && (piece.error().code == ec::not_found || piece.error().code == ec::corrupt);
+      if (!piece && piece.error().code == ec::not_found)
+        state = blob_state::expired;
+      else if (!piece && piece.error().code == ec::corrupt)
+        state = blob_state::lost;
       return piece;
     });
-  content.written_bytes += ok ? blob.size : 0;
-  if (!is_gone)
-    return ok;
-  log::warning("backup-blob-missing", {{"sha256", blob.sha256}, {"why", ok.error().message}});
-  content.missing_blobs.push_back(blob.sha256);
-  return unit{};
+  if (ok) {
+    content.written_bytes += blob.size;
+    return blob_state::copied;
+  }
+  if (state == blob_state::copied)
+    return ok.error();
+  if (!lost_blobs_.contains(blob_name(blob)))
+    log::warning("backup-blob-missing",
+                 {{"sha256", blob.sha256}, {"blob", blob_name(blob)}, {"why", ok.error().message}});
+  return state;
 }
 
 } // namespace tutti::backup

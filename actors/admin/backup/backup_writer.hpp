@@ -5,6 +5,7 @@
 #include "actors/admin/backup/rows.hpp"
 
 #include <deque>
+#include <map>
 
 namespace tutti::backup {
 
@@ -22,7 +23,8 @@ public:
   virtual result<change_page> changes(const std::vector<change_cursor>& cursors, bool is_current)
     = 0;
 
-  /// `ec::not_found` or `ec::corrupt` if the blob is gone.
+  /// `ec::not_found` if the row of the blob has been deleted, and `ec::corrupt` if the row exists
+  /// but the bytes are missing or damaged.
   virtual result<std::string>
   read_blob(const model::blob_ref& blob, std::int64_t offset, std::int64_t length) = 0;
 };
@@ -71,6 +73,12 @@ private:
     std::deque<model::blob_ref> blobs{}; ///< not copied yet
   };
 
+  enum class blob_state : std::uint8_t {
+    copied,
+    expired,
+    lost
+  };
+
   bool has_all_bases() const;
   status copy_missing_bases();
   status copy_base(shard_no shard);
@@ -85,7 +93,8 @@ private:
   status write_segments(draft& backup, bool also_partial);
   result<std::string> write_rows_file(manifest& content, std::string_view bytes);
   status copy_blobs(draft& backup);
-  status copy_blob(manifest& content, const model::blob_ref& blob);
+  status retry_lost_blobs();
+  result<blob_state> copy_blob(manifest& content, const model::blob_ref& blob);
 
   std::shared_ptr<archive> target_;
   backup_source& source_;
@@ -95,6 +104,11 @@ private:
   draft open_;
   std::optional<draft> closed_; ///< has its marks, and is not completely written
   manifest latest_;
+  /// Blobs that have a row and could not be read, by `blob_name`. Later backups try them again.
+  std::map<std::string, model::blob_ref> lost_blobs_;
+  std::string last_retried_blob_;
+  time_ms next_blob_retry_ = 0;
+  time_ms blob_retry_backoff_ms_ = 0;
   time_ms last_follow_ = 0;
   std::size_t chain_length_ = 0;
   std::size_t base_bytes_ = 0;

@@ -46,7 +46,8 @@ result<started_chain> start_chain(actors::node& owner, node_source& source,
   if (!first)
     return first.error();
   log::info("backup-written", {{"to", target->describe({})}, {"name", first->name}});
-  if (retention_ms > 0)
+  // An older set may have the only copy of a lost blob.
+  if (retention_ms > 0 && first->lost_blobs == 0)
     if (const auto ok = delete_expired_sets(*target, source.now() - retention_ms); !ok)
       log::warning("backup-retention-failed", {{"why", ok.error().message}});
   const auto set_start_time = set->start_time != 0 ? set->start_time : time_of(*first);
@@ -115,7 +116,7 @@ void continuous_backup::continue_chain() {
   const auto time = source_.now();
   const auto written = chain_->writer->write_backup();
   if (written)
-    return record_success(time);
+    return record_backup(time, *written);
   record_failure(written.error());
   if (written.error().code == ec::corrupt) {
     chain_.reset();
@@ -149,15 +150,20 @@ void continuous_backup::replace_chain() {
     next_chain_ = now + (chain_ ? std::chrono::milliseconds{chain_backoff} : interval);
     return;
   }
-  record_success(time_of(started->first));
+  record_backup(time_of(started->first), started->first);
   chain_ = std::move(*started);
   next_backup_ = now + interval;
 }
 
-void continuous_backup::record_success(time_ms time) {
+/// A backup that lacks blobs has failed, but its rows can be restored, so it counts for the age.
+void continuous_backup::record_backup(time_ms time, const manifest& content) {
+  if (content.lost_blobs > 0)
+    record_failure({ec::corrupt, lost_blobs_message(content.lost_blobs)});
   const std::lock_guard guard{lock_};
   last_backup_time_ = time;
-  last_error_.clear();
+  lost_blobs_ = content.lost_blobs;
+  if (lost_blobs_ == 0)
+    last_error_.clear();
 }
 
 void continuous_backup::record_failure(const error& failure) {
@@ -172,7 +178,7 @@ std::optional<backup_health> continuous_backup::health() const {
   if (responsible_since_ == 0)
     return std::nullopt;
   const auto since = last_backup_time_ != 0 ? last_backup_time_ : responsible_since_;
-  return backup_health{std::max<time_ms>(0, actors::wall_ms() - since), failures_};
+  return backup_health{std::max<time_ms>(0, actors::wall_ms() - since), failures_, lost_blobs_};
 }
 
 boost::json::object continuous_backup::describe() const {
@@ -184,6 +190,7 @@ boost::json::object continuous_backup::describe() const {
   const std::lock_guard guard{lock_};
   if (last_backup_time_ != 0)
     state["last_backup_time"] = last_backup_time_;
+  state["lost_blobs"] = lost_blobs_;
   if (!last_error_.empty())
     state["error"] = last_error_;
   return state;

@@ -27,6 +27,7 @@ struct backup_health {
   /// The age of the newest backup, or the time since this node became responsible for backups.
   time_ms age_ms = 0;
   std::int64_t failures = 0;
+  std::int64_t lost_blobs = 0; ///< of the newest backup
 };
 
 /// The option `backup-to` on one node. Of the nodes that have it, the reachable one with the lowest
@@ -49,7 +50,7 @@ private:
   bool is_responsible();
   void continue_chain();
   void replace_chain();
-  void record_success(time_ms time);
+  void record_backup(time_ms time, const manifest& content);
   void record_failure(const error& failure);
 
   actors::node& node_;
@@ -69,6 +70,7 @@ private:
   time_ms last_backup_time_ = 0;
   std::string last_error_;
   std::int64_t failures_ = 0;
+  std::int64_t lost_blobs_ = 0;
 };
 
 } // namespace tutti::backup

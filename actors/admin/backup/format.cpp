@@ -1,5 +1,6 @@
 #include "actors/admin/backup/format.hpp"
 
+#include "actors/executors/blobs/blob_names.hpp"
 #include "actors/executors/blobs/sha256.hpp"
 #include "actors/http/filters.hpp"
 #include "runtime/cluster/protocol.hpp"
@@ -95,6 +96,18 @@ std::optional<backup_name> parse_backup_name(std::string_view text) {
   if (name.set < 1 || to_string(name) != text)
     return std::nullopt;
   return name;
+}
+
+std::string blob_name(const model::blob_ref& blob) {
+  return blobs::object_directory(blob.scope()) + '/' + blob.sha256;
+}
+
+std::string lost_blobs_message(std::int64_t count) {
+  return fmt::format(
+    "the backup lacks {} {} missing or damaged in the blob store; check the option "
+    "blob-store of the node that takes the backups. Its log names each blob in "
+    "the event backup-blob-missing",
+    count, count == 1 ? "blob that is" : "blobs that are");
 }
 
 time_ms time_of(const manifest& content) {

@@ -2,6 +2,7 @@
 
 #include "actors/admin/backup/archive.hpp"
 #include "runtime/engine/messages/address.hpp"
+#include "runtime/model/blob.hpp"
 #include "runtime/model/fields.hpp"
 
 #include <compare>
@@ -86,9 +87,13 @@ struct manifest {
   /// They replace the bases of earlier backups.
   std::vector<shard_base> bases{};
   std::vector<std::string> segments{}; ///< digests, in order
-  /// Digests of blobs that had expired or were damaged when they were to be copied.
+  /// Digests of blobs that had expired or were lost when they were to be copied.
   std::vector<std::string> missing_blobs{};
   std::int64_t written_bytes = 0; ///< of the files that this backup added
+  /// The `blob_name`s of the missing blobs whose row had been deleted. All others are lost.
+  std::vector<std::string> expired_blobs{};
+  /// How many blobs that still exist are lacking in the chain up to this backup.
+  std::int64_t lost_blobs = 0;
 
   template <class Self = manifest>
   static constexpr auto fields() {
@@ -99,11 +104,19 @@ struct manifest {
                       field(6, "marks", &Self::marks), field(7, "bases", &Self::bases),
                       field(8, "segments", &Self::segments),
                       field(9, "missing_blobs", &Self::missing_blobs),
-                      field(10, "written_bytes", &Self::written_bytes));
+                      field(10, "written_bytes", &Self::written_bytes),
+                      field(11, "expired_blobs", &Self::expired_blobs),
+                      field(12, "lost_blobs", &Self::lost_blobs));
   }
 };
 
 time_ms time_of(const manifest& content);
+
+/// `WORKFLOW/INSTANCE/SHA256`, which is also the blob's key in an object store.
+std::string blob_name(const model::blob_ref& blob);
+
+/// Why a backup that lacks blobs has failed, and what to do.
+std::string lost_blobs_message(std::int64_t count);
 
 inline constexpr auto manifest_directory = "manifests";
 

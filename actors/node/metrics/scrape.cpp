@@ -131,6 +131,10 @@ void add_backup_health(exposition& out, const sources& from) {
     .add(to_seconds(*from.backup_age_ms));
   out.counter("tutti_backup_failures_total", "Failed attempts of continuous backup.")
     .add(from.backup_failures);
+  out
+    .gauge("tutti_backup_lost_blobs",
+           "Blobs that the newest backup lacks and that have not expired.")
+    .add(from.backup_lost_blobs);
 }
 
 void add_resources(exposition& out, const sources& from) {

@@ -75,7 +75,8 @@ boost::json::object backup_contents_json(const backup::backup_contents& contents
           {"time", contents.name.time},
           {"shards", contents.content.marks.size()},
           {"blobs", contents.blob_count},
-          {"missing_blobs", contents.missing_blob_count}};
+          {"missing_blobs", contents.missing_blob_count},
+          {"lost_blobs", contents.lost_blob_count}};
 }
 
 std::string missing_blobs_text(std::int64_t count) {

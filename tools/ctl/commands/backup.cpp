@@ -34,9 +34,12 @@ exit_code show_backup_list(const invocation& call) {
   if (!page)
     return report(call, page.error());
   table shown{{"NAME", "TIME", "NEW DATA"}, {}};
-  for (const auto& element : elements_of(*page, "elements"))
+  for (const auto& element : elements_of(*page, "elements")) {
+    const auto lost = number_of(element, "lost_blobs");
     shown.rows.push_back({text_of(element, "name"), time_text(number_of(element, "time")),
-                          size_text(number_of(element, "written_bytes"))});
+                          size_text(number_of(element, "written_bytes"))
+                            + (lost == 0 ? "" : ", lacks " + counted(lost, "blob"))});
+  }
   print(call, *page,
         shown.rows.empty() ? "No backups in " + one_line(text_of(*page, "from")) + ".\n"
                            : render(shown, call.how));

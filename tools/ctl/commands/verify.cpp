@@ -36,6 +36,13 @@ status verify_backup_location(const invocation& call, const std::string& locatio
   const auto contents = name ? backup::verify_backup(**source, *name) : name.error();
   if (!contents)
     return contents.error();
+  if (contents->lost_blob_count > 0)
+    return error{ec::corrupt,
+                 "backup " + contents->content.name + " is incomplete: it lacks "
+                   + counted(contents->lost_blob_count, "blob")
+                   + " that could not be read from the blob store, such as "
+                   + contents->first_lost_blob
+                   + "; check the option blob-store of the node that takes the backups"};
   auto summary = backup_contents_json(*contents);
   auto text = "Backup " + contents->content.name + " (" + time_text(name->time)
               + ") is complete and consistent.\n"
