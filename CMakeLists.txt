@@ -1,5 +1,8 @@
 cmake_minimum_required(VERSION 3.25)
-project(tutti VERSION 0.2.0 LANGUAGES CXX)
+file(STRINGS version.txt TUTTI_VERSION LIMIT_COUNT 1)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS version.txt)
+string(REGEX MATCH "^[0-9.]+" release_number ${TUTTI_VERSION})
+project(tutti VERSION ${release_number} LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)

@@ -2,7 +2,7 @@
 
 namespace tutti::actors {
 
-/// Of the programs, for people.
-inline constexpr auto program_version = "0.2.0";
+/// Of the programs, for people. The build generates the definition from version.txt.
+extern const char* const program_version;
 
 } // namespace tutti::actors

@@ -6,7 +6,7 @@ set_target_properties(tutti_client tutti_link tutti_base PROPERTIES POSITION_IND
 
 include(CMakePackageConfigHelpers)
 configure_package_config_file(tuttiConfig.cmake.in tuttiConfig.cmake INSTALL_DESTINATION lib/cmake/tutti)
-write_basic_package_version_file(tuttiConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(tuttiConfigVersion.cmake VERSION ${TUTTI_VERSION} COMPATIBILITY AnyNewerVersion)
 install(TARGETS tutti_client tutti_link tutti_base ARCHIVE DESTINATION lib/tutti COMPONENT library)
 install(DIRECTORY include/ DESTINATION include COMPONENT library)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/tuttiConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/tuttiConfigVersion.cmake

@@ -28,7 +28,6 @@ set(CMAKE_UNITY_BUILD_BATCH_SIZE 64)
 tutti_library(tutti_ctl
   SOURCES ${ctl_sources}
   USES tutti_actors tutti_config tutti_runtime cxxopts::cxxopts Boost::json Threads::Threads ${EDIT_LIBRARY})
-target_compile_definitions(tutti_ctl PRIVATE TUTTI_VERSION="${PROJECT_VERSION}")
 
 add_executable(tutti main.cpp)
 target_link_libraries(tutti PRIVATE tutti_ctl)

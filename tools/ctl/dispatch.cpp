@@ -1,5 +1,6 @@
 #include "tools/ctl/dispatch.hpp"
 
+#include "actors/node/version.hpp"
 #include "config/options/nearest.hpp"
 #include "tools/ctl/actions/iterations.hpp"
 #include "tools/ctl/contexts.hpp"
@@ -7,10 +8,6 @@
 #include "tools/ctl/selection.hpp"
 
 #include <algorithm>
-
-#ifndef TUTTI_VERSION
-#  define TUTTI_VERSION "unknown"
-#endif
 
 namespace tutti::ctl {
 
@@ -135,7 +132,7 @@ exit_code run_tutti(const std::vector<std::string>& texts, surroundings& around)
     return std::find(asked.rest.begin(), asked.rest.end(), x) != asked.rest.end();
   };
   if (asked.verb == "version" || (asked.verb.empty() && before("--version"))) {
-    around.out << "tutti " << TUTTI_VERSION << "\n";
+    around.out << "tutti " << actors::program_version << "\n";
     return exit_code::ok;
   }
   if (asked.verb == "help" || (asked.verb.empty() && (before("--help") || before("-h"))))

@@ -9,7 +9,7 @@ import zipfile
 import pytest
 from harness import BIN, PATIENCE, ROOT, Node
 
-VERSION = re.search(r"project\(tutti VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text())[1]
+VERSION = (ROOT / "version.txt").read_text().strip().replace("-dev", "-SNAPSHOT")
 REPOSITORY = (ROOT / "build/maven").resolve()
 SHORT_LIVED_JVM = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("TUTTI_")} | {

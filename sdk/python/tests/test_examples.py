@@ -60,7 +60,7 @@ def test_the_reference_names_everything():
 
 
 def test_the_package_has_the_version_of_the_programs():
-    assert f"project(tutti VERSION {tutti.__version__} " in (ROOT / "CMakeLists.txt").read_text()
+    assert tutti.__version__ == (ROOT / "version.txt").read_text().strip().replace("-dev", ".dev0")
 
 
 def test_maestro_sdk_pushes_starts_and_stops(node):

@@ -1,15 +1,12 @@
 #include "tools/ctl/mcp/server.hpp"
 
+#include "actors/node/version.hpp"
 #include "tools/ctl/mcp/tools.hpp"
 
 #include <algorithm>
 #include <array>
 #include <istream>
 #include <ostream>
-
-#ifndef TUTTI_VERSION
-#  define TUTTI_VERSION "unknown"
-#endif
 
 namespace tutti::ctl::mcp {
 
@@ -117,7 +114,7 @@ json::object initialize(const json_value& params) {
                                       text_of(params, "protocolVersion"));
   return {{"protocolVersion", known == protocol_versions.end() ? protocol_versions[0] : *known},
           {"capabilities", json::object{{"tools", json::object{}}}},
-          {"serverInfo", json::object{{"name", "tutti"}, {"version", TUTTI_VERSION}}}};
+          {"serverInfo", json::object{{"name", "tutti"}, {"version", actors::program_version}}}};
 }
 
 json::object call_tool(const server_link& link, bool allows_writes, const json_value& params) {
