@@ -15,6 +15,9 @@ def test_rows_of_a_query_feed_a_loop(node, tmp_path):
     subprocess.run([BIN / "tutti", "push", tmp_path / "shop.yaml", "--server", node.url], check=True)
     assert node.start(queries.orders).result(PATIENCE) == (["south$ 5 15", "north$ 5 20"], 7)
     assert node.start(queries.orders, dt.date(2020, 1, 1)).result(PATIENCE) == ([], 7)
+    assert node.start(queries.checked, 2).result(PATIENCE) is None
+    with pytest.raises(tutti.TuttiError, match="the check failed"):
+        node.start(queries.checked, 3).result(PATIENCE)
 
 
 def test_rows_in_a_plain_call():

@@ -35,3 +35,9 @@ def orders(day: dt.date = dt.date(2026, 1, 5)) -> tuple[list[str], int]:
     found = find(day=day, amounts=[20, 15])
     lines = [describe(*row) for row in tutti.each(found.region, found.day, found.amount, rows=True)]
     return lines, add(region="east$", day=day, amount=7).total
+
+
+@tutti.workflow
+def checked(n: int) -> None:
+    tutti.sql("select :n as n", connection="shop", expect={"min": 1, "max": 2.5})(n=n)
+    tutti.sql("select 1 = 0 as ok", connection="shop", expect=True, severity="warn")()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from tutti._api.job import Job, ProjectFile
@@ -24,9 +24,14 @@ class DbtResult(NamedTuple):
 
 
 class DbtOptions(StepOptions, total=False):
-    command: Literal["build", "run", "test", "seed", "snapshot"]
+    command: Literal["build", "run", "test", "seed", "snapshot", "source freshness", "run-operation"]
     select: str
     exclude: str
+    allow_empty: bool
+    macro: str
+    args: Mapping[str, object]
+    flags: Sequence[str]
+    resume: bool
     vars: Mapping[str, object]
     full_refresh: bool
     threads: int
@@ -45,13 +50,18 @@ def dbt(project: str | os.PathLike[str], **options: Unpack[DbtOptions]) -> Job[D
 
     Args:
         project: The directory of the project. Without `git_repo`, a relative one starts at the calling file, and is shipped with the workflow.
-        command: "build" (the default), "run", "test", "seed" or "snapshot".
+        command: "build" (the default), "run", "test", "seed", "snapshot", "source freshness" or "run-operation".
         select, exclude: Selectors for nodes, as in dbt. Default: all nodes.
+        allow_empty: Accept a selector that matches nothing. Default: False.
+        macro, args: The macro that "run-operation" calls, and its arguments.
+        flags: More command-line arguments.
+        resume: Continue with `dbt retry` in a retry or restart. Default: True.
         vars: Variables of the project.
         full_refresh: Rebuild incremental models. Default: False.
         threads: How many nodes run at the same time. Default: as in the profile.
         connection, schema: The connection from which the profile is generated, and the schema to build in.
-        profiles_dir, target: The directory of your own profiles.yml, and its target, in place of `connection`.
+        profiles_dir: The directory of your own profiles.yml, in place of `connection`.
+        target: The target in profiles.yml, or the name of the generated one.
         git_repo, git_branch, git_commit: A repository to clone the project from, and what to check out.
         program: The dbt executable. Default: "dbt".
         options: The keys of `tutti.StepOptions`, such as `retries` and `timeout`.

@@ -6,12 +6,13 @@ import copy
 import os
 import pathlib
 import sys
-from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any, TypeVar, overload
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
 from tutti._api.job import Job, Reference
 from tutti._api.options import StepOptions
 from tutti.errors import DefinitionError
+from tutti.steps._settings import split_options
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -19,6 +20,11 @@ if TYPE_CHECKING:
 R = TypeVar("R")
 R_co = TypeVar("R_co", covariant=True)
 Query = str | Sequence[str] | os.PathLike[str]
+
+
+class SqlOptions(StepOptions, total=False):
+    expect: Literal["no_rows", True] | Mapping[Literal["min", "max"], float]
+    severity: Literal["error", "warn"]
 
 
 class _SqlJob(Job[R_co]):
@@ -31,14 +37,14 @@ class _SqlJob(Job[R_co]):
 
 
 @overload
-def sql(query: Query, *, connection: str, transaction: bool = True, **options: Unpack[StepOptions]) -> Job[None]: ...
+def sql(query: Query, *, connection: str, transaction: bool = True, **options: Unpack[SqlOptions]) -> Job[None]: ...
 @overload
-def sql(query: Query, *, connection: str, row: type[R], transaction: bool = True, **options: Unpack[StepOptions]) -> Job[R]: ...
+def sql(query: Query, *, connection: str, row: type[R], transaction: bool = True, **options: Unpack[SqlOptions]) -> Job[R]: ...
 @overload
 def sql(query: Query, *, connection: str, columns: type[R], max_rows: int | None = None, transaction: bool = True,
-        **options: Unpack[StepOptions]) -> Job[R]: ...
+        **options: Unpack[SqlOptions]) -> Job[R]: ...
 def sql(query: Query, *, connection: str, row: type[Any] | None = None, columns: type[Any] | None = None,
-        max_rows: int | None = None, transaction: bool = True, **options: Unpack[StepOptions]) -> Job[Any]:
+        max_rows: int | None = None, transaction: bool = True, **options: Unpack[SqlOptions]) -> Job[Any]:
     """Describes a SQL step. Call the result in a workflow; the arguments of that call are bound to `:name`. Later calls wait for it.
 
     Args:
@@ -48,6 +54,8 @@ def sql(query: Query, *, connection: str, row: type[Any] | None = None, columns:
         columns: A record class whose fields are lists, for a result of several rows. Without either class, the call returns None.
         max_rows: With `columns`, the step fails if there are more rows. Default: 10,000.
         transaction: Run all statements in one transaction. Default: True.
+        expect: A check of the last statement's rows: "no_rows", True, or bounds such as `{"min": 1}`.
+        severity: Whether a failed check fails the step ("error", the default) or only warns ("warn").
         options: The keys of `tutti.StepOptions`, such as `retries` and `timeout`.
 
     Raises:
@@ -67,8 +75,9 @@ def sql(query: Query, *, connection: str, row: type[Any] | None = None, columns:
     texts = [query] if isinstance(query, str) else query
     if not isinstance(texts, (list, tuple)) or not all(isinstance(text, str) for text in texts):
         raise DefinitionError("the query must be known when the workflow is pushed; pass values as arguments for :name", user_location())
-    settings: dict[str, Any] = {"connection": connection, "result": "row" if row else "rows" if columns else "none"}
+    check, step_options = split_options(options, SqlOptions)
+    settings: dict[str, Any] = {"connection": connection, "result": "row" if row else "rows" if columns else "none", **check}
     # The server does not search a query for references, so its dollars must not be escaped. It does with `references`.
     settings |= {"query": Reference(query)} if isinstance(query, str) else {"query": list(query), "references": True}
     settings |= ({} if max_rows is None else {"max_rows": max_rows}) | ({} if transaction else {"transaction": False})
-    return _SqlJob(type="Sql", name=name, params={"sql": settings}, outputs=row or columns, options=options, ordered=True)
+    return _SqlJob(type="Sql", name=name, params={"sql": settings}, outputs=row or columns, options=step_options, ordered=True)
