@@ -93,6 +93,22 @@ def test_partitions_cursors_and_directories_on_a_node(node, tmp_path):
     assert [outputs[name]["evaluated_result"] for name in ("row_count", "cursor")] == [1, "2"]
 
 
+def test_python_binds_the_arguments_of_a_call_to_where(node, tmp_path, monkeypatch):
+    monkeypatch.setenv("TUTTI_PYTHON", sys.executable)
+    monkeypatch.setenv("PYTHONPATH", str(ROOT / "sdk/python/src"))
+    (tmp_path / "in.csv").write_text("Day,ID\n7,1\n")
+    (tmp_path / "project").mkdir()
+    (tmp_path / "project/flow.py").write_text(f"""import tutti
+load = tutti.copy({{"path": "{tmp_path}/in.csv"}}, {{"path": "{tmp_path}/lake", "partition_by": ["day"]}}, where="day = :n and '$a' = char(36, 97)",
+                  column_names="lower")
+@tutti.workflow
+def copy_one_day(day: int = 7) -> int:
+    return load(n=day).row_count
+""")
+    node.tutti("run", tmp_path / "project/flow.py")
+    assert (tmp_path / "lake/day=7/data.parquet").exists()
+
+
 def test_the_airports_example(node):
     node.tutti("push", ROOT / "examples/airports/connection.yaml")
     node.tutti("run", ROOT / "examples/airports/airports.yaml", "-p", f"python_program={sys.executable}")

@@ -122,12 +122,13 @@ def _temporal_text(array: Array) -> Array:
         return mapped(_ticks(array), lambda ticks: _unusual_moment(ticks, kind))
     if _types.is_date(kind):
         return array.cast(pa.string())
+    if kind.unit == "ms":
+        return _temporal_text(array.cast(pa.timestamp("us", kind.tz) if _types.is_timestamp(kind) else pa.time64("us")))
     text = (array.view(pa.timestamp(kind.unit)) if _types.is_timestamp(kind) else array).cast(pa.string())
     if kind.unit == "ns":
         text = pc.replace_substring_regex(text, r"(\.\d{6})000$", r"\1")
     if kind.unit != "s":
-        zeros = ".000" if kind.unit == "ms" else ".000000"
-        text = pc.if_else(pc.ends_with(text, zeros), pc.binary_slice(text.view(pa.binary()), 0, -len(zeros)).view(pa.string()), text)
+        text = pc.if_else(pc.ends_with(text, ".000000"), pc.binary_slice(text.view(pa.binary()), 0, -7).view(pa.string()), text)
     return joined(text, "+00:00") if getattr(kind, "tz", None) else text
 
 

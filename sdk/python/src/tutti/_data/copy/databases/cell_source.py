@@ -42,8 +42,9 @@ def read(database: Database, query: Query, rows: Rows, limit: int | None, *, is_
     stored = spool(limited(numbered(list(map(_cells, part, seen)) for part in transposed(result.rows)), limit))
     columns = [Column(column.name, "decimal" if types == {decimal.Decimal} else "") for column, types in zip(result.columns, seen, strict=True)]
     for index, column in enumerate(declared):
-        if column.type and seen[index] <= _VALUE_TYPES[column.type]:
-            columns[index] = Column(columns[index].name, column.type, precision=column.precision, scale=column.scale)
+        # NUMERIC without digits says only that the values are numbers of any kind.
+        if column.type and seen[index] <= _VALUE_TYPES[column.type] and (column.type != "decimal" or column.precision):
+            columns[index] = dataclasses.replace(column, name=columns[index].name)
     for batch in stored() if any(column.type not in ("", "text") for column in columns) else ():
         columns = list(map(_fitting, batch.arrays, columns))
 
@@ -89,12 +90,13 @@ def _typed(cells: Array, column: Column) -> Array:
         if pc.any(pc.match_substring(text, "e")).as_py():
             text = mapped(text, lambda number: format(decimal.Decimal(number), "f"))
         limits.check(text, column, may_round=True)
-    return to_type(text, arrow_type_of(column))
+    typed = to_type(text, arrow_type_of(column))
+    return text if column.type in ("timestamp", "timestamptz") else typed  # A text column keeps the spelling.
 
 
 def _fitting(cells: Array, column: Column) -> Column:
     try:
         _typed(cells, column)
     except (ValueError, BadCell):
-        return Column(column.name, "decimal" if column.type == "decimal" else "")
+        return Column(column.name, "decimal" if column.type == "decimal" else "", float_bits=column.float_bits)
     return column

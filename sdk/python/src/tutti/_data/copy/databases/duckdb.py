@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import decimal
 import re
 from typing import Any, ClassVar
 
@@ -20,6 +21,7 @@ _FRACTIONS = {"TIME": ("time", 6), "TIME_NS": ("time", 9), "TIMESTAMP_S": ("time
               "TIMESTAMP": ("timestamp", 6), "TIMESTAMP_NS": ("timestamp", 9), "TIMESTAMP WITH TIME ZONE": ("timestamptz", 6),
               "TIME WITH TIME ZONE": ("text", 6), "INTERVAL": ("text", 6), "BIGNUM": ("text", 0)}
 _LARGE_INTEGERS = {"UBIGINT": 20, "HUGEINT": 39, "UHUGEINT": 39}
+_NUMBER = re.compile(r"\d+(?:\.\d+)?(?:[eE][+-]?\d{1,3})?")
 _INSERT_BYTES = 16 << 20
 _BATCH = "tutti_copy_batch"
 _EXISTS_QUERY = """SELECT count(*) FROM information_schema.tables WHERE lower($1) IN (
@@ -45,8 +47,6 @@ def column_of(name: str, native: str) -> Column:
         limits = dict(zip(("type", "fraction_digits"), _FRACTIONS[native], strict=True))
     elif match := re.fullmatch(r"DECIMAL\((\d+),(\d+)\)", native):
         limits = {"type": "decimal", "precision": int(match[1]), "scale": int(match[2])}
-    elif native.endswith("]") and (element := column_of(name, native[:native.rindex("[")])):
-        limits["fraction_digits"] = 0 if element.type == "integer" else element.fraction_digits if element.scale is None else element.scale
     return Column(name, native_type=native, **limits)
 
 
@@ -104,9 +104,19 @@ class DuckTable(Table):
                 query = f"SELECT {ROW_NUMBER}, {field.name} FROM {_BATCH} WHERE {field.name} IS NOT NULL AND ({value}) IS NULL ORDER BY 1 LIMIT 1"
                 for number, cell in list(self.database.execute(query).rows):
                     raise rows.cell_error(number, column.name, f"{quoted(cell)} is not a valid {native}")
+                if is_nested(native):
+                    self._check_fractions(rows, column, field.name, value)
             selected.append(value)
         self.database.execute(f"INSERT INTO {quoted_name} ({self.column_list(rows.columns)}) SELECT {', '.join(selected)} FROM {_BATCH}")
         self.database.native.unregister(_BATCH)
+
+    def _check_fractions(self, rows: Rows, column: Column, cell: str, value: str) -> None:
+        """A cast rounds the numbers and times inside a list, a struct or a map."""
+        query = rf"SELECT {ROW_NUMBER}, {cell}, CAST({value} AS VARCHAR) FROM {_BATCH} WHERE regexp_matches({cell}, '\d\.\d')"
+        for number, before, after in self.database.execute(query).rows:
+            fractions = {decimal.Decimal(found) for found in _NUMBER.findall(before) if "." in found}
+            if not fractions <= set(map(decimal.Decimal, _NUMBER.findall(after))):
+                raise rows.cell_error(number, column.name, f"{quoted(before)} would be rounded in {column.native_type}")
 
 
 def _array(rows: Rows, batch: Batch, index: int) -> Array:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import warnings
 from typing import Any
 
 import pyarrow as pa
@@ -25,10 +24,9 @@ def read(database: Database, query: Query) -> tuple[list[Column], Parts]:
     columns = [_column(name, kind) for name, kind, *_ in native.execute(f"DESCRIBE {query.text}", list(query.values)).fetchall()]
     names = [f"c{index}" for index in range(len(columns))]
     selected = ", ".join(map(_expression, names, columns))
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore")  # DuckDB suggests its relations, which hold the whole result of a query with parameters.
-        native.execute(f"SELECT {selected} FROM {query.nested} AS q ({', '.join(names)}){query.filter(database, columns, names)}", list(query.values))
-        reader = (getattr(native, "to_arrow_reader", None) or native.fetch_record_batch)(_VECTOR_ROWS)
+    text = f"SELECT {selected} FROM {query.nested} AS q ({', '.join(names)}){query.filter(database, columns, names)}"
+    relation = native.sql(text, params=list(query.values) or None)  # `execute` would hold the whole result.
+    reader = (getattr(relation, "to_arrow_reader", None) or relation.fetch_arrow_reader)(_VECTOR_ROWS)
     columns = [Column(column.name, "json", field.type) if pa.types.is_nested(field.type) else column
                for column, field in zip(columns, reader.schema, strict=True)]
 

@@ -65,7 +65,8 @@ class SqliteTable(Table):
         return None
 
     def definition(self, column: Column, *, is_key: bool = False) -> str:
-        return f"{self.database.quote_identifier(column.name)} {self.TYPES[column.type]}"
+        stays_number = column.type == "decimal" and column.float_bits  # It comes from SQLite.
+        return super().definition(column if stays_number else dataclasses.replace(column, precision=None))
 
     def create_staging(self, columns: list[Column], key: list[int]) -> None:
         """CREATE TABLE AS would lose the collations. No pragma shows them, but a compound query has those of its first part."""

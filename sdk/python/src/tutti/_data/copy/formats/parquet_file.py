@@ -18,7 +18,7 @@ from tutti._data.copy.settings import Location
 from tutti._data.errors import DataError
 
 _BATCH_ROWS_MAX = 4096
-_ROW_GROUP_BYTES = 32 << 20
+_ROW_GROUP_BYTES = 16 << 20
 
 
 def _column(name: str, arrow_type: Any) -> Column:
@@ -86,7 +86,8 @@ def read(path: str, name: str, location: Location, limit: int | None) -> Rows:
 
     def all_batches() -> Iterator[Batch]:
         with _open(path, name, unit) as file:
-            yield from numbered(sized(_record_batches(file)))
+            for batch in numbered(sized(_record_batches(file))):
+                yield Batch([array.cast(pa.string()) if array.type == pa.null() else array for array in batch.arrays], batch.row_numbers)
 
     return Rows(name, location, columns, lambda: limited(all_batches(), limit))
 
